@@ -4,7 +4,7 @@
  *
  *     node scripts/run.mjs bench/registration.ts
  */
-import { elsewhere } from '../src/api/elsewhere.ts'
+import { elsewhere } from '../src/api/remote-datacenter.ts'
 import type { RegistryContext } from '../src/api/reading/registry-context.ts'
 import { allRights } from '../src/api/rights.ts'
 import { register } from '../src/api/v1/registration.ts'

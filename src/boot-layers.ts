@@ -36,13 +36,13 @@ interface AgentParts {
 }
 
 /** Where the requests of each source enter. */
-export type Entrances = Readonly<Record<'http' | 'watches' | 'dns', ClassifiedHandler>>
+export type EntryPoints = Readonly<Record<'http' | 'watches' | 'dns', ClassifiedHandler>>
 
 /** On every agent. `role` continues with the list of a server or of a client agent. */
 export function agentLayers(
   { config, tools, servers, tokens, agentApi, fromPrograms = [] }: AgentParts,
   role: ClassifiedHandler,
-): Entrances {
+): EntryPoints {
   const http: Layers = [
     config.translateWanAddrs && ((next) => withWanAddresses(next, config.datacenter)),
     (next) => logged(next, tools),

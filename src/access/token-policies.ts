@@ -22,7 +22,7 @@ export interface GrantedPolicy {
   readonly record: PolicyRecord | undefined
 }
 
-interface Place {
+interface PolicyContext {
   readonly access: AccessReader
   /** Only what is valid there counts. */
   readonly datacenter: string
@@ -30,13 +30,13 @@ interface Place {
 
 export function policiesOf(
   token: Grants & Pick<TokenRecord, 'roles'>,
-  place: Place,
+  place: PolicyContext,
 ): readonly GrantedPolicy[] {
   const roles = token.roles.map((id) => place.access.one('roles', id).run().value)
   return [token, ...roles].flatMap((grants) => (grants ? grantedBy(grants, place) : []))
 }
 
-function grantedBy(grants: Grants, { access, datacenter }: Place): readonly GrantedPolicy[] {
+function grantedBy(grants: Grants, { access, datacenter }: PolicyContext): readonly GrantedPolicy[] {
   const isHere = ({ datacenters }: { readonly datacenters: readonly string[] }): boolean =>
     datacenters.length === 0 || datacenters.includes(datacenter)
   const services = grants.serviceIdentities.filter(isHere)

@@ -1,10 +1,10 @@
 /** What this process lacks at the moment: file descriptors, or a disk that takes its writes. */
 import { descriptors, shortageText } from '../base/files/descriptors.ts'
 import { logTroubles } from '../base/files/line-writer.ts'
-import { fileWrites, type WriteTrouble } from '../base/files/write-queue.ts'
+import { fileWrites, type WriteFailure } from '../base/files/write-queue.ts'
 import type { Condition } from '../base/condition.ts'
 
-const remedies: Readonly<Record<WriteTrouble['kind'], string>> = {
+const remedies: Readonly<Record<WriteFailure['kind'], string>> = {
   stalled: 'check the disk',
   full: 'free some disk space',
   failing: 'check the disk and the permissions',

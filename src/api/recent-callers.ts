@@ -5,14 +5,14 @@ import type { Clock } from '../base/clock.ts'
 const keptMs = 100
 const keptMax = 4_096
 
-interface Basis {
+interface CallerCacheContext {
   readonly clock: Clock
   /** Index of the last applied log entry. */
   readonly applied: () => number
 }
 
 /** Caches callers while the state does not change, so that many requests need only one lookup. */
-export function recentCallers(callers: Callers, { clock, applied }: Basis): Callers {
+export function recentCallers(callers: Callers, { clock, applied }: CallerCacheContext): Callers {
   const known = new Map<string, Caller>()
   let basis = -1
   let untilMs = 0

@@ -9,7 +9,7 @@ import { RegistryError, isFailure } from '../base/failure.ts'
 import { expiryGuard } from '../base/rules/key-expiry.ts'
 import { decodeText } from '../base/text.ts'
 import { replyOf, type ApiHandler } from '../ports/request.ts'
-import { PassingRefusal, Refusal } from './refusal.ts'
+import { TransientCliError, CliError } from './cli-error.ts'
 import { explainTls, tlsFlags, tlsOf } from './tls.ts'
 
 export const reachFlags = {
@@ -55,7 +55,7 @@ export interface ApiCall {
   readonly signal?: AbortSignal
 }
 
-interface Reach {
+interface AgentApiOptions {
   readonly flags: FlagValues<typeof reachFlags & Pick<typeof clusterFlags, 'datacenter'> & typeof idleFlags>
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly trouble: string
@@ -74,7 +74,7 @@ export class AgentApi {
   readonly #remedy: string
   readonly #scope: Query
 
-  constructor({ flags, environment, trouble, isAnonymous = false, remedy = usualRemedy }: Reach) {
+  constructor({ flags, environment, trouble, isAnonymous = false, remedy = usualRemedy }: AgentApiOptions) {
     this.#trouble = trouble
     this.#remedy = remedy
     this.#scope = {
@@ -122,17 +122,17 @@ export class AgentApi {
     return this.read(body)
   }
 
-  /** The JSON of an answer. Throws a `Refusal` if it is not JSON: then it does not come from an agent. */
+  /** The JSON of an answer. Throws a `CliError` if it is not JSON: then it does not come from an agent. */
   read<T>(body: Buffer): T {
     try {
       return parseExact(body.toString()) as T
     } catch (error) {
       const reason = `the program at ${this.#client.address} is not an agent: ${(error as Error).message}`
-      throw new Refusal(`${this.#trouble}: ${reason}`)
+      throw new CliError(`${this.#trouble}: ${reason}`)
     }
   }
 
-  /** Throws a `Refusal` for any status that is not 200 or `accept`. */
+  /** Throws a `CliError` for any status that is not 200 or `accept`. */
   async send(method: string, path: string, call: ApiCall = {}): Promise<ApiResponse> {
     const { query, accept, ...rest } = call
     const response = await this.#ask((scope) =>
@@ -187,7 +187,7 @@ export class AgentApi {
     if (status === 200) return
     const said = body.toString().trim()
     const sentence = `${this.#trouble}: Unexpected response code: ${status}${said && ` (${said})`}${remedyForOlder(said)}${remedyForRedirect(headers.location)}`
-    const Kind = status >= 500 || status === 429 ? PassingRefusal : Refusal
+    const Kind = status >= 500 || status === 429 ? TransientCliError : CliError
     throw new Kind(sentence, 1, headers['x-proconsul-error']?.toString())
   }
 
@@ -196,12 +196,12 @@ export class AgentApi {
     const [, where = '', reason = ''] = /^(no answer from an agent at \S+: )([^]*)$/.exec(error.message) ?? []
     const tlsProblem = explainTls(reason)
     if (tlsProblem) {
-      const Kind = tlsProblem.mayPass ? PassingRefusal : Refusal
+      const Kind = tlsProblem.mayPass ? TransientCliError : CliError
       return new Kind(`${this.#trouble}: ${where}${tlsProblem.sentence}`)
     }
     const message = error.message.replace(/connect ECONNREFUSED .*/, 'connection refused')
-    if (!isFailure(error, 'client.unreachable')) return new Refusal(`${this.#trouble}: ${message}`)
-    return new PassingRefusal(`${this.#trouble}: ${message}; ${this.#remedy}`)
+    if (!isFailure(error, 'client.unreachable')) return new CliError(`${this.#trouble}: ${message}`)
+    return new TransientCliError(`${this.#trouble}: ${message}; ${this.#remedy}`)
   }
 }
 
@@ -228,7 +228,10 @@ function withScheme(address: string, ssl: string | undefined): string {
 }
 
 /** Flags override the environment, and a token file overrides a token. */
-export function tokenOf({ token, 'token-file': file }: Reach['flags'], environment: Reach['environment']) {
+export function tokenOf(
+  { token, 'token-file': file }: AgentApiOptions['flags'],
+  environment: AgentApiOptions['environment'],
+) {
   if (file) return readToken(file)
   if (token) return token
   const { CONSUL_HTTP_TOKEN_FILE: usualFile, CONSUL_HTTP_TOKEN: usual } = environment
@@ -239,7 +242,7 @@ function readToken(file: string): string {
   try {
     return decodeText(readFileSync(file)).trim()
   } catch (error) {
-    throw new Refusal(`Error loading token file: ${(error as Error).message}`)
+    throw new CliError(`Error loading token file: ${(error as Error).message}`)
   }
 }
 

@@ -1,8 +1,8 @@
 /** What a command is, and how most are built: flags in, requests to an agent, text out. */
 import { parseFlags, type FlagTable, type FlagValues } from '../config/flags.ts'
 import { AgentApi, idleFlags, reachFlags } from './agent-api.ts'
-import { Refusal } from './refusal.ts'
-import type { World } from './world.ts'
+import { CliError } from './cli-error.ts'
+import type { CliEnvironment } from './environment.ts'
 
 export interface Help {
   /** One sentence. */
@@ -17,14 +17,14 @@ export interface Help {
 export interface Command {
   readonly help: Help
   /** Resolves with the exit code, or with `help` to print the help instead. */
-  run(argv: readonly string[], world: World): Promise<number | 'help'>
+  run(argv: readonly string[], world: CliEnvironment): Promise<number | 'help'>
 }
 
 export interface Call<F extends FlagTable> {
   readonly flags: FlagValues<F>
   readonly args: readonly string[]
   readonly api: AgentApi
-  readonly world: World
+  readonly world: CliEnvironment
 }
 
 export interface AgentCommand<F extends FlagTable> extends Omit<Help, 'flags'> {
@@ -33,7 +33,7 @@ export interface AgentCommand<F extends FlagTable> extends Omit<Help, 'flags'> {
   readonly trouble: string
   /** No token is sent, whatever flags and environment say. */
   readonly isAnonymous?: true
-  /** Resolves with the exit code, 0 by default. Throws a `Refusal` to end with an error message. */
+  /** Resolves with the exit code, 0 by default. Throws a `CliError` to end with an error message. */
   run(call: Call<F>): Promise<number | void>
 }
 
@@ -46,7 +46,7 @@ export function agentCommand<F extends FlagTable>(definition: AgentCommand<F>): 
     async run(argv, world) {
       const parsed = parseFlags(argv, { ...flags, ...reachFlags, ...idleFlags })
       if (parsed.help) return 'help'
-      if (parsed.problems.length > 0) throw new Refusal(parsed.problems.join('\n'))
+      if (parsed.problems.length > 0) throw new CliError(parsed.problems.join('\n'))
       const { environment } = world
       const api = new AgentApi({ flags: parsed.values, environment, trouble, isAnonymous })
       return (

@@ -5,7 +5,7 @@ import { flushLogs, flushLogsSync } from '../base/files/line-writer.ts'
 import { startProgram } from './program.ts'
 import { runCommandLine } from './run.ts'
 import { openOutput } from '../log/standard-output.ts'
-import type { World } from './world.ts'
+import type { CliEnvironment } from './environment.ts'
 import { system } from '../base/system/system.ts'
 import { signalsOf } from './signals.ts'
 
@@ -21,13 +21,15 @@ if (isAgent) Buffer.poolSize = 0
 
 const flushMsMax = 2_000
 
-const outputTo = (stream: typeof process.stdout | typeof process.stderr, name: string): World['print'] =>
-  isAgent ? openOutput(stream, name) : (data) => void stream.write(data)
+const outputTo = (
+  stream: typeof process.stdout | typeof process.stderr,
+  name: string,
+): CliEnvironment['print'] => (isAgent ? openOutput(stream, name) : (data) => void stream.write(data))
 const print = outputTo(process.stdout, 'the standard output')
 const printError = outputTo(process.stderr, 'the standard error')
 if (isAgent) process.on('exit', flushLogsSync)
 
-const world: World = {
+const world: CliEnvironment = {
   program: process.env.PROCONSUL_INVOKED_AS === 'consul' ? 'consul' : 'proconsul',
   environment: process.env,
   print,

@@ -1,5 +1,5 @@
 import type { ChildProcess } from 'node:child_process'
-import type { World } from './world.ts'
+import type { CliEnvironment } from './environment.ts'
 import { system } from '../base/system/system.ts'
 
 export interface Program {
@@ -22,7 +22,7 @@ export interface RunningProgram {
   signal(name: NodeJS.Signals): void
 }
 
-interface Way {
+interface SpawnSettings {
   readonly shell: boolean
   readonly environment: Readonly<Record<string, string | undefined>>
 }
@@ -30,7 +30,7 @@ interface Way {
 /** Runs the typed words in a shell (`$SHELL`, or cmd.exe), or directly. */
 export function programFor(
   [command = '', ...args]: readonly string[],
-  { shell, environment }: Way,
+  { shell, environment }: SpawnSettings,
 ): Pick<Program, 'command' | 'args' | 'withInput'> {
   if (!shell) return { command, args, withInput: false }
   const [program, ...words] = system.programs.shell([command, ...args].join(' '), environment)
@@ -44,7 +44,7 @@ const passedSignals = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const
  * Ctrl-C and `kill` always do.
  */
 export async function passSignals(
-  world: Pick<World, 'nextStop' | 'onSignal'>,
+  world: Pick<CliEnvironment, 'nextStop' | 'onSignal'>,
   running: () => RunningProgram | undefined,
   stop: () => void,
 ): Promise<never> {

@@ -3,11 +3,11 @@ import { nearest } from '../base/syntax/nearest.ts'
 import { commandTable } from './command-table.ts'
 import { columns } from './columns.ts'
 import { renderHelp } from './help.ts'
-import { Refusal } from './refusal.ts'
-import type { World } from './world.ts'
+import { CliError } from './cli-error.ts'
+import type { CliEnvironment } from './environment.ts'
 
 /** Exit codes are Consul's: 0 done, 1 failed or misused, 2 nothing matched, 127 no such command. */
-export async function runCommandLine(typed: readonly string[], world: World): Promise<number> {
+export async function runCommandLine(typed: readonly string[], world: CliEnvironment): Promise<number> {
   const argv = translate(typed, world)
   const name = findCommand(argv)
   if (name === undefined) return overview(argv, world)
@@ -18,14 +18,14 @@ export async function runCommandLine(typed: readonly string[], world: World): Pr
     if (command) world.print(renderHelp(`${world.program} ${name}`, command.help))
     return 0
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error
+    if (!(error instanceof CliError)) throw error
     world.complain(error.message)
     return error.exitCode
   }
 }
 
 /** Consul's aliases of commands, as the commands that they stand for. */
-function translate(argv: readonly string[], { environment }: World): readonly string[] {
+function translate(argv: readonly string[], { environment }: CliEnvironment): readonly string[] {
   const [first = '', ...rest] = argv
   const { COMP_LINE: line, COMP_POINT: point } = environment
   // Shells set these variables to request completions.
@@ -43,7 +43,7 @@ function findCommand(argv: readonly string[]): string | undefined {
 }
 
 /** Prints help for a group of commands or for all, and errors for unknown names. */
-function overview(argv: readonly string[], world: World): number {
+function overview(argv: readonly string[], world: CliEnvironment): number {
   const names = Object.keys(commandTable)
   const group = argv.slice(0, groupLength(argv, names))
   const below = names.filter((name) => name.startsWith(group.map((word) => `${word} `).join('')))

@@ -1,11 +1,11 @@
 import type { System } from '../base/system/system.ts'
-import type { World } from './world.ts'
+import type { CliEnvironment } from './environment.ts'
 
 /** Gives commands the same signals on every system. */
 export function signalsOf(
   source: Pick<NodeJS.EventEmitter, 'on' | 'once'>,
   { stopSignals }: Pick<System, 'stopSignals'>,
-): Pick<World, 'nextStop' | 'onSignal'> {
+): Pick<CliEnvironment, 'nextStop' | 'onSignal'> {
   return {
     nextStop: () =>
       new Promise((resolve) => {

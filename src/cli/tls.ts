@@ -3,7 +3,7 @@ import type { FlagTable, FlagValues } from '../config/flags.ts'
 import { readAuthorities, readPair, UnusableFile } from '../config/tls-files.ts'
 import type { ClientTls } from '../api/client/client.ts'
 import { trusting } from '../base/net/trust.ts'
-import { Refusal } from './refusal.ts'
+import { CliError } from './cli-error.ts'
 
 export const tlsFlags = {
   'ca-file': {
@@ -35,7 +35,7 @@ export const tlsFlags = {
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** Throws a `Refusal` for a file that cannot be used. */
+/** Throws a `CliError` for a file that cannot be used. */
 export function tlsOf(flags: FlagValues<typeof tlsFlags>, environment: Environment): ClientTls {
   const caFile = flags['ca-file'] || environment['CONSUL_CACERT']
   const caPath = flags['ca-path'] || environment['CONSUL_CAPATH']
@@ -44,7 +44,7 @@ export function tlsOf(flags: FlagValues<typeof tlsFlags>, environment: Environme
   const servername = flags['tls-server-name'] || environment['CONSUL_TLS_SERVER_NAME']
   if (!cert !== !key) {
     const [given, missing] = cert ? ['certificate', '-client-key'] : ['key', '-client-cert']
-    throw new Refusal(
+    throw new CliError(
       `Error loading TLS files: there is a client ${given} without its counterpart; add ${missing}`,
     )
   }
@@ -64,7 +64,7 @@ function attempt<T>(run: () => T): T {
   try {
     return run()
   } catch (error) {
-    if (error instanceof UnusableFile) throw new Refusal(`Error loading TLS files: ${error.message}`)
+    if (error instanceof UnusableFile) throw new CliError(`Error loading TLS files: ${error.message}`)
     throw error
   }
 }

@@ -1,10 +1,10 @@
 import type { ApiResponse } from '../api/client/client.ts'
 import { printable } from '../base/syntax/printable.ts'
 import { warningsHeader, warningsIn } from '../base/warnings-header.ts'
-import type { World } from './world.ts'
+import type { CliEnvironment } from './environment.ts'
 
 /** Shows the warnings of a successful write on standard error. */
-export function printWarnings(world: World, { headers }: ApiResponse): void {
+export function printWarnings(world: CliEnvironment, { headers }: ApiResponse): void {
   for (const warning of warningsIn(headers[warningsHeader.toLowerCase()]))
     world.complain(`Warning: ${printable(warning)}`)
 }

@@ -1,5 +1,5 @@
 export { answerWith } from './answer.ts'
-export type { Authenticity } from './entrance.ts'
+export type { Authenticity } from './acceptor.ts'
 export { methodsOf } from './methods/index.ts'
 export type { Methods } from './methods/method.ts'
 export { ConsulPort } from './port.ts'

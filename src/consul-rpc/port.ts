@@ -12,7 +12,7 @@ import { serverOptions } from '../rpc/incoming/server-options.ts'
 import { answerWith } from './answer.ts'
 import { Calls, type Answer } from './calls.ts'
 import { withCertificates, type CertificateIssuer } from './certificates/answers.ts'
-import { Entrance, type EntranceParts } from './entrance.ts'
+import { ConnectionAcceptor, type EntranceParts } from './acceptor.ts'
 import { consulLimits, type ConsulLimits } from './limits.ts'
 import type { Methods } from './methods/method.ts'
 import { relay } from './relay.ts'
@@ -51,7 +51,7 @@ export class ConsulPort implements OtherProtocol {
   readonly #parts: ConsulPortParts
   readonly #limits: ConsulLimits
   readonly #answers: StoppableAnswers
-  readonly #entrance: Entrance
+  readonly #entrance: ConnectionAcceptor
   readonly #admitGrpc: (socket: Socket) => void
   readonly #arriving = new MemoryPool('incoming')
   readonly #room: { streams: number }
@@ -74,7 +74,7 @@ export class ConsulPort implements OtherProtocol {
     addUnaryMethods(this.grpc, parts.handler)
     const answer = answerWith(parts.methods, parts.handler, parts.log)
     this.#answers = new StoppableAnswers(parts.issuer ? withCertificates(parts.issuer, answer) : answer)
-    this.#entrance = new Entrance({ ...parts, admit: (socket, type) => this.#admit(socket, type) })
+    this.#entrance = new ConnectionAcceptor({ ...parts, admit: (socket, type) => this.#admit(socket, type) })
     const injector = this.grpc.createConnectionInjector(plainServer())
     this.#admitGrpc = (socket) => injector.injectConnection(isTlsSocket(socket) ? relay(socket) : socket)
   }

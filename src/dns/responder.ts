@@ -7,7 +7,7 @@ import type { Meter, Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
 import { withTimeout } from '../base/timeout.ts'
 import { resolveExternalNames } from './answer/external-names.ts'
-import { chooseOne, type Answer, type Sought } from './answer/answer.ts'
+import { chooseOne, type Answer, type QueriedName } from './answer/answer.ts'
 import { AnswerCache } from './answer-cache.ts'
 import { callerOf } from './caller.ts'
 import { Composer } from './answer/composer.ts'
@@ -22,7 +22,7 @@ import { Recursor } from './sockets/recursor.ts'
 import type { DnsConfig } from '../config/dns.ts'
 
 /** Learns who asked for what. It runs for every such query, so it must be fast. */
-export type DnsObserver = (sought: Sought, sender: string, nowMs: number) => void
+export type DnsObserver = (sought: QueriedName, sender: string, nowMs: number) => void
 
 export interface ResponderParts {
   readonly observer?: DnsObserver | undefined

@@ -31,7 +31,7 @@ export interface AgentLog extends Logger, LogFeed {
 
 /** Writes lines of at least `level`. Followers may choose other levels. */
 export function openLog({ levels: first, json, isColored, write, copies }: LogSettings): AgentLog {
-  const outlets = new Outlets()
+  const outlets = new LogSinks()
   let ends: (() => void)[] = []
   const setLevels = (levels: LogLevels): void => {
     for (const end of ends) end()
@@ -62,20 +62,20 @@ const asksForRank = { [Symbol.for('pino.metadata')]: true }
 const { values: ranks } = pino.levels
 const { debug = 20, info = 30, warn = 40, error = 50 } = ranks
 
-interface Outlet {
+interface LogSink {
   readonly rank: number
   readonly areaRanks: ReadonlyMap<string, number>
   readonly take: TakeLine
 }
 
 /** All readers of the log. */
-class Outlets {
+class LogSinks {
   /** The lowest rank that any reader needs. */
   rankMin = Infinity
-  readonly #outlets = new Set<Outlet>()
+  readonly #outlets = new Set<LogSink>()
 
   add({ level, areaLevels = {}, json }: LogOptions & Partial<LogLevels>, take: TakeLine): () => void {
-    const outlet: Outlet = {
+    const outlet: LogSink = {
       rank: ranks[level] as number,
       areaRanks: new Map(Object.entries(areaLevels).map(([area, own]) => [area, ranks[own] as number])),
       take: json ? take : (line, lineLevel) => take(asConsul(line), lineLevel),
@@ -107,9 +107,9 @@ const areaOf = (line: string): string => /"@module":"([^"]*)"/.exec(line)?.[1] ?
 
 class PinoLog implements Logger, LogFeed {
   readonly #pino: Pino
-  readonly #outlets: Outlets
+  readonly #outlets: LogSinks
 
-  constructor(logger: Pino, outlets: Outlets) {
+  constructor(logger: Pino, outlets: LogSinks) {
     this.#pino = logger
     this.#outlets = outlets
   }

@@ -13,12 +13,12 @@ import { failure } from '../base/failure.ts'
 import { looksLikeUtf16 } from '../base/text.ts'
 
 /**
- * Converts a parsed JSON value to our type. `at` is its path, such as `Service.Port`, for the `Refusal` that strict
+ * Converts a parsed JSON value to our type. `at` is its path, such as `Service.Port`, for the `DecodeError` that strict
  * mode throws. Without it, the mode is lenient.
  */
 export type Reader<T> = (value: unknown, at?: string) => T
 
-class Refusal extends Error {}
+class DecodeError extends Error {}
 
 /**
  * Reads the first value of a body in strict mode and ignores the rest. Throws `api.bad-request` with a message that
@@ -38,7 +38,7 @@ export function decodeBody<T>(
 /** The same without limits, for configuration files and stored data, which must stay usable. */
 export function decodeTrusted<T>(body: Buffer, read: Reader<T>, trouble: string): T {
   return refusing(trouble, () => {
-    if (looksLikeUtf16(body)) throw new Refusal('this is UTF-16 text; send UTF-8')
+    if (looksLikeUtf16(body)) throw new DecodeError('this is UTF-16 text; send UTF-8')
     const json = body.toString()
     return read(parse(json.startsWith('\uFEFF') ? json.slice(1) : json), '')
   })
@@ -49,7 +49,7 @@ export function refusing<T>(trouble: string, read: () => T): T {
   try {
     return read()
   } catch (error) {
-    if (!(error instanceof Refusal || error instanceof SyntaxError)) throw error
+    if (!(error instanceof DecodeError || error instanceof SyntaxError)) throw error
     throw failure('api.bad-request', { reason: `${trouble}: ${error.message}` })
   }
 }
@@ -91,7 +91,7 @@ export const duration: Reader<number> = (value, at) => {
   const ms = typeof value === 'string' && value !== '' ? parseDurationMs(value) : undefined
   if (ms !== undefined || !value || at === undefined) return ms ?? 0
   // Clients look for the words "invalid duration".
-  throw new Refusal(`${at}: invalid duration: expected one such as "10s", got ${shown(value)}`)
+  throw new DecodeError(`${at}: invalid duration: expected one such as "10s", got ${shown(value)}`)
 }
 
 /** The first one stands for an absent value. */
@@ -118,20 +118,22 @@ export const ignored: Reader<undefined> = () => undefined
  */
 export const onlyDefault: Reader<undefined> = (value, at) => {
   if (!value || value === 'default' || at === undefined) return undefined
-  throw new Refusal(`${at} is not supported by this version: there is only "default"; got ${shown(value)}`)
+  throw new DecodeError(
+    `${at} is not supported by this version: there is only "default"; got ${shown(value)}`,
+  )
 }
 
 /** For features of Consul that this version lacks. Rejects values that are not empty. */
 export const unsupported: Reader<undefined> = (value, at) => {
   if (at === undefined || isVoid(value)) return undefined
-  throw new Refusal(`${at} is not supported by this version; got ${shown(value)}`)
+  throw new DecodeError(`${at} is not supported by this version; got ${shown(value)}`)
 }
 
 /** For old fields that Consul now rejects. `remedy`: what to write instead. */
 export function replaced(remedy: string): Reader<undefined> {
   return (value, at) => {
     if (value === undefined || at === undefined) return undefined
-    throw new Refusal(`json: unknown field ${JSON.stringify(at.split('.').at(-1))}; ${remedy}`)
+    throw new DecodeError(`json: unknown field ${JSON.stringify(at.split('.').at(-1))}; ${remedy}`)
   }
 }
 
@@ -160,7 +162,7 @@ export function dictionary<T>(item: Reader<T>): Reader<Readonly<Record<string, T
   return (value, at) => {
     if (!isObject(value)) return orAbsent(value, at, { zero: undefined, kind: 'an object' })
     const problem = at !== undefined && problemOfKeys(value)
-    if (problem) throw new Refusal(`${at}: ${problem}`)
+    if (problem) throw new DecodeError(`${at}: ${problem}`)
     const read: Record<string, T> = {}
     for (const key of Object.keys(value)) read[key] = item(value[key], within(at, key))
     return read
@@ -175,7 +177,7 @@ export function optional<T>(read: Reader<T>): Reader<T | undefined> {
 export function single<T>(read: Reader<T>, several: string): Reader<T | undefined> {
   return (value, at) => {
     if (Array.isArray(value) && at !== undefined)
-      throw new Refusal(`${at}: expected one, got a list; a list goes into ${several}`)
+      throw new DecodeError(`${at}: expected one, got a list; a list goes into ${several}`)
     return optional(read)(value, at)
   }
 }
@@ -214,7 +216,8 @@ export function object<S extends Shape>(shape: S, rules: ObjectRules = {}): Read
     for (const [key, entry] of Object.entries(members)) {
       const name = names.get(key) ?? names.get(fold(key))
       if (name !== undefined) known.push([name, entry])
-      else if (rules.unknown !== 'ignored') throw new Refusal(`json: unknown field ${JSON.stringify(key)}`)
+      else if (rules.unknown !== 'ignored')
+        throw new DecodeError(`json: unknown field ${JSON.stringify(key)}`)
     }
     const given = Object.fromEntries(known)
     return Object.keys(given).length === known.length ? given : mergeMembers(known)
@@ -258,7 +261,7 @@ function orAbsent<T>(
   { zero, kind }: { readonly zero: T; readonly kind: string },
 ): T {
   if (value === undefined || value === null || at === undefined) return zero
-  throw new Refusal(`${at || 'the body'}: expected ${kind}, got ${shown(value)}`)
+  throw new DecodeError(`${at || 'the body'}: expected ${kind}, got ${shown(value)}`)
 }
 
 function isObject(value: unknown): value is Members {
@@ -286,7 +289,7 @@ function parse(body: string): unknown {
 
 /** The end of the object or list at the start of the text. */
 function firstValueEnd(body: string): number {
-  if (body.trim() === '') throw new Refusal('EOF')
+  if (body.trim() === '') throw new DecodeError('EOF')
   if (!/^\s*[[{]/.test(body)) return body.length
   let depth = 0
   // An unterminated string extends to the end of the body. Otherwise, each quote in it would be tried as the start of
@@ -296,5 +299,5 @@ function firstValueEnd(body: string): number {
     else if (token === '}' || token === ']') depth--
     if (depth === 0) return index + 1
   }
-  throw new Refusal('unexpected EOF')
+  throw new DecodeError('unexpected EOF')
 }

@@ -13,7 +13,7 @@ import {
   type ClassifiedHandler,
   type ClassifiedRequest,
 } from '../ports/route.ts'
-import type { Cluster } from '../agent/membership/namesakes.ts'
+import type { Cluster } from '../agent/membership/duplicate-datacenters.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
 import type { Reachability } from './reachability.ts'
 

@@ -14,7 +14,7 @@ import { SnapshotReader } from './snapshot/snapshot-reader.ts'
 import { filler } from './snapshot/snapshot-restore.ts'
 import { writeSnapshot } from './snapshot/snapshot-writer.ts'
 import { Tables } from './tables/tables.ts'
-import { crowdingOf } from './usage/crowding.ts'
+import { crowdingOf } from './usage/node-limit.ts'
 import { growthOf, sweepStepsMax } from './usage/growth.ts'
 import { Watchers } from './watchers.ts'
 

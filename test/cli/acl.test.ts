@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { RecordedAgent, runWith } from './fake-world.ts'
+import { RecordedAgent, runWith } from './fake-environment.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-acl-'))
 afterAll(() => rmSync(folder, { recursive: true }))

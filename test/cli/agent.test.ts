@@ -6,8 +6,8 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { failure } from '../../src/base/failure.ts'
 import type { RunningAgent } from '../../src/boot.ts'
-import type { World } from '../../src/cli/world.ts'
-import { runWith } from './fake-world.ts'
+import type { CliEnvironment } from '../../src/cli/environment.ts'
+import { runWith } from './fake-environment.ts'
 
 type Signal = 'SIGINT' | 'SIGTERM'
 
@@ -25,7 +25,7 @@ beforeEach(() => {
 })
 
 const forever = new Promise<never>(() => {})
-const nextStop: World['nextStop'] = () => new Promise((resolve) => void waiting.push(resolve))
+const nextStop: CliEnvironment['nextStop'] = () => new Promise((resolve) => void waiting.push(resolve))
 
 /** As the system does it: in a turn of its own, to all who wait. */
 function raise(signal: Signal): void {
@@ -37,7 +37,7 @@ function raise(signal: Signal): void {
 /** Runs an agent that gets `signal` once it is up. */
 function run(argv: readonly string[], signal: Signal | undefined, changes: Partial<RunningAgent> = {}) {
   const note = (what: string) => async () => void notes.push(what)
-  const startAgent: World['startAgent'] = async () => {
+  const startAgent: CliEnvironment['startAgent'] = async () => {
     if (signal) raise(signal)
     return {
       leave: note('leave'),
@@ -74,7 +74,7 @@ describe('a signal', () => {
       ended: forever,
       isLeaving: () => false,
     }
-    const onSignal: World['onSignal'] = (name, handle) => {
+    const onSignal: CliEnvironment['onSignal'] = (name, handle) => {
       if (name === 'SIGUSR2') setImmediate(handle)
     }
     expect((await runWith(client(), { startAgent: async () => agent, onSignal })).code).toBe(1)
@@ -155,7 +155,7 @@ test('with -log-json every line has the keys of Consul, from the first', async (
 })
 
 test('log_sublevels gives single areas a level of their own', async () => {
-  const startAgent: World['startAgent'] = async (_, log) => {
+  const startAgent: CliEnvironment['startAgent'] = async (_, log) => {
     for (const area of ['raft', 'gossip']) log.child({ area }).debug(`a detail of ${area}`)
     const never = (): Promise<never> => forever
     return { leave: never, stop: never, reconfigure: never, isLeaving: () => true, ended: Promise.resolve() }
@@ -169,7 +169,7 @@ test('log_sublevels gives single areas a level of their own', async () => {
 test('the pid file is there while the agent runs', async () => {
   const file = join(folder, 'pid')
   let seen = ''
-  const startAgent: World['startAgent'] = async () => {
+  const startAgent: CliEnvironment['startAgent'] = async () => {
     const never = (): Promise<never> => forever
     const running = { leave: never, stop: never, reconfigure: never, isLeaving: () => true }
     return Object.defineProperty(running as unknown as RunningAgent, 'ended', {

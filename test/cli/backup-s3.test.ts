@@ -9,7 +9,7 @@ import { startListener, type Listener } from '../../src/api/index.ts'
 import { storeOf } from '../../src/cli/backup/agent-flags.ts'
 import { bucketUrl } from '../../src/cli/backup/s3-client.ts'
 import { registryWorld } from '../support/api-world.ts'
-import { runWith } from './fake-world.ts'
+import { runWith } from './fake-environment.ts'
 import { routes } from '../support/routes.ts'
 
 const host = '127.0.15.4'

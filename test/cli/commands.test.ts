@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { RecordedAgent, runWith, type Answers } from './fake-world.ts'
+import { RecordedAgent, runWith, type Answers } from './fake-environment.ts'
 
 const id = '55a061af-9a6d-9747-2c0a-19e778904ade'
 const serverTags = { role: 'consul', build: '1.22.0:abc', vsn: '2', dc: 'dc1', segment: '' }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { findProgram } from '../support/find-program.ts'
-import { runWith } from './fake-world.ts'
+import { runWith } from './fake-environment.ts'
 
 let home: string
 beforeEach(() => (home = mkdtempSync(join(tmpdir(), 'proconsul-home-'))))

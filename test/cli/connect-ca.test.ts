@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { aServer } from '../base/http/servers.ts'
-import { runWith } from './fake-world.ts'
+import { runWith } from './fake-environment.ts'
 
 test('set-config names the place of broken JSON, and does not quote the key', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-ca-'))

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { envoyArguments } from '../../src/cli/commands/connect/envoy/launch.ts'
 import { statsTags } from '../../src/cli/commands/connect/envoy/stats-tags.ts'
-import { RecordedAgent, runWith, type Answers } from './fake-world.ts'
+import { RecordedAgent, runWith, type Answers } from './fake-environment.ts'
 
 const sidecar = (Config = {}) => ({
   Kind: 'connect-proxy',

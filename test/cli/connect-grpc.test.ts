@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { writeCertificateFiles } from '../../src/features/mesh/grpc/certificate-files.ts'
 import { leafWith, rootsWith } from '../features/mesh/envoy/states.ts'
-import { RecordedAgent, runWith } from './fake-world.ts'
+import { RecordedAgent, runWith } from './fake-environment.ts'
 
 async function connect(line: string, environment = {}) {
   const agent = new RecordedAgent({

@@ -6,9 +6,9 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { World } from '../../src/cli/world.ts'
+import type { CliEnvironment } from '../../src/cli/environment.ts'
 import { eventually } from '../support/eventually.ts'
-import { type Outcome, runWith } from './fake-world.ts'
+import { type Outcome, runWith } from './fake-environment.ts'
 
 const host = '127.0.15.2'
 const json: Readonly<Record<string, object>> = {
@@ -42,7 +42,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true })
 })
 
-function run(argv: readonly string[], changes: Partial<World> = {}): Promise<Outcome> {
+function run(argv: readonly string[], changes: Partial<CliEnvironment> = {}): Promise<Outcome> {
   const CONSUL_HTTP_ADDR = `${host}:${(server.address() as AddressInfo).port}`
   return runWith(argv, { environment: { CONSUL_HTTP_ADDR }, ...changes })
 }

@@ -1,6 +1,6 @@
 /** Texts and exit codes are Consul's. */
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { RecordedAgent, runWith } from './fake-world.ts'
+import { RecordedAgent, runWith } from './fake-environment.ts'
 
 const id = 'd6cb4aa5-44e4-89b4-920c-577a9ac59883'
 const at = (seconds: number): object => ({

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { OpensslAuthority } from '../support/openssl.ts'
-import { runWith } from './fake-world.ts'
+import { runWith } from './fake-environment.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-https-'))
 const authority = new OpensslAuthority(join(folder, 'ours'))

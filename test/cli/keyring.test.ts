@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { RecordedAgent, runWith } from './fake-world.ts'
+import { RecordedAgent, runWith } from './fake-environment.ts'
 
 const pool = { Segment: '', Keys: { newKey: 2, oldKey: 3 }, PrimaryKeys: { oldKey: 3 }, NumNodes: 3 }
 const pools = [

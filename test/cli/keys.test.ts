@@ -7,7 +7,7 @@ import { startListener, type Listener } from '../../src/api/http/listener.ts'
 import type { ApiConfig } from '../../src/config/config.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
-import { runWith } from './fake-world.ts'
+import { runWith } from './fake-environment.ts'
 import { routes } from '../support/routes.ts'
 
 let listener: Listener

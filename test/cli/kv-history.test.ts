@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startListener, type Listener } from '../../src/api/http/listener.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
-import { runWith } from './fake-world.ts'
+import { runWith } from './fake-environment.ts'
 import { routes } from '../support/routes.ts'
 
 let listener: Listener

@@ -9,11 +9,11 @@ import { systemClock } from '../../src/agent/system-clock.ts'
 import { AgentApi } from '../../src/cli/agent-api.ts'
 import { LockKeys } from '../../src/cli/lock/lock-keys.ts'
 import type { Program } from '../../src/cli/program.ts'
-import type { World } from '../../src/cli/world.ts'
+import type { CliEnvironment } from '../../src/cli/environment.ts'
 import { aCheck, aNode } from '../state/builders.ts'
 import { eventually } from '../support/eventually.ts'
 import { LocalRegistry } from '../support/local-registry.ts'
-import { RecordedAgent, runWith, type Outcome } from './fake-world.ts'
+import { RecordedAgent, runWith, type Outcome } from './fake-environment.ts'
 import { routes } from '../support/routes.ts'
 import { apiConfig } from '../support/api-config.ts'
 
@@ -64,7 +64,7 @@ class FakeProgram {
     this.#ended.resolve(fault)
   }
 
-  running(): ReturnType<World['startProgram']> {
+  running(): ReturnType<CliEnvironment['startProgram']> {
     const signal = (name: string): void => {
       this.signals.push(name)
       this.end(`signal: ${name}`)
@@ -82,7 +82,7 @@ interface Started {
 
 const started: Started[] = []
 
-function start(args: string, changes: Partial<World> = {}): Started {
+function start(args: string, changes: Partial<CliEnvironment> = {}): Started {
   const { host, port } = listener.address as { host: string; port: number }
   const programs: FakeProgram[] = []
   const outcome = runWith(['lock', ...args.split(' ')], {
@@ -237,7 +237,7 @@ test('a request to stop ends the program and frees the lock at once', async () =
 })
 
 /** Signals that this process would get. */
-function aTerminal(): { readonly onSignal: World['onSignal']; raise(name: string): void } {
+function aTerminal(): { readonly onSignal: CliEnvironment['onSignal']; raise(name: string): void } {
   const heard = new Map<string, () => void>()
   return {
     onSignal: (name, run) => void heard.set(name, run),

@@ -1,6 +1,6 @@
 /** What commands say when they cannot steer another node, or meet an agent of Consul. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { RecordedAgent, runWith } from './fake-world.ts'
+import { RecordedAgent, runWith } from './fake-environment.ts'
 
 const agent = new RecordedAgent({
   'GET /v1/health/node/nope?dc=dc2&consistent': [200, []],

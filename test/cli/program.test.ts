@@ -16,7 +16,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readAtStart } from '../../src/base/application-variables.ts'
 import { commandTable } from '../../src/cli/command-table.ts'
-import { runWith } from './fake-world.ts'
+import { runWith } from './fake-environment.ts'
 
 const run = promisify(execFile)
 const program = join(import.meta.dirname, '../../bin/proconsul')

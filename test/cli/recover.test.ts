@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { failure } from '../../src/base/failure.ts'
-import type { Remains, World } from '../../src/cli/world.ts'
-import { runWith } from './fake-world.ts'
+import type { RaftData, CliEnvironment } from '../../src/cli/environment.ts'
+import { runWith } from './fake-environment.ts'
 
 const group = ['a', 'b', 'c'].map((id, number) => ({ id, address: `10.0.0.${number + 1}:8300`, voter: true }))
-const remains = (id: string, more: Partial<Remains> = {}): Remains => ({
+const remains = (id: string, more: Partial<RaftData> = {}): RaftData => ({
   dataDir: `/${id}`,
   id,
   lastIndex: 42,
@@ -15,9 +15,9 @@ const remains = (id: string, more: Partial<Remains> = {}): Remains => ({
 })
 
 /** Runs the command where these servers left their data. */
-async function recover(line: string, left: readonly Remains[]) {
+async function recover(line: string, left: readonly RaftData[]) {
   const written: string[] = []
-  const recovery: World['recovery'] = {
+  const recovery: CliEnvironment['recovery'] = {
     async read(dataDir) {
       const found = left.find((one) => one.dataDir === dataDir)
       if (found) return found

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import type { AgentConfig } from '../../src/config/config.ts'
-import type { World } from '../../src/cli/world.ts'
-import { runWith } from './fake-world.ts'
+import type { CliEnvironment } from '../../src/cli/environment.ts'
+import { runWith } from './fake-environment.ts'
 
 let folder: string
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'proconsul-reload-'))))
@@ -29,7 +29,7 @@ async function start(...flags: readonly string[]): Promise<Running> {
   const up = Promise.withResolvers<() => Promise<void>>()
   let notice: (config: AgentConfig) => void = () => {}
   let hangUp = (): void => {}
-  const startAgent: World['startAgent'] = async (config, log, reload) => {
+  const startAgent: CliEnvironment['startAgent'] = async (config, log, reload) => {
     configs.push(config)
     log.debug('a detail of the start')
     up.resolve(reload)

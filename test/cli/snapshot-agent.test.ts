@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest
 import { startListener, type Listener } from '../../src/api/index.ts'
 import { nameAt } from '../../src/cli/backup/store.ts'
 import { registryWorld } from '../support/api-world.ts'
-import { runWith, type Outcome } from './fake-world.ts'
+import { runWith, type Outcome } from './fake-environment.ts'
 import { routes } from '../support/routes.ts'
 
 let folder: string

@@ -13,7 +13,7 @@ import type { ApiReply } from '../../src/ports/request.ts'
 import { putEntry } from '../features/mesh/catalog/world.ts'
 import { aCheck, aNode, aService } from '../state/builders.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
-import { runWith, type Outcome } from './fake-world.ts'
+import { runWith, type Outcome } from './fake-environment.ts'
 import { routes } from '../support/routes.ts'
 
 let folder: string

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeEach, expect, test } from 'vitest'
 import { OpensslAuthority } from '../support/openssl.ts'
-import { runWith } from './fake-world.ts'
+import { runWith } from './fake-environment.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'proconsul-tls-'))
 afterAll(() => rmSync(root, { recursive: true }))

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { RecordedAgent, runWith } from './fake-world.ts'
+import { RecordedAgent, runWith } from './fake-environment.ts'
 
 const counts = (services: number, instances: number, proxies: number, nodes: number): object => ({
   Services: services,

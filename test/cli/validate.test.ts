@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { runWith } from './fake-world.ts'
+import { runWith } from './fake-environment.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-validate-'))
 afterAll(() => rmSync(folder, { recursive: true }))

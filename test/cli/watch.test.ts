@@ -1,8 +1,8 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
-import type { World } from '../../src/cli/world.ts'
-import { runWith } from './fake-world.ts'
+import type { CliEnvironment } from '../../src/cli/environment.ts'
+import { runWith } from './fake-environment.ts'
 
 test('a watch whose terminal closes while nothing runs ends', async () => {
   const waiting = Promise.withResolvers<void>()
@@ -13,7 +13,7 @@ test('a watch whose terminal closes while nothing runs ends', async () => {
   await new Promise<void>((resolve) => agent.listen(0, '127.0.15.1', resolve))
   try {
     const heard = new Map<string, () => void>()
-    const onSignal: World['onSignal'] = (name, run) => void heard.set(name, run)
+    const onSignal: CliEnvironment['onSignal'] = (name, run) => void heard.set(name, run)
     const CONSUL_HTTP_ADDR = `127.0.15.1:${(agent.address() as AddressInfo).port}`
     const outcome = runWith(['watch', '-type=key', '-key=x', 'cat'], {
       environment: { CONSUL_HTTP_ADDR },

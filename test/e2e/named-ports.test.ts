@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { Client } from '../../sdk/src/index.ts'
 import { startAgent } from '../../src/index.ts'
-import { runWith } from '../cli/fake-world.ts'
+import { runWith } from '../cli/fake-environment.ts'
 
 async function start(settings: Parameters<typeof startAgent>[0]) {
   const agent = await startAgent(settings, { log: () => {} })

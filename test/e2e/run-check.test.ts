@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { Client } from '../../sdk/src/index.ts'
 import { startAgent } from '../../src/index.ts'
-import { runWith } from '../cli/fake-world.ts'
+import { runWith } from '../cli/fake-environment.ts'
 
 test('a check runs on request, and the catalog has even its new output at once', async () => {
   let body = 'starting'

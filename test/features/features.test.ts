@@ -56,7 +56,7 @@ test('a client agent without proxies loads only the declarations of the service 
 test('a server without proxies loads nothing that serves them', () => {
   const entries = globSync('src/features/mesh/*/{server,tables}.ts', { cwd: root, exclude: ['**/xds/*'] })
   const loaded = ['src/boot-server.ts', ...entries].flatMap(loadedWith)
-  expect(loaded).toContain('src/features/mesh/ca/keeper.ts')
+  expect(loaded).toContain('src/features/mesh/ca/ca-manager.ts')
   const forProxies = /^src\/features\/mesh\/(watch|envoy|proxy|grpc|ca\/agent)\/|envoy-api/
   expect(loaded.filter((file) => forProxies.test(file))).toEqual([])
 })

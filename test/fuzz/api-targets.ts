@@ -19,7 +19,7 @@ import { checkJson, parseTemplate } from '../../src/features/notifications/templ
 import { exampleViews } from '../../src/features/notifications/view.ts'
 import type { ApiHandler } from '../../src/ports/request.ts'
 import { unlimited } from '../../src/base/budget.ts'
-import { compile, Unfit } from '../../src/api/filter/compile.ts'
+import { compile, FieldMismatch } from '../../src/api/filter/compile.ts'
 import { instanceFields } from '../../src/api/filter/fields.ts'
 import { parse, SyntaxFault } from '../../src/api/filter/parse.ts'
 import { QueryString } from '../../src/api/query-string.ts'
@@ -243,7 +243,11 @@ export const apiTargets: readonly Target[] = [
     name: 'filters',
     samples: bytesOf(expressions),
     open: () => (input) => {
-      refusing(() => compile(parse(input.toString()), instanceFields)(row, unlimited), SyntaxFault, Unfit)
+      refusing(
+        () => compile(parse(input.toString()), instanceFields)(row, unlimited),
+        SyntaxFault,
+        FieldMismatch,
+      )
     },
   },
   {

@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { LogFileConfig } from '../../src/config/log.ts'
 import { LogFile } from '../../src/log/log-file.ts'
-import { runWith } from '../cli/fake-world.ts'
+import { runWith } from '../cli/fake-environment.ts'
 
 let folder: string
 let nowMs: number

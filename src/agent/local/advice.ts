@@ -21,7 +21,7 @@ export function adviseOnService(log: Logger, service: ServiceData, before: Servi
 export function adviseOnChecks(
   log: Logger,
   definitions: readonly CheckDefinition[],
-  { asked, given, held }: Readonly<Record<'asked' | 'given', readonly HeldCheck[]>> & Held,
+  { asked, given, held }: Readonly<Record<'asked' | 'given', readonly HeldCheck[]>> & AdviceContext,
 ): void {
   for (const [at, { data }] of asked.entries()) {
     if (held.has(data.id)) continue
@@ -38,6 +38,6 @@ export function adviseOnChecks(
   }
 }
 
-interface Held {
+interface AdviceContext {
   readonly held: { has(checkId: string): boolean }
 }

@@ -5,7 +5,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { NodeCoordinate } from '../../state/records.ts'
 import { KnownDatacenters } from './known-datacenters.ts'
-import { Namesakes, type Cluster } from './namesakes.ts'
+import { DuplicateDatacenters, type Cluster } from './duplicate-datacenters.ts'
 import { serverOf, type ServerMember } from './tags.ts'
 
 interface DirectoryParts {
@@ -20,7 +20,7 @@ export class DatacenterDirectory {
   /** The datacenter of this agent. */
   readonly here: string
   #pool: GossipPool | undefined
-  #namesakes: Namesakes | undefined
+  #namesakes: DuplicateDatacenters | undefined
   #known: KnownDatacenters | undefined
   #servers: ReadonlyMap<string, readonly ServerMember[]> = new Map()
 
@@ -31,7 +31,7 @@ export class DatacenterDirectory {
   /** Before this call, and without a WAN pool, there is only this datacenter. */
   follow(parts: DirectoryParts): void {
     const { pool } = parts
-    const namesakes = new Namesakes(this.here, parts)
+    const namesakes = new DuplicateDatacenters(this.here, parts)
     const known = (this.#known = new KnownDatacenters(parts))
     const read = (): void => {
       const members = pool.members().filter(({ status }) => status !== 'left')

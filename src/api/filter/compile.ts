@@ -12,7 +12,7 @@ export type Test = (value: unknown, budget: Budget) => boolean
 const units = { comparison: 0.1, item: 0.02, member: 0.1, character: 0.003 } as const
 
 /** The expression is valid, but does not match the fields of the rows. */
-export class Unfit extends Error {}
+export class FieldMismatch extends Error {}
 
 const equality: readonly Operator[] = ['Equal', 'Not Equal']
 const membership: readonly Operator[] = ['In', 'Not In']
@@ -28,7 +28,7 @@ const fitting: Readonly<Record<Field['kind'], readonly Operator[]>> = {
   object: [],
 }
 
-/** Throws an `Unfit` with an error message that names the selector, or `limits.too-costly`. */
+/** Throws an `FieldMismatch` with an error message that names the selector, or `limits.too-costly`. */
 export function compile(expression: Expression, fields: Fields, compiling: Budget = unlimited): Test {
   if (expression.kind === 'comparison') return compileComparison(expression, fields, compiling)
   if (expression.kind === 'not') {
@@ -49,12 +49,12 @@ function compileComparison(comparison: Comparison, fields: Fields, compiling: Bu
   const way: Field[] = [{ kind: 'object', fields }]
   for (const [at, name] of selector.entries()) {
     const next = below(way.at(-1), name)
-    if (!next) throw new Unfit(`Selector ${shown(selector.slice(0, at + 1))} is not valid`)
+    if (!next) throw new FieldMismatch(`Selector ${shown(selector.slice(0, at + 1))} is not valid`)
     way.push(next)
   }
   const field = way.pop() as Field
   if (!fitting[field.kind].includes(operator)) {
-    throw new Unfit(`Invalid match operator "${operator}" for selector ${shown(selector)}`)
+    throw new FieldMismatch(`Invalid match operator "${operator}" for selector ${shown(selector)}`)
   }
   // Builds the test from the value outwards to the row.
   return way.reduceRight(
@@ -154,7 +154,7 @@ function coerced(value: string, field: Field, selector: readonly string[]): stri
       : ['ParseInt', parseInteger(value)]
   if (typeof result !== 'string') return result
   const quoted = JSON.stringify(value)
-  throw new Unfit(
+  throw new FieldMismatch(
     `Failed to coerce value ${quoted} for selector ${shown(selector)}: strconv.${name}: parsing ${quoted}: ${result}`,
   )
 }
@@ -181,7 +181,7 @@ function patternOf(text: string, budget: Budget): Pattern {
     return compilePattern(text, budget)
   } catch (error) {
     if (!isFailure(error, 'pattern.malformed')) throw error
-    throw new Unfit(`Failed to compile regular expression ${JSON.stringify(text)}: ${error.message}`)
+    throw new FieldMismatch(`Failed to compile regular expression ${JSON.stringify(text)}: ${error.message}`)
   }
 }
 

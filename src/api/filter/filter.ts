@@ -3,7 +3,7 @@ import { Budget, steppedUnitsMax } from '../../base/budget.ts'
 import { failure } from '../../base/failure.ts'
 import { processLocal } from '../../base/system/process-local.ts'
 import type { QueryString } from '../query-string.ts'
-import { compile, Unfit, type Test } from './compile.ts'
+import { compile, FieldMismatch, type Test } from './compile.ts'
 import type { Fields } from './fields.ts'
 import { parse, SyntaxFault } from './parse.ts'
 
@@ -87,7 +87,7 @@ function compileFilter(expression: string, fields: Fields): Compiled {
     const test = compile(parse(expression, budget), fields, budget)
     return { form: `filter ${JSON.stringify(expression)}`, test }
   } catch (error) {
-    if (!(error instanceof SyntaxFault || error instanceof Unfit)) throw error
+    if (!(error instanceof SyntaxFault || error instanceof FieldMismatch)) throw error
     throw failure('api.failed', {
       reason: `Failed to create boolean expression evaluator: ${error.message}`,
     })

@@ -53,7 +53,7 @@ async function authOf(secret: string, callers: Callers | undefined): Promise<Aut
   }
 }
 
-interface Circumstances {
+interface AuditContext {
   readonly id: string
   readonly auth: Auth
   readonly from: string
@@ -61,7 +61,7 @@ interface Circumstances {
 }
 
 /** The names are those of Consul. */
-function eventOf(request: Audited, status: number, about: Circumstances): object {
+function eventOf(request: Audited, status: number, about: AuditContext): object {
   return {
     event_type: 'audit',
     payload: {

@@ -9,7 +9,7 @@ import type { Caller } from '../../ports/request.ts'
 import type { Kind, PendingRequest } from './exchange.ts'
 
 /** The pending requests of a connection: nearly always one, and never many. */
-export class UnderWay {
+export class InFlightRequests {
   readonly requests: PendingRequest[] = []
   /** The response to the last request; undefined after it was sent. */
   lastAnswer: ServerResponse | undefined
@@ -34,7 +34,7 @@ export const closeDelayMs = 2_000
 
 export class Connections {
   readonly #clients: ClientConnections | undefined
-  readonly #underWay = new Map<Socket, UnderWay>()
+  readonly #underWay = new Map<Socket, InFlightRequests>()
 
   /** `clients` is undefined if the limits were applied before, as for HTTPS. */
   constructor(clients: ClientConnections | undefined) {
@@ -45,7 +45,7 @@ export class Connections {
   add(socket: Socket): void {
     const refusal = this.#clients && admit(socket, this.#clients)
     if (refusal) return refuse(socket, refusal)
-    const underWay = new UnderWay()
+    const underWay = new InFlightRequests()
     this.#underWay.set(socket, underWay)
     // A client that closed its sending side still receives quick responses. If it would have to wait, it has more
     // likely disconnected.
@@ -59,7 +59,7 @@ export class Connections {
   }
 
   /** Undefined for a connection that was rejected or has closed. */
-  requestsOn(socket: Socket): UnderWay | undefined {
+  requestsOn(socket: Socket): InFlightRequests | undefined {
     return this.#underWay.get(socket)
   }
 

@@ -5,7 +5,7 @@ import { Cancellation } from '../../base/cancellation.ts'
 import { failure, RegistryError } from '../../base/failure.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { errorReply } from '../replies.ts'
-import type { UnderWay } from './connections.ts'
+import type { InFlightRequests } from './connections.ts'
 import type { Exchange, Head, Kind, Sink } from './exchange.ts'
 import { endIfStalled } from './stalled.ts'
 
@@ -27,10 +27,10 @@ export class Http1Exchange implements Exchange {
   readonly caller: Socket
   readonly #response: ServerResponse
   /** On the same connection. */
-  readonly #underWay: UnderWay
+  readonly #underWay: InFlightRequests
   readonly #listener: ListenerState
 
-  constructor(response: ServerResponse, underWay: UnderWay, listener: ListenerState) {
+  constructor(response: ServerResponse, underWay: InFlightRequests, listener: ListenerState) {
     this.body = response.req
     this.caller = response.req.socket
     this.#response = underWay.lastAnswer = response

@@ -11,7 +11,7 @@ import { closeWith, Connections, offerFirst } from './connections.ts'
 import { headersTooLarge, usualRules, type HttpRules } from './http-rules.ts'
 import { Http1Exchange } from './http1.ts'
 import { Http2Connections } from './http2.ts'
-import { cannotListen, type Place } from './place.ts'
+import { cannotListen, type ListenAddress } from './listen-address.ts'
 import { Responder, type ListenerParts } from './responder.ts'
 import { clearSocketFile, giveRights } from './socket-file.ts'
 import { stalledMsMax } from './stalled.ts'
@@ -19,7 +19,7 @@ import { TlsFront, type TlsFrontParts } from './tls-front.ts'
 
 export type { ListenerParts }
 
-export type ListenerSettings = Place & ConnectionSettings
+export type ListenerSettings = ListenAddress & ConnectionSettings
 
 export interface ConnectionSettings {
   /** Larger bodies are rejected with status 413. */

@@ -39,7 +39,7 @@ interface ResponderSettings extends BodyLimits {
   readonly isFile: boolean
 }
 
-interface Asked {
+interface RequestContext {
   readonly exchange: Exchange
   readonly path: string
   /** Undefined for the web page. */
@@ -51,7 +51,7 @@ interface Asked {
   release?: Release | undefined
 }
 
-type Batch = { readonly asked: Asked; readonly reply: ApiReply }[]
+type Batch = { readonly asked: RequestContext; readonly reply: ApiReply }[]
 
 export class Responder {
   isStopping = false
@@ -87,7 +87,7 @@ export class Responder {
     const path = mark < 0 ? target : ownPart(target.slice(0, mark), target)
     const query = mark < 0 ? '' : target.slice(mark + 1)
     const route = isApiPath(path) ? this.#parts.routes.routeOf({ method, path }) : undefined
-    const asked: Asked = { exchange, path, route, query }
+    const asked: RequestContext = { exchange, path, route, query }
     const batch = (this.#batch ??= this.#newBatch())
     if (this.#parts.audit) asked.record = this.#parts.audit(auditedOf(asked))
     const noRoom = hold(asked)
@@ -120,7 +120,7 @@ export class Responder {
     return batch
   }
 
-  #send({ exchange, query, record, release }: Asked, reply: ApiReply): void {
+  #send({ exchange, query, record, release }: RequestContext, reply: ApiReply): void {
     const sending = sendReply(
       exchange,
       this.#headers ? { ...reply, headers: { ...this.#headers, ...reply.headers } } : reply,
@@ -137,7 +137,7 @@ export class Responder {
   }
 
   /** Rejections that do not depend on the endpoint. */
-  #refusal({ exchange: { method, caller }, path, route, query }: Asked): ApiReply | undefined {
+  #refusal({ exchange: { method, caller }, path, route, query }: RequestContext): ApiReply | undefined {
     try {
       const clean = cleanPath(path)
       // The page reads its own URLs, which contain names as they are. It may be at `/`, and `//v1/kv/a` is no view of it.
@@ -158,7 +158,7 @@ export class Responder {
     }
   }
 
-  #reply(asked: Asked): ApiReply | Promise<ApiReply> {
+  #reply(asked: RequestContext): ApiReply | Promise<ApiReply> {
     const { exchange, path, route, query } = asked
     if (!route) return uiReply(this.#parts.ui, path, this.#rules.uiPath)
     exchange.kind = route.isWrite
@@ -171,17 +171,17 @@ export class Responder {
     return obstacle ?? this.#handle(asked, route)
   }
 
-  #handle(asked: Asked, route: RouteFacts): Promise<ApiReply> {
+  #handle(asked: RequestContext, route: RouteFacts): Promise<ApiReply> {
     if (!route.isWrite) return this.#parts.handler(requestOf(asked, route, emptyReply.body))
     return route.isFile ? this.#handleFile(asked, route) : this.#handleBody(asked, route)
   }
 
-  async #handleBody(asked: Asked, route: RouteFacts): Promise<ApiReply> {
+  async #handleBody(asked: RequestContext, route: RouteFacts): Promise<ApiReply> {
     const body = await this.#bodies.read(asked.exchange)
     return Buffer.isBuffer(body) ? await this.#parts.handler(requestOf(asked, route, body)) : body
   }
 
-  async #handleFile(asked: Asked, route: RouteFacts): Promise<ApiReply> {
+  async #handleFile(asked: RequestContext, route: RouteFacts): Promise<ApiReply> {
     const file = incomingFile(asked.exchange)
     const answer = await this.#parts.handler({ ...requestOf(asked, route, emptyReply.body), stream: file })
     const reply = repliedTo(file, answer)
@@ -192,7 +192,7 @@ export class Responder {
 }
 
 /** Counts a long address and long headers until the response has left. Returns the refusal if too many are in progress. */
-function hold({ exchange, path, query }: Asked): ApiReply | undefined {
+function hold({ exchange, path, query }: RequestContext): ApiReply | undefined {
   const held = holdRequest(
     path.length + parsedFactor * query.length + exchange.headBytes,
     exchange.extraBytes,
@@ -206,7 +206,7 @@ function hold({ exchange, path, query }: Asked): ApiReply | undefined {
 }
 
 /** Reserves before the reply waits for its batch or the compressor. Returns the refusal instead if there is no room. */
-function withinMemory(asked: Asked, reply: ApiReply): ApiReply {
+function withinMemory(asked: RequestContext, reply: ApiReply): ApiReply {
   const { exchange } = asked
   const held = holdUnread(exchange, reply.stream && isStreamedText(reply) ? reply.stream : reply.body)
   if (!(held instanceof Error)) {
@@ -219,7 +219,7 @@ function withinMemory(asked: Asked, reply: ApiReply): ApiReply {
 }
 
 function requestOf(
-  { exchange, path, query: sent }: Asked,
+  { exchange, path, query: sent }: RequestContext,
   route: RouteFacts,
   body: Buffer,
 ): ClassifiedRequest {
@@ -272,7 +272,7 @@ function auditedOf({
   exchange: { method, headers, caller },
   path,
   query: sent,
-}: Asked): Parameters<Audit>[0] {
+}: RequestContext): Parameters<Audit>[0] {
   const { token, query } = takeToken(sent, headers)
   return { method, path, query, headers: { [tokenHeader]: token }, caller }
 }

@@ -46,12 +46,12 @@ export interface EncodedAnswer {
   readonly isPartial?: boolean
 }
 
-interface Coming {
+interface InFlightAnswer {
   readonly index: number
   readonly answer: Promise<EncodedAnswer>
 }
 
-interface Kept extends EncodedAnswer {
+interface CachedAnswer extends EncodedAnswer {
   readonly body: Buffer
   /** Used since the last eviction. */
   used: boolean
@@ -67,9 +67,9 @@ export class Answers implements Cache {
   readonly #bytesMax: number
   readonly #state: Pick<StateReader, 'restores'>
   #restores = 0
-  readonly #kept = new Map<string, Kept>()
+  readonly #kept = new Map<string, CachedAnswer>()
   /** Long answers that are being encoded. */
-  readonly #coming = new Map<string, Coming>()
+  readonly #coming = new Map<string, InFlightAnswer>()
 
   constructor(settings: { readonly bytesMax: number }, state: Pick<StateReader, 'restores'>) {
     this.#bytesMax = settings.bytesMax
@@ -204,21 +204,21 @@ export class Answers implements Cache {
     }
   }
 
-  #forget(key: string, kept: Kept): void {
+  #forget(key: string, kept: CachedAnswer): void {
     this.#kept.delete(key)
     this.counters.bytes -= sizeOf(key, kept)
   }
 }
 
 /** The memory that it occupies. */
-const sizeOf = (key: string, { body }: Kept): number => key.length + body.buffer.byteLength
+const sizeOf = (key: string, { body }: CachedAnswer): number => key.length + body.buffer.byteLength
 
 /** Remembered with each answer. */
 const viewersMax = 10_000
 
 const isByRow = (visible: object): boolean => 'isShown' in visible
 
-const isKept = (answer: EncodedAnswer): answer is Kept => 'wholeFor' in answer
+const isKept = (answer: EncodedAnswer): answer is CachedAnswer => 'wholeFor' in answer
 
 /** Encodes the rows of a long list that the caller may see. */
 async function encodePart<T>(

@@ -18,7 +18,7 @@ import type { Rights } from '../rights.ts'
 import { runSteps } from '../../base/steps.ts'
 import { doneReply, encodedReply } from '../replies.ts'
 
-export interface Resident {
+export interface AddressOwner {
   readonly kind: 'node' | 'service'
   readonly name: string
 }
@@ -45,7 +45,7 @@ export interface RegistryContext extends ReadContext {
   /** `allow` while access control is disabled. */
   readonly defaultPolicy: 'allow' | 'deny'
   /** The node or service with this IP address, given as hexadecimal digits; undefined if there is none. */
-  readonly residentAt: (address: string) => Resident | undefined
+  readonly residentAt: (address: string) => AddressOwner | undefined
 }
 
 /** Answers a read of the state, in the requested consistency mode, and for blocking queries after a change. */

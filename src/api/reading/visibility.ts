@@ -79,11 +79,11 @@ export const visibleSession: Visibility<SessionRecord | undefined> = {
 }
 
 /** A node with its services and checks, without the services that the caller may not see, and their checks. */
-interface Place extends NodeWithServices {
+interface NodeWithChecks extends NodeWithServices {
   readonly checks?: readonly CheckRecord[]
 }
 
-function visiblePlace<T extends Place>(place: T, authorizer: Authorizer): T | undefined {
+function visiblePlace<T extends NodeWithChecks>(place: T, authorizer: Authorizer): T | undefined {
   if (!seesNode(authorizer, place.node.name)) return undefined
   const services = place.services.filter(({ name }) => seesService(authorizer, name))
   const checks = place.checks?.filter(({ serviceName }) => seesService(authorizer, serviceName))
@@ -92,14 +92,14 @@ function visiblePlace<T extends Place>(place: T, authorizer: Authorizer): T | un
   return isWhole ? place : { ...place, services, ...(checks && { checks }) }
 }
 
-export function visibleOnNode<T extends Place>(): Visibility<T | undefined> {
+export function visibleOnNode<T extends NodeWithChecks>(): Visibility<T | undefined> {
   return {
     isOpenTo: seesCatalog,
     partFor: (place, authorizer) => place && visiblePlace(place, authorizer),
   }
 }
 
-export function visibleOnNodes<T extends Place>(): Visibility<readonly T[]> {
+export function visibleOnNodes<T extends NodeWithChecks>(): Visibility<readonly T[]> {
   return {
     isOpenTo: seesCatalog,
     async partFor(places, authorizer) {

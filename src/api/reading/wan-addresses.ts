@@ -2,14 +2,14 @@
 import { buffer } from 'node:stream/consumers'
 import { isStreamedText, replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'
-import { elsewhere } from '../elsewhere.ts'
+import { elsewhere } from '../remote-datacenter.ts'
 
-interface Place {
+interface TaggedAddress {
   readonly Address: string
   readonly Port?: number
 }
 
-type Tagged = Readonly<Record<string, string | Place>> | null | undefined
+type Tagged = Readonly<Record<string, string | TaggedAddress>> | null | undefined
 
 /** Wraps a handler to translate the addresses. `here` is the datacenter of this agent. */
 export function withWanAddresses(handler: ClassifiedHandler, here: string): ClassifiedHandler {
@@ -65,6 +65,6 @@ function reachable(value: unknown): unknown {
 }
 
 /** Tagged addresses of nodes are strings, those of services are objects. */
-function placeOf(tagged: string | Place | undefined): Partial<Place> {
+function placeOf(tagged: string | TaggedAddress | undefined): Partial<TaggedAddress> {
   return typeof tagged === 'string' ? { Address: tagged } : (tagged ?? {})
 }

@@ -163,7 +163,7 @@ function visibleServices(state: StateReader): Visibility<Services> {
 }
 
 /** The state caches the instances of each service until they change. */
-function* putTogether(services: Iterable<Asked>): Generator<unknown> {
+function* putTogether(services: Iterable<InstancesQuery>): Generator<unknown> {
   for (const { instances } of services) {
     yield* instances.prepare?.() ?? []
     instances.run()
@@ -171,7 +171,7 @@ function* putTogether(services: Iterable<Asked>): Generator<unknown> {
   }
 }
 
-interface Asked {
+interface InstancesQuery {
   readonly name: string
   readonly tags: readonly string[]
   readonly instances: Query<readonly ServiceInstance[]>

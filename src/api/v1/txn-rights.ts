@@ -28,7 +28,7 @@ export function refusedOperations(
   })
 }
 
-interface Asked {
+interface OperationContext {
   readonly operation: Operation
   /** They take effect before it. */
   readonly earlier: readonly Operation[]
@@ -38,7 +38,11 @@ const keyReads = new Set(['get', 'get-tree', 'get-or-empty'])
 /** Their outcome reveals something about the key. */
 const keyComparisons = new Set(['check-index', 'check-session'])
 
-function requireOperation(rights: Rights, state: StateReader, { operation, earlier }: Asked): void {
+function requireOperation(
+  rights: Rights,
+  state: StateReader,
+  { operation, earlier }: OperationContext,
+): void {
   const { verb } = operation
   if (operation.on === 'key') {
     const { key } = operation

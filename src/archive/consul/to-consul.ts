@@ -74,7 +74,7 @@ function* convert(
   minor: number,
 ): Generator<Buffer, Notes> {
   const notes: Notes = { losses: {}, needs: {} }
-  const lose: Lose = (what) => countLoss(notes.losses, what)
+  const lose: ReportOmission = (what) => countLoss(notes.losses, what)
   let writer = new Writer(chunkBytes)
   const write: Write = (type, value) => {
     if (type !== undefined) writer.byte(type)
@@ -97,7 +97,7 @@ function* convert(
 
 /** Receives the header without a type, then records. */
 type Write = (type: number | undefined, value: Value) => void
-type Lose = (what: string) => void
+type ReportOmission = (what: string) => void
 
 function writeDeclared(
   { table, mark }: TableKind,
@@ -121,7 +121,7 @@ function writeDeclared(
 function recordWriter(
   datacenter: string,
   write: Write,
-  lose: Lose,
+  lose: ReportOmission,
 ): EveryKind<((body: never) => void) | undefined> {
   /** Everything on a node follows it, and repeats its fields in Consul. */
   let host: Fields = {}

@@ -28,7 +28,7 @@ export interface LineTarget {
   readonly onFailure: (error: Error) => void
 }
 
-export interface LogTrouble {
+export interface LogFailure {
   readonly name: string
   readonly reason: string
 }
@@ -78,7 +78,7 @@ export class LineWriter {
     }
   }
 
-  trouble(): LogTrouble | undefined {
+  trouble(): LogFailure | undefined {
     const { name } = this.#target
     const nowMs = performance.now()
     if (this.#writing && nowMs > this.#writingSinceMs + stalledMs) {
@@ -133,7 +133,7 @@ export class LineWriter {
 }
 
 /** The logs of this process that are losing lines, or waiting for their disk. */
-export function logTroubles(): LogTrouble[] {
+export function logTroubles(): LogFailure[] {
   return [...unsettled].flatMap((writer) => writer.trouble() ?? [])
 }
 

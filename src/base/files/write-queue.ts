@@ -14,7 +14,7 @@ export const writeRetryMs = 1_000
 /** A failure that is not repeated counts as current for this long. */
 const troubleMs = 5 * writeRetryMs
 
-export interface WriteTrouble {
+export interface WriteFailure {
   readonly kind: 'stalled' | 'full' | 'failing'
   readonly path: string
   readonly reason: string
@@ -24,9 +24,9 @@ export class WriteQueue {
   readonly #threads = new ThreadShare(1 / 4)
   readonly #stalledMs: number
   /** The writes that have been running for too long. */
-  readonly #stalled = new Set<WriteTrouble>()
+  readonly #stalled = new Set<WriteFailure>()
   readonly #waiters = new Set<(error: Error) => void>()
-  #failure: { readonly trouble: WriteTrouble; readonly atMs: number } | undefined
+  #failure: { readonly trouble: WriteFailure; readonly atMs: number } | undefined
 
   constructor(stalledMs: number = usualStalledMs) {
     this.#stalledMs = stalledMs
@@ -57,7 +57,7 @@ export class WriteQueue {
   }
 
   /** Undefined while writes succeed. */
-  trouble(): WriteTrouble | undefined {
+  trouble(): WriteFailure | undefined {
     const [stalled] = this.#stalled
     const failure = this.#failure
     return stalled ?? (failure && performance.now() < failure.atMs + troubleMs ? failure.trouble : undefined)
@@ -65,7 +65,7 @@ export class WriteQueue {
 
   async #watch<T>(path: string, write: () => Promise<T>): Promise<T> {
     const reason = `the disk has not finished a write for ${this.#stalledMs / 1_000} s`
-    const stall: WriteTrouble = { kind: 'stalled', path, reason }
+    const stall: WriteFailure = { kind: 'stalled', path, reason }
     let isRunning = true
     // After a pause of the whole process, results that have arrived are read first.
     const timer = setTimeout(() => setImmediate(() => isRunning && this.#stall(stall)), this.#stalledMs)
@@ -84,7 +84,7 @@ export class WriteQueue {
     }
   }
 
-  #stall(stall: WriteTrouble): void {
+  #stall(stall: WriteFailure): void {
     this.#stalled.add(stall)
     const error = this.#stallError()
     this.#threads.rejectWaiting(error)
@@ -93,7 +93,7 @@ export class WriteQueue {
   }
 
   #stallError(): Error {
-    const [{ path, reason }] = [...this.#stalled] as [WriteTrouble]
+    const [{ path, reason }] = [...this.#stalled] as [WriteFailure]
     return Object.assign(new Error(`${reason} (${path}); check the disk`), { code: 'ETIMEDOUT' })
   }
 }

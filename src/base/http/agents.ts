@@ -16,7 +16,7 @@ export interface DialSettings {
   readonly dialLookup?: Lookup | undefined
 }
 
-type Wanted = RequestOptions & DialSettings
+type ConnectOptions = RequestOptions & DialSettings
 type Connected = (error: Error | null, socket?: Duplex) => void
 
 /** With `proxy`, each connection is a tunnel. Node.js has its own, but those cannot be aborted while the proxy does not respond. */
@@ -27,7 +27,7 @@ export async function createAgent(protocol: string, options: AgentOptions, proxy
   const secure = tls && new tls.HttpsAgent({ ...options, maxCachedSessions: 0 })
   const agent = secure ?? new Agent(options)
   const startTls = secure?.createConnection.bind(secure)
-  const over = (transport: Duplex, wanted: Wanted): Duplex => {
+  const over = (transport: Duplex, wanted: ConnectOptions): Duplex => {
     if (!startTls) return transport
     try {
       const socket = startTls({ ...wanted, socket: transport } as RequestOptions) as Duplex
@@ -38,7 +38,7 @@ export async function createAgent(protocol: string, options: AgentOptions, proxy
       throw error
     }
   }
-  agent.createConnection = (wanted: Wanted, connected?: unknown) => {
+  agent.createConnection = (wanted: ConnectOptions, connected?: unknown) => {
     if (!proxy && nameIn(wanted as Destination) === undefined)
       return over(connectAddress(wanted as Destination), wanted)
     open(wanted, proxy)
@@ -49,7 +49,7 @@ export async function createAgent(protocol: string, options: AgentOptions, proxy
   return agent
 }
 
-function open(wanted: Wanted, proxy: Proxy | undefined): Promise<Duplex> {
+function open(wanted: ConnectOptions, proxy: Proxy | undefined): Promise<Duplex> {
   const { dialSignal: signal, dialLookup: lookup } = wanted
   if (!proxy) return dial(wanted as Destination, { signal, lookup })
   const target = { host: wanted.host ?? '', port: Number(wanted.port) }

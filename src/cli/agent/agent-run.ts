@@ -7,11 +7,11 @@ import type { Logger } from '../../base/logger.ts'
 import { RegistryError, isFailure } from '../../base/failure.ts'
 import { isDiskFull } from '../../base/files/write-queue.ts'
 import type { AgentLog } from '../../log/log.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import type { Reloader } from './reloader.ts'
 import { notifyReady } from './service-manager.ts'
 import type { RunningAgent } from '../../boot.ts'
-import type { World } from '../world.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 /** Time for an agent to leave the cluster before it is stopped anyway. */
 const shutdownTimeoutMs = 15_000
@@ -29,7 +29,7 @@ export interface AgentRun {
  * Resolves with 0 after leaving the cluster, and with 1 after stopping without leaving. Service managers expect these
  * codes of Consul.
  */
-export async function runAgent(run: AgentRun, world: World): Promise<number> {
+export async function runAgent(run: AgentRun, world: CliEnvironment): Promise<number> {
   const { config, log, reloader } = run
   world.onSignal('SIGHUP', reloader.reloadSoon)
   const restart = new Promise<'SIGUSR2'>((resolve) => world.onSignal('SIGUSR2', () => resolve('SIGUSR2')))
@@ -62,7 +62,7 @@ async function writePid(file: string, agent: RunningAgent, log: Logger): Promise
   } catch (error) {
     if (isDiskFull(error)) return log.warn('could not write pid_file; free some disk space', { file, error })
     await Promise.race([agent.stop(), wait(shutdownTimeoutMs)])
-    throw new Refusal(`==> Could not write pid_file: ${(error as Error).message}`)
+    throw new CliError(`==> Could not write pid_file: ${(error as Error).message}`)
   }
 }
 
@@ -74,7 +74,7 @@ interface Running extends AgentRun {
 async function untilStopped(
   agent: RunningAgent,
   { config, log, restart }: Running,
-  world: World,
+  world: CliEnvironment,
 ): Promise<number> {
   const signal = await Promise.race([agent.ended, world.nextStop(), restart]).catch(
     async (error: unknown) => {
@@ -121,10 +121,10 @@ async function end(
 }
 
 function explain(error: unknown): unknown {
-  if (error instanceof RegistryError) return new Refusal(`==> ${error.message}`)
+  if (error instanceof RegistryError) return new CliError(`==> ${error.message}`)
   const { syscall, message } = error as NodeJS.ErrnoException
   // The system's message names the file and the problem.
   return syscall === undefined
     ? error
-    : new Refusal(`==> the agent cannot access one of its files: ${message}`)
+    : new CliError(`==> the agent cannot access one of its files: ${message}`)
 }

@@ -1,6 +1,6 @@
 /** The flags of the snapshot agent, with Consul's names. */
 import type { FlagTable, FlagValues } from '../../config/flags.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { encryptionFlags } from './encryption.ts'
 import { folderStore } from './folder-store.ts'
 import type { BackupStore } from './store.ts'
@@ -97,7 +97,7 @@ export const storeFlags = {
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** Throws a `Refusal` if settings are missing. */
+/** Throws a `CliError` if settings are missing. */
 export async function storeOf(
   flags: FlagValues<typeof storeFlags>,
   environment: Environment,
@@ -107,7 +107,7 @@ export async function storeOf(
   const endpoint = flags['aws-s3-endpoint'] || environment['AWS_S3_ENDPOINT'] || undefined
   const region =
     flags['aws-s3-region'] || environment['AWS_REGION'] || (endpoint === undefined ? undefined : 'us-east-1')
-  if (region === undefined) throw new Refusal('-aws-s3-bucket: the region is missing; add -aws-s3-region')
+  if (region === undefined) throw new CliError('-aws-s3-bucket: the region is missing; add -aws-s3-region')
   const keys = keysOf(flags, environment)
   // Other commands do not need these libraries.
   const { s3Store } = await import('./s3-store.ts')
@@ -129,7 +129,7 @@ function keysOf(flags: FlagValues<typeof storeFlags>, environment: Environment):
   const id = flags['aws-access-key-id'] || environment['AWS_ACCESS_KEY_ID']
   const secret = flags['aws-secret-access-key'] || environment['AWS_SECRET_ACCESS_KEY']
   if (!id !== !secret) {
-    throw new Refusal(
+    throw new CliError(
       '-aws-s3-bucket: half of the access key is missing; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
     )
   }
@@ -141,6 +141,6 @@ function encryptionHeaders(flags: FlagValues<typeof storeFlags>): Readonly<Recor
   const { 'aws-s3-enable-kms': usesKms, 'aws-s3-kms-key': key } = flags
   const header = 'X-Amz-Server-Side-Encryption'
   if (usesKms) return { [header]: 'aws:kms', ...(key && { [`${header}-Aws-Kms-Key-Id`]: key }) }
-  if (key) throw new Refusal(`-aws-s3-kms-key=${key}: add -aws-s3-enable-kms`)
+  if (key) throw new CliError(`-aws-s3-kms-key=${key}: add -aws-s3-enable-kms`)
   return flags['aws-s3-server-side-encryption'] ? { [header]: 'AES256' } : {}
 }

@@ -3,7 +3,7 @@ import type { Node } from '../../../sdk/src/index.ts'
 import type { AgentApi } from '../agent-api.ts'
 import type { Finding } from '../../archive/finding.ts'
 import { printable } from '../../base/syntax/printable.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 export interface Instance {
   readonly id: string
@@ -28,7 +28,7 @@ export async function listClusterServices(api: AgentApi): Promise<readonly Insta
     await Promise.all(Array.from({ length: requestsMax }, readNodes))
     return found
   } catch (error) {
-    if (error instanceof Refusal) return undefined
+    if (error instanceof CliError) return undefined
     throw error
   }
 }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { isObject } from '../../config/values.ts'
 import { parseMerging } from '../../base/syntax/members.ts'
 import { decodeText, parseJson } from '../../base/text.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 /** Settings below `snapshot_agent`, and their flags. `undefined`: has no effect. */
 const settings: Readonly<Record<string, string | undefined>> = {
@@ -43,10 +43,10 @@ const settings: Readonly<Record<string, string | undefined>> = {
   'aws_storage.s3_kms_key': 'aws-s3-kms-key',
 }
 
-/** Throws a `Refusal` for a file that cannot be used. Empty values are defaults, as in Consul. */
+/** Throws a `CliError` for a file that cannot be used. Empty values are defaults, as in Consul. */
 export function flagsIn(file: string): readonly string[] {
   const complain = (reason: string): never => {
-    throw new Refusal(`-config-file=${file}: ${reason}`)
+    throw new CliError(`-config-file=${file}: ${reason}`)
   }
   const found: string[] = []
   const take = (value: unknown, path: string): void => {

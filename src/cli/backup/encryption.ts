@@ -1,7 +1,7 @@
 /** The key of encrypted backups, as commands take it. */
 import { keyInFile } from '../../archive/encryption.ts'
 import type { FlagTable } from '../../config/flags.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 export const encryptionFlags = {
   'encryption-key-file': {
@@ -11,11 +11,11 @@ export const encryptionFlags = {
   },
 } as const satisfies FlagTable
 
-/** The text of a key file. Throws a `Refusal` if it cannot be used. */
+/** The text of a key file. Throws a `CliError` if it cannot be used. */
 export function readKeyFile(path: string): string {
   try {
     return keyInFile(path)
   } catch (error) {
-    throw new Refusal(`-encryption-key-file=${path}: ${(error as Error).message}`)
+    throw new CliError(`-encryption-key-file=${path}: ${(error as Error).message}`)
   }
 }

@@ -1,7 +1,7 @@
 /** Metrics of a snapshot agent, in the format of Prometheus. */
 import { createServer, type Server } from 'node:http'
 import { promHeading, promSample } from '../../base/prometheus.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import type { BackupStatus } from './status.ts'
 
 interface BackupMetric {
@@ -59,11 +59,11 @@ export interface MetricsAddress {
   readonly port: number
 }
 
-/** `127.0.0.1:9107`, `[::1]:9107` or `:9107`. Throws a `Refusal` for anything else. */
+/** `127.0.0.1:9107`, `[::1]:9107` or `:9107`. Throws a `CliError` for anything else. */
 export function parseMetricsAddress(text: string): MetricsAddress {
   const [, inBrackets, plain, port] = /^(?:\[([\da-fA-F:.]+)\]|([^:]*)):(\d{1,5})$/.exec(text) ?? []
   if (port === undefined || Number(port) > 65_535) {
-    throw new Refusal(`-metrics-addr=${text}: expected an address and a port such as 127.0.0.1:9107`)
+    throw new CliError(`-metrics-addr=${text}: expected an address and a port such as 127.0.0.1:9107`)
   }
   return { host: inBrackets || plain || '0.0.0.0', port: Number(port) }
 }
@@ -75,7 +75,7 @@ export async function serveMetrics({ host, port }: MetricsAddress, render: () =>
     response.end(isFound ? render() : 'The metrics are at /metrics\n')
   })
   await new Promise<void>((resolve, reject) => {
-    server.once('error', ({ message }) => reject(new Refusal(`-metrics-addr: ${message}`)))
+    server.once('error', ({ message }) => reject(new CliError(`-metrics-addr: ${message}`)))
     server.listen(port, host, resolve)
   })
   return server

@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream'
 import { readable, type Bytes } from '../../archive/encryption.ts'
 import type { FlagValues } from '../../config/flags.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { readKeyFile, type encryptionFlags } from './encryption.ts'
 
-/** Decrypts a snapshot file if it is encrypted. Throws a `Refusal` if the key is missing or wrong. */
+/** Decrypts a snapshot file if it is encrypted. Throws a `CliError` if the key is missing or wrong. */
 export async function decrypted(
   file: Readable,
   { 'encryption-key-file': keyFile }: FlagValues<typeof encryptionFlags>,
@@ -13,6 +13,6 @@ export async function decrypted(
   try {
     return Readable.fromWeb(await readable(Readable.toWeb(file) as Bytes, key))
   } catch (error) {
-    throw new Refusal(`Error opening snapshot file: ${(error as Error).message}`)
+    throw new CliError(`Error opening snapshot file: ${(error as Error).message}`)
   }
 }

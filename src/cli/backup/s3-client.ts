@@ -7,7 +7,7 @@ import { noAnswer, StatusError, type CloudWorld } from '../../agent/discovery/as
 import { credentialsFor } from '../../agent/discovery/aws-credentials.ts'
 import { publicEndpointOf, signed, type AwsCredentials } from '../../agent/discovery/aws-request.ts'
 import { HttpClient, readBody } from '../../base/http/client.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 export interface BucketSettings {
   readonly bucket: string
@@ -58,15 +58,15 @@ const encode = (text: string): string =>
     (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`,
   )
 
-/** Ends with a slash. Throws a `Refusal` if the settings are invalid. */
+/** Ends with a slash. Throws a `CliError` if the settings are invalid. */
 export function bucketUrl({ bucket, region, endpoint, pathStyle }: Omit<BucketSettings, 'keys'>): string {
   if (!/^\w[\w.-]*$/.test(bucket)) {
-    throw new Refusal(`-aws-s3-bucket=${bucket}: expected only the name of a bucket, such as backups`)
+    throw new CliError(`-aws-s3-bucket=${bucket}: expected only the name of a bucket, such as backups`)
   }
   const text = endpoint ?? publicEndpointOf('s3', region)
   const url = URL.parse(text.includes('://') ? text : `https://${text}`)
   if (!url || !/^https?:$/.test(url.protocol)) {
-    throw new Refusal(`-aws-s3-endpoint=${text}: expected a URL such as https://s3.example.org`)
+    throw new CliError(`-aws-s3-endpoint=${text}: expected a URL such as https://s3.example.org`)
   }
   const path = url.pathname.replace(/\/$/, '')
   // A wildcard certificate covers one label, so not a name with dots.

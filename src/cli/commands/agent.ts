@@ -10,10 +10,10 @@ import { banner } from '../agent/banner.ts'
 import type { Command } from '../command.ts'
 import { LogFile } from '../../log/log-file.ts'
 import { openLog, type TakeLine } from '../../log/log.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { Reloader } from '../agent/reloader.ts'
 import { openSyslog } from '../../log/syslog.ts'
-import type { World } from '../world.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 export const agent: Command = {
   help: {
@@ -57,9 +57,9 @@ export const agent: Command = {
 }
 
 /** One line for each problem, formatted like Consul's. */
-function refuse(problems: readonly string[], { program }: World): Refusal {
+function refuse(problems: readonly string[], { program }: CliEnvironment): CliError {
   const lines = problems.map((problem) => `==> ${problem}`)
-  return new Refusal(
+  return new CliError(
     `${lines.join('\n')}\nThe agent was not started. For all flags, run: ${program} agent -help`,
   )
 }
@@ -68,19 +68,19 @@ function identify(config: AgentConfig): string {
   try {
     return settleNodeId(config)
   } catch (error) {
-    if (isFailure(error, 'agent.cannot-start')) throw new Refusal(`==> ${error.message}`)
+    if (isFailure(error, 'agent.cannot-start')) throw new CliError(`==> ${error.message}`)
     throw error
   }
 }
 
 /** A server that no longer knows how it voted starts once more with a new ID, unless the configuration sets one. */
-function renewingIdentity(config: AgentConfig, world: World): World {
-  const startAgent: World['startAgent'] = async (identified, log, reload) => {
+function renewingIdentity(config: AgentConfig, world: CliEnvironment): CliEnvironment {
+  const startAgent: CliEnvironment['startAgent'] = async (identified, log, reload) => {
     try {
       return await world.startAgent(identified, log, reload)
     } catch (error) {
       if (!isFailure(error, 'raft.identity-lost')) throw error
-      if (config.nodeId !== undefined) throw new Refusal(`==> ${error.message}; change or remove node_id`)
+      if (config.nodeId !== undefined) throw new CliError(`==> ${error.message}; change or remove node_id`)
       const nodeId = identify({ ...config, nodeId: crypto.randomUUID() })
       log.warn(error.message, { nodeId })
       return world.startAgent({ ...identified, nodeId }, log, reload)
@@ -89,20 +89,20 @@ function renewingIdentity(config: AgentConfig, world: World): World {
   return { ...world, startAgent }
 }
 
-function connectSyslog(facility: AgentConfig['syslog'], world: World): TakeLine[] {
+function connectSyslog(facility: AgentConfig['syslog'], world: CliEnvironment): TakeLine[] {
   if (facility === undefined) return []
   const onFailure = (reason: string): void =>
     world.complain(`==> enable_syslog: log lines are missing in syslog until it works again: ${reason}`)
   return [openSyslog({ facility, onFailure, nowMs: () => performance.now() })]
 }
 
-function openLogFile(config: AgentConfig['logFile'], world: World): TakeLine[] {
+function openLogFile(config: AgentConfig['logFile'], world: CliEnvironment): TakeLine[] {
   if (!config) return []
   const onFailure = ({ message }: Error): void =>
     world.complain(`==> log_file: log lines may be missing from now on: ${message}`)
   try {
     return [new LogFile(config, { wallNowMs: Date.now, onFailure }).write]
   } catch (error) {
-    throw new Refusal(`==> Failed to setup logging: ${(error as Error).message}; see -log-file`)
+    throw new CliError(`==> Failed to setup logging: ${(error as Error).message}; see -log-file`)
   }
 }

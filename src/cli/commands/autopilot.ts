@@ -4,7 +4,7 @@ import { exactText } from '../../base/syntax/exact-json.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { pairLines } from '../columns.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 const path = '/v1/operator/autopilot/configuration'
 
@@ -98,7 +98,7 @@ export const setConfig = agentCommand({
     const query = { cas: old.ModifyIndex }
     const { body } = await api.send('PUT', path, { query, body: exactText(settings) })
     if (body.toString().trim() !== 'true') {
-      throw new Refusal('Configuration could not be atomically updated, please try again')
+      throw new CliError('Configuration could not be atomically updated, please try again')
     }
     world.print('Configuration updated!\n')
   },
@@ -140,7 +140,7 @@ export const state = agentCommand({
   trouble: 'Error retrieving Autopilot state',
   async run({ flags: { format = 'pretty' }, api, world }) {
     if (format !== 'pretty' && format !== 'json') {
-      throw new Refusal(`Unknown format: ${format}; choose pretty or json`)
+      throw new CliError(`Unknown format: ${format}; choose pretty or json`)
     }
     const found = await api.get<State>('/v1/operator/autopilot/state')
     world.print(format === 'json' ? `${exactText(found, 4)}\n` : pretty(found))

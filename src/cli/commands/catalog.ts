@@ -3,7 +3,7 @@ import { compareKeys } from '../../base/order.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 type Texts = Readonly<Record<string, string>>
 
@@ -22,7 +22,7 @@ const metaQuery = (pairs: readonly string[] | undefined): string[] | undefined =
 
 /** `catalog nodes web` would otherwise print all nodes, not those of `web`. */
 function expectNone(args: readonly string[]): void {
-  if (args.length > 0) throw new Refusal(`Too many arguments (expected 0, got ${args.length})`)
+  if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
 }
 
 export const catalogNodes = agentCommand({

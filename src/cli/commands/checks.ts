@@ -1,6 +1,6 @@
 import type { CheckRun } from '../../../sdk/src/index.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 export const checksRun = agentCommand({
   purpose: 'Runs a health check of the agent now and prints the result; exits with 2 unless it passes.',
@@ -11,7 +11,7 @@ export const checksRun = agentCommand({
   async run({ args, api, world }) {
     const [id] = args
     if (!id || args.length > 1)
-      throw new Refusal(
+      throw new CliError(
         `Expected the ID of one check, such as service:web-1, but got ${args.length} arguments`,
       )
     const { body } = await api.send('PUT', `/v1/agent/check/run/${encodeURIComponent(id)}`)

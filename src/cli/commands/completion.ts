@@ -3,11 +3,11 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileS
 import { join } from 'node:path'
 import { commandTable } from '../command-table.ts'
 import type { Command, Help } from '../command.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 import { system } from '../../base/system/system.ts'
 
-type Run = (world: World, argv: readonly string[]) => void | Promise<void>
+type Run = (world: CliEnvironment, argv: readonly string[]) => void | Promise<void>
 
 function command(help: Omit<Help, 'flags'>, run: Run): Command {
   return {
@@ -93,13 +93,13 @@ function shellFiles(program: string): ShellFile[] {
   ]
 }
 
-/** Configures the shells of this user. Throws a `Refusal` if none of them is supported. */
-function installCompletion({ environment, program, print }: World): void {
-  if (system.unsupported.completion) throw new Refusal(system.unsupported.completion)
+/** Configures the shells of this user. Throws a `CliError` if none of them is supported. */
+function installCompletion({ environment, program, print }: CliEnvironment): void {
+  if (system.unsupported.completion) throw new CliError(system.unsupported.completion)
   const home = environment['HOME'] ?? '/'
   const used = shellFiles(program).filter(({ onlyIf }) => existsSync(join(home, onlyIf)))
   if (used.length === 0)
-    throw new Refusal(
+    throw new CliError(
       `No .bashrc, .zshrc or .config/fish in ${home}: create one of them, and run this command again`,
     )
   for (const { file, text, ownFile } of used) {
@@ -113,7 +113,7 @@ function installCompletion({ environment, program, print }: World): void {
   }
 }
 
-function uninstallCompletion({ environment, program, print }: World): void {
+function uninstallCompletion({ environment, program, print }: CliEnvironment): void {
   for (const { file, text, ownFile } of shellFiles(program)) {
     const path = join(environment['HOME'] ?? '/', file)
     if (!existsSync(path) || !readFileSync(path, 'utf8').includes(text)) continue

@@ -2,7 +2,7 @@ import type { Consumer } from '../../features/consumers/listing.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 export const catalogConsumers = agentCommand({
   purpose: 'Lists who has read a service or key in the last 24 hours, on any host.',
@@ -26,7 +26,7 @@ export const catalogConsumers = agentCommand({
       ...(key === undefined ? [] : [`key-consumers/${encodeURIComponent(key.replace(/^\//, ''))}`]),
       ...(missing ? ['missing-services'] : []),
     ]
-    if (paths.length !== 1) throw new Refusal('Give exactly one of these: a service, -key=KEY or -missing')
+    if (paths.length !== 1) throw new CliError('Give exactly one of these: a service, -key=KEY or -missing')
     const { body, headers } = await api.send('GET', `/v1/catalog/${paths[0]}`, { query: { filter } })
     const consumers = api.read<Consumer[]>(body)
     if (json) world.print(`${JSON.stringify(consumers, undefined, 2)}\n`)

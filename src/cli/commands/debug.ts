@@ -8,8 +8,8 @@ import { exactText } from '../../base/syntax/exact-json.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { packFolder } from '../pack-folder.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 /** Data that does not change during the capture, by the name of its file. */
 const facts: Readonly<Record<string, string>> = {
@@ -96,8 +96,8 @@ function captureOf(wanted: readonly string[] = everything): string[] {
   return [...new Set(names)]
 }
 
-function invalid(why: string): Refusal {
-  return new Refusal(`==> Capture validation failed: ${why}`)
+function invalid(why: string): CliError {
+  return new CliError(`==> Capture validation failed: ${why}`)
 }
 
 interface Span {
@@ -107,10 +107,10 @@ interface Span {
 
 class Capture {
   readonly #api: AgentApi
-  readonly #world: World
+  readonly #world: CliEnvironment
   readonly #folder: string
 
-  constructor(api: AgentApi, world: World, folder: string) {
+  constructor(api: AgentApi, world: CliEnvironment, folder: string) {
     this.#api = api
     this.#world = world
     this.#folder = folder
@@ -143,7 +143,7 @@ class Capture {
         await this.#note('metrics.json', '/v1/agent/metrics')
         this.#world.print(`==> Capture successful ${new Date().toISOString()} (${count})\n`)
       } catch (error) {
-        if (!(error instanceof Refusal)) throw error
+        if (!(error instanceof CliError)) throw error
         this.#world.complain(error.message)
       }
       await wait(intervalMs, undefined, { signal: over }).catch(() => {})

@@ -1,7 +1,7 @@
 import type { UserEvent } from '../../../sdk/src/index.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 export const event = agentCommand({
   purpose: 'Sends an event to all agents of a datacenter, or to some of them.',
@@ -19,8 +19,8 @@ export const event = agentCommand({
   },
   trouble: 'Error firing event',
   async run({ flags, args, api, world }) {
-    if (!flags.name) throw new Refusal('Event name must be specified')
-    if (args.length > 1) throw new Refusal('Too many command line arguments.')
+    if (!flags.name) throw new CliError('Event name must be specified')
+    if (args.length > 1) throw new CliError('Too many command line arguments.')
     const { body } = await api.send('PUT', `/v1/event/fire/${encodeURIComponent(flags.name)}`, {
       query: {
         node: flags.node || undefined,

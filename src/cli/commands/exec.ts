@@ -4,8 +4,8 @@ import { agentCommand } from '../command.ts'
 import { HeldSession } from '../lock/held-session.ts'
 import { LockKeys, type LockKey } from '../lock/lock-keys.ts'
 import { aborted, pause } from '../lock/pause.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 const ttlMs = 15_000
 const quietMsUsual = 2_000
@@ -38,8 +38,8 @@ export const exec = agentCommand({
   },
   trouble: 'Error querying Consul agent',
   async run({ flags, args, api, world }) {
-    if (args.length === 0) throw new Refusal('Must specify a command to execute')
-    if (flags.tag && !flags.service) throw new Refusal('Cannot provide tag filter without service filter.')
+    if (args.length === 0) throw new CliError('Must specify a command to execute')
+    if (flags.tag && !flags.service) throw new CliError('Cannot provide tag filter without service filter.')
     const { node, service, tag, prefix: Prefix = '_rexec', wait: quietMs = quietMsUsual } = flags
     const report = (step: string): void => {
       if (flags.verbose) world.print(`${step}\n`)
@@ -85,11 +85,11 @@ async function openSession(api: AgentApi, datacenter: string | undefined): Promi
   if (!datacenter || datacenter === here) return HeldSession.create(api, wish)
   const servers = await api.get<HealthEntry[]>('/v1/health/service/consul', { passing: true })
   const [server] = servers
-  if (!server) throw new Refusal(`Failed to create session: no healthy server in ${datacenter}`)
+  if (!server) throw new CliError(`Failed to create session: no healthy server in ${datacenter}`)
   return HeldSession.create(api, { ...wish, node: server.Node.Node })
 }
 
-async function taskOf(words: readonly string[], shell: boolean, world: World): Promise<object> {
+async function taskOf(words: readonly string[], shell: boolean, world: CliEnvironment): Promise<object> {
   if (words.length === 1 && words[0] === '-') return { Script: (await world.readInput()).toString('base64') }
   return shell ? { Command: words.join(' ') } : { Args: words }
 }
@@ -98,7 +98,7 @@ interface CollectorParts {
   readonly keys: LockKeys
   readonly folder: string
   readonly quietMs: number
-  readonly world: World
+  readonly world: CliEnvironment
   readonly verbose: boolean
 }
 

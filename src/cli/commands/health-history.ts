@@ -3,7 +3,7 @@ import type { EntryJson } from '../../features/history/json.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 const limitDefault = 100
 const outputLengthMax = 100
@@ -41,7 +41,7 @@ export const healthHistory = agentCommand({
   trouble: 'Error reading the history of health',
   async run({ flags, args, api, world }) {
     if (args.length > 0)
-      throw new Refusal(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)
+      throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)
     const { service, node, instance, since, until, filter, limit = limitDefault } = flags
     const entries = await api.get<EntryJson[]>('/v1/health/history', {
       service,

@@ -5,7 +5,7 @@ import { serviceStates } from '../../features/history/states.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { outputLine } from './health-history.ts'
 
 export const healthServices = agentCommand({
@@ -28,7 +28,7 @@ export const healthServices = agentCommand({
   trouble: 'Error reading the states of services',
   async run({ flags, args, api, world }) {
     if (args.length > 0)
-      throw new Refusal(`Too many arguments (expected 0, got ${args.length}); use -service`)
+      throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service`)
     const { service, failing, filter } = flags
     const rows = await api.get<TimelineJson[]>('/v1/health/timelines', {
       gone: true,
@@ -63,10 +63,10 @@ export const healthDismiss = agentCommand({
   async run({ args, api, world }) {
     const [name] = args
     if (!name || args.length > 1)
-      throw new Refusal(`Expected the name of one service, but got ${args.length} arguments`)
+      throw new CliError(`Expected the name of one service, but got ${args.length} arguments`)
     const { body } = await api.send('DELETE', `/v1/health/gone/${encodeURIComponent(name)}`)
     if (!api.read<boolean>(body))
-      throw new Refusal(
+      throw new CliError(
         `The service ${JSON.stringify(name)} is not gone; "proconsul health services" lists those that are`,
       )
     world.print(`Dismissed ${name}\n`)

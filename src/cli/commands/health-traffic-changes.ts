@@ -2,7 +2,7 @@ import type { TrafficChangeJson } from '../../features/history/traffic/record.ts
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { outputLine, periodFlags } from './health-history.ts'
 
 const limitDefault = 100
@@ -31,7 +31,7 @@ export const healthTrafficChanges = agentCommand({
   trouble: 'Error reading the changes of traffic',
   async run({ flags, args, api, world }) {
     if (args.length > 0)
-      throw new Refusal(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)
+      throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)
     const { service, node, since, until, filter, limit = limitDefault } = flags
     const query = { service, node, since, until, filter, limit }
     const changes = await api.get<TrafficChangeJson[]>('/v1/health/traffic-changes', query)

@@ -1,5 +1,5 @@
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 export const join = agentCommand({
   purpose: 'Makes the agent join the cluster of another agent.',
@@ -8,7 +8,7 @@ export const join = agentCommand({
   flags: { wan: { kind: 'boolean', help: 'Join a server of another datacenter' } },
   trouble: 'Error joining',
   async run({ flags, args, api, world }) {
-    if (args.length === 0) throw new Refusal('At least one address to join must be specified.')
+    if (args.length === 0) throw new CliError('At least one address to join must be specified.')
     let joined = 0
     for (const address of args) {
       try {
@@ -17,11 +17,11 @@ export const join = agentCommand({
         })
         joined++
       } catch (error) {
-        if (!(error instanceof Refusal)) throw error
+        if (!(error instanceof CliError)) throw error
         world.complain(error.message.replace(/^Error joining/, `Error joining address '${address}'`))
       }
     }
-    if (joined === 0) throw new Refusal('Failed to join any nodes.')
+    if (joined === 0) throw new CliError('Failed to join any nodes.')
     world.print(`Successfully joined cluster by contacting ${joined} nodes.\n`)
   },
 })

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { parseFlags } from '../../config/flags.ts'
 import type { Command } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 const keyBytes = 32
 
@@ -15,7 +15,7 @@ export const keygen: Command = {
   async run(argv, world) {
     const { help, problems } = parseFlags(argv, {})
     if (help) return 'help'
-    if (problems.length > 0) throw new Refusal(problems.join('\n'))
+    if (problems.length > 0) throw new CliError(problems.join('\n'))
     world.print(`${randomBytes(keyBytes).toString('base64')}\n`)
     return 0
   },

@@ -1,6 +1,6 @@
 import type { KeyringState } from '../../../sdk/src/index.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 const path = '/v1/operator/keyring'
 
@@ -46,7 +46,7 @@ export const keyring = agentCommand({
     const { list = false, 'list-primary': listPrimary = false } = flags
     const wanted = (['install', 'use', 'remove'] as const).filter((name) => flags[name] !== undefined)
     if (wanted.length + Number(list) + Number(listPrimary) !== 1)
-      throw new Refusal('Exactly one of -list, -list-primary, -install, -use and -remove is needed')
+      throw new CliError('Exactly one of -list, -list-primary, -install, -use and -remove is needed')
     const query = { 'relay-factor': flags['relay-factor'], 'local-only': flags['local-only'] && 'true' }
     const [change] = wanted
     if (change === undefined) {

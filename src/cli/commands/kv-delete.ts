@@ -2,7 +2,7 @@ import { keyPath } from '../../base/rules/key-path.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { withoutEmptyParts } from '../keys.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 export const kvDelete = agentCommand({
   purpose: 'Deletes a key, or all keys that begin with a prefix.',
@@ -19,21 +19,21 @@ export const kvDelete = agentCommand({
   },
   trouble: 'Error! Failed deleting key',
   async run({ flags, args, api, world }) {
-    if (args.length > 1) throw new Refusal(`Error! Too many arguments (expected 1, got ${args.length})`)
+    if (args.length > 1) throw new CliError(`Error! Too many arguments (expected 1, got ${args.length})`)
     const key = (args[0] ?? '').replace(/^\//, '')
-    if (key === '' && !flags.recurse) throw new Refusal('Error! Missing KEY argument')
-    if (flags.cas && flags.recurse) throw new Refusal('Cannot specify both -cas and -recurse!')
-    if (flags.cas && !flags['modify-index']) throw new Refusal('Must specify -modify-index with -cas!')
+    if (key === '' && !flags.recurse) throw new CliError('Error! Missing KEY argument')
+    if (flags.cas && flags.recurse) throw new CliError('Cannot specify both -cas and -recurse!')
+    if (flags.cas && !flags['modify-index']) throw new CliError('Must specify -modify-index with -cas!')
     const query = { recurse: flags.recurse, cas: flags.cas ? flags['modify-index'] : undefined }
     const path = `/v1/kv/${keyPath(key)}`
     const usual = withoutEmptyParts(key)
     if (usual !== key) {
       // Deleting a missing key succeeds, but this may be `a/b` with an extra slash.
       const { status } = await api.send('GET', path, { query: { keys: flags.recurse }, accept: 404 })
-      if (status === 404) throw new Refusal(`Error! No key exists at: ${key}; did you mean ${usual}?`)
+      if (status === 404) throw new CliError(`Error! No key exists at: ${key}; did you mean ${usual}?`)
     }
     const { body } = await api.send('DELETE', path, { query })
-    if (body.toString().trim() !== 'true') throw new Refusal(`Error! Did not delete key ${key}: CAS failed`)
+    if (body.toString().trim() !== 'true') throw new CliError(`Error! Did not delete key ${key}: CAS failed`)
     world.print(`Success! Deleted ${flags.recurse ? 'keys with prefix' : 'key'}: ${key}\n`)
   },
 })

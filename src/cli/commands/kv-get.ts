@@ -3,7 +3,7 @@ import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { findKeys } from '../keys.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 /** Commands read the flags exactly. */
 export type Pair = Omit<KeyRecord, 'Flags'> & { readonly Flags: number | bigint }
@@ -28,9 +28,9 @@ export const kvGet = agentCommand({
   },
   trouble,
   async run({ flags, args, api, world }) {
-    if (args.length > 1) throw new Refusal(`Too many arguments (expected 1, got ${args.length})`)
+    if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
     const key = (args[0] ?? '').replace(/^\//, '')
-    if (key === '' && !flags.keys && !flags.recurse) throw new Refusal('Error! Missing KEY argument')
+    if (key === '' && !flags.keys && !flags.recurse) throw new CliError('Error! Missing KEY argument')
     if (flags.keys) {
       world.print(await listKeys(api, key, flags.separator ?? '/'))
       return
@@ -38,7 +38,7 @@ export const kvGet = agentCommand({
     const pairs = await read(api, key, flags.recurse ?? false)
     if (pairs.length === 0 && !flags.recurse) {
       const remedy = key.endsWith('/') ? `; ${world.program} kv list ${key} prints the keys in it` : ''
-      throw new Refusal(`Error! No key exists at: ${key}${remedy}`)
+      throw new CliError(`Error! No key exists at: ${key}${remedy}`)
     }
     const valueOf = (pair: Pair): Buffer => (flags.base64 ? Buffer.from(pair.Value ?? '') : decode(pair))
     for (const [at, pair] of pairs.entries()) {
@@ -56,7 +56,7 @@ export const kvList = agentCommand({
   flags: clusterFlags,
   trouble,
   async run({ args, api, world }) {
-    if (args.length > 1) throw new Refusal(`Too many arguments (expected 1, got ${args.length})`)
+    if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
     world.print(await listKeys(api, (args[0] ?? '').replace(/^\//, ''), ''))
   },
 })

@@ -3,7 +3,7 @@ import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { withoutEmptyParts } from '../keys.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 interface Version {
   readonly ModifyIndex: number
@@ -30,10 +30,10 @@ export const kvHistory = agentCommand({
   trouble: 'Error querying Consul agent',
   async run({ flags, args, api, world }) {
     const given = (args[0] ?? '').replace(/^\//, '')
-    if (given === '') throw new Refusal('Error! Missing KEY argument')
-    if (args.length > 1) throw new Refusal(`Too many arguments (expected 1, got ${args.length})`)
+    if (given === '') throw new CliError('Error! Missing KEY argument')
+    if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
     if (flags.show !== undefined && flags.restore !== undefined) {
-      throw new Refusal('Error! Cannot use -show and -restore together')
+      throw new CliError('Error! Cannot use -show and -restore together')
     }
     const { key, versions } = await findVersions(api, given)
     const wanted = flags.restore ?? flags.show
@@ -41,10 +41,10 @@ export const kvHistory = agentCommand({
     const version = versions.find(({ ModifyIndex }) => ModifyIndex === wanted)
     if (!version) {
       const known = versions.map(({ ModifyIndex }) => ModifyIndex).join(', ')
-      throw new Refusal(`Error! ${key} has no version ${wanted}; known are ${known}`)
+      throw new CliError(`Error! ${key} has no version ${wanted}; known are ${known}`)
     }
     if (version.Deleted) {
-      throw new Refusal(`Error! Version ${wanted} is the deletion of ${key}; choose the one below it`)
+      throw new CliError(`Error! Version ${wanted} is the deletion of ${key}; choose the one below it`)
     }
     if (flags.restore === undefined) return world.print(Buffer.from(version.Value ?? '', 'base64'))
     await restore(api, key, { version, newest: versions[0] })
@@ -62,7 +62,7 @@ async function findVersions(
     const { status, body } = await api.send('GET', `/v1/kv/${keyPath(key)}`, call)
     if (status !== 404) return { key, versions: api.read<Version[]>(body) }
   }
-  throw new Refusal(`Error! Nothing is known about the key: ${given}`)
+  throw new CliError(`Error! Nothing is known about the key: ${given}`)
 }
 
 const header = ['Version', 'Written', 'Bytes', 'Value']
@@ -101,6 +101,6 @@ async function restore(
   const query = { cas: current?.ModifyIndex ?? 0, flags: String(version.Flags) }
   const write = { query, body: Buffer.from(version.Value ?? '', 'base64') }
   if (!isNewest || (await api.send('PUT', path, write)).body.toString().trim() !== 'true') {
-    throw new Refusal(`Error! Did not write to ${key}: someone else has just changed it`)
+    throw new CliError(`Error! Did not write to ${key}: someone else has just changed it`)
   }
 }

@@ -4,8 +4,8 @@ import { keyPath } from '../../base/rules/key-path.ts'
 import { decodeText } from '../../base/text.ts'
 import { clusterFlags, type Query } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 export const kvPut = agentCommand({
   purpose: 'Writes a value to a key.',
@@ -44,18 +44,18 @@ export const kvPut = agentCommand({
   trouble: 'Error! Failed writing data',
   async run({ flags, args, api, world }) {
     const [key = '', data] = args
-    if (key === '') throw new Refusal('Error! Missing KEY argument')
-    if (args.length > 2) throw new Refusal(`Error! Too many arguments (expected 1 or 2, got ${args.length})`)
+    if (key === '') throw new CliError('Error! Missing KEY argument')
+    if (args.length > 2) throw new CliError(`Error! Too many arguments (expected 1 or 2, got ${args.length})`)
     if (key.startsWith('/')) {
-      throw new Refusal(`Error! Failed writing data: Invalid key. Key must not begin with a '/': ${key}`)
+      throw new CliError(`Error! Failed writing data: Invalid key. Key must not begin with a '/': ${key}`)
     }
     if (flags.cas && flags['modify-index'] === undefined)
-      throw new Refusal('Must specify -modify-index with -cas!')
+      throw new CliError('Must specify -modify-index with -cas!')
     if ((flags.acquire || flags.release) && !flags.session) {
-      throw new Refusal('Error! Missing -session (required with -acquire and -release)')
+      throw new CliError('Error! Missing -session (required with -acquire and -release)')
     }
     if (flags.flags !== undefined && !/^\d+$/.test(flags.flags)) {
-      throw new Refusal(`-flags=${flags.flags}: expected a whole number such as 3`)
+      throw new CliError(`-flags=${flags.flags}: expected a whole number such as 3`)
     }
     const body = await readValue(data, world)
     const query = {
@@ -69,10 +69,10 @@ export const kvPut = agentCommand({
       body: flags.base64 ? decode(body) : body,
     })
     const done = reply.body.toString().trim() === 'true'
-    if (flags.cas && !done) throw new Refusal(`Error! Did not write to ${key}: CAS failed`)
-    if (flags.acquire && !done) throw new Refusal('Error! Did not acquire lock')
-    if (flags.release && !done) throw new Refusal('Error! Did not release lock')
-    if (!done) throw new Refusal(`Error! Did not write to ${key}`)
+    if (flags.cas && !done) throw new CliError(`Error! Did not write to ${key}: CAS failed`)
+    if (flags.acquire && !done) throw new CliError('Error! Did not acquire lock')
+    if (flags.release && !done) throw new CliError('Error! Did not release lock')
+    if (!done) throw new CliError(`Error! Did not write to ${key}`)
     const outcome = flags.acquire
       ? 'Lock acquired on'
       : flags.release
@@ -87,30 +87,30 @@ export function flagsAndExpiry(flags: string | undefined, expire: string | undef
 }
 
 /** The argument itself, the content of a `@FILE`, or standard input for `-`. */
-export async function readValue(data: string | undefined, world: World): Promise<Buffer> {
+export async function readValue(data: string | undefined, world: CliEnvironment): Promise<Buffer> {
   if (data === '-') return world.readInput()
   if (!data?.startsWith('@')) return Buffer.from(data ?? '')
   try {
     return readFileSync(data.slice(1))
   } catch (error) {
-    throw new Refusal(`Error! Failed to read file: ${(error as Error).message}`)
+    throw new CliError(`Error! Failed to read file: ${(error as Error).message}`)
   }
 }
 
 /** Like `readValue`, but for text. Editors on Windows add a byte-order mark, and PowerShell writes UTF-16. */
-export async function readText(data: string | undefined, world: World): Promise<string> {
+export async function readText(data: string | undefined, world: CliEnvironment): Promise<string> {
   const bytes = await readValue(data, world)
   try {
     return decodeText(bytes)
   } catch (error) {
-    throw new Refusal(`cannot use ${data === '-' ? 'the input' : data}: ${(error as Error).message}`)
+    throw new CliError(`cannot use ${data === '-' ? 'the input' : data}: ${(error as Error).message}`)
   }
 }
 
 function decode(text: Buffer): Buffer {
   const bytes = decodeBase64(text.toString())
   if (bytes) return bytes
-  throw new Refusal('Error! Cannot base 64 decode data; nothing was written')
+  throw new CliError('Error! Cannot base 64 decode data; nothing was written')
 }
 
 /** Undefined if it is not valid base64. */

@@ -10,7 +10,7 @@ import { clusterFlags, type AgentApi, type ApiCall } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { describeJsonError } from '../json-error.ts'
 import { findKeys } from '../keys.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { decodeBase64, flagsAndExpiry, readValue } from './kv-put.ts'
 import type { Pair } from './kv-get.ts'
 
@@ -29,7 +29,7 @@ export const kvExport = agentCommand({
   flags: clusterFlags,
   trouble: 'Error querying Consul agent',
   async run({ args, api, world }) {
-    if (args.length > 1) throw new Refusal(`Too many arguments (expected 1, got ${args.length})`)
+    if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
     const prefix = (args[0] ?? '').replace(/^\//, '')
     const found = await findKeys(api, prefix, { recurse: true })
     const pairs = found ? api.read<readonly Pair[]>(found) : []
@@ -56,8 +56,8 @@ export const kvImport = agentCommand({
   trouble,
   async run({ flags, args, api, world }) {
     const [data] = args
-    if (data === undefined) throw new Refusal('Error! Missing DATA argument')
-    if (args.length > 1) throw new Refusal(`Error! Too many arguments (expected 1, got ${args.length})`)
+    if (data === undefined) throw new CliError('Error! Missing DATA argument')
+    if (args.length > 1) throw new CliError(`Error! Too many arguments (expected 1, got ${args.length})`)
     const entries = readEntries(await readValue(data, world), data)
     // All entries are validated before the first is written.
     const decoded = entries.map((entry) => ({ ...entry, value: decode(entry) }))
@@ -67,7 +67,7 @@ export const kvImport = agentCommand({
       const name = prefix + key
       const query = flagsAndExpiry(String(number), expire)
       const answer = await sendFor(name, api, 'PUT', { query, body: value })
-      if (answer !== 'true') throw new Refusal(`${trouble} for key ${name}`)
+      if (answer !== 'true') throw new CliError(`${trouble} for key ${name}`)
       return name
     }
     for (const group of groupsOf(decoded)) {
@@ -117,11 +117,11 @@ async function checkName(api: AgentApi, name: string): Promise<void> {
   try {
     await sendFor(name, api, 'GET', { accept: 404 })
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error
+    if (!(error instanceof CliError)) throw error
     const remedy = unprintable.test(name)
       ? '; disable_http_unprintable_char_filter makes agents accept unprintable characters'
       : ''
-    throw new Refusal(`${error.message}${remedy}; nothing was written`)
+    throw new CliError(`${error.message}${remedy}; nothing was written`)
   }
 }
 
@@ -131,8 +131,8 @@ async function sendFor(name: string, api: AgentApi, method: string, call: ApiCal
     const { body } = await api.send(method, `/v1/kv/${keyPath(name)}`, call)
     return body.toString().trim()
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error
-    throw new Refusal(error.message.replace(trouble, () => `${trouble} for key ${name}`))
+    if (!(error instanceof CliError)) throw error
+    throw new CliError(error.message.replace(trouble, () => `${trouble} for key ${name}`))
   }
 }
 
@@ -145,10 +145,10 @@ function readEntries(data: Buffer, argument: string): readonly Entry[] {
     found = parseMerging(text)
   } catch (error) {
     const remedy = existsSync(argument) ? `; to import the file, use @${argument}` : ''
-    throw new Refusal(`Cannot unmarshal data: ${describeJsonError(text, error as Error)}${remedy}`)
+    throw new CliError(`Cannot unmarshal data: ${describeJsonError(text, error as Error)}${remedy}`)
   }
   if (Array.isArray(found)) return found.map(readEntry)
-  throw new Refusal(
+  throw new CliError(
     'Cannot unmarshal data: expected a list such as [{"key": "a", "flags": 0, "value": "aGk="}]',
   )
 }
@@ -158,9 +158,9 @@ function readEntry(json: unknown, at: number): Entry {
   const fields = Object.entries(json ?? {}).map(([name, field]) => [name.toLowerCase(), field] as const)
   const { key, flags, value, expire } = Object.fromEntries(fields) as { [Name in keyof Entry]?: unknown }
   const [number, text] = [flags ?? 0, value ?? '']
-  const wrong = (problem: string): Refusal => {
+  const wrong = (problem: string): CliError => {
     const entry = `entry ${at + 1}${typeof key === 'string' ? ` (key ${key})` : ''}`
-    return new Refusal(`Cannot unmarshal data: ${entry}: ${problem}; nothing was written`)
+    return new CliError(`Cannot unmarshal data: ${entry}: ${problem}; nothing was written`)
   }
   if (typeof key !== 'string') throw wrong('expected an object whose "key" is a string')
   if (typeof number !== 'number' && typeof number !== 'bigint')
@@ -175,5 +175,5 @@ function readEntry(json: unknown, at: number): Entry {
 function decode({ key, value }: Entry): Buffer {
   const bytes = decodeBase64(value)
   if (bytes) return bytes
-  throw new Refusal(`Error base 64 decoding value for key ${key}; nothing was written`)
+  throw new CliError(`Error base 64 decoding value for key ${key}; nothing was written`)
 }

@@ -1,5 +1,5 @@
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 export const leave = agentCommand({
   purpose: 'Makes the agent leave the cluster gracefully and stop.',
@@ -13,7 +13,7 @@ export const leave = agentCommand({
   async run({ flags, args, api, world }) {
     if (args.length > 0) {
       const other = "to remove another node, use 'force-leave'"
-      throw new Refusal(`Error found unexpected args: [${args.join(' ')}]; ${other}`)
+      throw new CliError(`Error found unexpected args: [${args.join(' ')}]; ${other}`)
     }
     await api.send('PUT', '/v1/agent/leave', { query: { force: flags.force } })
     world.print('Graceful leave complete\n')
@@ -33,7 +33,7 @@ export const forceLeave = agentCommand({
   },
   trouble: 'Error force leaving',
   async run({ flags, args, api }) {
-    if (args.length !== 1) throw new Refusal('A single node name must be specified to force leave.')
+    if (args.length !== 1) throw new CliError('A single node name must be specified to force leave.')
     const query = { prune: flags.prune ? 1 : undefined, wan: flags.wan ? 1 : undefined }
     await api.send('PUT', `/v1/agent/force-leave/${encodeURIComponent(args[0] as string)}`, { query })
   },

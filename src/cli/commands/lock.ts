@@ -11,8 +11,8 @@ import { Mutex } from '../lock/mutex.ts'
 import { aborted, pause } from '../lock/pause.ts'
 import { Semaphore } from '../lock/semaphore.ts'
 import { passSignals, programFor, type Program, type RunningProgram } from '../program.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 const ttlMsUsual = 15_000
 /** How long a program may take to end before it is killed. Never longer than the TTL, because the session expires after two. */
@@ -67,10 +67,10 @@ export const lock = agentCommand({
       'monitor-retry': retries = 3,
       'session-ttl': ttlMs = ttlMsUsual,
     } = flags
-    if (limit <= 0) throw new Refusal('Lock holder limit must be positive')
-    if (args.length < 2) throw new Refusal('Key prefix and child command must be specified')
-    if (timeout < 0) throw new Refusal('Timeout must be positive')
-    if (retries < 0) throw new Refusal(`Number for 'monitor-retry' must be >= 0`)
+    if (limit <= 0) throw new CliError('Lock holder limit must be positive')
+    if (args.length < 2) throw new CliError('Key prefix and child command must be specified')
+    if (timeout < 0) throw new CliError('Timeout must be positive')
+    if (retries < 0) throw new CliError(`Number for 'monitor-retry' must be >= 0`)
     await api.get('/v1/agent/self')
     const prefix = (args[0] ?? '').replace(/^\//, '')
     const words = args.slice(1)
@@ -82,7 +82,7 @@ export const lock = agentCommand({
         `Warning: with a -lock-delay below ${needed}, two programs may run at once if this agent fails`,
       )
     }
-    const holding = new Holding({
+    const holding = new LockRunner({
       api,
       world,
       contest: contestFor(api, prefix, limit),
@@ -101,7 +101,7 @@ export const lock = agentCommand({
 
 function contestFor(api: AgentApi, prefix: string, limit: number): Contest {
   const keys = new LockKeys(api)
-  if (limit > 1 && prefix === '') throw new Refusal('Lock setup failed: missing prefix')
+  if (limit > 1 && prefix === '') throw new CliError('Lock setup failed: missing prefix')
   // Both use the same key, so that mixing them up causes an error.
   return limit === 1 ? new Mutex(keys, posix.join(prefix, '.lock')) : new Semaphore(keys, prefix, limit)
 }
@@ -112,14 +112,14 @@ function programOf(
     shell = true,
     'pass-stdin': withInput = false,
   }: { readonly shell?: boolean; readonly 'pass-stdin'?: boolean },
-  { environment }: World,
+  { environment }: CliEnvironment,
 ): Omit<Program, 'environment'> {
   return { ...programFor(words, { shell, environment }), withInput }
 }
 
 interface Plan {
   readonly api: AgentApi
-  readonly world: World
+  readonly world: CliEnvironment
   readonly contest: Contest
   readonly name: string
   readonly program: Omit<Program, 'environment'>
@@ -131,7 +131,7 @@ interface Plan {
 }
 
 /** Runs one program under one lock. */
-class Holding {
+class LockRunner {
   readonly #plan: Plan
   readonly #stop = new AbortController()
   #program: RunningProgram | undefined
@@ -140,7 +140,7 @@ class Holding {
     this.#plan = plan
   }
 
-  /** Resolves with whether the program failed. Throws a `Refusal` if it did not run, or was ended early. */
+  /** Resolves with whether the program failed. Throws a `CliError` if it did not run, or was ended early. */
   async run(): Promise<boolean> {
     const { api, contest, name, terms } = this.#plan
     const stop = (): void => this.#stop.abort()
@@ -151,7 +151,7 @@ class Holding {
       this.#report('Attempting lock acquisition')
       await this.#acquire(session)
       const outcome = await this.#runProgram(session)
-      if (outcome === 'lost') throw new Refusal('Lock lost: the program was ended early')
+      if (outcome === 'lost') throw new CliError('Lock lost: the program was ended early')
       await contest.release(session.id)
       this.#report((await contest.cleanUp()) ? 'Cleanup succeeded' : 'Cleanup aborted, lock in use')
       return outcome === 'failed'
@@ -170,8 +170,8 @@ class Holding {
       if (signal.aborted) return false
       throw error
     })
-    if (session.lost.aborted) throw new Refusal('Lock acquisition failed: the session could not be renewed')
-    if (!isHeld) throw new Refusal('Shutdown triggered or timeout during lock acquisition')
+    if (session.lost.aborted) throw new CliError('Lock acquisition failed: the session could not be renewed')
+    if (!isHeld) throw new CliError('Shutdown triggered or timeout during lock acquisition')
   }
 
   async #runProgram(session: HeldSession): Promise<'done' | 'failed' | 'stopped' | 'lost'> {

@@ -3,7 +3,7 @@ import { replacePrivateFile } from '../../base/files/replace-file.ts'
 import { decodeText } from '../../base/text.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { expectNoArguments } from './acl/record-command.ts'
 
 export const login = agentCommand({
@@ -46,8 +46,8 @@ export const login = agentCommand({
   async run({ flags, args, api, world }) {
     expectNoArguments({ args })
     const { method, 'bearer-token-file': source, 'token-sink-file': sink } = flags
-    if (!method) throw new Refusal("Missing required '-method' flag")
-    if (!sink) throw new Refusal("Missing required '-token-sink-file' flag")
+    if (!method) throw new CliError("Missing required '-method' flag")
+    if (!sink) throw new CliError("Missing required '-token-sink-file' flag")
     const pairs = flags.meta?.map((pair) => [pair.replace(/=.*/s, ''), pair.replace(/^[^=]*=?/, '')])
     const login = {
       AuthMethod: method,
@@ -55,7 +55,7 @@ export const login = agentCommand({
     }
     if (flags.type !== 'oidc') return keep(api, await logInWithFile(api, login, source), sink)
     if (source)
-      throw new Refusal("Cannot use '-bearer-token-file' with -type=oidc, which logs in with a browser")
+      throw new CliError("Cannot use '-bearer-token-file' with -type=oidc, which logs in with a browser")
     const { logInWithBrowser } = await import('./oidc-login.ts')
     const way = {
       address: flags['oidc-callback-listen-addr'] || 'localhost:8550',
@@ -67,7 +67,7 @@ export const login = agentCommand({
 
 async function logInWithFile(api: AgentApi, login: object, file: string | undefined): Promise<string> {
   if (!file)
-    throw new Refusal("Missing required '-bearer-token-file' flag; to log in with a browser, add -type=oidc")
+    throw new CliError("Missing required '-bearer-token-file' flag; to log in with a browser, add -type=oidc")
   const body = JSON.stringify({ ...login, BearerToken: readBearerToken(file) })
   const reply = await api.send('POST', '/v1/acl/login', { body })
   return api.read<{ readonly SecretID: string }>(reply.body).SecretID
@@ -79,7 +79,7 @@ async function keep(api: AgentApi, secret: string, sink: string): Promise<void> 
   } catch (error) {
     // Nobody else knows the token, and a job that restarts would leave one behind each time.
     await api.send('POST', '/v1/acl/logout', { headers: { 'x-consul-token': secret } }).catch(() => {})
-    throw new Refusal(`Error writing token to file sink: ${(error as Error).message}`)
+    throw new CliError(`Error writing token to file sink: ${(error as Error).message}`)
   }
 }
 
@@ -88,8 +88,8 @@ function readBearerToken(file: string): string {
   try {
     text = decodeText(readFileSync(file)).trim()
   } catch (error) {
-    throw new Refusal(`Error reading bearer token: ${(error as Error).message}`)
+    throw new CliError(`Error reading bearer token: ${(error as Error).message}`)
   }
-  if (text === '') throw new Refusal(`No bearer token found in ${file}`)
+  if (text === '') throw new CliError(`No bearer token found in ${file}`)
   return text
 }

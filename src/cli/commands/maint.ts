@@ -3,7 +3,7 @@ import { agentCommand } from '../command.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import { printable } from '../../base/syntax/printable.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { overridePath } from './override.ts'
 
 export const maint = agentCommand({
@@ -34,14 +34,14 @@ export const maint = agentCommand({
   trouble: 'Error changing maintenance mode',
   async run({ flags, api, world }) {
     const { enable = false, disable = false, reason, service, node, ttl } = flags
-    if (node === '') throw new Refusal('-node needs the name of a node')
+    if (node === '') throw new CliError('-node needs the name of a node')
     if (ttl !== undefined && !(node && enable))
-      throw new Refusal('-ttl may only be provided with -node and -enable')
-    if (flags.datacenter && !node) throw new Refusal('-datacenter may only be provided with -node')
-    if (enable && disable) throw new Refusal('Only one of -enable or -disable may be provided')
-    if (reason && !enable) throw new Refusal('Reason may only be provided with -enable')
+      throw new CliError('-ttl may only be provided with -node and -enable')
+    if (flags.datacenter && !node) throw new CliError('-datacenter may only be provided with -node')
+    if (enable && disable) throw new CliError('Only one of -enable or -disable may be provided')
+    if (reason && !enable) throw new CliError('Reason may only be provided with -enable')
     if (!enable && !disable) {
-      if (service) throw new Refusal('Service requires either -enable or -disable')
+      if (service) throw new CliError('Service requires either -enable or -disable')
       const overrides = node ? [] : await drainingOverrides(api, undefined)
       return world.print((await list(api, node)) + overrides.map(overrideBlock).join(''))
     }
@@ -87,7 +87,7 @@ async function drainingOverrides(api: AgentApi, service: string | undefined): Pr
       ({ ServiceID, Maintenance }) => Maintenance && (!service || [service, ''].includes(ServiceID)),
     )
   } catch (error) {
-    if (error instanceof Refusal) return []
+    if (error instanceof CliError) return []
     throw error
   }
 }
@@ -95,7 +95,7 @@ async function drainingOverrides(api: AgentApi, service: string | undefined): Pr
 /** A server also answers for the services of the cluster, which are on other nodes. */
 async function nodeOf(api: AgentApi, service: string | undefined): Promise<string> {
   const { Config } = await api.get<Partial<AgentSelf>>('/v1/agent/self')
-  if (!Config) throw new Refusal('The agent does not name its node')
+  if (!Config) throw new CliError('The agent does not name its node')
   const { NodeName } = Config
   if (!service) return NodeName
   const filter = `ServiceID == ${JSON.stringify(service)}`
@@ -123,7 +123,7 @@ async function endOverride(api: AgentApi, node: string, service: string | undefi
   const checks = await api.get<readonly Check[]>(checksPath(node), { registered: true })
   if (checks.some(({ CheckID }) => CheckID === id)) {
     const command = `'proconsul maint -disable${service ? ` -service=${service}` : ''}'`
-    throw new Refusal(
+    throw new CliError(
       checks.some(({ CheckID }) => CheckID === 'serfHealth')
         ? `The agent of "${node}" has enabled maintenance itself; run ${command} on that host`
         : `"${node}" has no agent, and its maintenance is no override; for a service of the cluster, run ${command} on a server`,
@@ -136,9 +136,9 @@ async function requireKnown(api: AgentApi, node: string, service?: string): Prom
   const found = await api.get<{ readonly Services: object } | null>(
     `/v1/catalog/node/${encodeURIComponent(node)}`,
   )
-  if (!found) throw new Refusal(`Unknown node "${node}"; 'proconsul catalog nodes' lists them`)
+  if (!found) throw new CliError(`Unknown node "${node}"; 'proconsul catalog nodes' lists them`)
   if (service && !Object.hasOwn(found.Services, service))
-    throw new Refusal(`Unknown service ID "${service}" on "${node}"`)
+    throw new CliError(`Unknown service ID "${service}" on "${node}"`)
 }
 
 async function list(api: AgentApi, node: string | undefined): Promise<string> {

@@ -5,7 +5,7 @@ import { formatAddress } from '../../base/net/address.ts'
 import { compilePattern, type Pattern } from '../../base/pattern.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 const statuses = ['none', 'alive', 'leaving', 'left', 'failed']
 
@@ -55,7 +55,7 @@ function compile(pattern: string): Pattern {
   try {
     return compilePattern(pattern)
   } catch (error) {
-    throw new Refusal(`Failed to compile status regexp: ${(error as Error).message}`)
+    throw new CliError(`Failed to compile status regexp: ${(error as Error).message}`)
   }
 }
 

@@ -10,11 +10,11 @@ import { follow, type Moved } from '../migrate/follow.ts'
 import { inspect } from '../migrate/inspect.ts'
 import { LeaderWatch } from '../migrate/leader-watch.ts'
 import { NewCluster } from '../migrate/new-cluster.ts'
-import { Patience } from '../migrate/patience.ts'
+import { RetryPolicy } from '../migrate/retry-policy.ts'
 import { Progress } from '../migrate/progress.ts'
 import { countsText, namesText, reportJson, reportText } from '../migrate/report.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 const flags = {
   copy: { kind: 'boolean', help: 'Copy everything, and follow changes until Consul is stopped' },
@@ -77,12 +77,12 @@ export const migrate: Command = {
   async run(argv, world) {
     const { values, rest, help, problems } = parseFlags(argv, table)
     if (help) return 'help'
-    if (problems.length > 0) throw new Refusal(problems.join('\n'))
+    if (problems.length > 0) throw new CliError(problems.join('\n'))
     const { format = 'pretty' } = values
-    if (!/^(pretty|json)$/.test(format)) throw new Refusal(`-format=${format}: expected pretty or json`)
+    if (!/^(pretty|json)$/.test(format)) throw new CliError(`-format=${format}: expected pretty or json`)
     const addresses = separate(rest)
     if (addresses.length === 0)
-      throw new Refusal('Missing CONSUL_ADDRESS argument, such as http://10.0.0.1:8500')
+      throw new CliError('Missing CONSUL_ADDRESS argument, such as http://10.0.0.1:8500')
     const { environment } = world
     const consul = new Consul({
       addresses,
@@ -112,7 +112,7 @@ function withConsulToken(values: Values): Values {
 const separate = (typed: readonly string[]): readonly string[] =>
   typed.flatMap((each) => each.split(',').map((address) => address.trim())).filter(Boolean)
 
-async function report(consul: Consul, values: Values, world: World): Promise<number> {
+async function report(consul: Consul, values: Values, world: CliEnvironment): Promise<number> {
   const ours = await newClusterOf(values, world)
     .self()
     .catch(() => undefined)
@@ -132,14 +132,17 @@ interface Inspection {
 }
 
 /** Waits for an election, but not for an agent at a wrong address. */
-async function inspected({ consul, ours, triesMax }: Inspection, { complain }: World): Promise<Facts> {
+async function inspected(
+  { consul, ours, triesMax }: Inspection,
+  { complain }: CliEnvironment,
+): Promise<Facts> {
   await consul.find()
-  return new Patience({ triesMax }).repeat(() => inspect(consul, ours), complain)
+  return new RetryPolicy({ triesMax }).repeat(() => inspect(consul, ours), complain)
 }
 
 const isBlocking = ({ importance }: Finding): boolean => importance === 'solve'
 
-async function copy(consul: Consul, values: Values, world: World): Promise<number> {
+async function copy(consul: Consul, values: Values, world: CliEnvironment): Promise<number> {
   const newCluster = newClusterOf(values, world)
   const ours = await newCluster.self()
   const facts = await inspected({ consul, ours }, world)
@@ -154,7 +157,7 @@ async function copy(consul: Consul, values: Values, world: World): Promise<numbe
     () => watch.stop(),
   )
   if (typeof moved === 'string') {
-    throw new Refusal(
+    throw new CliError(
       'Stopped. The new cluster has the last copy, and Consul is unchanged. Start again at any time; it may need -force.',
     )
   }
@@ -162,7 +165,7 @@ async function copy(consul: Consul, values: Values, world: World): Promise<numbe
   return moved.missing.length > 0 ? 1 : 0
 }
 
-function newClusterOf(values: Values, { environment }: World): NewCluster {
+function newClusterOf(values: Values, { environment }: CliEnvironment): NewCluster {
   const { PROCONSUL_HTTP_ADDR: own, CONSUL_HTTP_ADDR: usual } = environment
   const typed = separate(values['http-addr'] ?? [])
   const addresses = typed.length > 0 ? typed : separate([own || usual || '127.0.0.1:8500'])

@@ -1,6 +1,6 @@
 import { finished } from 'node:stream/promises'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 export const monitor = agentCommand({
   purpose: 'Prints new log lines of the agent until Ctrl-C.',
@@ -20,7 +20,7 @@ export const monitor = agentCommand({
     const ended = finished(body).catch(() => {})
     body.on('data', (chunk: Buffer) => world.print(chunk))
     if (!(await Promise.race([world.nextStop(), ended]))) {
-      throw new Refusal('Remote side ended the monitor! The agent stopped or is unreachable.')
+      throw new CliError('Remote side ended the monitor! The agent stopped or is unreachable.')
     }
     body.destroy()
   },

@@ -3,7 +3,7 @@ import { printable } from '../../base/syntax/printable.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 const path = '/v1/operator/notifications'
 
@@ -24,7 +24,7 @@ export const notificationsList = agentCommand({
   flags: { datacenter: clusterFlags.datacenter },
   trouble: 'Error listing the watches',
   async run({ args, api, world }) {
-    if (args.length > 0) throw new Refusal(`Unexpected argument "${args[0]}"`)
+    if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"`)
     const watches = await api.get<readonly NotificationStatus[]>(path)
     if (watches.length === 0) return world.print('The leader has no watch of the type health_changes\n')
     const rows = watches.map((each) => [
@@ -55,7 +55,7 @@ export const notificationsTest = agentCommand({
   flags: { datacenter: clusterFlags.datacenter },
   trouble: 'Error sending a trial message',
   async run({ args, api, world }) {
-    if (args.length > 1) throw new Refusal(`Expected at most one name of a watch, got ${args.length}`)
+    if (args.length > 1) throw new CliError(`Expected at most one name of a watch, got ${args.length}`)
     const { body } = await api.send('POST', `${path}/test`, { query: { name: args[0] } })
     const trials = api.read<readonly NotificationTrial[]>(body)
     for (const { Name, Receiver, Accepted, Answer } of trials) {

@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net'
 import { formatAddress, parseAddress } from '../../base/net/address.ts'
 import { system } from '../../base/system/system.ts'
 import type { AgentApi } from '../agent-api.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 interface BrowserLogin {
   readonly login: { readonly AuthMethod: string }
@@ -35,7 +35,7 @@ const waitMinutes = 10
 const foreign = 'This is not the address at which this login ends.'
 
 export async function logInWithBrowser(
-  { api, world }: { readonly api: AgentApi; readonly world: World },
+  { api, world }: { readonly api: AgentApi; readonly world: CliEnvironment },
   { login, address, opensBrowser, keep }: BrowserLogin,
 ): Promise<void> {
   const post = async <T>(name: string, json: object): Promise<T> =>
@@ -71,12 +71,12 @@ export async function logInWithBrowser(
 async function listen(server: Server, text: string): Promise<string> {
   const address = parseAddress(text, 8_550)
   if (!address)
-    throw new Refusal(`-oidc-callback-listen-addr is not an address such as localhost:8550: ${text}`)
+    throw new CliError(`-oidc-callback-listen-addr is not an address such as localhost:8550: ${text}`)
   try {
     await once(server.listen(address.port, address.host), 'listening')
   } catch (error) {
     const remedy = 'choose another address with -oidc-callback-listen-addr'
-    throw new Refusal(`Error waiting for the browser at ${text}: ${(error as Error).message}; ${remedy}`)
+    throw new CliError(`Error waiting for the browser at ${text}: ${(error as Error).message}; ${remedy}`)
   }
   return formatAddress({ host: address.host, port: (server.address() as AddressInfo).port })
 }
@@ -85,12 +85,14 @@ async function listen(server: Server, text: string): Promise<string> {
 function webUrl(text: string): URL {
   const url = URL.parse(text)
   if (url && /^https?:$/.test(url.protocol)) return url
-  throw new Refusal(`Error logging in: the agent answered with ${JSON.stringify(text)}, which is no web page`)
+  throw new CliError(
+    `Error logging in: the agent answered with ${JSON.stringify(text)}, which is no web page`,
+  )
 }
 
 interface Waiting {
   readonly server: Server
-  readonly world: World
+  readonly world: CliEnvironment
   readonly opensBrowser: boolean
 }
 
@@ -127,13 +129,13 @@ function arrivalFrom(start: URL, { server, world, opensBrowser }: Waiting): Prom
   void (opensBrowser ? openBrowser(start.href, world) : Promise.resolve(false)).then((isOpen) => {
     if (!isOpen && isWaiting) askForAddress()
   })
-  const late = new Refusal(`Error logging in: the browser has not returned within ${waitMinutes} minutes`)
+  const late = new CliError(`Error logging in: the browser has not returned within ${waitMinutes} minutes`)
   const timer = setTimeout(reject, waitMinutes * 60_000, late)
   return promise.finally(() => clearTimeout(timer))
 }
 
 /** Resolves with false if there is no browser, or it fails. */
-async function openBrowser(url: string, world: World): Promise<boolean> {
+async function openBrowser(url: string, world: CliEnvironment): Promise<boolean> {
   const { BROWSER: chosen } = world.environment
   const [command, ...args] = (chosen ? [chosen, url] : system.programs.browser(url, world.environment)) ?? []
   if (command === undefined) return false
@@ -149,7 +151,7 @@ function grantIn(parameters: URLSearchParams): object {
       .filter(Boolean)
       .join(': ')
       .replaceAll(/\p{Cc}+/gu, ' ')
-    throw new Refusal(`Error logging in: the identity provider answered with ${reason}`)
+    throw new CliError(`Error logging in: the identity provider answered with ${reason}`)
   }
   return { State: parameters.get('state'), Code: parameters.get('code'), ...(issuer && { Iss: issuer }) }
 }

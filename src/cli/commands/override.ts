@@ -3,7 +3,7 @@ import type { AgentApi } from '../agent-api.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand, type Call } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { splitPair } from './services.ts'
 
 const flagTable = {
@@ -41,13 +41,14 @@ export const servicesOverride = agentCommand({
   flags: flagTable,
   trouble: 'Error with overrides',
   async run({ flags, args, api, world }) {
-    if (args.length > 0) throw new Refusal(`Unexpected argument "${args[0]}"; name a service with -name`)
-    if (flags['with-tag'] !== undefined && !flags.name) throw new Refusal('-with-tag requires -name')
+    if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"; name a service with -name`)
+    if (flags['with-tag'] !== undefined && !flags.name) throw new CliError('-with-tag requires -name')
     const change = changeOf(flags)
-    if (change && flags.remove !== undefined) throw new Refusal('Either set values or give -remove, not both')
+    if (change && flags.remove !== undefined)
+      throw new CliError('Either set values or give -remove, not both')
     if (!change && flags.remove === undefined) return world.print(await list(api, flags))
     if (!flags.name && !(flags.node && flags.id)) {
-      throw new Refusal('Name one instance with -node and -id, or those of a service with -name')
+      throw new CliError('Name one instance with -node and -id, or those of a service with -name')
     }
     if (!change) return world.print(await remove(api, flags))
     const targets = await targetsOf(api, flags)
@@ -64,10 +65,10 @@ export const overridePath = '/v1/catalog/override'
 /** Undefined if the flags set nothing. */
 function changeOf(flags: Flags): object | undefined {
   const { weight, 'warning-weight': warning, tag, meta, maintenance, reason, ttl } = flags
-  if (warning !== undefined && weight === undefined) throw new Refusal('-warning-weight requires -weight')
+  if (warning !== undefined && weight === undefined) throw new CliError('-warning-weight requires -weight')
   if ([weight, tag, meta, maintenance].every((value) => value === undefined)) {
     if (reason === undefined && ttl === undefined) return undefined
-    throw new Refusal('-reason and -ttl require -weight, -tag, -meta or -maintenance')
+    throw new CliError('-reason and -ttl require -weight, -tag, -meta or -maintenance')
   }
   return {
     Maintenance: maintenance,
@@ -91,14 +92,14 @@ async function targetsOf(api: AgentApi, flags: Flags): Promise<readonly Target[]
       (flags.id === undefined || ServiceID === id),
   )
   if (found.length > 0) return found.map(({ Node, ServiceID }) => ({ Node, ServiceID }))
-  throw new Refusal(
+  throw new CliError(
     `No instance of "${name}" matches, or the token lacks node:read or service:read; 'proconsul catalog services -tags' lists what there is`,
   )
 }
 
 async function remove(api: AgentApi, flags: Flags): Promise<string> {
   const part = flags.remove === 'all' ? undefined : flags.remove
-  if (part === '') throw new Refusal('-remove needs "all", or some of maintenance,weights,tags,meta')
+  if (part === '') throw new CliError('-remove needs "all", or some of maintenance,weights,tags,meta')
   const selections =
     flags['with-tag'] === undefined
       ? [{ node: flags.node, 'service-id': flags.id }]
@@ -114,7 +115,7 @@ async function remove(api: AgentApi, flags: Flags): Promise<string> {
 }
 
 async function list(api: AgentApi, { node, id, name, 'with-tag': tag }: Flags): Promise<string> {
-  if (tag !== undefined) throw new Refusal('-with-tag requires a change or -remove')
+  if (tag !== undefined) throw new CliError('-with-tag requires a change or -remove')
   const all = await api.get<readonly Override[]>(`${overridePath}s`, {
     node,
     service: name,

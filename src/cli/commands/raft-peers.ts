@@ -1,6 +1,6 @@
 import { clusterFlags } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 const { datacenter } = clusterFlags
 
@@ -19,9 +19,9 @@ export const removePeer = agentCommand({
   trouble: 'Error removing peer',
   async run({ flags: { id, address }, api, world }) {
     if (!id && !address) {
-      throw new Refusal('Error removing peer: an address or id is required for the peer to remove')
+      throw new CliError('Error removing peer: an address or id is required for the peer to remove')
     }
-    if (id && address) throw new Refusal('Error removing peer: use either the address or the ID, not both')
+    if (id && address) throw new CliError('Error removing peer: use either the address or the ID, not both')
     await api.send('DELETE', '/v1/operator/raft/peer', { query: { id, address } })
     world.print(id ? `Removed peer with id "${id}"\n` : `Removed peer with address "${address}"\n`)
   },

@@ -2,8 +2,8 @@ import { parseFlags, type FlagTable } from '../../config/flags.ts'
 import { RegistryError } from '../../base/failure.ts'
 import { columns } from '../columns.ts'
 import type { Command } from '../command.ts'
-import { Refusal } from '../refusal.ts'
-import type { Remains, Voter, World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { RaftData, Voter, CliEnvironment } from '../environment.ts'
 
 const flags = {
   'data-dir': {
@@ -32,10 +32,10 @@ export const recover: Command = {
   async run(argv, world) {
     const { values, rest, help, problems } = parseFlags(argv, flags)
     if (help) return 'help'
-    if (problems.length > 0) throw new Refusal(problems.join('\n'))
+    if (problems.length > 0) throw new CliError(problems.join('\n'))
     const { 'data-dir': dataDirs = [], datacenter, apply = false } = values
     if (dataDirs.length === 0 || rest.length > 0) {
-      throw new Refusal('Set -data-dir to the data directory of each surviving server')
+      throw new CliError('Set -data-dir to the data directory of each surviving server')
     }
     const plan = planRecovery(await readAll(world, dataDirs, datacenter))
     world.print(describe(plan))
@@ -54,15 +54,15 @@ export const recover: Command = {
 }
 
 async function readAll(
-  { recovery }: World,
+  { recovery }: CliEnvironment,
   dataDirs: readonly string[],
   datacenter: string | undefined,
-): Promise<Remains[]> {
-  const found: Remains[] = []
+): Promise<RaftData[]> {
+  const found: RaftData[] = []
   try {
     for (const dataDir of dataDirs) found.push(await recovery.read(dataDir, datacenter))
   } catch (error) {
-    if (error instanceof RegistryError) throw new Refusal(`Error reading a data directory: ${error.message}`)
+    if (error instanceof RegistryError) throw new CliError(`Error reading a data directory: ${error.message}`)
     throw error
   }
   return found
@@ -70,7 +70,7 @@ async function readAll(
 
 interface Plan {
   /** The most up-to-date first. It becomes the leader, and the others copy its log. */
-  readonly found: readonly Remains[]
+  readonly found: readonly RaftData[]
   /** The Raft group after the recovery. */
   readonly servers: readonly Voter[]
   readonly missing: readonly Voter[]
@@ -78,12 +78,12 @@ interface Plan {
   readonly suffices: boolean
 }
 
-function planRecovery(remains: readonly Remains[]): Plan {
+function planRecovery(remains: readonly RaftData[]): Plan {
   const found = remains.toSorted((a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex)
   const group = found[0]?.servers ?? []
   const stranger = found.find(({ id }) => !group.some((server) => server.id === id))
   if (stranger) {
-    throw new Refusal(
+    throw new CliError(
       `The server of ${stranger.dataDir} belongs to no cluster, or not to the cluster of ${found[0]?.dataDir}; ` +
         'leave it out, and keep its directory until the cluster works and has your data',
     )
@@ -117,7 +117,7 @@ function describe({ found, servers, missing, suffices }: Plan): string {
   if (suffices) {
     return `${table}\nThese servers are a majority, so the cluster needs no recovery. Start their agents.\n`
   }
-  const [best] = found as [Remains, ...Remains[]]
+  const [best] = found as [RaftData, ...RaftData[]]
   return (
     `${table}\nMissing: ${missing.map(({ address }) => address).join(', ')}\n` +
     `Kept:    all log entries up to ${best.lastIndex}, from ${best.dataDir}\n` +

@@ -2,7 +2,7 @@ import type { AgentSelf, NodeCoordinate } from '../../../sdk/src/index.ts'
 import { roundTripMs } from '../../base/coordinate.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 interface Datacenter {
   readonly Datacenter: string
@@ -20,19 +20,19 @@ export const rtt = agentCommand({
   trouble: 'Error getting coordinates',
   async run({ flags, args, api, world }) {
     const [one, other] = args
-    if (one === undefined || args.length > 2) throw new Refusal('One or two node names must be specified')
+    if (one === undefined || args.length > 2) throw new CliError('One or two node names must be specified')
     if (flags.wan && args.some((name) => !/^[^.].*\../.test(name)))
-      throw new Refusal('Node names must be specified as <node name>.<datacenter> with -wan')
+      throw new CliError('Node names must be specified as <node name>.<datacenter> with -wan')
     const coordinates = flags.wan ? await serverCoordinates(api) : await nodeCoordinates(api)
     const pair = [one, other ?? (await ownName(api, flags.wan === true))] as const
     const [from, to] = pair.map((name) => {
       const coordinate = coordinates.get(name.toLowerCase())
-      if (!coordinate) throw new Refusal(`Could not find a coordinate for node "${name}"`)
+      if (!coordinate) throw new CliError(`Could not find a coordinate for node "${name}"`)
       const { Vec: vec, Error: error, Adjustment: adjustment, Height: height } = coordinate
       return { vec, error, adjustment, height }
     })
     const ms = from && to && roundTripMs(from, to)
-    if (ms === undefined) throw new Refusal(`${pair.join(' and ')} have incompatible coordinates`)
+    if (ms === undefined) throw new CliError(`${pair.join(' and ')} have incompatible coordinates`)
     const kind = flags.wan ? 'WAN' : 'LAN'
     world.print(`Estimated ${pair.join(' <-> ')} rtt: ${ms.toFixed(3)} ms (using ${kind} coordinates)\n`)
   },

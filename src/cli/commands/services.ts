@@ -9,9 +9,9 @@ import { exactText } from '../../base/syntax/exact-json.ts'
 import { parseMerging } from '../../base/syntax/members.ts'
 import { decodeText } from '../../base/text.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { printWarnings } from '../warnings.ts'
-import type { World } from '../world.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 const datacenter = {
   kind: 'text',
@@ -53,9 +53,9 @@ export const servicesRegister = agentCommand({
   trouble: 'Error registering service',
   async run({ flags, args, api, world }) {
     if (!flags.name && args.length === 0)
-      throw new Refusal('Service registration requires at least one argument or flags.')
+      throw new CliError('Service registration requires at least one argument or flags.')
     if (flags.name && args.length > 0)
-      throw new Refusal('Service registration requires arguments or -id, not both.')
+      throw new CliError('Service registration requires arguments or -id, not both.')
     const typed = {
       Name: flags.name,
       ID: flags.id,
@@ -74,7 +74,7 @@ export const servicesRegister = agentCommand({
     for (const { service, from } of services) {
       const address = fieldOf(service, 'address')
       if (typeof address === 'string' && parseAddress(address, 0)?.port)
-        throw new Refusal(
+        throw new CliError(
           `${from}Invalid Service address ${JSON.stringify(address)}: give the port separately, as -port or port`,
         )
     }
@@ -82,7 +82,7 @@ export const servicesRegister = agentCommand({
       const response = await api
         .send('PUT', '/v1/agent/service/register', { body: exactText(service) })
         .catch((error: unknown) => {
-          throw error instanceof Refusal ? new Refusal(from + error.message) : error
+          throw error instanceof CliError ? new CliError(from + error.message) : error
         })
       printWarnings(world, response)
       const name = fieldOf(service, 'name') ?? fieldOf(service, 'service')
@@ -102,9 +102,9 @@ export const servicesDeregister = agentCommand({
   trouble: 'Error deregistering service',
   async run({ flags, args, api, world }) {
     if (!flags.id && args.length === 0)
-      throw new Refusal('Service deregistration requires at least one argument or -id.')
+      throw new CliError('Service deregistration requires at least one argument or -id.')
     if (flags.id && args.length > 0)
-      throw new Refusal('Service deregistration requires arguments or -id, not both.')
+      throw new CliError('Service deregistration requires arguments or -id, not both.')
     const ids = flags.id
       ? [flags.id]
       : args
@@ -124,14 +124,14 @@ function fieldOf(service: Block, name: string): unknown {
 export function splitPair(flag: string, pair: string): [string, string] {
   const equals = pair.indexOf('=')
   if (equals < 0)
-    throw new Refusal(`invalid value "${pair}" for flag -${flag}: Missing "=" value in argument`)
+    throw new CliError(`invalid value "${pair}" for flag -${flag}: Missing "=" value in argument`)
   return [pair.slice(0, equals), pair.slice(equals + 1)]
 }
 
 function namedPort(pair: string, at: number): object {
   const [name, port] = splitPair('named-port', pair)
   if (!/^\d{1,5}$/.test(port))
-    throw new Refusal(
+    throw new CliError(
       `invalid value "${pair}" for flag -named-port: expected a name and a port, such as http=8080`,
     )
   return { Name: name, Port: Number(port), Default: at === 0 }
@@ -140,7 +140,7 @@ function namedPort(pair: string, at: number): object {
 function taggedAddress(pair: string): [string, { readonly Address: string; readonly Port: number }] {
   const [name, text] = splitPair('tagged-address', pair)
   const address = parseAddress(text, 0)
-  if (!address?.port) throw new Refusal(`Invalid Tagged Address: address ${text}: missing port in address`)
+  if (!address?.port) throw new CliError(`Invalid Tagged Address: address ${text}: missing port in address`)
   return [name, { Address: address.host, Port: address.port }]
 }
 
@@ -148,16 +148,16 @@ function taggedAddress(pair: string): [string, { readonly Address: string; reado
  * Reads the same files as the agent: `{"service": {…}}` or `{"services": […]}`, in JSON or HCL. Also accepts the body
  * of a registration request.
  */
-function readServices(file: string, world: Pick<World, 'complain'>): Block[] {
+function readServices(file: string, world: Pick<CliEnvironment, 'complain'>): Block[] {
   const body = requestBodyIn(file)
   if (body) return [body]
   const choices = new Choices(schema)
   readConfigFiles([file], choices)
-  if (choices.problems.length > 0) throw new Refusal(`Error: ${choices.problems.join('\n')}`)
+  if (choices.problems.length > 0) throw new CliError(`Error: ${choices.problems.join('\n')}`)
   for (const warning of choices.warnings) world.complain(`Warning: ${warning}`)
   const found = serviceBodies(choices)
   if (found.length === 0)
-    throw new Refusal(`${file} defines no service; expected {"service": {"name": "web"}}`)
+    throw new CliError(`${file} defines no service; expected {"service": {"name": "web"}}`)
   return found
 }
 

@@ -2,7 +2,7 @@ import type { Silence } from '../../../sdk/src/index.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 const path = '/v1/health/silence'
 
@@ -24,17 +24,17 @@ export const notificationsSilence = agentCommand({
   },
   trouble: 'Error with silences',
   async run({ flags: { service, node, ttl, reason, remove }, args, api, world }) {
-    if (args.length > 0) throw new Refusal(`Unexpected argument "${args[0]}"; give -service or -node`)
+    if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"; give -service or -node`)
     const isSetting = ttl !== undefined || reason !== undefined
     if (!isSetting && !remove)
       return world.print(table(await api.get<readonly Silence[]>(`${path}s`, { service, node })))
-    if (!service === !node) throw new Refusal('Give either -service or -node')
-    if (isSetting && remove) throw new Refusal('Either give -ttl and -reason, or -remove')
+    if (!service === !node) throw new CliError('Give either -service or -node')
+    if (isSetting && remove) throw new CliError('Either give -ttl and -reason, or -remove')
     if (remove) {
       const { body } = await api.send('DELETE', path, { query: { service, node } })
       return world.print(api.read<boolean>(body) ? 'Removed\n' : 'There was no such silence\n')
     }
-    if (!ttl || !reason) throw new Refusal('A silence needs -ttl and -reason')
+    if (!ttl || !reason) throw new CliError('A silence needs -ttl and -reason')
     await api.put(path, { Service: service, Node: node, Reason: reason, TTL: ttl })
     world.print(`Silenced ${service ? `service ${service}` : `node ${node}`} for ${ttl}\n`)
   },

@@ -11,8 +11,8 @@ import { removeOldBackups, takeBackup, type BackupPlan } from '../backup/take-ba
 import { agentCommand, type Command } from '../command.ts'
 import { LockKeys } from '../lock/lock-keys.ts'
 import { Mutex } from '../lock/mutex.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 const flagTable = { ...scheduleFlags, ...storeFlags, ...clusterFlags }
 
@@ -30,10 +30,10 @@ const command = agentCommand({
   flags: flagTable,
   trouble: 'Error querying Consul agent',
   async run({ flags, args, api, world }) {
-    if (args.length > 0) throw new Refusal(`Too many arguments (expected 0, got ${args.length})`)
+    if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     const { interval: intervalMs = 3_600_000, retain = 30 } = flags
-    if (intervalMs !== 0 && intervalMs < 1_000) throw new Refusal('-interval: expected 0 or at least 1s')
-    if (retain < 0) throw new Refusal(`-retain=${retain}: expected 0 or more`)
+    if (intervalMs !== 0 && intervalMs < 1_000) throw new CliError('-interval: expected 0 or at least 1s')
+    if (retain < 0) throw new CliError(`-retain=${retain}: expected 0 or more`)
     const keyFile = flags['encryption-key-file']
     const key = keyFile ? readKeyFile(keyFile) : undefined
     const plan = { api, store: await storeOf(flags, world.environment), key, retain }
@@ -41,15 +41,15 @@ const command = agentCommand({
   },
 })
 
-async function runOnce(plan: BackupPlan, world: World): Promise<void> {
+async function runOnce(plan: BackupPlan, world: CliEnvironment): Promise<void> {
   try {
     const { signal } = new AbortController()
     const { name, index } = await takeBackup(plan, signal)
     world.print(`Saved and verified ${name} to index ${index}, in ${plan.store.place}\n`)
     await removeOldBackups(plan, signal)
   } catch (error) {
-    if (error instanceof Refusal) throw error
-    throw new Refusal(`Error taking a backup: ${(error as Error).message}`)
+    if (error instanceof CliError) throw error
+    throw new CliError(`Error taking a backup: ${(error as Error).message}`)
   }
 }
 
@@ -57,14 +57,14 @@ interface Schedule {
   readonly plan: BackupPlan
   readonly intervalMs: number
   readonly flags: FlagValues<typeof flagTable>
-  readonly world: World
+  readonly world: CliEnvironment
 }
 
 async function runForever({ plan, intervalMs, flags, world }: Schedule): Promise<void> {
   const { api, store } = plan
   const { 'max-failures': maxFailures = 3, 'deregister-after': deregisterAfterMs = 72 * 3_600_000 } = flags
-  if (maxFailures < 0) throw new Refusal(`-max-failures=${maxFailures}: expected 0 or more`)
-  if (flags.datacenter) throw new Refusal('-datacenter: only possible with -interval=0')
+  if (maxFailures < 0) throw new CliError(`-max-failures=${maxFailures}: expected 0 or more`)
+  if (flags.datacenter) throw new CliError('-datacenter: only possible with -interval=0')
   // Needs no permission, and shows whether an agent answers. After a boot, it may still be looking for a server, and answer 500.
   await api.send('GET', '/v1/status/leader', { accept: 500 })
   const status = newStatus(intervalMs)

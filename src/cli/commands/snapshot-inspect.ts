@@ -6,15 +6,15 @@ import { encryptionFlags } from '../backup/encryption.ts'
 import { decrypted } from '../backup/open-backup.ts'
 import { columns } from '../columns.ts'
 import type { Command, Help } from '../command.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 import { fileOf, openFile } from './snapshot.ts'
 import { loadTables } from '../../features/feature.ts'
 import { features } from '../../features/features.ts'
 
 interface FileCommand<F extends FlagTable> extends Omit<Help, 'flags'> {
   readonly flags: F
-  run(archive: Archive, flags: FlagValues<F>, world: World): Promise<void>
+  run(archive: Archive, flags: FlagValues<F>, world: CliEnvironment): Promise<void>
 }
 
 interface Archive {
@@ -29,15 +29,15 @@ function fileCommand<F extends FlagTable>({ flags, run, ...help }: FileCommand<F
     async run(argv, world) {
       const { values, rest, help: wanted, problems } = parseFlags(argv, { ...flags, ...encryptionFlags })
       if (wanted) return 'help'
-      if (problems.length > 0) throw new Refusal(problems.join('\n'))
+      if (problems.length > 0) throw new CliError(problems.join('\n'))
       const file = await decrypted(await openFile(fileOf(rest)), values)
       try {
         const { meta, state } = await openArchive(file)
         await run({ meta, records: listRecords(await loadTables(features), state) }, values, world)
         return 0
       } catch (error) {
-        if (error instanceof Refusal) throw error
-        throw new Refusal(`Error verifying snapshot: ${(error as Error).message}`)
+        if (error instanceof CliError) throw error
+        throw new CliError(`Error verifying snapshot: ${(error as Error).message}`)
       }
     },
   }
@@ -72,7 +72,7 @@ export const inspect = fileCommand({
   },
   async run({ meta, records }, flags, world) {
     const { format = 'pretty', kvdetails, kvdepth = 2, kvfilter = '' } = flags
-    if (!/^(pretty|json)$/.test(format)) throw new Refusal(`-format=${format}: expected pretty or json`)
+    if (!/^(pretty|json)$/.test(format)) throw new CliError(`-format=${format}: expected pretty or json`)
     const types = new Tally()
     const keys = new Tally()
     for await (const { type, bytes, key } of records) {

@@ -13,8 +13,8 @@ import { encryptionFlags } from '../backup/encryption.ts'
 import { decrypted } from '../backup/open-backup.ts'
 import { agentCommand } from '../command.ts'
 import { surveyOf, type Surveyed } from '../migrate/restored.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 import { system } from '../../base/system/system.ts'
 
 const attemptsMax = 5
@@ -56,12 +56,12 @@ export const save = agentCommand({
         system.files.preparePrivateFile(unverified)
         await pipeline(body, createWriteStream(unverified, { flush: true, mode: 0o600 }))
       } catch (error) {
-        throw new Refusal(`Error writing unverified snapshot file: ${(error as Error).message}`)
+        throw new CliError(`Error writing unverified snapshot file: ${(error as Error).message}`)
       }
       const { Index, Omitted = {}, Needs = {} } = await verify(unverified, format)
       const needed = neededRelease(Needs, version)
       if (needed && version)
-        throw new Refusal(
+        throw new CliError(
           `Consul ${version} would crash on this snapshot. ${needed} Delete these records first, or use a newer release.`,
         )
       await system.files.retryWhileOpen(() => rename(unverified, file))
@@ -134,7 +134,7 @@ async function send(archive: () => Promise<Readable>, api: AgentApi): Promise<st
       body.resume()
       return headers['x-proconsul-omitted']?.toString()
     } catch (error) {
-      const isInterrupted = error instanceof Refusal && error.errorCode === 'raft.restore-interrupted'
+      const isInterrupted = error instanceof CliError && error.errorCode === 'raft.restore-interrupted'
       if (!isInterrupted || attemptsLeft === 0) throw error
     }
   }
@@ -145,7 +145,11 @@ function listed(names: readonly string[]): string {
   return [...names.slice(0, listedMax), ...more].map((name) => `  ${name}`).join('\n')
 }
 
-async function saveOmissions(omissions: readonly Omission[], source: string, world: World): Promise<void> {
+async function saveOmissions(
+  omissions: readonly Omission[],
+  source: string,
+  world: CliEnvironment,
+): Promise<void> {
   const file = `${source}.not-restored.json`
   system.files.preparePrivateFile(file)
   await writeFile(file, `${JSON.stringify(omissions, undefined, 2)}\n`, { mode: 0o600 })
@@ -154,8 +158,8 @@ async function saveOmissions(omissions: readonly Omission[], source: string, wor
 
 export function fileOf(args: readonly string[]): string {
   const [file] = args
-  if (file === undefined) throw new Refusal('Missing FILE argument')
-  if (args.length > 1) throw new Refusal(`Too many arguments (expected 1, got ${args.length})`)
+  if (file === undefined) throw new CliError('Missing FILE argument')
+  if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
   return file
 }
 
@@ -163,7 +167,7 @@ export async function openFile(path: string): Promise<ReadStream> {
   try {
     return (await open(path)).createReadStream()
   } catch (error) {
-    throw new Refusal(`Error opening snapshot file: ${(error as Error).message}`)
+    throw new CliError(`Error opening snapshot file: ${(error as Error).message}`)
   }
 }
 
@@ -178,7 +182,7 @@ async function verify(file: string, format: string | undefined): Promise<Archive
     }
     return meta
   } catch (error) {
-    throw new Refusal(`Error verifying snapshot file: ${(error as Error).message}`)
+    throw new CliError(`Error verifying snapshot file: ${(error as Error).message}`)
   }
 }
 
@@ -195,7 +199,9 @@ async function nameWith(wanted: string | undefined, file: string, api: AgentApi)
   const names = wanted.split(',').map((name) => name.trim())
   const unknown = names.find((name) => !Object.hasOwn(facts, name))
   if (unknown !== undefined) {
-    throw new Refusal(`-append-filename: unknown value ${unknown}; expected ${Object.keys(facts).join(', ')}`)
+    throw new CliError(
+      `-append-filename: unknown value ${unknown}; expected ${Object.keys(facts).join(', ')}`,
+    )
   }
   const self = await api.get<AgentSelf>('/v1/agent/self')
   const { dir, name, ext } = parse(file)

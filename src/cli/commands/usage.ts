@@ -2,7 +2,7 @@ import { compareKeys } from '../../base/order.ts'
 import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 interface Counts {
   readonly Services: number
@@ -30,7 +30,7 @@ export const usageInstances = agentCommand({
   trouble: 'Error fetching usage information',
   async run({ flags, api, world }) {
     if (flags.billable && flags.connect) {
-      throw new Refusal('Cannot specify both -billable and -connect flags')
+      throw new CliError('Cannot specify both -billable and -connect flags')
     }
     const isGlobal = flags['all-datacenters'] === true
     const { Usage } = await api.get<{ readonly Usage: Readonly<Record<string, Counts>> }>(

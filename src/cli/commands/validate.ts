@@ -6,7 +6,7 @@ import { tlsWarnings } from '../../config/tls-dates.ts'
 import { readTlsFiles } from '../../config/tls-files.ts'
 import { trustWarnings } from '../../config/tls-trust.ts'
 import type { Command } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 const flags = {
   quiet: { kind: 'boolean', help: 'Print nothing if the configuration is valid' },
@@ -30,14 +30,14 @@ export const validate: Command = {
   async run(argv, world) {
     const { values, rest, help, problems } = parseFlags(argv, flags)
     if (help) return 'help'
-    if (problems.length > 0) throw new Refusal(problems.join('\n'))
-    if (rest.length === 0) throw new Refusal('Must specify at least one config file or directory')
+    if (problems.length > 0) throw new CliError(problems.join('\n'))
+    if (rest.length === 0) throw new CliError('Must specify at least one config file or directory')
     const format = values['config-format']
     const files = rest.map((path) => `-config-file=${path}`)
     const loaded = loadConfig([...(format ? [`-config-format=${format}`] : []), ...files], thisHost(), schema)
     if (!loaded.config) {
       const [first, ...others] = loaded.problems
-      throw new Refusal([`Config validation failed: ${first}`, ...others].join('\n'))
+      throw new CliError([`Config validation failed: ${first}`, ...others].join('\n'))
     }
     if (values.quiet) return 0
     // Only warnings: the files may be on another host.

@@ -1,7 +1,7 @@
 import { parseFlags, type FlagTable } from '../../config/flags.ts'
 import { consulVersion, version as ownVersion } from '../../base/version.ts'
 import type { Command } from '../command.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 
 const flags = {
   format: { kind: 'text', value: 'FORMAT', help: 'pretty or json (default pretty)' },
@@ -22,9 +22,10 @@ export const version: Command = {
   async run(argv, world) {
     const { values, help, problems } = parseFlags(argv, flags)
     if (help) return 'help'
-    if (problems.length > 0) throw new Refusal(problems.join('\n'))
+    if (problems.length > 0) throw new CliError(problems.join('\n'))
     const { format = 'pretty' } = values
-    if (!/^(pretty|json)$/.test(format)) throw new Refusal(`Unknown format: ${format}; choose pretty or json`)
+    if (!/^(pretty|json)$/.test(format))
+      throw new CliError(`Unknown format: ${format}; choose pretty or json`)
     const { node, openssl } = process.versions
     const system = `${process.platform}/${process.arch}`
     const asConsul = [`Consul v${consulVersion}`, `Proconsul v${ownVersion}`]

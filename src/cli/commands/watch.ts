@@ -10,8 +10,8 @@ import type { WatchQuery } from '../../watch/subject.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { passSignals, programFor, type RunningProgram } from '../program.ts'
-import { Refusal } from '../refusal.ts'
-import type { World } from '../world.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliEnvironment } from '../environment.ts'
 
 const subjectFlags = {
   type: {
@@ -65,7 +65,7 @@ export const watch = agentCommand({
 function subjectFrom(flags: FlagValues<typeof subjectFlags>): Subject {
   const { type, key, prefix, service, tag, passingonly, state, name } = flags
   if (passingonly !== undefined && !/^(1|0|t|f|true|false)$/i.test(passingonly)) {
-    throw new Refusal(`-passingonly=${passingonly}: expected true or false`)
+    throw new CliError(`-passingonly=${passingonly}: expected true or false`)
   }
   const asked = { type, key, prefix, service, tag, state, name, service_id: flags['service-id'] }
   const given = Object.entries(asked).filter(([, value]) => value !== undefined)
@@ -73,20 +73,20 @@ function subjectFrom(flags: FlagValues<typeof subjectFlags>): Subject {
   try {
     return readSubject({ ...Object.fromEntries(given), ...passing })
   } catch (error) {
-    throw new Refusal((error as Error).message)
+    throw new CliError((error as Error).message)
   }
 }
 
 /** Prints the first result, or runs a program with each result. */
 class Handlers {
-  readonly #world: World
+  readonly #world: CliEnvironment
   readonly #words: readonly string[]
   readonly #shell: boolean
   readonly #cancellation = new Cancellation()
   #running: RunningProgram | undefined
   #exitCode = 0
 
-  constructor(world: World, words: readonly string[], shell: boolean) {
+  constructor(world: CliEnvironment, words: readonly string[], shell: boolean) {
     this.#world = world
     this.#words = words
     this.#shell = shell

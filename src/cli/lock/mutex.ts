@@ -1,5 +1,5 @@
 /** A lock for one holder. It uses the same keys as Consul's clients, so that they exclude each other. */
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { retryMs, type Contest } from './contest.ts'
 import type { LockKey, LockKeys, LockState } from './lock-keys.ts'
 import { pause } from './pause.ts'
@@ -57,7 +57,7 @@ export class Mutex implements Contest {
 
 function checked({ keys: [key] }: LockState): LockKey | undefined {
   if (key && key.Flags !== lockFlags) {
-    throw new Refusal('Lock acquisition failed: Existing key does not match lock use')
+    throw new CliError('Lock acquisition failed: Existing key does not match lock use')
   }
   return key
 }

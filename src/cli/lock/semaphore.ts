@@ -3,7 +3,7 @@
  * with its session, and one more key lists the holders.
  */
 import { posix } from 'node:path'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { retryMs, type Contest } from './contest.ts'
 import type { LockKeys, LockState } from './lock-keys.ts'
 import { pause } from './pause.ts'
@@ -34,7 +34,7 @@ export class Semaphore implements Contest {
   async acquire(session: string, signal: AbortSignal): Promise<boolean> {
     const own = posix.join(this.#prefix, session)
     if (!(await this.#keys.write(own, { acquire: session, flags: semaphoreFlags }))) {
-      throw new Refusal('Lock acquisition failed: failed to make contender entry')
+      throw new CliError('Lock acquisition failed: failed to make contender entry')
     }
     let index: number | undefined
     while (!signal.aborted) {
@@ -108,12 +108,12 @@ export class Semaphore implements Contest {
     const key = this.#holdersKey(sight)
     if (!key) return []
     if (key.Flags !== semaphoreFlags) {
-      throw new Refusal('Lock acquisition failed: Existing key does not match semaphore use')
+      throw new CliError('Lock acquisition failed: Existing key does not match semaphore use')
     }
     const { Limit, Holders } = JSON.parse(Buffer.from(key.Value ?? '', 'base64').toString()) as SemaphoreValue
     if (Limit !== this.#limit) {
       const limits = `lock: ${Limit}, local: ${this.#limit}`
-      throw new Refusal(`Lock acquisition failed: semaphore limit conflict (${limits})`)
+      throw new CliError(`Lock acquisition failed: semaphore limit conflict (${limits})`)
     }
     return Object.keys(Holders)
   }

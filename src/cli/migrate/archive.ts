@@ -3,7 +3,7 @@ import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
 import { openArchive } from '../../archive/read-archive.ts'
 import { readSnapshot, type ListedRecord } from '../../state/index.ts'
 import type { AgentApi } from '../agent-api.ts'
-import { Refusal } from '../refusal.ts'
+import { CliError } from '../cli-error.ts'
 import { Content } from './content.ts'
 import { longRequest } from './long-request.ts'
 import { loadTables } from '../../features/feature.ts'
@@ -14,7 +14,7 @@ export function fetchArchive(api: AgentApi, { stale = false } = {}): Promise<Buf
   return longRequest(api, { method: 'GET', path: '/v1/snapshot', query: { stale } })
 }
 
-/** Returns the records that are not supported. Throws a `Refusal` if the archive cannot be read. */
+/** Returns the records that are not supported. Throws a `CliError` if the archive cannot be read. */
 export async function readArchive(
   bytes: Buffer,
   take: (record: ListedRecord) => void,
@@ -28,7 +28,7 @@ export async function readArchive(
       reader.add(chunk)
     reader.end()
   } catch (error) {
-    throw new Refusal(`Error reading the snapshot: ${(error as Error).message}`)
+    throw new CliError(`Error reading the snapshot: ${(error as Error).message}`)
   }
   return omissions
 }

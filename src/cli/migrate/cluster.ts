@@ -3,7 +3,7 @@ import type { FlagValues } from '../../config/flags.ts'
 import { AgentApi, type reachFlags } from '../agent-api.ts'
 import type { AgentSelf } from './agent-status.ts'
 
-export interface ClusterReach {
+export interface ClusterOptions {
   /** Of any agents, as typed. At least one. */
   readonly addresses: readonly string[]
   readonly flags: FlagValues<Omit<typeof reachFlags, 'http-addr'>>
@@ -16,12 +16,12 @@ export interface ClusterReach {
 const answerMs = 10_000
 
 export class Cluster {
-  readonly #reach: ClusterReach
+  readonly #reach: ClusterOptions
   /** Each keeps its connections, of which Consul accepts 200 from one address. */
   readonly #agents = new Map<string, AgentApi>()
   #servers: readonly string[] = []
 
-  constructor(reach: ClusterReach) {
+  constructor(reach: ClusterOptions) {
     this.#reach = reach
   }
 

@@ -1,7 +1,7 @@
 /** Requests to the agents of a Consul cluster, and which of its servers still run. */
 import { dial } from '../../base/dial/connect.ts'
 import { parseAddress } from '../../base/net/address.ts'
-import { mainReason, Refusal } from '../refusal.ts'
+import { mainReason, CliError } from '../cli-error.ts'
 import { isConsul, serverStatusOf, type AgentSelf, type ServerStatus } from './agent-status.ts'
 import { Cluster } from './cluster.ts'
 import type { Presence } from './last-server.ts'
@@ -12,7 +12,7 @@ export class Consul extends Cluster {
   override async self(address: string): Promise<AgentSelf> {
     const self = await super.self(address)
     if (isConsul(self)) return self
-    throw new Refusal(
+    throw new CliError(
       `The agent at ${address} is Proconsul. Give the address of a Consul agent; to copy another cluster of Proconsul, use snapshot save and restore`,
     )
   }

@@ -1,5 +1,5 @@
 /** Copies the state of Consul into the new cluster, and never over something that was written there. */
-import { PassingRefusal, Refusal } from '../refusal.ts'
+import { TransientCliError, CliError } from '../cli-error.ts'
 import { contentOf, fetchArchive } from './archive.ts'
 import type { Content } from './content.ts'
 import { longRequest } from './long-request.ts'
@@ -7,7 +7,7 @@ import type { NewCluster } from './new-cluster.ts'
 import { namesText } from './report.ts'
 
 /** The new cluster has data of its own, so nothing more may be copied. */
-export class OwnData extends Refusal {}
+export class TargetNotEmptyError extends CliError {}
 
 export class Copier {
   readonly #cluster: NewCluster
@@ -36,7 +36,7 @@ export class Copier {
       // Programs may have written since then.
       if (mayHaveArrived && !this.#mayReplace) await this.#refuseOwnData(content)
       await longRequest(agent, restore).catch((error: unknown) => {
-        mayHaveArrived ||= error instanceof PassingRefusal
+        mayHaveArrived ||= error instanceof TransientCliError
         throw error
       })
     })
@@ -59,7 +59,7 @@ export class Copier {
     const when = this.#copied
       ? 'Programs wrote to the new cluster during the migration, or another migration runs'
       : 'The new cluster contains data that Consul does not have'
-    throw new OwnData(
+    throw new TargetNotEmptyError(
       `${when}: ${namesText(own)}.\nNothing was overwritten. To replace it, also if it is an older copy, add -force.`,
     )
   }

@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { AgentApi } from '../agent-api.ts'
 import { fetchArchive } from './archive.ts'
 import type { Content } from './content.ts'
-import { OwnData, type Copier } from './copier.ts'
+import { TargetNotEmptyError, type Copier } from './copier.ts'
 import type { LeaderWatch, View } from './leader-watch.ts'
-import { Patience } from './patience.ts'
+import { RetryPolicy } from './retry-policy.ts'
 import type { Progress } from './progress.ts'
 
 export interface FollowParts {
@@ -34,7 +34,7 @@ export async function follow(parts: FollowParts): Promise<Moved> {
   let copiedIndex: number | undefined
   let resumeMs = 0
   // The inspection has just succeeded, so a rejection may pass.
-  const patience = new Patience({ firstRejectionsMax: 4 })
+  const patience = new RetryPolicy({ firstRejectionsMax: 4 })
   watch.start()
   for (;;) {
     try {
@@ -53,7 +53,7 @@ export async function follow(parts: FollowParts): Promise<Moved> {
       if (verdict.is !== 'leading' || copiedIndex !== undefined) progress.observed(view, isInStep)
       patience.succeeded()
     } catch (error) {
-      if (error instanceof OwnData) throw error
+      if (error instanceof TargetNotEmptyError) throw error
       const pauseMs = patience.pauseMsAfter(error)
       progress.tell(`Trying again: ${(error as Error).message}`)
       await sleep(pauseMs)

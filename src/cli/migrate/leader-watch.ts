@@ -1,6 +1,6 @@
 /** Observes the leader of Consul all the time, also during copies, until it is the last server. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { mainReason, PassingRefusal, Refusal } from '../refusal.ts'
+import { mainReason, TransientCliError, CliError } from '../cli-error.ts'
 import { presenceOf, type Consul } from './consul.ts'
 import type { ServerStatus } from './agent-status.ts'
 import { LastServer, type Presence, type Verdict } from './last-server.ts'
@@ -40,7 +40,7 @@ export class LeaderWatch {
     this.#isOver = true
   }
 
-  /** The next observation, begun after this call. Rejects with a `Refusal` if no leader can be observed. */
+  /** The next observation, begun after this call. Rejects with a `CliError` if no leader can be observed. */
   async next(): Promise<View> {
     // One may be under way.
     await this.#next.promise.catch(() => {})
@@ -121,9 +121,9 @@ export class LeaderWatch {
       const onItsHost = 'this command on its host, with the address http://127.0.0.1:8500'
       if ((await presenceOf(leader)) !== 'running') {
         const sentence = `The leader of Consul, ${leader}, does not answer. If it runs, start ${onItsHost}`
-        throw new PassingRefusal(sentence)
+        throw new TransientCliError(sentence)
       }
-      const Kind = this.#hasLed ? PassingRefusal : Refusal
+      const Kind = this.#hasLed ? TransientCliError : CliError
       throw new Kind(
         `${error.message}\nThe last copy needs the HTTP API of the leader, ${leader}. Run ${onItsHost}`,
       )

@@ -1,7 +1,7 @@
 /** A request that may take minutes, to an agent whose host may disappear without closing the connection. */
 import { setInterval as every } from 'node:timers/promises'
 import type { AgentApi, ApiCall } from '../agent-api.ts'
-import { PassingRefusal } from '../refusal.ts'
+import { TransientCliError } from '../cli-error.ts'
 
 export interface LongRequest extends Omit<ApiCall, 'accept' | 'signal'> {
   readonly method: string
@@ -11,7 +11,7 @@ export interface LongRequest extends Omit<ApiCall, 'accept' | 'signal'> {
 /** After so many short questions without any answer, each after this time. */
 const silence = { everyMs: 10_000, questions: 6 }
 
-/** Resolves with the body. Rejects with a `PassingRefusal` if the agent no longer answers other questions either. */
+/** Resolves with the body. Rejects with a `TransientCliError` if the agent no longer answers other questions either. */
 export async function longRequest(
   agent: AgentApi,
   { method, path, ...call }: LongRequest,
@@ -32,7 +32,7 @@ export async function longRequest(
     return body
   } catch (error) {
     if (!lost.signal.aborted) throw error
-    throw new PassingRefusal(`The agent at ${agent.address} no longer answers`)
+    throw new TransientCliError(`The agent at ${agent.address} no longer answers`)
   } finally {
     done.abort()
   }

@@ -1,6 +1,6 @@
 /** The cluster that receives the copy. Each of its agents can do what a copy needs, so one that ends is replaced. */
 import type { AgentApi } from '../agent-api.ts'
-import { mainReason, PassingRefusal, Refusal } from '../refusal.ts'
+import { mainReason, TransientCliError, CliError } from '../cli-error.ts'
 import { isConsul, type AgentSelf } from './agent-status.ts'
 import type { Cluster } from './cluster.ts'
 
@@ -33,7 +33,7 @@ export class NewCluster {
         } catch (error) {
           problems.push(error)
           // Another token would not help.
-          if (error instanceof PassingRefusal) break
+          if (error instanceof TransientCliError) break
         }
       }
     }
@@ -56,7 +56,7 @@ export class NewCluster {
   async #check(cluster: Cluster, address: string): Promise<void> {
     if (this.#checked.has(address)) return
     if (isConsul(await cluster.self(address))) {
-      throw new Refusal(
+      throw new CliError(
         `The agent at ${address}, which should receive the copy, is Consul too; give the addresses of the new cluster with -http-addr`,
       )
     }

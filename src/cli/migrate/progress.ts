@@ -1,5 +1,5 @@
 /** Tells the user how the migration goes, on stderr. */
-import type { World } from '../world.ts'
+import type { CliEnvironment } from '../environment.ts'
 import type { Content } from './content.ts'
 import type { View } from './leader-watch.ts'
 import { countsText } from './report.ts'
@@ -8,13 +8,13 @@ import { countsText } from './report.ts'
 const logEveryMs = 60_000
 
 export class Progress {
-  readonly #world: Pick<World, 'complain' | 'color'>
+  readonly #world: Pick<CliEnvironment, 'complain' | 'color'>
   #told = ''
   #loggedMs = -Infinity
   /** When the last copy began. Nothing written before that is missing. */
   #copiedMs = 0
 
-  constructor(world: Pick<World, 'complain' | 'color'>) {
+  constructor(world: Pick<CliEnvironment, 'complain' | 'color'>) {
     this.#world = world
   }
 

@@ -34,17 +34,17 @@ const indexOf = (time: string): number => Date.parse(time) / 1_000
 
 export const signMethod = 'AutoEncrypt.Sign'
 
-interface Asked {
+interface CertificateCall {
   readonly issuer: CertificateIssuer
   readonly args: Fields
-  /** Returns the result of a method as a server without `auto_encrypt` has it. Throws a `Refusal`. */
+  /** Returns the result of a method as a server without `auto_encrypt` has it. Throws a `VerbatimError`. */
   usual(method: string, args: Fields): Promise<unknown>
 }
 
 /** Agents compare these errors with known texts, so they pass unchanged. */
-class Refusal extends Error {}
+class VerbatimError extends Error {}
 
-const methods: Readonly<Record<string, (asked: Asked) => Promise<unknown>>> = {
+const methods: Readonly<Record<string, (asked: CertificateCall) => Promise<unknown>>> = {
   async [signMethod](asked) {
     const { issuer, args } = asked
     const datacenter = textOf(args['Datacenter'])
@@ -71,7 +71,7 @@ const methods: Readonly<Record<string, (asked: Asked) => Promise<unknown>>> = {
  * An agent renews every certificate that does not name the key of the active root as that of its issuer. The active root is that
  * of the service mesh, so the agent's own certificate must name its key too, or the agent would renew it every few seconds.
  */
-async function issued({ issuer, args }: Asked, { Roots, ActiveRootID }: Roots): Promise<object> {
+async function issued({ issuer, args }: CertificateCall, { Roots, ActiveRootID }: Roots): Promise<object> {
   const active = Roots.find(({ ID }) => ID === ActiveRootID)
   const keyId = active?.SigningKeyID.replaceAll(':', '')
   const isOwn = keyId === keyIdOf(new X509Certificate(issuer.authority()))
@@ -101,7 +101,7 @@ interface Roots {
 }
 
 /** The roots of the service mesh and the authority of agents. Their index counts from that of servers of 0.3.0. */
-async function roots({ issuer, usual }: Asked, args: Fields): Promise<Roots> {
+async function roots({ issuer, usual }: CertificateCall, args: Fields): Promise<Roots> {
   const authority = new X509Certificate(issuer.authority())
   const offset = indexOf(authority.validFrom)
   const MinQueryIndex = Math.max(0, numberOf(args['MinQueryIndex']) - offset)
@@ -124,9 +124,9 @@ export function withCertificates(issuer: CertificateIssuer, others: Answer): Ans
   return async (call, cancellation) => {
     const run = Object.hasOwn(methods, call.method) ? methods[call.method] : undefined
     if (!run) return others(call, cancellation)
-    const usual: Asked['usual'] = async (method, args) => {
+    const usual: CertificateCall['usual'] = async (method, args) => {
       const outcome = await others({ ...call, method, args }, cancellation)
-      if ('error' in outcome) throw new Refusal(outcome.error)
+      if ('error' in outcome) throw new VerbatimError(outcome.error)
       return outcome.result
     }
     try {
@@ -136,7 +136,9 @@ export function withCertificates(issuer: CertificateIssuer, others: Answer): Ans
       const reason = error instanceof Error ? error.message : String(error)
       return {
         error:
-          error instanceof RegistryError || error instanceof Refusal ? reason : `no certificate: ${reason}`,
+          error instanceof RegistryError || error instanceof VerbatimError
+            ? reason
+            : `no certificate: ${reason}`,
       }
     }
   }

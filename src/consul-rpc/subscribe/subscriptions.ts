@@ -26,7 +26,7 @@ import type { View } from './view.ts'
 type Subscriber = ServerWritableStream<Question, Buffer>
 
 /** Ends a subscription with an error. Never `ABORTED`: agents would discard their list, and hand out an empty one. */
-class Refusal extends Error {
+class SubscriptionError extends Error {
   readonly code: status
 
   constructor(code: status, message: string) {
@@ -69,19 +69,20 @@ export class Subscriptions {
     call.on('cancelled', () => cancellation.cancel())
     try {
       await this.#subscribe(call, cancellation)
-      if (!call.cancelled) throw new Refusal(status.UNAVAILABLE, 'this server is stopping')
+      if (!call.cancelled) throw new SubscriptionError(status.UNAVAILABLE, 'this server is stopping')
     } catch (error) {
       if (error instanceof InvariantViolation) throw error
-      if (!call.cancelled) call.emit('error', error instanceof Refusal ? error : this.#internalError(error))
+      if (!call.cancelled)
+        call.emit('error', error instanceof SubscriptionError ? error : this.#internalError(error))
     } finally {
       forget()
       cancellation.cancel()
     }
   }
 
-  #internalError(error: unknown): Refusal {
+  #internalError(error: unknown): SubscriptionError {
     this.#log.error('internal error in a subscription of a Consul agent', { error })
-    return new Refusal(status.INTERNAL, 'internal error; the log of the server has details')
+    return new SubscriptionError(status.INTERNAL, 'internal error; the log of the server has details')
   }
 
   /** Returns when the subscription is cancelled. */
@@ -89,13 +90,14 @@ export class Subscriptions {
     const { Topic: number = 0, Key = '', NamedSubject, Datacenter = '' } = call.request
     const topic = topics.get(number)
     if (!topic)
-      throw new Refusal(
+      throw new SubscriptionError(
         status.INVALID_ARGUMENT,
         `topic ${number} is not supported: only instances, proxies and service names can be followed`,
       )
     const target = `${topic.path(NamedSubject?.Key || Key)}?dc=${encodeURIComponent(Datacenter)}${topic.options ?? ''}`
     const scope = scopeOf(call.request) ?? scopeOf(NamedSubject ?? {})
-    if (scope && scope.field !== 'PeerName') throw new Refusal(status.INVALID_ARGUMENT, scopeRefusal(scope))
+    if (scope && scope.field !== 'PeerName')
+      throw new SubscriptionError(status.INVALID_ARGUMENT, scopeRefusal(scope))
     // A peer has no rows, as an unknown one in Consul. The local query only provides the index.
     const key = scope ? `peer ${target}` : target
     const feed = this.#feeds.join(key, scope ? { ...topic, rows: () => [] } : topic)
@@ -120,7 +122,10 @@ export class Subscriptions {
     if (codeOf(first) === 'raft.no-leader' && !cancellation.cancelled) first = await ask('&stale')
     if (cancellation.cancelled) return
     if (isBehind(accepted(first), known))
-      throw new Refusal(status.UNAVAILABLE, 'this server has no leader, and older data than the agent')
+      throw new SubscriptionError(
+        status.UNAVAILABLE,
+        'this server has no leader, and older data than the agent',
+      )
     let view = viewIn(feed, first)
     for (const event of await opening(view, first, known)) await write(call, event)
     // Without a leader, agents keep what they have, so this server may be behind.
@@ -136,7 +141,7 @@ export class Subscriptions {
       // The index does not rise if the rights of the token changed, or the cluster was rebuilt.
       const next = viewIn(feed, reply, view)
       if (next === view && isLagging(reply))
-        throw new Refusal(status.UNAVAILABLE, 'this server lags behind its leader')
+        throw new SubscriptionError(status.UNAVAILABLE, 'this server lags behind its leader')
       if (next !== view) for (const event of next.changesSince(view)) await write(call, event)
       view = next
     }
@@ -146,7 +151,7 @@ export class Subscriptions {
 /** Returns the reply, or throws the refusal that ends the subscription. */
 function accepted(reply: ApiReply): ApiReply {
   if (reply.status === 200) return reply
-  throw new Refusal(
+  throw new SubscriptionError(
     reply.status === 403 ? status.PERMISSION_DENIED : status.UNAVAILABLE,
     reply.body.toString(),
   )

@@ -89,10 +89,10 @@ export interface Answer {
   /** Targets of the rows outside our domain. */
   readonly externalTargets: readonly string[]
   /** Undefined unless the query is for a service or a declared name of this datacenter. */
-  readonly sought: Sought | undefined
+  readonly sought: QueriedName | undefined
 }
 
-export interface Sought {
+export interface QueriedName {
   /** `service`, or the label of a declared name. */
   readonly label: string
   readonly name: string

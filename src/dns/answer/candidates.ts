@@ -10,7 +10,7 @@ import {
 import type { DnsConfig } from '../../config/dns.ts'
 import type { Instance } from '../directory/directory.ts'
 
-export type Judge = (instance: Instance) => Candidate
+export type ToCandidate = (instance: Instance) => Candidate
 
 const out: Candidate = { standing: 'out', weight: 0 }
 
@@ -23,17 +23,20 @@ export function canTakeTraffic(instance: Instance, onlyPassing: boolean): boolea
 }
 
 /** For the instances of a service, of which a name selects some. */
-export function judgeOf({ onlyPassing }: DnsConfig, isSelected: (instance: Instance) => boolean): Judge {
+export function judgeOf(
+  { onlyPassing }: DnsConfig,
+  isSelected: (instance: Instance) => boolean,
+): ToCandidate {
   return (instance) => (isSelected(instance) ? candidateOf(healthOf(instance), onlyPassing) : out)
 }
 
 /** For those that a feature has chosen already. */
-export const judgeChosen: Judge = (instance) => chosenCandidateOf(healthOf(instance))
+export const judgeChosen: ToCandidate = (instance) => chosenCandidateOf(healthOf(instance))
 
 /** Returns whether an instance belongs in the answer. */
 export function listedOf(
   instances: readonly Instance[],
-  judge: Judge,
+  judge: ToCandidate,
   { weighted }: DnsConfig,
 ): (instance: Instance) => boolean {
   if (!weighted) return (instance) => judge(instance).standing !== 'out'

@@ -10,11 +10,11 @@ import {
   rowWithTarget,
   type Answer,
   type Row,
-  type Sought,
+  type QueriedName,
 } from './answer.ts'
 import { pending, type Directory, type Instance, type Node, type Pending } from '../directory/directory.ts'
 import { parseIp } from '../../base/net/ip.ts'
-import { canTakeTraffic, judgeChosen, judgeOf, listedOf, type Judge } from './candidates.ts'
+import { canTakeTraffic, judgeChosen, judgeOf, listedOf, type ToCandidate } from './candidates.ts'
 import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
 import { atPort, findPort, portInTag } from './named-ports.ts'
@@ -76,7 +76,7 @@ export class Lookup {
   #isPending = false
   #behind = 0
   #caller: string | undefined
-  #sought: Sought | undefined
+  #sought: QueriedName | undefined
   /** The last instance chosen from a service that does not fit into a message. */
   #last = 0
 
@@ -120,7 +120,7 @@ export class Lookup {
   }
 
   /** Aliases and other datacenters do not count. */
-  #noteSought({ depth, datacenter }: Pick<Request, 'depth' | 'datacenter'>, sought: Sought): void {
+  #noteSought({ depth, datacenter }: Pick<Request, 'depth' | 'datacenter'>, sought: QueriedName): void {
     if (depth === 0 && datacenter === undefined) this.#sought = sought
   }
 
@@ -275,7 +275,7 @@ export class Lookup {
 
   #service(
     instances: readonly Instance[],
-    judge: Judge,
+    judge: ToCandidate,
     asked: Request,
     found: { readonly ttl?: number | undefined; readonly datacenter: string | undefined } = asked,
   ): Answer {

@@ -2,7 +2,7 @@
 import { followsWeights, trafficWeights } from '../../base/rules/traffic.ts'
 import { pointerPlaceholder, rowWithTarget, type Row, type Target } from './answer.ts'
 import type { Instance } from '../directory/directory.ts'
-import type { Judge } from './candidates.ts'
+import type { ToCandidate } from './candidates.ts'
 import { parseIp } from '../../base/net/ip.ts'
 import { recordType } from './message.ts'
 import { encodeName, isHostName } from './name.ts'
@@ -17,7 +17,7 @@ export interface RowSettings {
   /** The labels that names are compressed against. Undefined if compression is disabled. */
   readonly question: readonly string[] | undefined
   readonly additionalMeta: boolean
-  readonly judge: Judge
+  readonly judge: ToCandidate
   /** Returns records of a name in our own domain. They start with a pointer placeholder. */
   readonly addressesOf: (name: string) => readonly Buffer[]
 }
@@ -67,7 +67,7 @@ export function serviceRows(instances: readonly Instance[], settings: RowSetting
 export function addressWeights(
   instances: readonly Instance[],
   type: number,
-  judge: Judge,
+  judge: ToCandidate,
 ): ReadonlyMap<string, number> {
   const weightOf = trafficWeights(instances, judge)
   const weights = new Map<string, number>()

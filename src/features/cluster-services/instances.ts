@@ -19,14 +19,14 @@ export function viewOf(state: StateReader): View {
   }
 }
 
-export interface Terms extends CheckRules {
+export interface CheckSpec extends CheckRules {
   readonly action: CheckAction
 }
 
 export const formatTerms = (check: HeldCheck): string =>
   JSON.stringify({ action: check.action, ...rulesOf(check) })
 
-export const parseTerms = (text: string): Terms => JSON.parse(text) as Terms
+export const parseTerms = (text: string): CheckSpec => JSON.parse(text) as CheckSpec
 
 /** Maintenance has no terms, so only the catalog has its check. */
 export function checkOf(state: View, id: string): CheckRecord | undefined {

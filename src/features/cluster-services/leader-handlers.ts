@@ -15,7 +15,7 @@ import type { ApiReply } from '../../ports/request.ts'
 import { formatLevelTopic } from '../../state/index.ts'
 import { reach, refusalOf } from './claims.ts'
 import { checkOf, viewOf } from './instances.ts'
-import { ClusterOwner, Overtaken, type Leading } from './owner.ts'
+import { ClusterOwner, OwnerChangedError, type Leading } from './owner.ts'
 import { normalIp } from './placement.ts'
 import { ownerRoutes } from './routes.ts'
 import { checksMax, type Rules } from './registration.ts'
@@ -118,7 +118,7 @@ async function runAsOwner(
       )
       return local.appliedIndex === undefined ? reply : { ...reply, appliedIndex: local.appliedIndex }
     } catch (error) {
-      if (!(error instanceof Overtaken)) throw error
+      if (!(error instanceof OwnerChangedError)) throw error
     }
   }
   throw failure('api.busy', { reason: 'other requests keep registering and removing the same ID' })

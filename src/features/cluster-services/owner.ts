@@ -19,7 +19,13 @@ import type { Heartbeats } from './checks/heartbeats.ts'
 import type { JobBoard } from './checks/job-board.ts'
 import type { FormerOwners } from './former-owners.ts'
 import { checkOf, checksAskedAs, viewOf } from './instances.ts'
-import { planRegistration, planRemoval, type Asked, type RegisterChange, type Rules } from './registration.ts'
+import {
+  planRegistration,
+  planRemoval,
+  type RegistrationContext,
+  type RegisterChange,
+  type Rules,
+} from './registration.ts'
 import { catalogCommand, checkTable, hasInstanceRow, instanceOf, type View } from './tables.ts'
 
 /** What only the leader has. */
@@ -41,7 +47,7 @@ export interface OwnerParts extends Rules {
 }
 
 /** An ID changed hands between the check of the permissions and the write, so the request must start again. */
-export class Overtaken extends Error {}
+export class OwnerChangedError extends Error {}
 
 export class ClusterOwner implements ServiceOwner {
   /** Of the last write. */
@@ -100,7 +106,7 @@ export class ClusterOwner implements ServiceOwner {
     await this.#register({ host, caller, serviceId, service: undefined, checks, replacesChecks: false })
   }
 
-  async #register(asked: Asked): Promise<void> {
+  async #register(asked: RegistrationContext): Promise<void> {
     const command = planRegistration(this.#view, asked, this.#parts)
     const { board, heartbeats } = this.#parts.leading()
     const { serviceId: service, node, checks } = command.registration
@@ -186,7 +192,7 @@ export class ClusterOwner implements ServiceOwner {
 
   async #write(command: Command): Promise<void> {
     const { index, result } = await this.#parts.registry.write(command)
-    if ('refused' in result || !result.done) throw new Overtaken()
+    if ('refused' in result || !result.done) throw new OwnerChangedError()
     this.appliedIndex = index
   }
 }

@@ -30,7 +30,7 @@ import {
 /** Each check takes a timer or a socket on a server. */
 export const checksMax = 100_000
 
-export interface Asked {
+export interface RegistrationContext {
   /** The IP address of the instance's host. */
   readonly host: string
   /** Where the request came from; empty if that is unknown. */
@@ -54,7 +54,7 @@ export interface Rules {
 
 export type RegisterChange = ChangeCommand & { readonly registration: Registration }
 
-export function planRegistration(state: View, asked: Asked, rules: Rules): RegisterChange {
+export function planRegistration(state: View, asked: RegistrationContext, rules: Rules): RegisterChange {
   const { guard, requireWrite } = rules
   const { serviceId, service } = asked
   for (const check of asked.checks) refuseBadCheck(check, guard)
@@ -111,7 +111,10 @@ function withKeptTags(service: ServiceData, before: ServiceRecord): ServiceData 
   return areKept ? { ...service, tags: before.tags } : service
 }
 
-function storedCaller(state: View, { host, caller, serviceId, service }: Asked): string | undefined {
+function storedCaller(
+  state: View,
+  { host, caller, serviceId, service }: RegistrationContext,
+): string | undefined {
   if (state.formatLevel < claimsLevel) return undefined
   if (!service) return state.rows(instanceTable).get(serviceId)?.caller
   return caller === host ? undefined : caller
@@ -163,7 +166,7 @@ function nodeFor({ catalog }: View, address: string, before: ServiceRecord | und
 /** The instances at other addresses that have an ID of this one, and must give way. Throws unless they have failed. */
 function rivalsOf(
   state: View,
-  { serviceId, service, checks }: Asked,
+  { serviceId, service, checks }: RegistrationContext,
   node: NodeData,
   { isStarting }: Rules,
 ): readonly ServiceRecord[] {
@@ -191,14 +194,14 @@ function rivalsOf(
   return claims.map(({ holder }) => holder)
 }
 
-interface Place {
+interface CheckContext {
   readonly node: string
   readonly serviceId: string
   readonly deleted: ReadonlySet<string>
 }
 
 /** The checks whose IDs a new one must avoid: all of the cluster, and whatever else is on its node. */
-function takenIds(state: View, { node, serviceId, deleted }: Place): Parameters<typeof withOwnIds>[1] {
+function takenIds(state: View, { node, serviceId, deleted }: CheckContext): Parameters<typeof withOwnIds>[1] {
   const get = (id: string): { readonly serviceId: string } | undefined => {
     const check = checkOf(state, id) ?? state.catalog.check(node, id)
     if (!check || deleted.has(check.serviceId)) return undefined

@@ -42,7 +42,7 @@ interface Part {
   readonly hasHidden: boolean
 }
 
-interface Wanted {
+interface ConsumersQuery {
   /** Of the round. */
   readonly id: string
   readonly asked: Subject
@@ -155,7 +155,7 @@ async function collect(context: ConsumersContext, call: Call, asked: Subject): P
 async function otherParts(
   context: ConsumersContext,
   call: Call,
-  { id, asked }: Wanted,
+  { id, asked }: ConsumersQuery,
 ): Promise<readonly Part[]> {
   const query = new URLSearchParams({ ...asked, filter: call.query.first('filter') ?? '' })
   if (readOptions(call, context).mode === 'stale') query.set('stale', '')
@@ -182,7 +182,7 @@ export async function readPart(context: ConsumersContext, call: Call): Promise<A
   return jsonReply(await partOf(context, call, { id: call.rest, asked: { topic, name } }))
 }
 
-async function partOf(context: ConsumersContext, call: Call, { id, asked }: Wanted): Promise<Part> {
+async function partOf(context: ConsumersContext, call: Call, { id, asked }: ConsumersQuery): Promise<Part> {
   const { registry, inbox, recorder, cluster, authorizerOf } = context
   const { rights, query } = call
   // The state says which version of a key is current, and which services exist.

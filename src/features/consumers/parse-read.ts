@@ -1,5 +1,5 @@
 /** Decides which service or key a request reads. */
-import { elsewhere } from '../../api/elsewhere.ts'
+import { elsewhere } from '../../api/remote-datacenter.ts'
 import { nameInPath } from '../../api/name-in-path.ts'
 import { tokenOf } from '../../api/rights.ts'
 import { RegistryError } from '../../base/failure.ts'

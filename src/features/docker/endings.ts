@@ -9,7 +9,7 @@ export interface Exit {
 }
 
 /** What the agent has seen of a container before its end. */
-export interface Signs {
+export interface ExitEvidence {
   readonly stopSignal: number
   /** It has received its stop signal, or may have while the agent did not listen. */
   stop: 'seen' | 'possible' | 'no'
@@ -29,7 +29,7 @@ const ending = (cause: Ending['cause'], name: string, what: string): Ending => (
 export const stopped = (name: string): Ending => ending('stopped', name, 'was stopped')
 export const paused = (name: string): Ending => ending('stopped', name, 'was paused')
 
-export function endingOf(exit: Exit, { stop, stopSignal, wasKilled, ranOutOfMemory }: Signs): Ending {
+export function endingOf(exit: Exit, { stop, stopSignal, wasKilled, ranOutOfMemory }: ExitEvidence): Ending {
   const { name, exitCode } = exit
   const isKilled = exitCode === signalled + killSignal
   const hasObeyed = exitCode === 0 || exitCode === signalled + stopSignal

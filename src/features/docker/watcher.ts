@@ -19,7 +19,7 @@ import {
   signalNumber,
   stopSignalOf,
 } from './container.ts'
-import { endingOf, killSignal, paused, type Signs, stopped } from './endings.ts'
+import { endingOf, killSignal, paused, type ExitEvidence, stopped } from './endings.ts'
 import { type ContainerEvent, eventsPath, readEvents } from './events.ts'
 import { isPodman, PodmanPoll } from './podman.ts'
 
@@ -71,7 +71,7 @@ export class ContainerWatcher {
   /** The containers that received their stop signal. */
   readonly #stopping = new Map<string, { readonly startedAt: string; readonly cancel: Stop }>()
   /** What events have said about the containers since their start. */
-  readonly #signs = new Map<string, Partial<Omit<Signs, 'stopSignal'>>>()
+  readonly #signs = new Map<string, Partial<Omit<ExitEvidence, 'stopSignal'>>>()
   /** The containers that have started, and have not been seen with services since. */
   readonly #unregistered = new Set<string>()
   /** Undefined for other engines. */
@@ -219,14 +219,20 @@ export class ContainerWatcher {
     return this.#get<Inspection>(`/containers/${encodeURIComponent(id)}/json`)
   }
 
-  #noteSigns(id: string, signs: Partial<Signs>): void {
+  #noteSigns(id: string, signs: Partial<ExitEvidence>): void {
     if (this.#known.has(id) || this.#signs.has(id)) this.#signs.set(id, { ...this.#signs.get(id), ...signs })
   }
 
-  #signsOf(id: string, stopSignal = this.#known.get(id)?.stopSignal ?? signalNumber('TERM')): Signs {
+  #signsOf(id: string, stopSignal = this.#known.get(id)?.stopSignal ?? signalNumber('TERM')): ExitEvidence {
     const mayHaveMissedStop = this.#parts.clock.nowMs() < this.#connectedAtMs + stoppingMsMin
     const stop = mayHaveMissedStop ? 'possible' : 'no'
-    const signs: Signs = { stopSignal, stop, wasKilled: false, ranOutOfMemory: false, ...this.#signs.get(id) }
+    const signs: ExitEvidence = {
+      stopSignal,
+      stop,
+      wasKilled: false,
+      ranOutOfMemory: false,
+      ...this.#signs.get(id),
+    }
     // A container of Podman can stop between two polls.
     return this.#podman && signs.stop === 'no' ? { ...signs, stop: 'possible' } : signs
   }

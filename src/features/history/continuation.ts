@@ -15,7 +15,7 @@ export interface Observation extends Pick<
   readonly isLost?: boolean
 }
 
-export interface Moment {
+export interface EntryContext {
   readonly index: number
   readonly time: number
   /** False below `statesLevel`, where nothing is starting, gone or flapping. */
@@ -30,7 +30,7 @@ export interface Revision {
 /** In seconds. */
 export const goneSeconds = 7 * 86_400
 
-export function continued(old: Timeline | undefined, seen: Observation, moment: Moment): Timeline {
+export function continued(old: Timeline | undefined, seen: Observation, moment: EntryContext): Timeline {
   const { node, serviceId, serviceName, status, checks, isLost = false } = seen
   const { index, time, hasStates } = moment
   const isSame = old?.status === status && (status !== '' || isInFailure(old) === isLost)

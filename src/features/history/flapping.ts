@@ -15,7 +15,7 @@ const aheadSecondsMax = 1_800
 export const isOver = (deadline: number, time: number): boolean =>
   deadline <= time || (deadline < Infinity && deadline > time + aheadSecondsMax)
 
-export type Course = Pick<Timeline, 'failures' | 'flappingSince'>
+export type FlapState = Pick<Timeline, 'failures' | 'flappingSince'>
 
 export interface Step {
   readonly time: number
@@ -24,19 +24,19 @@ export interface Step {
   readonly wasHealthy: boolean
 }
 
-export const isInFailure = ({ failures }: Course): boolean => failures?.at(-1)?.until === 0
+export const isInFailure = ({ failures }: FlapState): boolean => failures?.at(-1)?.until === 0
 
 /** When the latest failure began or ended. */
-export function changedAt({ failures }: Course): number {
+export function changedAt({ failures }: FlapState): number {
   const last = failures?.at(-1)
   return last ? last.until || last.from : 0
 }
 
 /** When its flapping ends unless something changes. */
-export const steadyAt = (course: Course): number =>
+export const steadyAt = (course: FlapState): number =>
   course.flappingSince === undefined ? Infinity : changedAt(course) + steadyAfter
 
-export function courseAfter(old: Course, { time, isFailing, wasHealthy }: Step): Course {
+export function courseAfter(old: FlapState, { time, isFailing, wasHealthy }: Step): FlapState {
   const isSteady = isOver(steadyAt(old), time)
   let flappingSince = isSteady ? undefined : old.flappingSince
   let failures = (old.failures ?? []).filter(

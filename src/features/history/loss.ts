@@ -1,7 +1,7 @@
 /** Decides whether an instance has left in order, and what is remembered if it has not. */
 import type { Departure } from '../../state/catalog/departures.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
-import type { Moment } from './continuation.ts'
+import type { EntryContext } from './continuation.ts'
 import { cut, type Loss, type Reason, type Timeline } from './records.ts'
 
 /** In characters. Longer tags and metadata are not kept, or one service could displace all others that are gone. */
@@ -13,7 +13,7 @@ const stoppingSeconds = 1
 /** In seconds. An agent that returns has removed by then what it no longer runs. */
 const returnSeconds = 60
 
-export interface Leaving {
+export interface RemovalCause {
   /** Undefined for an ordinary deregistration. */
   readonly reason: Reason | undefined
   /** Undefined for an orderly end. */
@@ -25,8 +25,8 @@ export function leavingOf(
   old: Timeline,
   node: Timeline | undefined,
   departure: Departure | undefined,
-  { time, index }: Moment,
-): Leaving {
+  { time, index }: EntryContext,
+): RemovalCause {
   const { ending, nodeChecks = [], checks = [] } = departure ?? {}
   const isStopping = ending?.cause === 'stopped' && time - old.since <= stoppingSeconds
   const fails = old.status === 'critical' && !isStopping

@@ -2,7 +2,7 @@
 import type { CheckRecord } from '../../state/index.ts'
 import type { StateWriter } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
-import { isDue, type Moment, type Observation, type Revision } from './continuation.ts'
+import { isDue, type EntryContext, type Observation, type Revision } from './continuation.ts'
 import type { EntryLog } from './entry-log.ts'
 import { entryOverheadBytes, hashOfCheck } from './eviction.ts'
 import { leavingOf } from './loss.ts'
@@ -17,11 +17,11 @@ import {
   type Timeline,
 } from './records.ts'
 import { undoneLoss } from './restore.ts'
-import { discardsOutput, startingUntil, surroundingsOf, type Surroundings } from './starting.ts'
+import { discardsOutput, startingUntil, surroundingsOf, type StartupContext } from './starting.ts'
 import { isFlapping, isGone } from './states.ts'
 import type { Timelines } from './timelines.ts'
 
-export interface Recording extends Moment {
+export interface Recording extends EntryContext {
   readonly catalog: StateWriter['catalog']
   readonly timelines: Timelines
   /** Undefined at the beginning of the history, when what exists already gets a timeline but no entry. */
@@ -102,7 +102,7 @@ export function announceDismissal(recording: Recording, gone: Timeline, output: 
 function compare(
   known: readonly CheckState[] | undefined,
   current: readonly CheckRecord[],
-  { time, around }: { readonly time: number; readonly around: Surroundings | undefined },
+  { time, around }: { readonly time: number; readonly around: StartupContext | undefined },
 ): { readonly checks: readonly CheckState[]; readonly changes: Change[] } {
   const changes: Change[] = []
   const before = known ?? noChecks

@@ -1,9 +1,9 @@
 /** A backup repairs no service, so the outages of the cluster outlast a restore. Pure. */
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import { foldCase } from '../../state/topics.ts'
-import { continued, keyOf, type Moment } from './continuation.ts'
+import { continued, keyOf, type EntryContext } from './continuation.ts'
 import type { Loss, Timeline } from './records.ts'
-import { absentService } from './service-course.ts'
+import { absentService } from './service-timeline.ts'
 import { isGone, outageSince } from './states.ts'
 
 interface Records {
@@ -22,7 +22,7 @@ const isService = ({ node }: Timeline): boolean => node === ''
  */
 export function timelinesAfterRestore(
   { saved, present }: Records,
-  { index, time }: Omit<Moment, 'hasStates'>,
+  { index, time }: Omit<EntryContext, 'hasStates'>,
 ): readonly Timeline[] {
   // A backup without a history begins a new one.
   if (saved.length === 0) return saved
@@ -49,12 +49,12 @@ export function timelinesAfterRestore(
 }
 
 /** The loss that a restore has left with an instance, which is removed now. */
-export function undoneLoss({ loss }: Timeline, { time, index }: Moment): Loss | undefined {
+export function undoneLoss({ loss }: Timeline, { time, index }: EntryContext): Loss | undefined {
   return loss && time <= loss.time + correctionSeconds ? { ...loss, time, index } : undefined
 }
 
 /** By the name with folded case, for each service in an outage. */
-function lossesOf(present: readonly Timeline[], { time, index }: Moment): ReadonlyMap<string, Loss> {
+function lossesOf(present: readonly Timeline[], { time, index }: EntryContext): ReadonlyMap<string, Loss> {
   const nodes = new Map<string, Timeline>()
   const failing = new Map<string, Timeline>()
   for (const each of present) {

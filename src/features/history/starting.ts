@@ -12,7 +12,7 @@ export const startingSeconds = 60
 /** No check is starting for longer. This also applies while Docker says that a container starts, and while a pod does. */
 export const startingSecondsMax = 900
 
-export interface Surroundings {
+export interface StartupContext {
   readonly time: number
   /** Containers and proxies are registered before their program can listen, so their first probes prove nothing. */
   readonly listensLate: boolean
@@ -23,7 +23,7 @@ export function surroundingsOf(
   service: ServiceRecord | undefined,
   checks: readonly CheckRecord[],
   time: number,
-): Surroundings {
+): StartupContext {
   const isContainer = service !== undefined && ownerOf(service) !== undefined
   return {
     time,
@@ -42,14 +42,18 @@ export const discardsOutput = ({ type, output, status }: CheckRecord): boolean =
   output === '' && status !== 'critical' && talkativeTypes.has(type)
 
 /** The time at which a critical check stops being starting. 0 if it fails already. */
-export function startingUntil(check: CheckRecord, old: CheckState | undefined, around: Surroundings): number {
+export function startingUntil(
+  check: CheckRecord,
+  old: CheckState | undefined,
+  around: StartupContext,
+): number {
   const isNew = old === undefined || old.status === 'starting'
   if (!(isNew ? awaitsResult(check, around) : wasReset(check, old))) return 0
   const until = Math.min(old?.until ?? Infinity, around.time + allowedSeconds(check, around))
   return until > around.time ? until : 0
 }
 
-function awaitsResult({ type, output, definition }: CheckRecord, { listensLate }: Surroundings): boolean {
+function awaitsResult({ type, output, definition }: CheckRecord, { listensLate }: StartupContext): boolean {
   // Nothing runs such a check, so its writer means what it says.
   if (type === '' && Object.keys(definition).length === 0) return false
   return (listensLate && type !== 'ttl') || isNoResult(output)
@@ -69,7 +73,7 @@ function isNoResult(output: string): boolean {
 
 const saysStarting = (output: string): boolean => output === startingOutput || output === podStartingOutput
 
-function allowedSeconds({ interval, definition }: CheckRecord, around: Surroundings): number {
+function allowedSeconds({ interval, definition }: CheckRecord, around: StartupContext): number {
   if (around.isContainerStarting) return startingSecondsMax
   const given = interval || definition['Interval']
   const intervalMs = (typeof given === 'string' && parseDurationMs(given)) || 0

@@ -7,13 +7,13 @@ import {
   isDue,
   keyOf,
   timelineBytes,
-  type Moment,
+  type EntryContext,
   type Observation,
   type Revision,
 } from './continuation.ts'
 import type { Loss, Status, Timeline } from './records.ts'
 import { Removed } from './removed.ts'
-import { absentService, serviceAfter, type InstanceChange } from './service-course.ts'
+import { absentService, serviceAfter, type InstanceChange } from './service-timeline.ts'
 import { isGone, serviceStatus, type Counts } from './states.ts'
 
 /** The number of instances with each status. */
@@ -90,7 +90,12 @@ export class Timelines implements CustomStore {
   }
 
   /** Replaces `old`, which must have the same service name. The empty status removes it. Returns what has changed. */
-  update(old: Timeline | undefined, seen: Observation, moment: Moment, loss?: Loss): readonly Revision[] {
+  update(
+    old: Timeline | undefined,
+    seen: Observation,
+    moment: EntryContext,
+    loss?: Loss,
+  ): readonly Revision[] {
     const before = old ?? this.#removed.take(seen)
     const after = continued(before, seen, moment)
     if (old) this.#release(old)
@@ -104,12 +109,12 @@ export class Timelines implements CustomStore {
   }
 
   /** Ends the flapping of a service if its time has come. */
-  review(before: Timeline, moment: Moment): Revision {
+  review(before: Timeline, moment: EntryContext): Revision {
     return this.#revise(before, serviceAfter(before, before.status, moment), moment)
   }
 
   /** Turns a service that is gone into one that has ended in order. */
-  dismiss(before: Timeline, moment: Moment): Revision {
+  dismiss(before: Timeline, moment: EntryContext): Revision {
     return this.#revise(before, continued(before, absentService(before.serviceName), moment), moment)
   }
 
@@ -163,7 +168,7 @@ export class Timelines implements CustomStore {
     this.#removed.add(timeline)
   }
 
-  #count(change: InstanceChange, moment: Moment): Revision {
+  #count(change: InstanceChange, moment: EntryContext): Revision {
     const { serviceName, status } = change.instance
     const known = this.#services.get(foldCase(serviceName))
     const { timeline: before, tally } = known ?? this.#returning(serviceName, moment)
@@ -176,7 +181,10 @@ export class Timelines implements CustomStore {
     return { before, after }
   }
 
-  #returning(serviceName: string, moment: Moment): { readonly timeline: Timeline; readonly tally: Tally } {
+  #returning(
+    serviceName: string,
+    moment: EntryContext,
+  ): { readonly timeline: Timeline; readonly tally: Tally } {
     const absent = absentService(serviceName)
     const gone = this.#gone.take(absent)
     const timeline = gone
@@ -185,7 +193,7 @@ export class Timelines implements CustomStore {
     return { timeline, tally: emptyTally() }
   }
 
-  #revise(before: Timeline, after: Timeline, { index }: Moment): Revision {
+  #revise(before: Timeline, after: Timeline, { index }: EntryContext): Revision {
     const known = this.#services.get(foldCase(before.serviceName))
     if (known) this.#release(before)
     else this.#gone.take(before)

@@ -12,7 +12,7 @@ interface Connection {
   readonly client: HttpClient
 }
 
-export interface Asking {
+export interface ApiRequestOptions {
   readonly method?: string
   readonly json?: object | undefined
   readonly timeoutMs?: number
@@ -30,7 +30,7 @@ const throttledMsMax = 10_000
 const bytesMax = 64 * 1_048_576
 
 /** The API server has answered, but not with success. */
-export class Refusal extends Error {
+export class ApiServerError extends Error {
   readonly status: number
 
   constructor(status: number, text: string) {
@@ -48,7 +48,7 @@ function messageIn(text: string): string {
 }
 
 export const isRefusal = (error: unknown, ...statuses: readonly number[]): boolean =>
-  error instanceof Refusal && statuses.includes(error.status)
+  error instanceof ApiServerError && statuses.includes(error.status)
 
 export class ApiServer {
   /** Empty until the credentials were read. */
@@ -67,14 +67,14 @@ export class ApiServer {
     this.#clock = clock
   }
 
-  async ask<T>(path: string, asking: Asking): Promise<T> {
+  async ask<T>(path: string, asking: ApiRequestOptions): Promise<T> {
     const chunks: Buffer[] = []
     for await (const chunk of this.#chunks(path, asking, () => {}, bytesMax)) chunks.push(chunk)
     return JSON.parse(Buffer.concat(chunks).toString()) as T
   }
 
   /** Yields the JSON on each line. Calls `onOpen` when the server has accepted the request. */
-  async *lines<T>(path: string, asking: Asking, onOpen: () => void): AsyncIterable<T> {
+  async *lines<T>(path: string, asking: ApiRequestOptions, onOpen: () => void): AsyncIterable<T> {
     const decoder = new TextDecoder()
     let rest = ''
     for await (const chunk of this.#chunks(path, asking, onOpen, Infinity)) {
@@ -86,7 +86,12 @@ export class ApiServer {
     }
   }
 
-  async *#chunks(path: string, asking: Asking, onOpen: () => void, limit: number): AsyncIterable<Buffer> {
+  async *#chunks(
+    path: string,
+    asking: ApiRequestOptions,
+    onOpen: () => void,
+    limit: number,
+  ): AsyncIterable<Buffer> {
     const { method = 'GET', json, timeoutMs = requestMs, cancellation } = asking
     const ending = new AbortController()
     const forget = cancellation.onCancel(() => ending.abort())
@@ -101,7 +106,7 @@ export class ApiServer {
         signal: ending.signal,
       }
       const { status, body } = await this.#open(client, request, cancellation)
-      if (status >= 300) throw new Refusal(status, (await readBody(body, 65_536)).toString())
+      if (status >= 300) throw new ApiServerError(status, (await readBody(body, 65_536)).toString())
       onOpen()
       let bytes = 0
       for await (const chunk of body as AsyncIterable<Buffer>) {
@@ -109,7 +114,8 @@ export class ApiServer {
         yield chunk
       }
     } catch (error) {
-      this.#hasFailed ||= !cancellation.cancelled && (!(error instanceof Refusal) || error.status === 401)
+      this.#hasFailed ||=
+        !cancellation.cancelled && (!(error instanceof ApiServerError) || error.status === 401)
       throw error
     } finally {
       forget()

@@ -20,7 +20,7 @@ import {
 } from './objects.ts'
 import type { KubernetesSettings } from './settings.ts'
 
-export interface Wanted {
+export interface DesiredState {
   /** By ID. */
   readonly instances: ReadonlyMap<string, Instance>
   /** Those of all registered Services, also without instances. */
@@ -89,7 +89,7 @@ export class Cluster {
     return found?.metadata?.uid
   }
 
-  wanted(stored: Entries): Wanted {
+  wanted(stored: Entries): DesiredState {
     for (const [key, service] of this.services.objects) {
       if (!this.#plans.has(key)) this.#plans.set(key, this.#planOf(key, service))
     }

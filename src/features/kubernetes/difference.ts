@@ -34,7 +34,7 @@ export interface Entry {
 export type Entries = ReadonlyMap<string, Entry>
 
 /** Why a pod is not ready, by its UID. */
-export type Troubles = ReadonlyMap<string, string>
+export type NotReadyReasons = ReadonlyMap<string, string>
 
 export interface Change {
   readonly entry: Entry
@@ -84,7 +84,7 @@ export function differenceOf(
   node: string,
   wanted: ReadonlyMap<string, Instance>,
   stored: Entries,
-  troubles: Troubles,
+  troubles: NotReadyReasons,
 ): Difference {
   const changes: Change[] = []
   for (const [id, instance] of wanted) {
@@ -109,7 +109,7 @@ const podsOf = (namespace: string, endpoints: readonly Endpoint[]): readonly Pod
     target?.kind === 'Pod' ? [{ namespace, name: target.name, uid: target.uid }] : [],
   )
 
-function entryOf(source: Instance, before: Entry | undefined, troubles: Troubles): Entry {
+function entryOf(source: Instance, before: Entry | undefined, troubles: NotReadyReasons): Entry {
   const { namespace, service, endpoints } = source
   const earlier = new Set(before?.started)
   const started = endpoints.filter(
@@ -135,7 +135,7 @@ function entryOf(source: Instance, before: Entry | undefined, troubles: Troubles
 function failureOutput(
   namespace: string,
   failing: readonly Endpoint[],
-  { before, troubles }: { readonly before: Entry | undefined; readonly troubles: Troubles },
+  { before, troubles }: { readonly before: Entry | undefined; readonly troubles: NotReadyReasons },
 ): string {
   const endpoint = failing.find((each) => troubles.has(identityOf(each))) ?? failing[0]
   if (!endpoint) return podStartingOutput

@@ -34,12 +34,12 @@ export interface Plan {
   readonly problems: readonly string[]
 }
 
-export interface Surroundings {
+export interface InstanceContext {
   readonly settings: KubernetesSettings
   readonly nodes: ReadonlyMap<string, NodeAddresses>
 }
 
-interface Place {
+interface EndpointGroup {
   /** The ID comes from this address. For a node port it is the pod's, because a node may have several. */
   readonly key: string
   readonly address: string
@@ -53,7 +53,7 @@ type Backend = readonly [Endpoint, readonly Port[]]
 
 const portsMax = 1_000
 
-export function planOf(service: Service, slices: readonly Slice[], around: Surroundings): Plan {
+export function planOf(service: Service, slices: readonly Slice[], around: InstanceContext): Plan {
   const problems = new Set<string>()
   const report: Report = (problem) => problems.add(`Service ${service.namespace}/${service.name}: ${problem}`)
   const template =
@@ -143,16 +143,16 @@ function withDefaultPort(
 function placesOf(
   service: Service,
   backends: readonly Backend[],
-  around: Surroundings,
+  around: InstanceContext,
   report: Report,
-): readonly Place[] {
+): readonly EndpointGroup[] {
   const { type, externalIps, balancers } = service
   const endpoints = backends.map(([endpoint]) => endpoint)
   const ports = service.ports.map(({ name, port, nodePort }) => ({
     name,
     port: (type === 'NodePort' && nodePort) || port,
   }))
-  const shared = (addresses: readonly string[]): readonly Place[] =>
+  const shared = (addresses: readonly string[]): readonly EndpointGroup[] =>
     endpoints.length === 0
       ? []
       : [...new Set(addresses)].map((address) => ({ key: address, address, ports: service.ports, endpoints }))
@@ -176,7 +176,7 @@ function inOrderOf(declared: readonly Port[], targets: readonly Port[]): readonl
 
 function nodeAddressOf(
   { node = '' }: Endpoint,
-  { settings, nodes }: Surroundings,
+  { settings, nodes }: InstanceContext,
   report: Report,
 ): string | undefined {
   const addresses = nodes.get(node)
@@ -190,7 +190,7 @@ function nodeAddressOf(
   return address
 }
 
-function placeOf(endpoint: Endpoint, address: string, ports: readonly Port[]): Place {
+function placeOf(endpoint: Endpoint, address: string, ports: readonly Port[]): EndpointGroup {
   const { target, node, zone } = endpoint
   const meta = {
     ...(target && { 'external-k8s-ref-kind': target.kind, 'external-k8s-ref-name': target.name }),
@@ -202,7 +202,7 @@ function placeOf(endpoint: Endpoint, address: string, ports: readonly Port[]): P
 }
 
 function instanceAt(
-  { key, address, ports, endpoints, meta }: Place,
+  { key, address, ports, endpoints, meta }: EndpointGroup,
   namespace: string,
   template: Template,
 ): Instance {

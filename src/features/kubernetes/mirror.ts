@@ -4,7 +4,7 @@ import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import { pause } from '../../base/pause.ts'
 import { exponentialBackoff } from '../../follow/follow.ts'
-import { isRefusal, Refusal, type ApiServer } from './api-server.ts'
+import { isRefusal, ApiServerError, type ApiServer } from './api-server.ts'
 import { keyOf, type Kind, type RawObject } from './objects.ts'
 
 interface Page {
@@ -121,7 +121,7 @@ export class Mirror<Kept> {
         onOpen,
       )
       for await (const { type, object } of events) {
-        if (type === 'ERROR') throw new Refusal(object.code ?? 500, object.message ?? '')
+        if (type === 'ERROR') throw new ApiServerError(object.code ?? 500, object.message ?? '')
         version = object.metadata?.resourceVersion ?? version
         this.#failures = 0
         if (type === 'BOOKMARK') continue

@@ -6,7 +6,7 @@ import type { Follow } from '../../follow/follow.ts'
 import { indexIn, isPartial, type ApiReply } from '../../ports/request.ts'
 import { podStartingOutput } from '../../state/container-marks.ts'
 import type { ApiServer } from './api-server.ts'
-import type { Cluster, Wanted } from './cluster.ts'
+import type { Cluster, DesiredState } from './cluster.ts'
 import {
   differenceOf,
   entriesOf,
@@ -188,7 +188,7 @@ export class Writer {
   }
 
   /** Crashes come last, so that a service which loses all instances at once is gone. */
-  async #remove(removed: readonly Entry[], wanted: Wanted): Promise<void> {
+  async #remove(removed: readonly Entry[], wanted: DesiredState): Promise<void> {
     const byEnding = new Map<Ending, Change[]>([[stopped, []]])
     for (const entry of removed) {
       const endings = unexplainedPods(entry, wanted).map((pod) => this.#inspector.endingOf(pod))
@@ -270,7 +270,7 @@ const hiddenProblem = (node: string): string =>
   `give it service:write on their names until the agent has removed them, or deregister them`
 
 /** Those that have left a Service without being asked to stop. */
-function unexplainedPods({ service, pods }: Entry, { names, terminating }: Wanted): readonly Pod[] {
+function unexplainedPods({ service, pods }: Entry, { names, terminating }: DesiredState): readonly Pod[] {
   return names.has(service.Service) ? pods.filter(({ uid }) => !terminating.has(uid)) : []
 }
 

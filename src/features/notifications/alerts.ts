@@ -5,7 +5,7 @@
  */
 import { failureKey, isOfNode, isReturn, serviceOf, subjectKey } from './records.ts'
 import type { Announced, Change, Failure, Outgoing, Queued } from './records.ts'
-import { alarmOf, isOutage, toldBy } from './told.ts'
+import { alarmOf, isOutage, toldBy } from './announced.ts'
 
 type Row = Failure & Pick<Announced, 'modifyIndex'>
 type Status = Change['status']

@@ -11,7 +11,7 @@ import type { Ending } from './planner.ts'
 import { isWhole, serviceOf, type Failure } from './records.ts'
 
 /** What all watches start from. */
-export interface Troubles {
+export interface UnhealthyTimelines {
   /** The instances and nodes that may have a failing check, or flap. None is in maintenance. */
   readonly members: readonly Timeline[]
   /** The services that flap, or have no healthy instance. */
@@ -24,7 +24,7 @@ export interface Troubles {
 export const isFailing = ({ status }: Pick<Timeline, 'status'>): boolean =>
   status === 'warning' || status === 'critical'
 
-export function* troublesOf(state: StateReader, losses: Losses, nowMs: number): Steps<Troubles> {
+export function* troublesOf(state: StateReader, losses: Losses, nowMs: number): Steps<UnhealthyTimelines> {
   yield* losses.read(state.store(historyEntries).current().after(losses.lastId), nowMs / 1_000)
   const timelines = state.store(historyTimelines).current()
   const members: Timeline[] = []

@@ -1,5 +1,5 @@
 /** The filter of a watch, and what its text tells about it. Pure. */
-import { compile, Unfit, type Test } from '../../api/filter/compile.ts'
+import { compile, FieldMismatch, type Test } from '../../api/filter/compile.ts'
 import type { Comparison, Expression } from '../../api/filter/expression.ts'
 import type { Field, Fields } from '../../api/filter/fields.ts'
 import { parse } from '../../api/filter/parse.ts'
@@ -62,7 +62,7 @@ function testOf(expression: Expression): Test {
   try {
     return compile(expression, filterFields)
   } catch (error) {
-    if (!(error instanceof Unfit)) throw error
+    if (!(error instanceof FieldMismatch)) throw error
     throw new Error(`${error.message}; the selectors are ${Object.keys(filterFields).join(', ')}`, {
       cause: error,
     })

@@ -5,7 +5,7 @@ import type { RowReader } from '../../state/schema/rows.ts'
 import { inPortions } from './planner.ts'
 import { announcedKey, failureOf, messageKey, ownerKey, type Announced, type Queued } from './records.ts'
 import { announcedTable, queueTable, type EditNotificationsCommand } from './tables.ts'
-import { newestOf } from './told.ts'
+import { newestOf } from './announced.ts'
 
 export type LeaderRegistry = Pick<
   Registry,

@@ -6,7 +6,7 @@ import { runSteps } from '../../base/steps.ts'
 import type { Repeat } from '../../server/leader/task-loop.ts'
 import { historyLimit, historyTimelines, limitKey } from '../history/tables.ts'
 import { deliver, receiverOf } from './deliver.ts'
-import { troublesOf, type Troubles } from './failures.ts'
+import { troublesOf, type UnhealthyTimelines } from './failures.ts'
 import { ledgerOf, reinstatementOf, removalOf, type Ledger } from './ledger.ts'
 import { Losses } from './losses.ts'
 import { noticeOf } from './records.ts'
@@ -52,7 +52,7 @@ export class Notifier {
   readonly #startedMs: number
   #watches: readonly HealthWatch[] = []
   #ledger: Ledger
-  #failing: { readonly index: number; readonly troubles: Troubles } | undefined
+  #failing: { readonly index: number; readonly troubles: UnhealthyTimelines } | undefined
   #losses = new Losses()
   #removeOrphansAtMs = Infinity
   /** By the wall clock. */
@@ -190,7 +190,7 @@ export class Notifier {
   }
 
   /** Reads all timelines only after one of them has changed. */
-  async #troubles(): Promise<Troubles> {
+  async #troubles(): Promise<UnhealthyTimelines> {
     const { registry } = this.#parts
     const { state } = registry
     const { index } = state

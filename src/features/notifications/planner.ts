@@ -33,7 +33,7 @@ export interface Return {
   readonly since: number
 }
 
-export interface Situation {
+export interface PlanInput {
   /** By the wall clock. */
   readonly nowMs: number
   /** One whose `since` is 0 counts from when the planner first sees it. */
@@ -99,7 +99,7 @@ export class Planner {
   }
 
   /** Failures come first, so that a receiver never sees a gap between two problems. */
-  public *plan(situation: Situation, { forMs, recoveryForMs, format }: Timing): Steps<readonly Draft[]> {
+  public *plan(situation: PlanInput, { forMs, recoveryForMs, format }: Timing): Steps<readonly Draft[]> {
     this.#past.advance(situation.nowMs)
     const unmatched = new Map<string, Failure>()
     for (const each of situation.announced) yield unmatched.set(failureKey(each), each)
@@ -130,7 +130,7 @@ export class Planner {
   }
 
   /** Removes from `unmatched` what still fails. */
-  *#failures(situation: Situation, unmatched: Map<string, Failure>, forMs: number): Steps<Candidate[]> {
+  *#failures(situation: PlanInput, unmatched: Map<string, Failure>, forMs: number): Steps<Candidate[]> {
     const { failing, fallbacks, nowMs, isTimedByMatch } = situation
     const before = this.#pending
     this.#pending = new Map()
@@ -176,7 +176,7 @@ export class Planner {
 
   *#recoveries(
     absent: ReadonlyMap<string, Failure>,
-    situation: Situation,
+    situation: PlanInput,
     forMs: number,
   ): Steps<Candidate[]> {
     const { nowMs } = situation
@@ -201,7 +201,7 @@ export class Planner {
   }
 
   #returns(
-    { returns, nowMs }: Situation,
+    { returns, nowMs }: PlanInput,
     statuses: ReadonlyMap<string, Change['status']>,
     others: Readonly<Record<'candidates' | 'recoveries', readonly Candidate[]>>,
     forMs: number,

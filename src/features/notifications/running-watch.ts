@@ -5,7 +5,7 @@ import { runSteps, type Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import { historyTimelines } from '../history/tables.ts'
 import { seesConditions } from './conditions.ts'
-import type { Troubles } from './failures.ts'
+import type { UnhealthyTimelines } from './failures.ts'
 import { compileFilter, type WatchFilter } from './filter.ts'
 import { formats } from './formats.ts'
 import { Planner, type Draft } from './planner.ts'
@@ -13,7 +13,7 @@ import { noticeOf, type Failure } from './records.ts'
 import { isUnderSilence, refreshed, Selection } from './selection.ts'
 import { Sender, type SenderParts } from './sender.ts'
 import type { HealthWatch } from './settings.ts'
-import { blindSpots } from './sight.ts'
+import { blindSpots } from './visibility.ts'
 
 export interface WatchParts extends SenderParts {
   /** Undefined selects the agent's default token. Resolves with undefined if access control is disabled. */
@@ -62,7 +62,7 @@ export class RunningWatch {
   }
 
   /** Rejects if a write fails. */
-  async update(troubles: Troubles): Promise<void> {
+  async update(troubles: UnhealthyTimelines): Promise<void> {
     const rights = await this.#rights()
     // Without rights, everything would seem to have recovered.
     if ('obstacle' in rights) {
@@ -110,7 +110,7 @@ export class RunningWatch {
     }
   }
 
-  *#plan(troubles: Troubles): Steps<readonly Draft[]> {
+  *#plan(troubles: UnhealthyTimelines): Steps<readonly Draft[]> {
     const { registry, ledger, clock } = this.#parts
     if (this.sender.error) this.#failedAtMs = clock.nowMs()
     const announced = ledger.announced.where('watch', this.watch.name)

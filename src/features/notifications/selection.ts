@@ -19,10 +19,10 @@ import {
 } from './evidence.ts'
 import { isCritical, noCheck, noLabels, outageOf, recordOf, serviceEvidence, timelineOf } from './evidence.ts'
 import type { Evidence, ServiceEvidence } from './evidence.ts'
-import { endingOf, isFailing, isHeld, isLeftOver, type Troubles } from './failures.ts'
+import { endingOf, isFailing, isHeld, isLeftOver, type UnhealthyTimelines } from './failures.ts'
 import type { WatchFilter } from './filter.ts'
 import { loopOf, lostAmong, suddenCrashes, type Losses, type ServiceLosses } from './losses.ts'
-import type { Ending, Return, Situation } from './planner.ts'
+import type { Ending, Return, PlanInput } from './planner.ts'
 import {
   conditionPrefix,
   factsLevel,
@@ -36,9 +36,9 @@ import {
 import type { Announced, Failure, WholeKind } from './records.ts'
 import { isSilenced } from './silences/table.ts'
 import { counted } from './text.ts'
-import { alarmOf, isOutage, newestOf, toldBy } from './told.ts'
+import { alarmOf, isOutage, newestOf, toldBy } from './announced.ts'
 
-export interface Standpoint {
+export interface SelectionContext {
   readonly state: StateReader
   /** By the wall clock. */
   readonly nowMs: number
@@ -70,7 +70,7 @@ export function isUnderSilence(state: StateReader, failure: Failure | Evidence, 
 
 /** An announced failure with the present health of its service. Its labels stay, because they identify alerts. */
 export function refreshed(
-  { state, viewer }: Pick<Standpoint, 'state' | 'viewer'>,
+  { state, viewer }: Pick<SelectionContext, 'state' | 'viewer'>,
   failure: Failure,
 ): Failure {
   if (state.formatLevel < factsLevel || !isVisible(viewer, failure)) return failure
@@ -79,7 +79,7 @@ export function refreshed(
 }
 
 export class Selection {
-  readonly #at: Standpoint
+  readonly #at: SelectionContext
   readonly #announced = new Map<string, Failure>()
   /** The same by `ownerKey`. */
   readonly #open = new Map<string, Announced[]>()
@@ -87,11 +87,11 @@ export class Selection {
   readonly #fallbacks: Failure[] = []
   readonly #returns: Return[] = []
 
-  constructor(standpoint: Standpoint) {
+  constructor(standpoint: SelectionContext) {
     this.#at = standpoint
   }
 
-  *situation(troubles: Troubles): Steps<Situation> {
+  *situation(troubles: UnhealthyTimelines): Steps<PlanInput> {
     const { state, nowMs, announced, filter } = this.#at
     for (const each of announced) yield this.#index(each)
     for (const each of troubles.members) yield this.#selectChecks(each)
@@ -160,7 +160,7 @@ export class Selection {
       : { ...bare, facts }
   }
 
-  *#selectWholes({ members, services, samples, losses }: Troubles): Steps<void> {
+  *#selectWholes({ members, services, samples, losses }: UnhealthyTimelines): Steps<void> {
     const { state, filter } = this.#at
     const byOwner = Map.groupBy(members, ownerKey)
     const evidenceOf = (service: Timeline): ServiceEvidence =>

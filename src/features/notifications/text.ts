@@ -4,7 +4,7 @@ import { causeOf, isCondition, isOfNode, isReturn, isWhole, serviceOf, wholeChec
 import type { Change, Facts, Outgoing } from './records.ts'
 
 /** How much room a text has. */
-export interface Room {
+export interface TextLimit {
   readonly bytesMax: number
   /** Its size at the receiver. */
   bytesOf(this: void, text: string): number
@@ -31,7 +31,7 @@ export function oneLine(text: string, lengthMax = lineLengthMax): string {
 }
 
 /** Cuts the text at its end until it fits. */
-export function fitted(text: string, { bytesMax, bytesOf }: Room): string {
+export function fitted(text: string, { bytesMax, bytesOf }: TextLimit): string {
   let [result, length] = [text, text.length]
   while (length > 0 && bytesOf(result) > bytesMax) {
     length = Math.floor(length * 0.9)
@@ -231,7 +231,7 @@ function written({ head, output, notes }: Line, detailLength: number): string {
 }
 
 /** One line for each check of nodes, and one for each service. Where room is short, details go first and names last. */
-export function textOf(message: Outgoing, room: Room): string {
+export function textOf(message: Outgoing, room: TextLimit): string {
   const { event, changes } = message
   if (event === 'test' || event === 'skipped' || event === 'blocked')
     return fitted(changes[0]?.output || 'See proconsul notifications list', room)

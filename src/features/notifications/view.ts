@@ -4,7 +4,7 @@ import { timeOfSeconds } from '../../consul-json/kv.ts'
 import { changeOf, isOfNode, isReturn, serviceOf, subjectKey } from './records.ts'
 import type { Change, Facts, Failure, Message, Outgoing } from './records.ts'
 import type { View } from './template.ts'
-import { byService, fitted, summaryOf, textOf, titleOf, worstOf, type Room } from './text.ts'
+import { byService, fitted, summaryOf, textOf, titleOf, worstOf, type TextLimit } from './text.ts'
 
 export interface Delivery {
   readonly datacenter: string
@@ -13,7 +13,7 @@ export interface Delivery {
   /** Of the web UI, with a slash at the end; or empty. */
   readonly uiUrl: string
   /** For the title, a line break and the text. */
-  readonly room: Room
+  readonly room: TextLimit
   /** Leaves out what checks and registrations say, because the receiver has refused that. */
   readonly isShort: boolean
 }

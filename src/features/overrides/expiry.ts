@@ -12,7 +12,7 @@ const lookEveryMs = 60_000
 /** The shortest time between two passes, however many overrides are written. */
 const pauseMs = 500
 
-interface Moment {
+interface ExpiryContext {
   readonly nowMs: number
   readonly retentionMs: number
   leftMs(this: void, period: Partial<Pick<Origin, 'setAt' | 'expiresAt'>>): number
@@ -22,7 +22,7 @@ interface Moment {
 }
 
 /** What must change in the record now, if anything. Pure. */
-export function dueChange(record: OverrideRecord, moment: Moment): OverrideChange | undefined {
+export function dueChange(record: OverrideRecord, moment: ExpiryContext): OverrideChange | undefined {
   const { nowMs, retentionMs, leftMs, isPresent, nodeId = record.nodeId } = moment
   const { origins, absentSince = 0 } = record
   const about = { ...targetOf(record), cas: record.modifyIndex }
@@ -38,7 +38,7 @@ export function dueChange(record: OverrideRecord, moment: Moment): OverrideChang
     : undefined
 }
 
-function untilExpiryMs(records: readonly OverrideRecord[], leftMs: Moment['leftMs']): number {
+function untilExpiryMs(records: readonly OverrideRecord[], leftMs: ExpiryContext['leftMs']): number {
   let next = Infinity
   for (const { origins } of records) {
     for (const origin of Object.values(origins)) next = Math.min(next, leftMs(origin))
@@ -55,7 +55,7 @@ export function expireOverrides({ registry, log, clock }: ExpiryParts, retention
   const { state } = registry
   const all = state.table(overrideTable).all()
   const lifetimes = new Lifetimes(registry, clock)
-  const leftMs: Moment['leftMs'] = (period) => lifetimes.leftMs(period)
+  const leftMs: ExpiryContext['leftMs'] = (period) => lifetimes.leftMs(period)
   const changeOf = (record: OverrideRecord): OverrideChange | undefined =>
     dueChange(record, {
       nowMs: registry.nowMs(),

@@ -15,7 +15,7 @@ import type { Query, StateReader } from '../../state/reader.ts'
 import { foldCase } from '../../state/topics.ts'
 import { readOverrides, type OverrideRequest } from './body.ts'
 import { describe, override, parts, targetOf, type OverrideRecord, type Part } from './record.ts'
-import { givingWay, isUrgent } from './room.ts'
+import { givingWay, isUrgent } from './fair-share.ts'
 import { changeOverrides, inPortions, overridesMax, overrideTable } from './table.ts'
 import { sees, visibleOverrides } from './visibility.ts'
 

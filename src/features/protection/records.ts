@@ -40,7 +40,7 @@ export const protectionRecord = record({
 })
 export type Protection = TypeOf<typeof protectionRecord>
 
-const course = record({
+const recentHealth = record({
   /** The index of the entry in which it began to count, or 0 when it is no longer new. */
   newSince: field('NewSince', count),
   /** It is new, and has not replaced another. */
@@ -50,7 +50,7 @@ const course = record({
   /** The index of the entry in which it stopped passing. 0 if it passes, never did, or not within the duration. */
   passedUntil: field('PassedUntil', count),
 })
-export type Course = TypeOf<typeof course>
+export type RecentHealth = TypeOf<typeof recentHealth>
 
 /** One for each instance of these services that counts. */
 export const recentRecord = record({
@@ -62,7 +62,7 @@ export const recentRecord = record({
   /** The index of the entry in which it failed, or 0 while it is up. */
   failedAt: field('FailedAt', count),
   /** Missing like `tally`. */
-  course: optional(field('Course', orNil(course))),
+  course: optional(field('Course', orNil(recentHealth))),
   ...stamps,
 })
 export type RecentInstance = TypeOf<typeof recentRecord>
@@ -84,7 +84,7 @@ export const keyOf = ({ service, node, id }: Pick<RecentInstance, 'service' | 'n
 export const isProtecting = ({ phase }: Pick<Protection, 'phase'>): boolean =>
   phase === 'starting' || phase === 'active'
 
-export const isAging = (course: Course | undefined): boolean =>
+export const isAging = (course: RecentHealth | undefined): boolean =>
   course !== undefined && (course.newSince > 0 || course.passedUntil > 0)
 
 /** New instances that stop may all have successors, unless they outnumber those that are up. */

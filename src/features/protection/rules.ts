@@ -9,12 +9,12 @@ import {
   keyOf,
   protections,
   recentInstances,
-  type Course,
+  type RecentHealth,
   type Policy,
   type Protection,
 } from './records.ts'
 
-const settled: Course = {
+const settled: RecentHealth = {
   newSince: 0,
   isSpare: false,
   hasFailedWhileNew: false,
@@ -106,7 +106,7 @@ function endIfRecovered(protection: Protection, entry: Entry): void {
 export function changeCourse(
   protection: Protection,
   instances: readonly Recent[],
-  change: Partial<Course>,
+  change: Partial<RecentHealth>,
   entry: Entry,
 ): Protection {
   return instances.reduce((counted, before) => {

@@ -53,7 +53,7 @@ export interface Order {
   readonly limit: number
 }
 
-export interface Arranged {
+export interface SortedInstances {
   readonly rows: readonly ServiceInstance[]
   /** The distances of some instances are known and differ. */
   readonly isOrdered: boolean
@@ -65,7 +65,7 @@ export async function arranged(
   search: Search,
   { near, limit }: Order,
   { random, registry: { state } }: Pick<RegistryContext, 'random' | 'registry'>,
-): Promise<Arranged> {
+): Promise<SortedInstances> {
   const shuffled = shuffle([...instances], random)
   const distance = near === '' ? (): number => 0 : distanceFrom(near, state)
   const distanceOf = ({ node }: ServiceInstance): number => distance(node.name)

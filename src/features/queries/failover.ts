@@ -5,7 +5,7 @@ import { encodeJson } from '../../consul-json/encode.ts'
 import { protectedHeader } from '../../api/reading/protected-instances.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { tokenHeaders } from '../../api/rights.ts'
-import type { Asked, Found } from './run.ts'
+import type { ExecuteOptions, Found } from './run.ts'
 
 /** Prepared queries exist in one datacenter only, so others receive the whole search. */
 const searchPath = '/v1/internal/search'
@@ -17,7 +17,7 @@ export const fallbackHeader = 'X-Proconsul-Fallback'
 const nextAfterMs = 1_000
 const nothing = Buffer.from('[]')
 
-type Elsewhere = Omit<Found, 'isPartial'> & { readonly isHealthy: boolean }
+type RemoteResult = Omit<Found, 'isPartial'> & { readonly isHealthy: boolean }
 
 /**
  * Returns the result of the first datacenter that has healthy instances, or else of the first with protected ones. The next
@@ -26,15 +26,15 @@ type Elsewhere = Omit<Found, 'isPartial'> & { readonly isHealthy: boolean }
 export async function searchElsewhere(
   { registry, clock, log }: RegistryContext,
   search: Search,
-  { mode, limit, request }: Asked,
-): Promise<Elsewhere> {
+  { mode, limit, request }: ExecuteOptions,
+): Promise<RemoteResult> {
   const query = `limit=${limit}${mode === 'default' ? '' : `&${mode}`}`
   const body = encodeJson(searchType.toJson(search))
   const headers = tokenHeaders(request)
   const cancellation = new Cancellation()
   const forget = request.cancellation.onCancel(() => cancellation.cancel())
   const over = new Promise<void>((resolve) => cancellation.onCancel(resolve))
-  let best: Omit<Elsewhere, 'failovers' | 'isOrdered'> = {
+  let best: Omit<RemoteResult, 'failovers' | 'isOrdered'> = {
     rows: nothing,
     datacenter: registry.datacenter,
     isHealthy: false,

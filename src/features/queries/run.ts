@@ -18,7 +18,7 @@ import { connectInstances } from '../mesh/catalog/queries.ts'
 import { arranged, healthy, wanted, type Order } from './choice.ts'
 import { fallbackHeader, searchElsewhere } from './failover.ts'
 
-export interface Asked extends Order {
+export interface ExecuteOptions extends Order {
   readonly mode: Consistency
   readonly request: Pick<ApiRequest, 'cancellation' | 'headers'>
   readonly rights: Rights
@@ -39,7 +39,7 @@ export interface Found {
   readonly isProtected: boolean
 }
 
-export async function run(context: RegistryContext, search: Search, asked: Asked): Promise<Found> {
+export async function run(context: RegistryContext, search: Search, asked: ExecuteOptions): Promise<Found> {
   const { instances, isPartial } = await find(context, search, asked)
   const elsewhere = instances.some(healthy(search))
     ? undefined
@@ -69,7 +69,7 @@ interface Matches {
 async function find(
   { registry }: RegistryContext,
   search: Search,
-  { rights: { authorizer } }: Pick<Asked, 'rights'>,
+  { rights: { authorizer } }: Pick<ExecuteOptions, 'rights'>,
 ): Promise<Matches> {
   const query = instancesOf(registry.state, search)
   await runSteps(query.prepare?.() ?? [])

@@ -22,7 +22,7 @@ export function rendered<T extends Pick<PreparedQueryData, 'name' | 'template' |
   const { template, search } = query
   if (template.type === '') return query
   const budget = new Budget(tooCostly)
-  const words: Words = {
+  const words: TemplateContext = {
     budget,
     variables: new Map([
       ['name.full', name],
@@ -84,7 +84,7 @@ function withTexts(search: Search, edit: (text: string, place: string) => string
   }
 }
 
-interface Words {
+interface TemplateContext {
   readonly budget: Budget
   readonly variables: ReadonlyMap<string, string>
   /** The groups of the regular expression, with the whole match first; empty without a match. */
@@ -92,7 +92,7 @@ interface Words {
 }
 
 /** Replaces variables such as `${name.suffix}` and `${match(1)}`. `$$` is a dollar sign. */
-function fill(text: string, place: string, { variables, groups, budget }: Words): string {
+function fill(text: string, place: string, { variables, groups, budget }: TemplateContext): string {
   return text.replace(
     /\$\$|\$\{([^}]*)(\}?)/g,
     (found, inner: string | undefined, end: string, at: number) => {

@@ -3,7 +3,7 @@ import { constants, write } from 'node:fs'
 import { mkdir, open, readFile, readdir, rm, type FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { syncFolder } from '../../base/files/replace-file.ts'
-import type { Place } from './log-outline.ts'
+import type { RecordOffset } from './log-outline.ts'
 
 const ending = '.log'
 /** Filling a file must not delay the writes to the current one for long. */
@@ -25,7 +25,7 @@ export interface LogFile {
 }
 
 /** A file to create. Whoever waits for it may change these while it is being filled. */
-export interface Filling {
+export interface Preallocation {
   size: number
   /** Set when a write of this size waits for the file. It then ends as soon as it is long enough, with one sync. */
   neededBytes?: number
@@ -84,7 +84,7 @@ export class LogFiles {
   }
 
   /** Resolves once the file and its name are durable. Replaces one with the same number. */
-  async create(number: number, filling: Filling): Promise<LogFile> {
+  async create(number: number, filling: Preallocation): Promise<LogFile> {
     const isNewFolder = (await mkdir(this.#folder, { recursive: true })) !== undefined
     // The group may read the data directory for backups, so it may read this too. Others may not.
     const file = await open(this.pathOf(number), 'w', 0o640)
@@ -107,7 +107,7 @@ export class LogFiles {
   }
 
   /** Removes what is left of an incomplete write, so that nothing follows the next one. */
-  async clear({ file, at, end }: Place): Promise<void> {
+  async clear({ file, at, end }: RecordOffset): Promise<void> {
     const opened = await this.open(file, end)
     await writeDurably(opened, Buffer.alloc(end - at), at).finally(() => opened.handle.close())
   }
@@ -126,7 +126,7 @@ export class LogFiles {
 }
 
 /** Returns the size that the file got. The last piece is not synced. */
-async function fill(file: FileHandle, filling: Filling): Promise<number> {
+async function fill(file: FileHandle, filling: Preallocation): Promise<number> {
   const zeros = Buffer.alloc(Math.min(filling.size, fillBytesMax))
   let pieceBytes = fillBytes
   for (let size = 0; ;) {

@@ -4,7 +4,7 @@ import type { StoredLog } from '../ports.ts'
 import type { LogRecord, Position } from './log-record.ts'
 
 /** Where a record is stored. */
-export interface Place {
+export interface RecordOffset {
   /** Number of the file. */
   readonly file: number
   readonly at: number
@@ -38,7 +38,7 @@ export class LogOutline {
   #isCut = false
 
   /** Returns what is wrong with a record that cannot follow the others. */
-  add(record: LogRecord, place: Place): string | undefined {
+  add(record: LogRecord, place: RecordOffset): string | undefined {
     const { hard, commit, start, previous, entries } = record
     const isNewLog = this.#isFirst || previous.index === start.index
     if (previous.index > this.lastIndex && !isNewLog) {
@@ -121,7 +121,7 @@ export class LogOutline {
     this.#isCut = true
   }
 
-  #locate(first: LogIndex, { file, at, end }: Place): void {
+  #locate(first: LogIndex, { file, at, end }: RecordOffset): void {
     const last = this.#blocks.at(-1)
     if (!last || this.#isCut || last.file !== file || last.end - last.at >= blockBytes) {
       this.#blocks.push({ first, file, at, end })

@@ -2,7 +2,7 @@
 import type { HardState } from '../core/types.ts'
 import { unknownEntryType } from './log-errors.ts'
 import type { LogFiles } from './log-files.ts'
-import { LogOutline, type Place } from './log-outline.ts'
+import { LogOutline, type RecordOffset } from './log-outline.ts'
 import {
   decodeRecord,
   endOfContent,
@@ -37,7 +37,7 @@ export class Replay {
   /** The files with complete writes, oldest first. */
   readonly used = new Map<number, UsedFile>()
   /** What follows the last complete write of a file, and is not zeros. */
-  readonly rests: Place[] = []
+  readonly rests: RecordOffset[] = []
   /** Number of the last complete write. */
   write = 0
   damage: Damage | undefined
@@ -85,7 +85,7 @@ export class Replay {
   #addWrites(file: number, bytes: Buffer): { end: number; intactTo: number; wrong?: string } {
     let end = 0
     let at = 0
-    const parts: { readonly record: LogRecord; readonly place: Place }[] = []
+    const parts: { readonly record: LogRecord; readonly place: RecordOffset }[] = []
     for (let frame = frameAt(bytes, at); frame; at = frame.end, frame = frameAt(bytes, at)) {
       if (this.write !== 0 && frame.number !== this.write + 1) {
         const wrong = `write ${frame.number} follows write ${this.write} in ${this.#files.nameOf(file)}`

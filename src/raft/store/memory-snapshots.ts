@@ -1,14 +1,14 @@
 import { invariant } from '../../base/invariant.ts'
 import type { Chunks, SnapshotMeta, SnapshotStore, StoredSnapshot } from '../ports.ts'
 
-interface Kept {
+interface SnapshotWithContent {
   readonly stored: StoredSnapshot
   readonly content: readonly Buffer[]
 }
 
 /** Keeps the newest snapshot in memory, for `-dev`, tests and the simulator. */
 export class MemorySnapshotStore implements SnapshotStore {
-  #kept: Kept | undefined
+  #kept: SnapshotWithContent | undefined
 
   async newest(): Promise<StoredSnapshot | undefined> {
     return this.#kept?.stored

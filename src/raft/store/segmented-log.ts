@@ -3,8 +3,8 @@ import type { Entry, HardState, LogIndex, Term } from '../core/types.ts'
 import type { LogStore, StoredLog } from '../ports.ts'
 import { shortageOf, systemShortage } from '../store-errors.ts'
 import { damaged, explainedForRetry } from './log-errors.ts'
-import { LogFiles, writeDurably, type Filling, type LogFile } from './log-files.ts'
-import { LogOutline, type Place } from './log-outline.ts'
+import { LogFiles, writeDurably, type Preallocation, type LogFile } from './log-files.ts'
+import { LogOutline, type RecordOffset } from './log-outline.ts'
 import { decodeRecord, encodeWrite, frameAt, type LogRecord, type Position } from './log-record.ts'
 import { Replay, type Checkpoint, type UsedFile } from './log-replay.ts'
 import { blocksOf } from './record.ts'
@@ -22,7 +22,7 @@ type Batch = Parameters<LogStore['persist']>[0]
 
 /** The file after the current one, created in advance. */
 interface Spare {
-  readonly filling: Filling
+  readonly filling: Preallocation
   readonly file: Promise<LogFile>
 }
 
@@ -40,7 +40,7 @@ export class SegmentedLog implements LogStore {
   /** Of the last write. */
   #number = 0
   /** What a write that ran out of space may have left. Only file systems that copy on write run out within a file. */
-  #leftover: Place | undefined
+  #leftover: RecordOffset | undefined
   /** The file that was current when damage was found. It gets no more writes, so that compaction can remove it too. */
   #damagedFile = 0
   /** Writes are made one after another. After one that failed for good, all others fail. */
@@ -247,7 +247,7 @@ export class SegmentedLog implements LogStore {
   }
 
   /** If the disk has no room for the usual size, a smaller file still uses what is left. */
-  async #create(number: number, filling: Filling): Promise<LogFile> {
+  async #create(number: number, filling: Preallocation): Promise<LogFile> {
     for (; ; filling.size >>= 1) {
       try {
         return await this.#files.create(number, filling)

@@ -5,7 +5,7 @@
 import { roundTripMs, type Coordinate } from '../../base/coordinate.ts'
 
 /** The coordinate of a node in the catalog, and the one that it has now. */
-export interface Place {
+export interface CoordinateChange {
   readonly known: Coordinate
   readonly now: Coordinate
 }
@@ -16,12 +16,12 @@ const changeMin = 0.4
 const comparedMax = 16
 
 /** Whether the distances from at least one node have changed considerably. */
-export function haveDistancesChanged(places: readonly Place[]): boolean {
+export function haveDistancesChanged(places: readonly CoordinateChange[]): boolean {
   const compared = Math.min(comparedMax, places.length - 1)
   return places.some((place, at) => {
     let [changeMs, totalMs] = [0, 0]
     for (let step = 1; step <= compared; step++) {
-      const other = places[(at + step) % places.length] as Place
+      const other = places[(at + step) % places.length] as CoordinateChange
       const knownMs = roundTripMs(place.known, other.known) ?? 0
       const nowMs = roundTripMs(place.now, other.now) ?? 0
       changeMs += Math.abs(nowMs - knownMs)

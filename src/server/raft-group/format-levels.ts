@@ -6,7 +6,7 @@
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import { newestLevel } from '../../base/format-level.ts'
-import { lasting } from '../../base/lasting.ts'
+import { lasting } from '../../base/debounce.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import { encodeCommand, formatLevelTopic, type StateReader } from '../../state/index.ts'

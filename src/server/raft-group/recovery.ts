@@ -99,7 +99,7 @@ export function finishRecovery(
 }
 
 /** The remaining data of a stopped server. */
-export interface Remains {
+export interface RaftData {
   readonly dataDir: string
   readonly id: string
   readonly lastIndex: number
@@ -113,7 +113,7 @@ export interface Remains {
  * Throws an error message if the directory contains no log, the log is damaged, or an agent has it open.
  * `datacenter`: undefined accepts any.
  */
-export async function readRemains(dataDir: string, datacenter: string | undefined): Promise<Remains> {
+export async function readRemains(dataDir: string, datacenter: string | undefined): Promise<RaftData> {
   const folder = join(dataDir, 'raft')
   if (!existsSync(join(folder, 'CURRENT'))) {
     const remedy = 'use the -data-dir of a server that was part of the cluster'
@@ -130,7 +130,7 @@ interface LogLocation {
   readonly datacenter: string | undefined
 }
 
-async function readLog({ dataDir, folder, id, datacenter }: LogLocation): Promise<Remains> {
+async function readLog({ dataDir, folder, id, datacenter }: LogLocation): Promise<RaftData> {
   const store = new DiskLog(folder, { node: id, cluster: datacenter }, { keepsFormat: true })
   try {
     const { lastIndex, commit, configuration } = await store.open()

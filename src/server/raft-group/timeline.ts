@@ -7,7 +7,7 @@ const keptMs = 3_600_000
 /** Limits memory in an unstable group. */
 const keptMax = 1_000
 
-interface Kept {
+interface TimedEvent {
   readonly atMs: number
   readonly event: RaftEvent
 }
@@ -15,8 +15,8 @@ interface Kept {
 export class Timeline {
   readonly #clock: Clock
   /** The leader before the first event. */
-  #before: Kept | undefined
-  #kept: Kept[] = []
+  #before: TimedEvent | undefined
+  #kept: TimedEvent[] = []
   #votedIn = 0
 
   constructor(clock: Clock) {

@@ -11,7 +11,7 @@ import type {
 import { Departures } from './departures.ts'
 import { Host, type Instance, type HostCopy, type ShowInstance } from './host.ts'
 import type { MeshIndex } from './mesh-index.ts'
-import type { Progress } from './kept-list.ts'
+import type { Progress } from './cached-list.ts'
 import { OrderedMap } from '../tables/ordered-map.ts'
 import { differing, Overlays, type Overlay, type OverlayTarget } from './overlay.ts'
 import { Preparation } from './preparation.ts'

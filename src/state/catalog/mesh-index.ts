@@ -19,7 +19,7 @@ export function meshNameOf({ kind, name, proxy, connect }: ServiceData): string 
 /** Whether it is neither a proxy, nor a gateway, nor native. */
 export const isPlain = ({ kind, connect }: ServiceData): boolean => kind === '' && !connect?.native
 
-type Place = Pick<ServiceRecord, 'node' | 'id'>
+type InstanceKey = Pick<ServiceRecord, 'node' | 'id'>
 
 export interface MeshIndexEvents {
   /** `isEnded`: nothing is left of what the topic is about. */
@@ -91,19 +91,19 @@ export class MeshIndex {
   }
 
   /** Called when readers see an instance differently. */
-  instanceChanged(place: Place): void {
+  instanceChanged(place: InstanceKey): void {
     const name = this.#nameAt.size === 0 ? undefined : this.#nameAt.get(slotOf(place))
     if (name !== undefined) this.#events.move(connectTopic(name), false)
   }
 
   /** Called when the overlay, the maintenance or the protection of an instance changed, which its sidecars show too. */
-  destinationChanged(place: Place): void {
+  destinationChanged(place: InstanceKey): void {
     if (this.#sidecars.size === 0) return
     for (const { service } of this.#sidecars.get(slotOf(place)) ?? []) this.instanceChanged(service)
   }
 
   /** Called after a change of an instance. While it or its sidecar is protected, its health decides what the sidecar shows. */
-  protectionMayDiffer(place: Place): void {
+  protectionMayDiffer(place: InstanceKey): void {
     if (this.#sidecars.size === 0 || !this.#events.followsProtection()) return
     for (const { host, shown } of this.#sidecars.get(slotOf(place)) ?? []) {
       if (shown.protectedAs ?? host.instance(place.id)?.shown.protectedAs) this.instanceChanged(shown.service)

@@ -1,7 +1,7 @@
 import { compareText } from '../../base/order.ts'
 import type { InstanceMark } from '../changes.ts'
 import type { Instance } from './host.ts'
-import { KeptList, type ListSource, type Progress } from './kept-list.ts'
+import { CachedList, type ListSource, type Progress } from './cached-list.ts'
 import { endOfPrefix, OrderedMap } from '../tables/ordered-map.ts'
 import type { CheckRecord, ServiceInstance, ServiceRecord } from '../records.ts'
 import { TagCounts } from './tag-counts.ts'
@@ -11,8 +11,8 @@ import { foldCase } from '../topics.ts'
 const longMin = 1_000
 
 interface LongLists {
-  readonly instances: KeptList<ServiceInstance>
-  readonly checks: KeptList<CheckRecord>
+  readonly instances: CachedList<ServiceInstance>
+  readonly checks: CachedList<CheckRecord>
 }
 
 /** All instances of a service. Names that differ only in case belong to the same service. */
@@ -68,8 +68,8 @@ export class ServiceGroup {
     }
     this.#tags ??= this.#countTags()
     this.#long ??= {
-      instances: new KeptList(this.#instanceSource(), this.#progress),
-      checks: new KeptList(this.#checkSource(), this.#progress),
+      instances: new CachedList(this.#instanceSource(), this.#progress),
+      checks: new CachedList(this.#checkSource(), this.#progress),
     }
   }
 

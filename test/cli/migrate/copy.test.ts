@@ -11,7 +11,7 @@ import { type ApiHandler, type ApiReply, replyOf } from '../../../src/ports/requ
 import { registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { LocalRegistry } from '../../support/local-registry.ts'
-import { type Outcome, runWith } from '../fake-world.ts'
+import { type Outcome, runWith } from '../fake-environment.ts'
 import { routes } from '../../support/routes.ts'
 
 const json = (value: unknown): ApiReply => ({

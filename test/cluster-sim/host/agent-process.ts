@@ -1,6 +1,6 @@
 /** The process of an agent: what `src/cli/main.ts` and the operating system do for the command. */
 import { EventEmitter } from 'node:events'
-import type { World as CommandWorld } from '../../../src/cli/world.ts'
+import type { CliEnvironment as CommandWorld } from '../../../src/cli/environment.ts'
 import { kernel, notSimulated } from './kernel/kernel.ts'
 import { Process } from './kernel/process.ts'
 import type { SimulatedMachine } from './machine.ts'

@@ -13,7 +13,7 @@ const entry = '\0agent'
 const exported = {
   agent: 'src/cli/commands/agent.ts',
   startAgent: 'src/boot.ts',
-  Refusal: 'src/cli/refusal.ts',
+  Refusal: 'src/cli/cli-error.ts',
   signalsOf: 'src/cli/signals.ts',
   system: 'src/base/system/system.ts',
 }

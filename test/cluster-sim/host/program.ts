@@ -4,7 +4,7 @@ import { compileFunction } from 'node:vm'
 import type { system } from '../../../src/base/system/system.ts'
 import type { startAgent } from '../../../src/boot.ts'
 import type { agent } from '../../../src/cli/commands/agent.ts'
-import type { Refusal } from '../../../src/cli/refusal.ts'
+import type { CliError } from '../../../src/cli/cli-error.ts'
 import type { signalsOf } from '../../../src/cli/signals.ts'
 import { kernel } from './kernel/kernel.ts'
 import { requireIsolated, requireShared, simulatedProcess } from './modules/require.ts'
@@ -14,7 +14,7 @@ import type { Release } from './world.ts'
 export interface Program {
   readonly agent: typeof agent
   readonly startAgent: typeof startAgent
-  readonly Refusal: typeof Refusal
+  readonly Refusal: typeof CliError
   readonly signalsOf: typeof signalsOf
   readonly system: typeof system
 }

@@ -1,7 +1,7 @@
 /** An incident, as somebody finds it afterwards: what failed and when, who changed the key, and what Prometheus saw. */
 import { expect } from 'vitest'
 import { Client } from '../../../sdk/src/index.ts'
-import { runWith } from '../../cli/fake-world.ts'
+import { runWith } from '../../cli/fake-environment.ts'
 import type { AgentProcess } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { cluster, management as token, type Election } from './scene.ts'

@@ -7,7 +7,7 @@ import { probeOf } from '../../../src/agent/local/probes/index.ts'
 import type { ProbeResult } from '../../../src/agent/local/probes/probe.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { Contact } from '../../../src/features/cluster-services/checks/contact.ts'
-import { Doubts } from '../../../src/features/cluster-services/checks/doubts.ts'
+import { ProbeFaults } from '../../../src/features/cluster-services/checks/probe-faults.ts'
 import { externalTerms } from '../../../src/features/cluster-services/checks/external.ts'
 import { JobBoard } from '../../../src/features/cluster-services/checks/job-board.ts'
 import { openProbesMax, sharedProbe } from '../../../src/features/cluster-services/checks/shared-probe.ts'
@@ -235,7 +235,7 @@ test('consul-esm is recognized under another name, and external nodes by other m
 
 test('failures are discarded twice in a row at most, and that is reported', async () => {
   const clock = new ManualClock()
-  const doubts = new Doubts(clock, silentMetrics)
+  const doubts = new ProbeFaults(clock, silentMetrics)
   const parts = {
     guard: guardOf([]),
     contact: { confirm: async () => false },

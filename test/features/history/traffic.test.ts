@@ -8,7 +8,7 @@ import { changeFrom, type TrafficChangeJson } from '../../../src/features/histor
 import { changeOverrides, type OverrideChange } from '../../../src/features/overrides/table.ts'
 import { entryOf } from '../../../src/server/machine.ts'
 import { authorOf, type Command } from '../../../src/state/index.ts'
-import { runWith } from '../../cli/fake-world.ts'
+import { runWith } from '../../cli/fake-environment.ts'
 import { aclWorld } from '../../support/acl-world.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
 import { routes } from '../../support/routes.ts'

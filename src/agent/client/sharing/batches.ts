@@ -6,7 +6,7 @@ import type { Read } from './read.ts'
 import type { Group, Reader } from './reader.ts'
 import type { Question } from './recent-bodies.ts'
 
-export interface Asker {
+export interface BatchTransport {
   ask(question: Question): Promise<ApiReply>
   /** Gives the reply to the readers. `cancellation` is that of its question. */
   answer(readers: readonly Reader[], reply: ApiReply, cancellation: Cancellation): void
@@ -35,12 +35,12 @@ class Batch implements Group, Question {
 }
 
 export class Batches {
-  readonly #asker: Asker
+  readonly #asker: BatchTransport
   readonly #clock: Clock
   /** By key. A batch leaves this map before its question is sent, so nobody joins it later. */
   #open = new Map<string, Batch>()
 
-  constructor(asker: Asker, clock: Clock) {
+  constructor(asker: BatchTransport, clock: Clock) {
     this.#asker = asker
     this.#clock = clock
   }

@@ -2,7 +2,7 @@
 import type { ApiConfig } from '../../../config/config.ts'
 import type { ClassifiedHandler } from '../../../ports/route.ts'
 import type { Tools } from '../../../ports/tools.ts'
-import { Batches, type Asker } from './batches.ts'
+import { Batches, type BatchTransport } from './batches.ts'
 import { parseRead } from './read.ts'
 import { answerAll, Reader } from './reader.ts'
 import { RecentBodies } from './recent-bodies.ts'
@@ -20,7 +20,7 @@ export function shareReads(
 ): ClassifiedHandler {
   const bodies = new RecentBodies(forward, metrics)
   const shared = metrics.meter('client.rpc.shared')
-  const asker: Asker = {
+  const asker: BatchTransport = {
     ask: (question) => bodies.ask(question),
     answer: (readers, reply, cancellation) =>
       shared.add(answerAll(readers, { reply, cancellation }, forward)),

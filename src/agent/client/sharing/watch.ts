@@ -3,11 +3,11 @@ import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Random } from '../../../base/random.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import type { Asker, Batches } from './batches.ts'
+import type { BatchTransport, Batches } from './batches.ts'
 import type { Group, Reader } from './reader.ts'
 
 export interface WatchParts {
-  readonly asker: Asker
+  readonly asker: BatchTransport
   readonly batches: Batches
   readonly clock: Clock
   readonly random: Random

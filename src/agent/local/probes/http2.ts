@@ -8,7 +8,7 @@ import { failedWith, type Probe, type ProbeResult, foregone } from './probe.ts'
 
 export const timedOut = 'i/o timeout'
 
-export interface Conversation {
+export interface Http2Request {
   readonly address: string
   readonly tls: TlsTerms | undefined
   readonly guard: AddressGuard | undefined
@@ -19,7 +19,7 @@ export interface Conversation {
 }
 
 /** A check that uses HTTP/2 over its own connection. */
-export function http2Probe({ address, tls, guard, talk, failed }: Conversation): Probe {
+export function http2Probe({ address, tls, guard, talk, failed }: Http2Request): Probe {
   const target = targetOf(address)
   if (typeof target === 'string') return foregone('critical', failed(target, false))
   // The zone of a link-local address only matters on this host, and URLs cannot contain it.

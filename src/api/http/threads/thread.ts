@@ -8,7 +8,7 @@ import { RouteIndex } from '../../routing/route-index.ts'
 import { adoptingListener, type ConnectionSettings, type ListenerParts } from '../listener.ts'
 import type { UiFiles } from '../ui-files.ts'
 import { receiver, Sender, type Batch } from './channel.ts'
-import { KeptAnswers } from './kept-answers.ts'
+import { ThreadCache } from './thread-cache.ts'
 import type { NewConnection, ToMain, ToThread } from './messages.ts'
 import { memory as account } from '../../../base/system/memory.ts'
 import { Relay } from './relay.ts'
@@ -53,7 +53,7 @@ const tls = { source, handshakeMs: data.handshakeMs, log: relay.log({ area: 'tls
 
 const parts: ListenerParts = {
   handler: data.hasLeases
-    ? new KeptAnswers({ relay, main, memory }).handler
+    ? new ThreadCache({ relay, main, memory }).handler
     : (request) => relay.ask(request),
   routes: new RouteIndex(data.routes, []),
   audit: data.isAudited ? relay.audit : undefined,

@@ -3,7 +3,7 @@ import { anonymousAccessorId } from '../../../base/failure.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { expectNoArguments, recordCommand } from './record-command.ts'
 import { accessorId } from './token.ts'
 
@@ -36,7 +36,7 @@ export const explain = recordCommand({
   trouble: 'Error explaining access',
   async find({ flags, api }) {
     const { resource, access = 'read' } = flags
-    if (!resource) throw new Refusal("Missing required '-resource' flag, e.g. -resource=key:shop/a")
+    if (!resource) throw new CliError("Missing required '-resource' flag, e.g. -resource=key:shop/a")
     const [, type = resource, name = ''] = /^([^:]*):(.*)$/s.exec(resource) ?? []
     const accessor = flags['accessor-id'] ? await accessorId(api, flags) : undefined
     const asked = { Resource: type, Segment: name, Access: access, AccessorID: accessor }

@@ -1,6 +1,6 @@
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { readText } from '../kv-put.ts'
 
 const types = ['default', 'agent', 'recovery', 'replication', 'config_file_service_registration', 'dns']
@@ -17,10 +17,10 @@ export const setAgentToken = agentCommand({
   trouble: 'Failed to set ACL token',
   async run({ args, api, world }) {
     const [type, token, ...more] = args
-    if (type === undefined) throw new Refusal('Error! Missing TYPE and TOKEN arguments')
-    if (!types.includes(type)) throw new Refusal(`Unknown token type: ${type}; choose ${types.join(', ')}`)
-    if (token === undefined) throw new Refusal('Error! Missing TOKEN argument')
-    if (more.length > 0) throw new Refusal(`Error! Too many arguments: expected 2 got ${args.length}`)
+    if (type === undefined) throw new CliError('Error! Missing TYPE and TOKEN arguments')
+    if (!types.includes(type)) throw new CliError(`Unknown token type: ${type}; choose ${types.join(', ')}`)
+    if (token === undefined) throw new CliError('Error! Missing TOKEN argument')
+    if (more.length > 0) throw new CliError(`Error! Too many arguments: expected 2 got ${args.length}`)
     const secret = (await readText(token, world)).trim()
     await api.send('PUT', `/v1/agent/token/${type === 'recovery' ? 'agent_recovery' : type}`, {
       body: JSON.stringify({ Token: secret }),

@@ -2,13 +2,13 @@ import { parseMerging } from '../../../base/syntax/members.ts'
 import { describeJsonError } from '../../json-error.ts'
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
-import { Refusal } from '../../refusal.ts'
-import type { World } from '../../world.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliEnvironment } from '../../environment.ts'
 import { readText } from '../kv-put.ts'
 import { recordCommand } from './record-command.ts'
 import type { AuthMethod } from './records.ts'
 import { authMethodsText, authMethodText } from './text.ts'
-import { deleteCommand, listCommand, pathOf, readCommand, type RecordKind } from './usual-commands.ts'
+import { deleteCommand, listCommand, pathOf, readCommand, type RecordKind } from './crud-commands.ts'
 
 const path = '/v1/acl/auth-method'
 
@@ -79,8 +79,8 @@ export const authMethodCreate = recordCommand({
   },
   trouble: 'Failed to create new auth method',
   async find({ flags, api, world }) {
-    if (!flags.type) throw new Refusal("Missing required '-type' flag")
-    if (!flags.name) throw new Refusal("Missing required '-name' flag")
+    if (!flags.type) throw new CliError("Missing required '-type' flag")
+    if (!flags.name) throw new CliError("Missing required '-name' flag")
     const body = { Name: flags.name, Type: flags.type, ...(await contentOf(flags, {}, world)) }
     return api.put<AuthMethod>(path, body)
   },
@@ -107,7 +107,11 @@ export const authMethodUpdate = recordCommand({
   text: authMethodText,
 })
 
-async function contentOf(flags: ContentValues, kept: Partial<AuthMethod>, world: World): Promise<object> {
+async function contentOf(
+  flags: ContentValues,
+  kept: Partial<AuthMethod>,
+  world: CliEnvironment,
+): Promise<object> {
   const ttlMs = flags['max-token-ttl']
   return {
     DisplayName: flags['display-name'] ?? kept.DisplayName,
@@ -121,7 +125,7 @@ async function contentOf(flags: ContentValues, kept: Partial<AuthMethod>, world:
 async function configOf(
   flags: ContentValues,
   kept: AuthMethod['Config'],
-  world: World,
+  world: CliEnvironment,
 ): Promise<AuthMethod['Config']> {
   const { config, 'kubernetes-ca-cert': certificate } = flags
   const kubernetes = {
@@ -134,14 +138,16 @@ async function configOf(
   const isKubernetes = Object.keys(kubernetes).length > 0
   if (!config) return isKubernetes ? { ...kept, ...kubernetes } : kept
   if (isKubernetes)
-    throw new Refusal(
+    throw new CliError(
       '-config is the complete configuration; include the values of the -kubernetes-… flags in it',
     )
   const text = await readText(config, world)
   try {
     return parseMerging(text) as AuthMethod['Config']
   } catch (error) {
-    throw new Refusal(`Error parsing JSON for auth method config: ${describeJsonError(text, error as Error)}`)
+    throw new CliError(
+      `Error parsing JSON for auth method config: ${describeJsonError(text, error as Error)}`,
+    )
   }
 }
 

@@ -1,9 +1,9 @@
 import type { FlagTable } from '../../../config/flags.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { recordCommand } from './record-command.ts'
 import type { BindingRule } from './records.ts'
 import { bindingRulesText, bindingRuleText } from './text.ts'
-import { deleteCommand, pathOf, readCommand, type RecordKind } from './usual-commands.ts'
+import { deleteCommand, pathOf, readCommand, type RecordKind } from './crud-commands.ts'
 
 const path = '/v1/acl/binding-rule'
 
@@ -50,8 +50,8 @@ export const bindingRuleCreate = recordCommand({
   trouble: 'Failed to create new binding rule',
   async find({ flags, api }) {
     const { method, 'bind-name': name, 'bind-type': type = 'service' } = flags
-    if (!method) throw new Refusal("Missing required '-method' flag")
-    if (!name) throw new Refusal("Missing required '-bind-name' flag")
+    if (!method) throw new CliError("Missing required '-method' flag")
+    if (!name) throw new CliError("Missing required '-bind-name' flag")
     const body = {
       Description: flags.description ?? '',
       AuthMethod: method,
@@ -97,11 +97,11 @@ export const bindingRuleUpdate = recordCommand({
 function variablesOf(typed: readonly string[] | undefined, type: string): BindingRule['BindVars'] {
   if (!typed || typed.length === 0) return undefined
   if (type !== 'templated-policy') {
-    throw new Refusal('Cannot specify -bind-vars when -bind-type is not templated-policy')
+    throw new CliError('Cannot specify -bind-vars when -bind-type is not templated-policy')
   }
   const [, name] = /^name=(.*)$/is.exec(typed.at(-1) ?? '') ?? []
   if (typed.length === 1 && name !== undefined) return { Name: name }
-  throw new Refusal(`-bind-vars=${typed.join(' ')}: expected one variable such as Name=web`)
+  throw new CliError(`-bind-vars=${typed.join(' ')}: expected one variable such as Name=web`)
 }
 
 export const bindingRuleRead = readCommand(bindingRule)

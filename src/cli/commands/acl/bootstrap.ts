@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { decodeText } from '../../../base/text.ts'
-import { Refusal } from '../../refusal.ts'
-import type { World } from '../../world.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliEnvironment } from '../../environment.ts'
 import { recordCommand } from './record-command.ts'
 import type { Token } from './records.ts'
 import { tokenText } from './text.ts'
@@ -17,7 +17,7 @@ export const bootstrap = recordCommand({
   trouble: 'Failed ACL bootstrapping',
   hasArguments: true,
   async find({ args, api, world }) {
-    if (args.length > 1) throw new Refusal('This command takes up to one argument')
+    if (args.length > 1) throw new CliError('This command takes up to one argument')
     const secret = args[0] === undefined ? '' : await readSecret(args[0], world)
     const call = secret === '' ? {} : { body: JSON.stringify({ BootstrapSecret: secret }) }
     const { body } = await api.send('PUT', '/v1/acl/bootstrap', call)
@@ -27,11 +27,11 @@ export const bootstrap = recordCommand({
   text: tokenText,
 })
 
-async function readSecret(file: string, world: World): Promise<string> {
+async function readSecret(file: string, world: CliEnvironment): Promise<string> {
   try {
     const bytes = file === '-' ? await world.readInput() : readFileSync(file)
     return decodeText(bytes).trim()
   } catch (error) {
-    throw new Refusal(`Error reading provided token: ${(error as Error).message}`)
+    throw new CliError(`Error reading provided token: ${(error as Error).message}`)
   }
 }

@@ -5,7 +5,7 @@ import { buildHcl } from '../../../base/syntax/hcl.ts'
 import { buildJson, keepMembers, Members } from '../../../base/syntax/members.ts'
 import { decodeText, parseJson } from '../../../base/text.ts'
 import type { AgentApi } from '../../agent-api.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { wholeId } from './ids.ts'
 import type { Grants, Link, NodeIdentity, ServiceIdentity, TemplatedPolicy } from './records.ts'
 
@@ -107,14 +107,14 @@ async function linksOf(
 function serviceIdentity(text: string): ServiceIdentity {
   const [name = '', datacenters, ...more] = text.split(':')
   if (more.length > 0)
-    throw new Refusal(`Malformed -service-identity argument: "${text}", expecting NAME or NAME:DC,DC`)
+    throw new CliError(`Malformed -service-identity argument: "${text}", expecting NAME or NAME:DC,DC`)
   return { ServiceName: name, ...(datacenters !== undefined && { Datacenters: datacenters.split(',') }) }
 }
 
 function nodeIdentity(text: string): NodeIdentity {
   const [name = '', datacenter, ...more] = text.split(':')
   if (datacenter === undefined || more.length > 0) {
-    throw new Refusal(`Malformed -node-identity argument: "${text}", expecting NAME:DC`)
+    throw new CliError(`Malformed -node-identity argument: "${text}", expecting NAME:DC`)
   }
   return { NodeName: name, Datacenter: datacenter }
 }
@@ -132,7 +132,7 @@ export function templatedPolicies({
   variables = [],
 }: Templates): readonly TemplatedPolicy[] | undefined {
   if (name && file) {
-    throw new Refusal(
+    throw new CliError(
       'A templated policy and a file of them cannot be combined; put all of them into the file',
     )
   }
@@ -141,17 +141,17 @@ export function templatedPolicies({
   const pairs = variables.map((text) => {
     const [key = '', value, ...more] = text.split(':')
     if (value !== undefined && more.length === 0) return [key, value] as const
-    throw new Refusal(`malformed -var argument: "${text}", expecting VariableName:Value`)
+    throw new CliError(`malformed -var argument: "${text}", expecting VariableName:Value`)
   })
   return [templatedPolicy(name, Object.fromEntries(pairs))]
 }
 
 function templatedPolicy(name: string, variables: Readonly<Record<string, unknown>>): TemplatedPolicy {
   const unknown = Object.keys(variables).find((key) => key.toLowerCase() !== 'name')
-  if (unknown !== undefined) throw new Refusal(`${name} has no variable ${unknown}; there is only Name`)
+  if (unknown !== undefined) throw new CliError(`${name} has no variable ${unknown}; there is only Name`)
   const [value] = Object.values(variables)
   if (value === undefined) return { TemplateName: name }
-  if (typeof value !== 'string') throw new Refusal(`the variable Name of ${name} must be a text`)
+  if (typeof value !== 'string') throw new CliError(`the variable Name of ${name} must be a text`)
   return { TemplateName: name, TemplateVariables: { Name: value } }
 }
 
@@ -169,8 +169,8 @@ function readTemplates(file: string): readonly TemplatedPolicy[] {
         [blocks].flat().map((block) => templatedPolicy(name, Object.fromEntries(membersOf(block)))),
       )
   } catch (error) {
-    if (error instanceof Refusal) throw error
-    throw new Refusal(`cannot use ${file}: ${(error as Error).message}`)
+    if (error instanceof CliError) throw error
+    throw new CliError(`cannot use ${file}: ${(error as Error).message}`)
   }
 }
 
@@ -195,7 +195,7 @@ export function changedTemplates(
     variables,
   })
   if (added && replaced) {
-    throw new Refusal('Templated policies can be appended or replaced, not both; use one kind of flag')
+    throw new CliError('Templated policies can be appended or replaced, not both; use one kind of flag')
   }
   return replaced ?? (added ? [...(before ?? []), ...added] : before)
 }

@@ -1,6 +1,6 @@
 /** Completes IDs from their first characters. */
 import type { AgentApi } from '../../agent-api.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 
 interface Kind {
   readonly name: string
@@ -38,10 +38,10 @@ export async function wholeId(api: AgentApi, kind: IdKind, typed: string): Promi
   const all = await api.get<readonly { readonly ID?: string; readonly AccessorID?: string }[]>(list)
   const found = all.map(({ ID, AccessorID }) => AccessorID ?? ID ?? '').filter((id) => id.startsWith(typed))
   if (found.length > 1) {
-    throw new Refusal(
+    throw new CliError(
       `Partial ${name} ID is not unique: ${found.length} begin with ${typed}; give more of it`,
     )
   }
-  if (found[0] === undefined) throw new Refusal(`No such ${name} ID with prefix: ${typed}`)
+  if (found[0] === undefined) throw new CliError(`No such ${name} ID with prefix: ${typed}`)
   return found[0]
 }

@@ -1,10 +1,10 @@
 import type { FlagTable } from '../../../config/flags.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { readText } from '../kv-put.ts'
 import { recordCommand } from './record-command.ts'
 import type { Policy } from './records.ts'
 import { policiesText, policyText } from './text.ts'
-import { deleteCommand, listCommand, pathOf, readCommand, type RecordKind } from './usual-commands.ts'
+import { deleteCommand, listCommand, pathOf, readCommand, type RecordKind } from './crud-commands.ts'
 
 const path = '/v1/acl/policy'
 
@@ -44,7 +44,7 @@ export const policyCreate = recordCommand({
   flags: { name: { kind: 'text', value: 'NAME', help: 'Name of the new policy' }, ...content },
   trouble: 'Failed to create new policy',
   async find({ flags, api, world }) {
-    if (!flags.name) throw new Refusal("Missing required '-name' flag")
+    if (!flags.name) throw new CliError("Missing required '-name' flag")
     const body = {
       Name: flags.name,
       Description: flags.description ?? '',

@@ -3,7 +3,7 @@ import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { exactText } from '../../../base/syntax/exact-json.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand, type AgentCommand, type Call, type Command } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 
 const outputFlags = {
   format: { kind: 'text', value: 'FORMAT', help: 'pretty or json (default pretty)' },
@@ -28,7 +28,7 @@ export function recordCommand<F extends FlagTable, Found>(definition: RecordComm
       const { format = 'pretty', meta = false } = call.flags as FlagValues<typeof outputFlags>
       // Before anything is written: a second attempt would create a second record.
       if (format !== 'pretty' && format !== 'json') {
-        throw new Refusal(`Unknown format: ${format}; choose pretty or json`)
+        throw new CliError(`Unknown format: ${format}; choose pretty or json`)
       }
       if (!hasArguments) expectNoArguments(call)
       const found = await find(call as unknown as Call<F>)
@@ -39,5 +39,5 @@ export function recordCommand<F extends FlagTable, Found>(definition: RecordComm
 }
 
 export function expectNoArguments({ args }: Pick<Call<FlagTable>, 'args'>): void {
-  if (args.length > 0) throw new Refusal(`Too many arguments (expected 0, got ${args.length})`)
+  if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
 }

@@ -1,4 +1,4 @@
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import {
   changedTemplates,
   grantFlags,
@@ -12,7 +12,7 @@ import { wholeId } from './ids.ts'
 import { recordCommand } from './record-command.ts'
 import type { Role } from './records.ts'
 import { rolesText, roleText } from './text.ts'
-import { deleteCommand, listCommand, readCommand, type RecordKind } from './usual-commands.ts'
+import { deleteCommand, listCommand, readCommand, type RecordKind } from './crud-commands.ts'
 
 const path = '/v1/acl/role'
 
@@ -42,7 +42,7 @@ export const roleCreate = recordCommand({
   },
   trouble: 'Failed to create new role',
   async find({ flags, api }) {
-    if (!flags.name) throw new Refusal("Missing required '-name' flag")
+    if (!flags.name) throw new CliError("Missing required '-name' flag")
     const templates = templatedPolicies({
       name: flags['templated-policy'],
       file: flags['templated-policy-file'],
@@ -50,7 +50,7 @@ export const roleCreate = recordCommand({
     })
     const grants = await grantsOf(api, flags)
     if (!templates && Object.keys(grants).length === 0) {
-      throw new Refusal(
+      throw new CliError(
         'Cannot create a role without specifying -policy-name, -policy-id, -service-identity, -node-identity, ' +
           '-templated-policy-file or -templated-policy at least once',
       )
@@ -78,7 +78,7 @@ export const roleUpdate = recordCommand({
   },
   trouble: 'Error updating role',
   async find({ flags, api }) {
-    if (!flags.id) throw new Refusal('Cannot update a role without specifying the -id parameter')
+    if (!flags.id) throw new CliError('Cannot update a role without specifying the -id parameter')
     const id = await wholeId(api, 'role', flags.id)
     const before = await api.get<Role>(`${path}/${id}`)
     const grants = await grantsOf(api, flags)

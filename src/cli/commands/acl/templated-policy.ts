@@ -1,5 +1,5 @@
 import type { TemplatedPolicy } from '../../../../sdk/src/index.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { templatedPolicies } from './grants.ts'
 import { recordCommand } from './record-command.ts'
 import type { Policy } from './records.ts'
@@ -35,7 +35,7 @@ export const templatedPolicyRead = recordCommand({
   flags: { name: { kind: 'text', value: 'NAME', help: 'Name of the templated policy' } },
   trouble: 'Error reading templated policy',
   async find({ flags, api }) {
-    if (!flags.name) throw new Refusal('Must specify the -name parameter')
+    if (!flags.name) throw new CliError('Must specify the -name parameter')
     return api.get<Template>(`/v1/acl/templated-policy/name/${flags.name}`)
   },
   text({ TemplateName: name, Description, Schema, Template }, withMeta) {
@@ -67,9 +67,10 @@ export const templatedPolicyPreview = recordCommand({
   trouble: 'Failed to generate the templated policy preview',
   async find({ flags, api }) {
     const found = templatedPolicies({ ...flags, variables: flags.var })
-    if (!found) throw new Refusal('Cannot preview a templated policy without specifying -name or -file')
+    if (!found) throw new CliError('Cannot preview a templated policy without specifying -name or -file')
     const [policy, ...more] = found
-    if (!policy || more.length > 0) throw new Refusal('Can only preview a single templated policy at a time.')
+    if (!policy || more.length > 0)
+      throw new CliError('Can only preview a single templated policy at a time.')
     const call = { body: JSON.stringify(policy.TemplateVariables ?? {}) }
     const { body } = await api.send('POST', `/v1/acl/templated-policy/preview/${policy.TemplateName}`, call)
     return api.read<Policy>(body)

@@ -2,7 +2,7 @@ import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { expandedText, type ExpandedToken } from './expanded-text.ts'
 import {
   changedTemplates,
@@ -63,7 +63,7 @@ export const tokenCreate = recordCommand({
     })
     const grants = { ...(await grantsOf(api, flags)), ...(templates && { TemplatedPolicies: templates }) }
     if (Object.keys(grants).length === 0) {
-      throw new Refusal(
+      throw new CliError(
         'Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, ' +
           '-node-identity, -templated-policy, or -templated-policy-file at least once',
       )
@@ -153,7 +153,7 @@ async function changedGrants(api: AgentApi, before: Grants, flags: GrantChanges)
     Object.fromEntries(appended.filter(([name, , typed]) => name !== typed)) as GrantValues,
   )
   const both = given.find(([kind]) => Object.hasOwn(added, kind))
-  if (both) throw new Refusal(`${both[0]} can be replaced or appended, not both; use one kind of flag`)
+  if (both) throw new CliError(`${both[0]} can be replaced or appended, not both; use one kind of flag`)
   const replaced = { ...before, ...Object.fromEntries(given.filter((each) => !isMerged(each))) }
   return joinedGrants(replaced, { ...Object.fromEntries(given.filter(isMerged)), ...added })
 }
@@ -184,7 +184,7 @@ export const tokenRead = recordCommand({
   trouble: 'Error reading token',
   async find({ flags, api }): Promise<Token | ExpandedToken> {
     if (flags.self && flags.expanded) {
-      throw new Refusal(
+      throw new CliError(
         'Cannot use both -expanded and -self. Instead, use -expanded and -accessor-id=<accessor id>.',
       )
     }
@@ -221,6 +221,6 @@ export const tokenDelete = agentCommand({
 
 export async function accessorId(api: AgentApi, flags: FlagValues<typeof which>): Promise<string> {
   const typed = flags['accessor-id'] || flags.id
-  if (!typed) throw new Refusal('Must specify the -accessor-id parameter')
+  if (!typed) throw new CliError('Must specify the -accessor-id parameter')
   return wholeId(api, 'token', typed)
 }

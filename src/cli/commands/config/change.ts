@@ -5,7 +5,7 @@ import type { FlagValues } from '../../../config/flags.ts'
 import { entryLabel } from '../../../features/mesh/entries/entry.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { printWarnings } from '../../warnings.ts'
 import { entryPath, readEntryFiles, type EntryFile, type EntryName } from './files.ts'
 
@@ -32,7 +32,7 @@ export const write = agentCommand({
   flags: commonFlags,
   trouble: 'Error writing config entry',
   async run({ flags, args, api, world }) {
-    if (args.length === 0) throw new Refusal("Must provide a file, a folder, or '-' for standard input")
+    if (args.length === 0) throw new CliError("Must provide a file, a folder, or '-' for standard input")
     const entries = await readEntryFiles(args, world)
     const cas = casOf(flags, entries)
     const [only, second] = entries as readonly [EntryFile, ...EntryFile[]]
@@ -43,7 +43,7 @@ export const write = agentCommand({
         )
       : await api.send('PUT', '/v1/config', { query: { cas }, body: exactText(only.json) })
     if (api.read(response.body) !== true)
-      throw new Refusal(`Config entry not updated: ${labelOf(only)}; ${casRemedy(cas)}`)
+      throw new CliError(`Config entry not updated: ${labelOf(only)}; ${casRemedy(cas)}`)
     for (const entry of entries) world.print(`Config entry written: ${labelOf(entry)}\n`)
     printWarnings(world, response)
   },
@@ -71,15 +71,15 @@ export const remove = agentCommand({
     const { kind, name: names = [], filename = [] } = flags
     const places = [...filename, ...args]
     if (places.length > 0 && (kind || names.length > 0))
-      throw new Refusal("filename can't be used with kind or name")
-    if (places.length === 0 && !kind) throw new Refusal('Must specify the -kind parameter, or files')
+      throw new CliError("filename can't be used with kind or name")
+    if (places.length === 0 && !kind) throw new CliError('Must specify the -kind parameter, or files')
     if (kind && (names.length === 0 || names.includes('')))
-      throw new Refusal('Must specify the -name parameter')
+      throw new CliError('Must specify the -name parameter')
     const entries: readonly EntryName[] = kind
       ? names.map((name) => ({ kind, name }))
       : await readEntryFiles(places, world)
     const cas = casOf(flags, entries)
-    if (cas === 0) throw new Refusal('Must specify a -modify-index greater than 0 with -cas')
+    if (cas === 0) throw new CliError('Must specify a -modify-index greater than 0 with -cas')
     const [only, second] = entries as readonly [EntryName, ...EntryName[]]
     const response = second
       ? await sendBatch(
@@ -88,16 +88,16 @@ export const remove = agentCommand({
         )
       : await api.send('DELETE', entryPath(only), { query: { cas } })
     if (api.read(response.body) === false)
-      throw new Refusal(`Config entry not deleted: ${labelOf(only)}; ${casRemedy(cas)}`)
+      throw new CliError(`Config entry not deleted: ${labelOf(only)}; ${casRemedy(cas)}`)
     for (const entry of entries) world.print(`Config entry deleted: ${labelOf(entry)}\n`)
     printWarnings(world, response)
   },
 })
 
 function casOf(flags: FlagValues<typeof commonFlags>, entries: readonly EntryName[]): number | undefined {
-  if (!flags.cas && flags['modify-index']) throw new Refusal('Cannot specify -modify-index without -cas')
+  if (!flags.cas && flags['modify-index']) throw new CliError('Cannot specify -modify-index without -cas')
   if (flags.cas && entries.length > 1)
-    throw new Refusal(`-cas applies to one entry, and there are ${entries.length}`)
+    throw new CliError(`-cas applies to one entry, and there are ${entries.length}`)
   return flags.cas ? (flags['modify-index'] ?? 0) : undefined
 }
 
@@ -108,7 +108,7 @@ function casRemedy(cas: number | undefined): string {
 async function sendBatch(api: AgentApi, operations: readonly object[]): Promise<ApiResponse> {
   const response = await api.send('PUT', '/v1/config-batch', { body: exactText(operations), accept: 404 })
   if (response.status === 200) return response
-  throw new Refusal(
+  throw new CliError(
     'Nothing was changed: the agent or its servers run Consul or an older Proconsul, which take one entry at a time. ' +
       'Give one file, or upgrade them.',
   )

@@ -7,8 +7,8 @@ import { withoutTrailingCommas } from '../../../base/syntax/members.ts'
 import { decodeText } from '../../../base/text.ts'
 import { memberOf } from '../../../features/mesh/entries/decode.ts'
 import { describeJsonError } from '../../json-error.ts'
-import { Refusal } from '../../refusal.ts'
-import type { World } from '../../world.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliEnvironment } from '../../environment.ts'
 
 export interface EntryName {
   readonly kind: string
@@ -26,7 +26,10 @@ export function entryPath({ kind, name }: EntryName): string {
 }
 
 /** `-` is standard input. A folder stands for the `.hcl` and `.json` files in it. */
-export async function readEntryFiles(places: readonly string[], world: World): Promise<readonly EntryFile[]> {
+export async function readEntryFiles(
+  places: readonly string[],
+  world: CliEnvironment,
+): Promise<readonly EntryFile[]> {
   const entries: EntryFile[] = []
   for (const file of places.flatMap(filesAt)) {
     const bytes = file === '-' ? await world.readInput() : loading(() => readFileSync(file))
@@ -39,7 +42,7 @@ function filesAt(place: string): readonly string[] {
   if (place === '-' || !loading(() => statSync(place)).isDirectory()) return [place]
   const names = loading(() => readdirSync(place)).filter((name) => /^[^.].*\.(?:hcl|json)$/i.test(name))
   if (names.length === 0)
-    throw new Refusal(`Failed to load data: the folder ${place} has no .hcl or .json files`)
+    throw new CliError(`Failed to load data: the folder ${place} has no .hcl or .json files`)
   return names.toSorted().map((name) => join(place, name))
 }
 
@@ -47,7 +50,7 @@ function loading<T>(load: () => T): T {
   try {
     return load()
   } catch (error) {
-    throw new Refusal(`Failed to load data: ${(error as Error).message}`)
+    throw new CliError(`Failed to load data: ${(error as Error).message}`)
   }
 }
 
@@ -70,6 +73,6 @@ function entryIn(bytes: Buffer, source: string): EntryFile {
     const given = typeof name === 'string' || typeof name === 'number' ? String(name) : ''
     return { kind, name: given || (Object.hasOwn(onlyNames, kind) ? (onlyNames[kind] as string) : ''), json }
   } catch (error) {
-    throw new Refusal(`Failed to decode config entry input: ${source}: ${(error as Error).message}`)
+    throw new CliError(`Failed to decode config entry input: ${source}: ${(error as Error).message}`)
   }
 }

@@ -2,7 +2,7 @@ import { exactText } from '../../../base/syntax/exact-json.ts'
 import { printable } from '../../../base/syntax/printable.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { entryPath } from './files.ts'
 
 const kindFlag = {
@@ -22,8 +22,8 @@ export const read = agentCommand({
   },
   trouble: 'Error reading config entry',
   async run({ flags: { kind, name }, api, world }) {
-    if (!kind) throw new Refusal('Must specify the -kind parameter')
-    if (!name) throw new Refusal('Must specify the -name parameter')
+    if (!kind) throw new CliError('Must specify the -kind parameter')
+    if (!name) throw new CliError('Must specify the -name parameter')
     world.print(`${exactText(await api.get(entryPath({ kind, name })), 4)}\n`)
   },
 })
@@ -42,7 +42,7 @@ export const list = agentCommand({
   },
   trouble: 'Error listing config entries',
   async run({ flags: { kind, filter }, api, world }) {
-    if (!kind) throw new Refusal('Must specify the -kind parameter')
+    if (!kind) throw new CliError('Must specify the -kind parameter')
     const entries = await api.get<readonly { readonly Name?: string }[]>(
       `/v1/config/${encodeURIComponent(kind)}`,
       { filter },

@@ -5,7 +5,7 @@ import { isObject, type Block } from '../../../config/values.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { describeJsonError } from '../../json-error.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { printWarnings } from '../../warnings.ts'
 
 const path = '/v1/connect/ca/configuration'
@@ -36,7 +36,7 @@ export const setConfig = agentCommand({
   },
   trouble: 'Error setting CA configuration',
   async run({ flags, api, world }) {
-    if (!flags['config-file']) throw new Refusal('The -config-file flag is required')
+    if (!flags['config-file']) throw new CliError('The -config-file flag is required')
     // A file of get-config may contain it from an earlier rotation, so only the flag counts.
     const fields = Object.entries(readConfiguration(flags['config-file'])).filter(
       ([name]) => !/^force_?without_?cross_?signing$/i.test(name),
@@ -58,11 +58,11 @@ function readConfiguration(file: string): Block {
     json = JSON.parse(text)
   } catch (error) {
     if (!(error instanceof SyntaxError) || text === undefined)
-      throw new Refusal(`Error reading config file: ${(error as Error).message}`)
+      throw new CliError(`Error reading config file: ${(error as Error).message}`)
     // The rest of the message may quote a private key.
     const place = /line \d+ column \d+/.exec(describeJsonError(text, error))?.[0]
-    throw new Refusal(`Error parsing config file: ${file} is not valid JSON${place ? ` at ${place}` : ''}`)
+    throw new CliError(`Error parsing config file: ${file} is not valid JSON${place ? ` at ${place}` : ''}`)
   }
   if (isObject(json)) return json
-  throw new Refusal(`Error parsing config file: ${file} must contain an object with Provider and Config`)
+  throw new CliError(`Error parsing config file: ${file} must contain an object with Provider and Config`)
 }

@@ -9,13 +9,13 @@ import {
   type ExplanationJson,
   type FindingJson,
 } from '../../../features/mesh/explain/json.ts'
-import { questionOf, type Asked } from '../../../features/mesh/explain/question.ts'
+import { questionOf, type ExplainArguments } from '../../../features/mesh/explain/question.ts'
 import { explain as explainFacts } from '../../../features/mesh/explain/verdict.ts'
 import { systemTimers } from '../../../follow/follow.ts'
 import { tokenOf, type AgentApi, type reachFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand, type Command } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 
 const ownFlags = {
   method: { kind: 'text', value: 'METHOD', help: 'Ask about an HTTP request with this method (default GET)' },
@@ -49,12 +49,12 @@ const command = agentCommand({
   async run({ flags, args, api, world }) {
     const [source, destination] = args
     if (args.length !== 2 || !source || !destination)
-      throw new Refusal("Error: give the flags and then two services, such as 'connect explain web db'")
+      throw new CliError("Error: give the flags and then two services, such as 'connect explain web db'")
     const { format = 'pretty', method, path, header } = flags
     const asked = { source, destination, method, path, header }
     const question = checked(asked)
     if (format !== 'pretty' && format !== 'json')
-      throw new Refusal(`-format=${format}: expected pretty or json`)
+      throw new CliError(`-format=${format}: expected pretty or json`)
     const hasToken = Boolean(tokenOf(flags as FlagValues<typeof reachFlags>, world.environment))
     const explanation = (await askAgent(api, asked)) ?? (await explainHere(api, question, hasToken))
     world.print(format === 'json' ? `${JSON.stringify(explanation, undefined, 2)}\n` : asText(explanation))
@@ -67,20 +67,22 @@ export const explain: Command = {
   ...command,
   run: (argv, world) =>
     command.run(argv, world).catch((error: unknown) => {
-      throw error instanceof Refusal ? new Refusal(error.message, exitCodes.unknown, error.errorCode) : error
+      throw error instanceof CliError
+        ? new CliError(error.message, exitCodes.unknown, error.errorCode)
+        : error
     }),
 }
 
-function checked(asked: Asked): Question {
+function checked(asked: ExplainArguments): Question {
   try {
     return questionOf(asked, '-')
   } catch (error) {
-    throw new Refusal((error as Error).message)
+    throw new CliError((error as Error).message)
   }
 }
 
 /** Undefined if the agent lacks the endpoint, as Consul's does. */
-async function askAgent(api: AgentApi, asked: Asked): Promise<ExplanationJson | undefined> {
+async function askAgent(api: AgentApi, asked: ExplainArguments): Promise<ExplanationJson | undefined> {
   const { status, body } = await api.send('GET', explainPath, {
     query: { ...asked },
     accept: 404,

@@ -1,6 +1,6 @@
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 
 interface ServiceJson {
   readonly Name: string
@@ -40,10 +40,10 @@ export const expose = agentCommand({
   trouble: 'Error exposing the service',
   async run({ flags, api, world }) {
     const { port, host } = flags
-    if (!flags.service) throw new Refusal('A service name must be given via the -service flag.')
+    if (!flags.service) throw new CliError('A service name must be given via the -service flag.')
     if (!flags['ingress-gateway'])
-      throw new Refusal('An ingress gateway service must be given via the -ingress-gateway flag.')
-    if (!port) throw new Refusal('A port must be provided via the -port flag.')
+      throw new CliError('An ingress gateway service must be given via the -ingress-gateway flag.')
+    if (!port) throw new CliError('A port must be provided via the -port flag.')
     const [gateway, service] = [plainName(flags['ingress-gateway']), plainName(flags.service)]
     const protocol = flags.protocol?.toLowerCase() || 'tcp'
 
@@ -58,7 +58,7 @@ export const expose = agentCommand({
       Services: [],
     }
     if (listener.Protocol !== protocol)
-      throw new Refusal(
+      throw new CliError(
         `Listener on port ${port} already configured with conflicting protocol ${quoted(listener.Protocol)}`,
       )
     const services = listener.Services ?? []
@@ -70,7 +70,7 @@ export const expose = agentCommand({
     const body = JSON.stringify({ ...entry, Kind: 'ingress-gateway', Name: gateway, Listeners })
     const written = await api.send('PUT', '/v1/config', { query: { cas: entry.ModifyIndex ?? 0 }, body })
     if (!api.read<boolean>(written.body))
-      throw new Refusal('Ingress config entry was changed while attempting to update, please try again.')
+      throw new CliError('Ingress config entry was changed while attempting to update, please try again.')
     world.print(`Successfully updated config entry for ingress service ${quoted(gateway)}\n`)
 
     const outcome = (await allow(api, gateway, service))
@@ -84,7 +84,9 @@ export const expose = agentCommand({
 function plainName(given: string): string {
   const name = given.replace(/^(?:default\/){1,2}/, '')
   if (!name.includes('/')) return name
-  throw new Refusal(`Invalid name ${quoted(given)}: there are no namespaces or partitions other than default`)
+  throw new CliError(
+    `Invalid name ${quoted(given)}: there are no namespaces or partitions other than default`,
+  )
 }
 
 /** Appends `after` if the list lacks `before`. */

@@ -13,8 +13,8 @@ import { systemTimers } from '../../../follow/follow.ts'
 import { openLog } from '../../../log/log.ts'
 import { tokenOf, type AgentApi, type reachFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
-import type { World } from '../../world.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliEnvironment } from '../../environment.ts'
 import { askAgent } from './envoy/agent-port.ts'
 
 const identityFlags = {
@@ -51,7 +51,7 @@ export const grpcBootstrap = agentCommand({
   flags: bootstrapFlags,
   trouble: 'Error querying Consul agent',
   async run({ flags, args, api, world }) {
-    if (args.length > 0) throw new Refusal(`Too many arguments (expected 0, got ${args.length})`)
+    if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     const identity =
       flags.service === undefined && flags['cert-dir'] === undefined ? undefined : identityOf(flags)
     const token = tokenOf(flags as BootstrapFlags, world.environment) || undefined
@@ -68,7 +68,7 @@ export const grpcCertificates = agentCommand({
   flags: { ...identityFlags, once: { kind: 'boolean', help: 'Write the files once, and end' } },
   trouble: 'Error querying Consul agent',
   async run({ flags, args, api, world }) {
-    if (args.length > 0) throw new Refusal(`Too many arguments (expected 0, got ${args.length})`)
+    if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     const { service, folder } = identityOf(flags)
     // A script that waits for the files gets an error at once, and not retries.
     if (flags.once) await api.get(`/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`)
@@ -99,7 +99,7 @@ export const grpcCertificates = agentCommand({
       } catch (error) {
         const { message } = error as Error
         const problem = error instanceof WatchEnded ? message : `cannot write to ${folder}: ${message}`
-        if (!hasFiles) throw new Refusal(`Error writing the certificate files: ${problem}`)
+        if (!hasFiles) throw new CliError(`Error writing the certificate files: ${problem}`)
         if (problem !== reported) log.error('the certificate files are not renewed', { error: problem })
         reported = problem
         await pause(systemTimers, retryMs, cancellation)
@@ -110,16 +110,16 @@ export const grpcCertificates = agentCommand({
 
 function identityOf(flags: FlagValues<typeof identityFlags>): { service: string; folder: string } {
   const { service, 'cert-dir': folder } = flags
-  if (!service || !folder) throw new Refusal('Mutual TLS needs both -service and -cert-dir')
+  if (!service || !folder) throw new CliError('Mutual TLS needs both -service and -cert-dir')
   const problem = serviceNameProblem(service)
-  if (problem !== undefined) throw new Refusal(`-service: ${problem}`)
+  if (problem !== undefined) throw new CliError(`-service: ${problem}`)
   return { service, folder: resolve(folder) }
 }
 
 async function agentPort(
   flags: BootstrapFlags,
   api: AgentApi,
-  world: World,
+  world: CliEnvironment,
 ): Promise<Pick<GrpcBootstrap, 'target' | 'tls'>> {
   const { environment } = world
   const own = flags['grpc-ca-file'] || environment['CONSUL_GRPC_CACERT']
@@ -132,10 +132,10 @@ async function agentPort(
   if (scheme.toLowerCase() === 'unix') return { target: `unix://${resolve(rest)}`, tls: undefined }
   const target = rest.replace(/^:(?=\d+$)/, '127.0.0.1:')
   if ((parseAddress(target, -1)?.port ?? -1) < 0)
-    throw new Refusal(`-grpc-addr=${url}: expected a host and a port, such as 127.0.0.1:8502`)
+    throw new CliError(`-grpc-addr=${url}: expected a host and a port, such as 127.0.0.1:8502`)
   if (scheme.toLowerCase() === 'http') return { target, tls: undefined }
   if (!caFile)
-    throw new Refusal(
+    throw new CliError(
       `The gRPC port ${url} uses TLS: name the authority of its certificate with -grpc-ca-file or CONSUL_GRPC_CACERT`,
     )
   const certFile = flags['client-cert'] || environment['CONSUL_CLIENT_CERT']

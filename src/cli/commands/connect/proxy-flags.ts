@@ -3,7 +3,7 @@ import { isAnyAddress, parseAddress, type Address } from '../../../base/net/addr
 import type { FlagValues } from '../../../config/flags.ts'
 import type { Registration } from '../../../features/mesh/watch/proxy-state.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 
 export const proxyFlags = {
   'sidecar-for': {
@@ -51,15 +51,15 @@ export type ProxyFlags = FlagValues<typeof proxyFlags>
 export function checkFlags(flags: ProxyFlags, isRegistered: boolean): void {
   const own = (['upstream', 'listen', 'service-addr', 'register'] as const).find((name) => flags[name])
   if (isRegistered && own) {
-    throw new Refusal(`-${own} has no effect with -sidecar-for or -proxy-id; put it into the registration`)
+    throw new CliError(`-${own} has no effect with -sidecar-for or -proxy-id; put it into the registration`)
   }
   if (!isRegistered && !flags.service)
-    throw new Refusal('-sidecar-for, -proxy-id or -service must be specified')
+    throw new CliError('-sidecar-for, -proxy-id or -service must be specified')
   if (flags.listen && !flags['service-addr'])
-    throw new Refusal('-service-addr must be specified with -listen')
+    throw new CliError('-service-addr must be specified with -listen')
   const needsListen = (['register', 'service-addr'] as const).find((name) => flags[name])
   if (needsListen && !flags.listen) {
-    throw new Refusal(`-${needsListen} may only be specified with -service and -listen`)
+    throw new CliError(`-${needsListen} may only be specified with -service and -listen`)
   }
 }
 
@@ -70,7 +70,7 @@ export function registrationOf(flags: ProxyFlags): Registration {
   const upstreams = (flags.upstream ?? []).map(upstreamOf)
   const binds = upstreams.map(({ LocalBindAddress, LocalBindPort }) => `${LocalBindAddress}:${LocalBindPort}`)
   const twice = binds.find((bind, at) => binds.indexOf(bind) !== at)
-  if (twice) throw new Refusal(`-upstream: two upstreams use ${twice}; give each its own port`)
+  if (twice) throw new CliError(`-upstream: two upstreams use ${twice}; give each its own port`)
   return {
     kind: 'connect-proxy',
     id: `${service}-proxy${suffix ? `-${suffix}` : ''}`,
@@ -92,14 +92,14 @@ export function registrationOf(flags: ProxyFlags): Registration {
 function addressOf(flag: string, text: string, defaultHost: string): Address {
   const address = parseAddress(text.startsWith(':') ? defaultHost + text : text, 0)
   if (address?.port) return address
-  throw new Refusal(`-${flag}=${text}: expected a host and a port such as 127.0.0.1:8080, or :8080`)
+  throw new CliError(`-${flag}=${text}: expected a host and a port such as 127.0.0.1:8080, or :8080`)
 }
 
 function upstreamOf(text: string) {
   const [, name, type, place = ''] = /^([^:]+?)(?:\.(service|query)?)?:(.+)$/.exec(text) ?? []
   const address = parseAddress(/^:?\d+$/.test(place) ? `127.0.0.1:${place.replace(':', '')}` : place, 0)
   if (!name || !address?.port) {
-    throw new Refusal(`-upstream=${text}: expected NAME:PORT or NAME:HOST:PORT, such as db:9191`)
+    throw new CliError(`-upstream=${text}: expected NAME:PORT or NAME:HOST:PORT, such as db:9191`)
   }
   return {
     DestinationType: type === 'query' ? 'prepared_query' : 'service',

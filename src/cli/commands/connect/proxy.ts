@@ -11,8 +11,8 @@ import { systemTimers } from '../../../follow/follow.ts'
 import { openLog } from '../../../log/log.ts'
 import { parseMetricsAddress, serveMetrics } from '../../backup/metrics.ts'
 import { agentCommand } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
-import type { World } from '../../world.ts'
+import { CliError } from '../../cli-error.ts'
+import type { CliEnvironment } from '../../environment.ts'
 import { checkFlags, proxyFlags, registrationOf, type ProxyFlags } from './proxy-flags.ts'
 import { keepRegistered } from './proxy-heartbeat.ts'
 import { sidecarFor } from './sidecar-for.ts'
@@ -31,7 +31,7 @@ export const proxy = agentCommand({
   flags: proxyFlags,
   trouble: 'Error querying Consul agent',
   async run({ flags, args, api, world }) {
-    if (args.length > 0) throw new Refusal(`Too many arguments (expected 0, got ${args.length})`)
+    if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     const { CONNECT_PROXY_ID, CONNECT_SIDECAR_FOR } = world.environment
     const instance = flags['sidecar-for'] || CONNECT_SIDECAR_FOR
     const id = flags['proxy-id'] || CONNECT_PROXY_ID
@@ -60,7 +60,7 @@ export const proxy = agentCommand({
       const timeout = pause(systemTimers, flags['drain-timeout'] ?? 10_000, following)
       await Promise.race([running.drain(), timeout, world.nextStop()])
     } catch (error) {
-      throw error instanceof WatchEnded ? new Refusal(`Error running the proxy: ${error.message}`) : error
+      throw error instanceof WatchEnded ? new CliError(`Error running the proxy: ${error.message}`) : error
     } finally {
       serving.cancel()
       following.cancel()
@@ -78,17 +78,20 @@ async function untilResolved(find: () => Promise<string>, log: Logger): Promise<
     try {
       return await find()
     } catch (error) {
-      if (!(error instanceof Refusal) || error.errorCode !== 'access.unresolved') throw error
+      if (!(error instanceof CliError) || error.errorCode !== 'access.unresolved') throw error
       if (isFirst) log.warn('waiting until the agent can check the token', { reason: error.message })
       await pause(systemTimers, 1_000, new Cancellation())
     }
   }
 }
 
-function logOf({ 'log-level': given = 'info', 'log-json': json = false }: ProxyFlags, world: World): Logger {
+function logOf(
+  { 'log-level': given = 'info', 'log-json': json = false }: ProxyFlags,
+  world: CliEnvironment,
+): Logger {
   const levels = ['trace', 'debug', 'info', 'warn', 'error'] as const
   const level = levels.find((known) => known === given.toLowerCase().replace(/^err$/, 'error'))
-  if (!level) throw new Refusal(`-log-level=${given}: expected ${levels.join(', ')}`)
+  if (!level) throw new CliError(`-log-level=${given}: expected ${levels.join(', ')}`)
   const write = (line: string): void => world.print(line)
   const settings = { levels: { level, areaLevels: {} }, json, isColored: world.color, write, copies: [] }
   return openLog(settings).child({ area: 'proxy' })

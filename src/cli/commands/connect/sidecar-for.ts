@@ -1,6 +1,6 @@
 import type { AgentService } from '../../../../sdk/src/index.ts'
 import type { AgentApi } from '../../agent-api.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 
 /** Returns the ID of the one proxy that the agent has for this instance. */
 export async function sidecarFor(api: AgentApi, serviceId: string): Promise<string> {
@@ -15,10 +15,10 @@ export async function sidecarFor(api: AgentApi, serviceId: string): Promise<stri
   const [id, ...others] = (own.length > 0 ? own : proxies).map(({ ID }) => ID)
   if (id === undefined) {
     const remedy = 'register the service with connect.sidecar_service, and use a token that may read both'
-    throw new Refusal(`No sidecar proxy registered for ${serviceId}; ${remedy}`)
+    throw new CliError(`No sidecar proxy registered for ${serviceId}; ${remedy}`)
   }
   if (others.length === 0) return id
-  throw new Refusal(
+  throw new CliError(
     `More than one sidecar proxy registered for ${serviceId}; choose one with -proxy-id: ${[id, ...others].join(', ')}`,
   )
 }

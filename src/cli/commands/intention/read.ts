@@ -2,7 +2,7 @@ import { compareKeys } from '../../../base/order.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand, type Command } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { placeOf, root, summaryOf, timeText, type IntentionJson } from './text.ts'
 
 const checkConnection = agentCommand({
@@ -14,7 +14,7 @@ const checkConnection = agentCommand({
   trouble: 'Error checking the connection',
   async run({ args, api, world }) {
     const [source, destination] = args
-    if (args.length !== 2) throw new Refusal('Error: command requires exactly two arguments: src and dst')
+    if (args.length !== 2) throw new CliError('Error: command requires exactly two arguments: src and dst')
     const { Allowed } = await api.get<{ readonly Allowed: boolean }>(`${root}/check`, { source, destination })
     world.print(Allowed ? 'Allowed\n' : 'Denied\n')
     return Allowed ? 0 : 1
@@ -26,7 +26,7 @@ export const check: Command = {
   ...checkConnection,
   run: (argv, world) =>
     checkConnection.run(argv, world).catch((error: unknown) => {
-      throw error instanceof Refusal ? new Refusal(error.message, 2, error.errorCode) : error
+      throw error instanceof CliError ? new CliError(error.message, 2, error.errorCode) : error
     }),
 }
 
@@ -41,7 +41,7 @@ export const get = agentCommand({
     const { status, body } = await api.send('GET', path, { query, accept: 404 })
     if (status === 404) {
       const [first, second] = args.map((arg) => JSON.stringify(arg))
-      throw new Refusal(
+      throw new CliError(
         `Intention not found with ${second ? `source ${first} and destination ${second}` : `ID ${first}`}`,
       )
     }
@@ -73,7 +73,7 @@ export const list = agentCommand({
   trouble: 'Failed to retrieve the intentions list',
   async run({ api, world }) {
     const all = await api.get<readonly IntentionJson[]>(root)
-    if (all.length === 0) throw new Refusal('There are no intentions.', 2)
+    if (all.length === 0) throw new CliError('There are no intentions.', 2)
     const rows = all.map(({ ID = '', SourceName, Action = '', DestinationName, Precedence = 0 }) => [
       ID,
       SourceName,
@@ -99,9 +99,9 @@ export const match = agentCommand({
   },
   trouble: 'Error matching the connection',
   async run({ flags, args, api, world }) {
-    if (args.length !== 1) throw new Refusal('Error: command requires exactly one argument: src or dst')
+    if (args.length !== 1) throw new CliError('Error: command requires exactly one argument: src or dst')
     if (flags.source && flags.destination)
-      throw new Refusal('Error: only one of -source or -destination may be specified')
+      throw new CliError('Error: only one of -source or -destination may be specified')
     const query = { by: flags.source ? 'source' : 'destination', name: args }
     const matches = await api.get<Readonly<Record<string, readonly IntentionJson[] | null>>>(
       `${root}/match`,

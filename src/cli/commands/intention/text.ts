@@ -1,7 +1,7 @@
 /** How the commands name and print intentions. */
 import { printable } from '../../../base/syntax/printable.ts'
 import type { Query } from '../../agent-api.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 
 export const root = '/v1/connect/intentions'
 
@@ -28,7 +28,7 @@ export function summaryOf({ SourceName, DestinationName, Action = '', Permission
 export function placeOf(args: readonly string[]): { readonly path: string; readonly query: Query } {
   const [first, destination, extra] = args
   if (first === undefined || extra !== undefined) {
-    throw new Refusal('command requires exactly 1 or 2 arguments: an ID, or source and destination')
+    throw new CliError('command requires exactly 1 or 2 arguments: an ID, or source and destination')
   }
   if (destination === undefined) return { path: `${root}/${encodeURIComponent(first)}`, query: {} }
   return { path: `${root}/exact`, query: { source: first, destination } }

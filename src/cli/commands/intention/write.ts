@@ -5,7 +5,7 @@ import { queryName } from '../../../features/mesh/intentions/intention.ts'
 import { decodeTrusted, dictionary, each, list, object, text } from '../../../records/decode.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand, type Call } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { printWarnings } from '../../warnings.ts'
 import { splitPair } from '../services.ts'
 import { placeOf, root, summaryOf, type IntentionJson } from './text.ts'
@@ -33,8 +33,8 @@ export const create = agentCommand({
   trouble: 'Error creating intention',
   async run(call) {
     const { flags, args, api, world } = call
-    if (flags.allow && flags.deny) throw new Refusal('Only one of -allow or -deny may be specified.')
-    if (flags.file && args.length === 0) throw new Refusal('Error: -file needs at least one file')
+    if (flags.allow && flags.deny) throw new CliError('Only one of -allow or -deny may be specified.')
+    if (flags.file && args.length === 0) throw new CliError('Error: -file needs at least one file')
     for (const wanted of flags.file ? args.map(fromFile) : [fromArguments(call)]) {
       const replaced = flags.replace ? await replace(api, wanted) : undefined
       const response = replaced ?? (await api.send('POST', root, { body: JSON.stringify(wanted) }))
@@ -46,7 +46,7 @@ export const create = agentCommand({
 
 function fromArguments({ flags, args }: Call<typeof createFlags>): IntentionJson {
   const [source = '', destination = ''] = args
-  if (args.length !== 2) throw new Refusal('Error: Must specify two arguments: source and destination')
+  if (args.length !== 2) throw new CliError('Error: Must specify two arguments: source and destination')
   return {
     SourceName: serviceIn(source, 'source'),
     DestinationName: serviceIn(destination, 'destination'),
@@ -58,7 +58,7 @@ function fromArguments({ flags, args }: Call<typeof createFlags>): IntentionJson
 function serviceIn(given: string, end: string): string {
   const [, name] = /^(?:default\/default\/(?=.)|(?:default\/)?(?!.*\/))(.*)$/s.exec(given) ?? []
   if (name !== undefined) return name
-  throw new Refusal(
+  throw new CliError(
     `Error: Invalid intention ${end} ${JSON.stringify(given)}: the only namespace and partition is "default"`,
   )
 }
@@ -88,10 +88,10 @@ function fromFile(path: string): IntentionJson {
   try {
     wanted = decodeTrusted(Buffer.from(decodeText(readFileSync(path))), readFile, path)
   } catch (error) {
-    throw new Refusal(`Error: ${(error as Error).message}`)
+    throw new CliError(`Error: ${(error as Error).message}`)
   }
   if (!wanted.Permissions?.length) return wanted
-  throw new Refusal(
+  throw new CliError(
     `Error: cannot create L7 intention from file ${JSON.stringify(path)} using this CLI; use 'config write' instead`,
   )
 }

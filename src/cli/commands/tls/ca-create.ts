@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { newKeyPair } from '../../../base/tls/keys.ts'
 import { parseFlags, type FlagTable } from '../../../config/flags.ts'
 import type { Command } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { checkName, saveNew, validityOf } from './new-files.ts'
 
 const flags = {
@@ -46,8 +46,8 @@ export const caCreate: Command = {
   async run(argv, world) {
     const { values, rest, help, problems } = parseFlags(argv, flags)
     if (help) return 'help'
-    if (problems.length > 0) throw new Refusal(problems.join('\n'))
-    if (rest.length > 0) throw new Refusal(`Unexpected extra arguments: [${rest.join(' ')}]`)
+    if (problems.length > 0) throw new CliError(problems.join('\n'))
+    if (rest.length > 0) throw new CliError(`Unexpected extra arguments: [${rest.join(' ')}]`)
     const { domain = 'consul', days = 1_825, 'cluster-id': clusterId } = values
     checkName('domain', domain)
     const furtherDomains = values['additional-name-constraint'] ?? []

@@ -5,7 +5,7 @@ import { newKeyPair } from '../../../base/tls/keys.ts'
 import { parseFlags, type FlagTable, type FlagValues } from '../../../config/flags.ts'
 import { readPair, UnusableFile } from '../../../config/tls-files.ts'
 import type { Command } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { checkName, saveNew, validityOf } from './new-files.ts'
 
 const flags = {
@@ -62,8 +62,8 @@ export const certCreate: Command = {
   async run(argv, world) {
     const { values, rest, help, problems } = parseFlags(argv, flags)
     if (help) return 'help'
-    if (problems.length > 0) throw new Refusal(problems.join('\n'))
-    if (rest.length > 0) throw new Refusal(`Unexpected extra arguments: [${rest.join(' ')}]`)
+    if (problems.length > 0) throw new CliError(problems.join('\n'))
+    if (rest.length > 0) throw new CliError(`Unexpected extra arguments: [${rest.join(' ')}]`)
     const role = roleOf(values)
     const { domain = 'consul', dc = 'dc1' } = values
     const { ca = `${domain}-agent-ca.pem`, key = `${domain}-agent-ca-key.pem` } = values
@@ -101,8 +101,8 @@ export const certCreate: Command = {
 function roleOf(values: Values): Role {
   const [role, ...others] = (['server', 'client', 'cli'] as const).filter((each) => values[each])
   if (role === undefined || others.length > 0)
-    throw new Refusal('Please provide either -server, -client, or -cli')
-  if (values.node && role !== 'server') throw new Refusal('-node requires -server')
+    throw new CliError('Please provide either -server, -client, or -cli')
+  if (values.node && role !== 'server') throw new CliError('-node requires -server')
   return role
 }
 
@@ -116,7 +116,7 @@ function namesOf(role: Role, values: Values): { dnsNames: string[]; ipAddresses:
   for (const name of dnsNames) checkName('additional-dnsname', name.replace(/^\*\./, ''))
   for (const ip of ipAddresses)
     if (isIP(ip) === 0)
-      throw new Refusal(`-additional-ipaddress=${ip}: expected an IP address such as 10.0.0.4`)
+      throw new CliError(`-additional-ipaddress=${ip}: expected an IP address such as 10.0.0.4`)
   return {
     dnsNames: [
       ...dnsNames,
@@ -130,7 +130,7 @@ function namesOf(role: Role, values: Values): { dnsNames: string[]; ipAddresses:
 
 function readAuthority(ca: string, key: string) {
   if (!existsSync(ca)) {
-    throw new Refusal(
+    throw new CliError(
       `Error reading CA: there is no ${ca}; create it with 'proconsul tls ca create', or name it with -ca`,
     )
   }
@@ -139,10 +139,10 @@ function readAuthority(ca: string, key: string) {
     const certificate = new X509Certificate(pair.certificate)
     if (certificate.ca) return { certificate, key: createPrivateKey(pair.key) }
   } catch (error) {
-    if (error instanceof UnusableFile) throw new Refusal(`Error reading CA: ${error.message}`)
+    if (error instanceof UnusableFile) throw new CliError(`Error reading CA: ${error.message}`)
     throw error
   }
-  throw new Refusal(
+  throw new CliError(
     `Error reading CA: the certificate in ${ca} is not that of an authority; name another with -ca`,
   )
 }

@@ -1,5 +1,5 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { system } from '../../../base/system/system.ts'
 
 export interface NewPair {
@@ -12,7 +12,7 @@ export interface NewPair {
 
 /** Writes both or neither, and replaces nothing: an overwritten key is lost. */
 export function saveNew({ certFile, certificate, keyFile, key }: NewPair): void {
-  for (const file of [certFile, keyFile]) if (existsSync(file)) throw new Refusal(`${file} already exists.`)
+  for (const file of [certFile, keyFile]) if (existsSync(file)) throw new CliError(`${file} already exists.`)
   write(keyFile, key, 0o600)
   try {
     write(certFile, certificate, 0o644)
@@ -31,14 +31,14 @@ function write(file: string, text: string, mode: number): void {
     writeFileSync(file, text)
   } catch (error) {
     if (isOurs) rmSync(file)
-    throw new Refusal(`Error writing ${file}: ${(error as Error).message}`)
+    throw new CliError(`Error writing ${file}: ${(error as Error).message}`)
   }
 }
 
 /** Names become part of file names and of domain names. */
 export function checkName(flag: string, name: string): void {
   if (/^[\w-]+(\.[\w-]+)*$/.test(name)) return
-  throw new Refusal(`-${flag}=${name}: expected letters, digits and hyphens, such as dc1 or example.com`)
+  throw new CliError(`-${flag}=${name}: expected letters, digits and hyphens, such as dc1 or example.com`)
 }
 
 /** So that hosts with a slow clock accept a new certificate. */
@@ -48,7 +48,7 @@ const dayMs = 86_400_000
 const daysMax = 36_500
 
 export function validityOf(days: number): { readonly notBefore: Date; readonly notAfter: Date } {
-  if (days < 1 || days > daysMax) throw new Refusal(`-days=${days}: expected 1 to ${daysMax}`)
+  if (days < 1 || days > daysMax) throw new CliError(`-days=${days}: expected 1 to ${daysMax}`)
   const now = Date.now()
   return { notBefore: new Date(now - backdatedMs), notAfter: new Date(now + days * dayMs) }
 }

@@ -31,7 +31,7 @@ const resources: readonly Resource[] = [
 ]
 const questionsMax = 64
 
-export interface Asked {
+export interface AuthorizationRequest {
   readonly Resource: string
   readonly Access: string
   readonly Segment: string
@@ -53,7 +53,7 @@ export async function authorize(_: AclContext, { request, rights }: Call): Promi
   )
 }
 
-function isAllowed(asked: Asked, rights: Rights): boolean {
+function isAllowed(asked: AuthorizationRequest, rights: Rights): boolean {
   if (asked.Resource === 'key' && asked.Access.toLowerCase() === 'write-prefix') {
     return rights.authorizer?.allowsAllBelow('key', 'write', asked.Segment) ?? true
   }
@@ -62,7 +62,11 @@ function isAllowed(asked: Asked, rights: Rights): boolean {
 }
 
 /** Throws `api.bad-request` for a resource or access that does not exist. */
-export function permissionOf({ Resource: typed, Access: level, Segment: name }: Asked): Permission {
+export function permissionOf({
+  Resource: typed,
+  Access: level,
+  Segment: name,
+}: AuthorizationRequest): Permission {
   const resource = resources.find((known) => known === typed)
   if (!resource) throw badRequest(`Invalid ACL resource requested: ${JSON.stringify(typed)}`)
   const known: readonly Access[] = resource === 'key' ? ['read', 'list', 'write'] : ['read', 'write']

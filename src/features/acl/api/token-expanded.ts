@@ -40,13 +40,17 @@ function impliedPolicies(holder: Grants, context: AclContext): object[] {
   return [...services, ...nodes, ...templated]
 }
 
-interface Place {
+interface ExpansionContext {
   readonly context: Pick<AclContext, 'registry'>
   readonly datacenters: readonly string[]
 }
 
 /** The policy that an identity or a templated policy expands to. */
-export function impliedPolicy(templateName: string, name: string, { context, datacenters }: Place): object {
+export function impliedPolicy(
+  templateName: string,
+  name: string,
+  { context, datacenters }: ExpansionContext,
+): object {
   const template = policyTemplate(templateName)
   const rules = template ? fillIn(template, name) : ''
   const hash = context.registry.hashOf(rules)

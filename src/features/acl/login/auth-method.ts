@@ -5,7 +5,7 @@ import type { Logger } from '../../../base/logger.ts'
 import { decodeTrusted, type Reader } from '../../../records/decode.ts'
 import type { Fields } from '../../../api/filter/fields.ts'
 
-export interface Surroundings {
+export interface AuthMethodContext {
   readonly clock: Clock
   readonly log: Logger
 }

@@ -1,12 +1,12 @@
 /** Auth methods by type. Cached, because they keep the keys that they have fetched. */
 import type { AuthMethodData, AuthMethodRecord } from '../../../state/access.ts'
-import type { AuthMethod, Surroundings } from './auth-method.ts'
+import type { AuthMethod, AuthMethodContext } from './auth-method.ts'
 import { refusal } from '../api/context.ts'
 
 type Definition = Pick<AuthMethodData, 'name' | 'type' | 'config' | 'salt'>
 
 /** Loaded on demand, because the JWT library takes 10 MB, and that for OIDC 6 MB more. */
-const types = new Map<string, (method: Definition, surroundings: Surroundings) => Promise<AuthMethod>>([
+const types = new Map<string, (method: Definition, surroundings: AuthMethodContext) => Promise<AuthMethod>>([
   ['jwt', async ({ config }, surroundings) => new (await import('./jwt.ts')).JwtAuth(config, surroundings)],
   ['kubernetes', async ({ config }) => new (await import('./kubernetes.ts')).KubernetesAuth(config)],
   [
@@ -19,13 +19,16 @@ const types = new Map<string, (method: Definition, surroundings: Surroundings) =
 const inUse = new WeakMap<AuthMethodRecord, Promise<AuthMethod>>()
 
 /** Rejects with `api.failed` for an unknown type or an invalid configuration. */
-export async function newAuthMethod(method: Definition, { clock, log }: Surroundings): Promise<AuthMethod> {
+export async function newAuthMethod(
+  method: Definition,
+  { clock, log }: AuthMethodContext,
+): Promise<AuthMethod> {
   const create = types.get(method.type)
   if (create) return create(method, { clock, log: log.child({ method: method.name }) })
   throw refusal(`Invalid Auth Method: Type should be one of: [${[...types.keys()].join(' ')}]`)
 }
 
-export function authMethodOf(record: AuthMethodRecord, surroundings: Surroundings): Promise<AuthMethod> {
+export function authMethodOf(record: AuthMethodRecord, surroundings: AuthMethodContext): Promise<AuthMethod> {
   const known = inUse.get(record) ?? newAuthMethod(record, surroundings)
   inUse.set(record, known)
   return known

@@ -3,7 +3,7 @@ import { isIdentityName, policyTemplate, unfitVariables } from '../../../access/
 import { Budget } from '../../../base/budget.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { BindingRuleData, Grants } from '../../../state/access.ts'
-import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.ts'
+import type { AuthMethod, AuthMethodContext, VerifiedIdentity } from './auth-method.ts'
 import { refusal } from '../api/context.ts'
 import { compileSelector, rowOf, type Selector } from './selector.ts'
 
@@ -25,7 +25,7 @@ export function matchingRules(
   { fields, withheld = [] }: VerifiedIdentity,
   rules: readonly BindingRuleData[],
   method: AuthMethod,
-  surroundings: Surroundings,
+  surroundings: AuthMethodContext,
 ): readonly BindingRuleData[] {
   const budget = new Budget(
     'the selectors of the binding rules take too long for the claims of this token; simplify their regular expressions',
@@ -47,7 +47,7 @@ function checkMapped(
   rule: BindingRuleData,
   { names }: Selector,
   { fieldNames }: AuthMethod,
-  surroundings: Surroundings,
+  surroundings: AuthMethodContext,
 ): boolean {
   const unmapped = names.filter((name) => !fieldNames.includes(name))
   if (unmapped.length === 0) return true
@@ -57,7 +57,12 @@ function checkMapped(
   return false
 }
 
-function warn(rule: BindingRuleData, sentence: string, details: object, { clock, log }: Surroundings): void {
+function warn(
+  rule: BindingRuleData,
+  sentence: string,
+  details: object,
+  { clock, log }: AuthMethodContext,
+): void {
   if (clock.nowMs() < (warnedAtMs.get(rule) ?? -Infinity) + warningIntervalMs) return
   warnedAtMs.set(rule, clock.nowMs())
   log.warn(sentence, { rule: rule.id, method: rule.authMethod, selector: rule.selector, ...details })
@@ -67,7 +72,7 @@ function warn(rule: BindingRuleData, sentence: string, details: object, { clock,
 export function bindingsFor(
   { variables }: VerifiedIdentity,
   matching: readonly BindingRuleData[],
-  context: Surroundings & { readonly registry: Pick<Registry, 'datacenter' | 'state'> },
+  context: AuthMethodContext & { readonly registry: Pick<Registry, 'datacenter' | 'state'> },
 ): Bindings {
   let fault: Error | undefined
   const usable = matching.filter((rule) => {
@@ -121,7 +126,7 @@ export const allowsNothing = (bindings: Bindings): boolean =>
   Object.values(bindings).every((list: readonly unknown[]) => list.length === 0)
 
 /** Throws `api.failed` for a rule that can never apply. */
-export function checkRule(rule: BindingRuleData, method: AuthMethod, surroundings: Surroundings): void {
+export function checkRule(rule: BindingRuleData, method: AuthMethod, surroundings: AuthMethodContext): void {
   const { bindType, bindName, bindVariable } = rule
   const budget = new Budget('the Selector takes too long to compile; divide it among several binding rules')
   const selector = compileSelector(rule.selector, method.fields, budget)

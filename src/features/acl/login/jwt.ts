@@ -2,7 +2,7 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose'
 import { authFailure, readConfig } from './auth-method.ts'
-import type { AuthMethod, Surroundings, VerifiedIdentity } from './auth-method.ts'
+import type { AuthMethod, AuthMethodContext, VerifiedIdentity } from './auth-method.ts'
 import { listValues, singleValues, withheldNames, type Claims, type IsWithheld } from './claims.ts'
 import { discover, isWebUrl } from './discovery.ts'
 import { fetchJson, shownUrl } from './fetch-json.ts'
@@ -37,7 +37,7 @@ export class JwtAuth implements AuthMethod {
   #discovered: KeySource | undefined
 
   /** Throws `api.failed`. */
-  constructor(config: Readonly<Record<string, unknown>>, surroundings: Surroundings) {
+  constructor(config: Readonly<Record<string, unknown>>, surroundings: AuthMethodContext) {
     const settings = readConfig(config, readJwtSettings)
     checkSettings(settings)
     this.#settings = settings

@@ -1,5 +1,5 @@
 /** Caches the keys of an issuer, so that logins work while it is down, and a new key works at once. */
-import type { Surroundings } from './auth-method.ts'
+import type { AuthMethodContext } from './auth-method.ts'
 
 /** A key that the issuer has withdrawn is accepted for at most this long, while the issuer answers. */
 const freshMs = 600_000
@@ -12,7 +12,7 @@ const fetchIntervalMs = 1_000
 
 export class RemoteKeys<Keys> {
   readonly #load: () => Promise<Keys>
-  readonly #surroundings: Surroundings
+  readonly #surroundings: AuthMethodContext
   #known: Keys | undefined
   #refreshAtMs = -Infinity
   #startedAtMs = -Infinity
@@ -20,7 +20,7 @@ export class RemoteKeys<Keys> {
   #running: Promise<Keys> | undefined
   #queued: Promise<Keys> | undefined
 
-  constructor(load: () => Promise<Keys>, surroundings: Surroundings) {
+  constructor(load: () => Promise<Keys>, surroundings: AuthMethodContext) {
     this.#load = load
     this.#surroundings = surroundings
   }

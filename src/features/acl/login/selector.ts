@@ -1,5 +1,5 @@
 /** The selectors of binding rules. Pure. */
-import { compile, Unfit, type Test } from '../../../api/filter/compile.ts'
+import { compile, FieldMismatch, type Test } from '../../../api/filter/compile.ts'
 import type { Comparison, Expression } from '../../../api/filter/expression.ts'
 import type { Field, Fields } from '../../../api/filter/fields.ts'
 import { parse, SyntaxFault } from '../../../api/filter/parse.ts'
@@ -50,7 +50,7 @@ export function compileSelector(
       isStricterThanConsul,
     }
   } catch (error) {
-    if (error instanceof SyntaxFault || error instanceof Unfit) return { fault: error.message }
+    if (error instanceof SyntaxFault || error instanceof FieldMismatch) return { fault: error.message }
     throw error
   }
 }

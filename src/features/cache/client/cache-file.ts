@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { forEachInSteps } from '../../../base/steps.ts'
 import { unknownAgeMs } from '../../../ports/scope.ts'
 import { isKeyKind, type Change, type Head, type Subject } from '../protocol.ts'
-import type { Cache, Held } from './cache.ts'
+import type { Cache, EntryRef } from './cache.ts'
 import { Entry, type Contact, type Content, type Origin } from './entry.ts'
 
 const format = 1
@@ -33,7 +33,7 @@ interface Line extends Pick<Change, 'version' | 'index' | 'applied' | 'marks'> {
   readonly rows: readonly unknown[]
 }
 
-function isSaved({ view, entry }: Held): boolean {
+function isSaved({ view, entry }: EntryRef): boolean {
   const { kind, hasExisted, isRepeated, isPinned, content } = entry
   const isWanted = !isKeyKind(kind) && kind !== 'rights' && (hasExisted || isRepeated || isPinned)
   return isWanted && view.isLoaded(entry) && !content?.marks.refused
@@ -45,7 +45,7 @@ export async function encodeCache(
   { scope, nowMs, wallNowMs }: FileParts,
 ): Promise<string | undefined> {
   const wall = (atMs: number): number => Math.round(atMs - nowMs + wallNowMs)
-  const lineOf = ({ view, entry }: Held): Line => {
+  const lineOf = ({ view, entry }: EntryRef): Line => {
     const { version, index, marks, rows } = entry.content as Content
     const { heardAtMs, currentAtMs } = entry.contact as Contact
     const { applied, epoch } = entry.origin as Origin

@@ -33,7 +33,7 @@ export interface CacheParts extends ViewParts {
 }
 
 /** An entry with the view that it belongs to. */
-export interface Held {
+export interface EntryRef {
   readonly view: View
   readonly entry: Entry
 }
@@ -69,7 +69,7 @@ export class Cache implements ViewOwner {
     return this.#byTopic.size
   }
 
-  *held(): Generator<Held> {
+  *held(): Generator<EntryRef> {
     for (const view of this.#byHash.values()) for (const entry of view.entries.values()) yield { view, entry }
   }
 
@@ -77,7 +77,7 @@ export class Cache implements ViewOwner {
    * Returns the entry for a reader, and begins to follow a new subject. Undefined if the reader must ask a server.
    * With `again`, a subject only enters the cache when it is asked for the second time. `pinned` is no reader.
    */
-  use(secret: string, subject: Subject, when: 'now' | 'again' | 'pinned' = 'now'): Held | undefined {
+  use(secret: string, subject: Subject, when: 'now' | 'again' | 'pinned' = 'now'): EntryRef | undefined {
     const nowMs = this.#parts.clock.nowMs()
     if (this.#isStopped || this.#parts.bytesMax() === 0) return undefined
     const view = this.#bySecret.get(secret) ?? this.#viewFor(secret)
@@ -211,7 +211,7 @@ export class Cache implements ViewOwner {
     view.add(entry)
   }
 
-  #drop({ view, entry }: Held): void {
+  #drop({ view, entry }: EntryRef): void {
     if (entry.isDropped) return
     this.#byTopic.delete(entry.topic)
     this.bytes -= entry.bytes
@@ -226,7 +226,7 @@ export class Cache implements ViewOwner {
   #makeRoom(nowMs: number): boolean {
     if (nowMs < this.#fullUntilMs) return false
     const first = inOrderOfEviction([...this.held()], nowMs).slice(0, subjectsMax / 16)
-    const lowest = rankOf((first[0] as Held).entry, nowMs)
+    const lowest = rankOf((first[0] as EntryRef).entry, nowMs)
     if (lowest >= rank.inUse) this.#fullUntilMs = nowMs + tickMs
     else for (const held of first) if (rankOf(held.entry, nowMs) === lowest) this.#evict(held, nowMs)
     return this.size < subjectsMax
@@ -244,7 +244,7 @@ export class Cache implements ViewOwner {
     }
   }
 
-  #evict(held: Held, nowMs: number): void {
+  #evict(held: EntryRef, nowMs: number): void {
     this.evictions++
     // It would otherwise be fetched for each reader, which costs more than forwarding.
     if (held.entry.hasExisted) this.#remember(held.view, held.entry.subject, nowMs + forwardMs)

@@ -9,7 +9,7 @@ import type { NodeWithServices, Query, Topic } from '../../../state/reader.ts'
 import type { NodeRecord, ServiceInstance } from '../../../state/records.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type { Subject } from '../protocol.ts'
-import type { Cache, Held } from './cache.ts'
+import type { Cache, EntryRef } from './cache.ts'
 import type { Contact } from './entry.ts'
 import { FloodGuard, isListed } from './flood-guard.ts'
 import type { OwnNode } from './own/own-node.ts'
@@ -33,18 +33,22 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
 
   const floods = { service: new FloodGuard(parts.clock), node: new FloodGuard(parts.clock) }
 
-  const use = (subject: Subject): Held | undefined => {
+  const use = (subject: Subject): EntryRef | undefined => {
     const held = cache.use(parts.secret(), subject)
     return held && held.view.standingOf(held.entry) !== 'refused' ? held : undefined
   }
   /** The entry of the name, or in a flood the list that lacks it. Undefined if servers must answer. */
-  const find = (kind: 'service' | 'node', name: string, datacenter: string | undefined): Held | undefined => {
+  const find = (
+    kind: 'service' | 'node',
+    name: string,
+    datacenter: string | undefined,
+  ): EntryRef | undefined => {
     if (datacenter !== undefined || !parts.settings().allowStale) return undefined
     const subject: Subject = `${kind}:${name}`
     const list = !cache.has(parts.secret(), subject) && floods[kind].note() ? use(`${kind}s:`) : undefined
     return list && !isListed(list.entry, name) ? list : use(subject)
   }
-  const ownOf = (held: Held): Own | undefined => ownNode.own(held, viewer?.() ?? { allows: () => true })
+  const ownOf = (held: EntryRef): Own | undefined => ownNode.own(held, viewer?.() ?? { allows: () => true })
 
   return {
     instances(service, datacenter) {
@@ -78,7 +82,7 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
   }
 }
 
-function valueOf<T>({ view, entry }: Held, { clock, settings }: DirectoryParts, missing: T): T | Pending {
+function valueOf<T>({ view, entry }: EntryRef, { clock, settings }: DirectoryParts, missing: T): T | Pending {
   if (view.standingOf(entry) !== 'usable') return pending
   const isList = entry.kind === 'services' || entry.kind === 'nodes'
   // An old list cannot tell that a name does not exist.
@@ -90,7 +94,7 @@ function valueOf<T>({ view, entry }: Held, { clock, settings }: DirectoryParts, 
 
 /** The targets of SRV records must resolve as long as the records do. The newest entry with the node counts. */
 function nodeOfInstance(
-  { view }: Held,
+  { view }: EntryRef,
   parts: DirectoryParts,
   name: string,
 ): { readonly node: NodeRecord } | Pending {
@@ -114,9 +118,9 @@ function nodesOf(instances: readonly ServiceInstance[]): ReadonlyMap<string, Nod
   return nodes
 }
 
-const isCutOff = ({ view, entry }: Held): boolean => view.isCutOff(entry)
+const isCutOff = ({ view, entry }: EntryRef): boolean => view.isCutOff(entry)
 
-const queryOf = <T>({ entry }: Held, value: T): Query<T> => ({
+const queryOf = <T>({ entry }: EntryRef, value: T): Query<T> => ({
   key: entry.topic,
   topics: [entry.topic],
   run: () => ({ index: 1, value }),

@@ -13,7 +13,7 @@ import { Copy } from '../../../follow/copy.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { indexIn, isBehind, type ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
-import type { Cache, Held } from './cache.ts'
+import type { Cache, EntryRef } from './cache.ts'
 import { contentParameters } from './endpoints.ts'
 import { LastReplies, type LastReply } from './last-replies.ts'
 import type { OwnNode } from './own/own-node.ts'
@@ -90,7 +90,7 @@ export class ForwardedReads {
   }
 
   /** Undefined if there is a fallback and the server takes too long. Its reply is still kept then. */
-  #ask(held: Held, request: ClassifiedRequest, hasFallback: boolean): Promise<ApiReply | undefined> {
+  #ask(held: EntryRef, request: ClassifiedRequest, hasFallback: boolean): Promise<ApiReply | undefined> {
     const { clock, forward } = this.#parts
     const [before, askedAtMs] = [held.view.head, clock.nowMs()]
     const asked = forward(request).then((reply) => {
@@ -106,7 +106,7 @@ export class ForwardedReads {
     return hasFallback ? withTimeout(clock, patienceMs, asked) : asked
   }
 
-  #keep(held: Held, request: ClassifiedRequest, last: Omit<LastReply, 'copy'>): void {
+  #keep(held: EntryRef, request: ClassifiedRequest, last: Omit<LastReply, 'copy'>): void {
     const { reply, receivedAtMs } = last
     if (!held.view.head) return
     const key = keyOf(held, request)
@@ -120,7 +120,7 @@ export class ForwardedReads {
   }
 
   /** The last reply, if it saves asking a server that is there. */
-  #young(held: Held, call: Call, writtenAtMs: number): ApiReply | undefined {
+  #young(held: EntryRef, call: Call, writtenAtMs: number): ApiReply | undefined {
     const { view, entry } = held
     const last = this.#replies.get(keyOf(held, call.request))
     if (!last || !view.isConfirmed(entry) || !view.areRightsFresh(last.receivedAtMs)) return undefined
@@ -130,7 +130,7 @@ export class ForwardedReads {
   }
 
   /** Undefined if there is none that the caller may read and would accept at its age. */
-  #last(held: Held, call: Call, knownLeader = false): ApiReply | undefined {
+  #last(held: EntryRef, call: Call, knownLeader = false): ApiReply | undefined {
     const { clock, defaults } = this.#parts
     const last = this.#replies.get(keyOf(held, call.request))
     if (!last || held.entry.isDropped || !held.view.permits(last.receivedAtMs)) return undefined
@@ -144,7 +144,7 @@ export class ForwardedReads {
     return { ...reply, headers: { ...reply.headers, ...age, ...options.headers } }
   }
 
-  #withOwnRows(held: Held, { request }: Call, last: LastReply): ApiReply {
+  #withOwnRows(held: EntryRef, { request }: Call, last: LastReply): ApiReply {
     const { ownNode, datacenter } = this.#parts
     const { reply } = last
     const { route, scope } = request
@@ -160,7 +160,7 @@ export class ForwardedReads {
 }
 
 /** A revoked token gets another entry, and other rights have another ID, so neither finds the replies from before. */
-function keyOf({ view, entry }: Held, { path, query, scope, headers }: ClassifiedRequest): string {
+function keyOf({ view, entry }: EntryRef, { path, query, scope, headers }: ClassifiedRequest): string {
   const asked = [scope.datacenter, scope.peer, path, contentParameters(new QueryString(query))]
   return JSON.stringify([entry.topic, view.head?.rights, ...asked, headers['x-forwarded-for']])
 }

@@ -1,6 +1,6 @@
 /** The layer in front of the forwarder. It answers from the cache what callers accept from there. */
 import { callOf, type Call } from '../../../api/call.ts'
-import { elsewhere } from '../../../api/elsewhere.ts'
+import { elsewhere } from '../../../api/remote-datacenter.ts'
 import { refuseEnterprise } from '../../../api/enterprise.ts'
 import { Answers } from '../../../api/reading/answers.ts'
 import { BlockingQueries, hasCaughtUp } from '../../../api/reading/blocking-queries.ts'
@@ -17,7 +17,7 @@ import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.
 import type { Tools } from '../../../ports/tools.ts'
 import type { Query } from '../../../state/reader.ts'
 import { isKeyKind } from '../protocol.ts'
-import type { Held } from './cache.ts'
+import type { EntryRef } from './cache.ts'
 import { answerFrom, isKeyRead, subjectOf } from './endpoints.ts'
 import type { Contact, Content, Entry } from './entry.ts'
 import {
@@ -138,7 +138,7 @@ export class CachedReads {
     }
   }
 
-  async #readEntry(held: Held, call: Call, { index, waitMs }: ReadOptions): Promise<ApiReply> {
+  async #readEntry(held: EntryRef, call: Call, { index, waitMs }: ReadOptions): Promise<ApiReply> {
     const { clock } = this.#parts
     const { view, entry } = held
     const isMiss = !entry.contact
@@ -162,7 +162,7 @@ export class CachedReads {
   }
 
   /** Undefined if the entry must not answer this read now. `hasFailed`: no server has answered it. */
-  #accepted({ view, entry }: Held, call: Call, hasFailed = false): ReadOptions | undefined {
+  #accepted({ view, entry }: EntryRef, call: Call, hasFailed = false): ReadOptions | undefined {
     if (view.standingOf(entry) !== 'usable') return undefined
     const { heardAtMs, position } = entry.contact as Contact
     const isConfirmed = !hasFailed && view.isConfirmed(entry)
@@ -175,7 +175,7 @@ export class CachedReads {
   }
 
   /** Then a server has a better answer, as long as there is one. */
-  #lacksOwnWrites({ view, entry }: Held): boolean {
+  #lacksOwnWrites({ view, entry }: EntryRef): boolean {
     const writes = isKeyKind(entry.kind) || entry.kind === 'reply' ? this.#writes : this.#catalogWrites
     if (writes.areIn((entry.contact as Contact).position)) return false
     // After an election or an outage, writes work again before the stream has returned.
@@ -188,11 +188,11 @@ export class CachedReads {
     return { knownLeader: knownLeader && isConfirmed, lastContactMs }
   }
 
-  #indexOf(held: Held): number {
+  #indexOf(held: EntryRef): number {
     return (this.#parts.ownNode.shown(held) ?? (held.entry.content as Content)).index
   }
 
-  async #answer(held: Held, call: Call, options: ReadOptions, isMiss: boolean): Promise<ApiReply> {
+  async #answer(held: EntryRef, call: Call, options: ReadOptions, isMiss: boolean): Promise<ApiReply> {
     const { view, entry } = held
     const { datacenter, defaults, ownNode } = this.#parts
     const shown = ownNode.shown(held)
@@ -212,14 +212,14 @@ export class CachedReads {
     return isMiss ? asMiss(reply) : reply
   }
 
-  #untilLoaded({ view, entry }: Held, call: Call): Promise<void> {
+  #untilLoaded({ view, entry }: EntryRef, call: Call): Promise<void> {
     const isOver = (): boolean => view.standingOf(entry) !== 'loading'
     return this.#until(entry, isOver, { waitMs: 2 * patienceMs, cancellation: call.request.cancellation })
   }
 
   /** Also ends when the entry may no longer answer, so that the read is forwarded. */
   #untilChanged(
-    held: Held,
+    held: EntryRef,
     call: Call,
     { index, waitMs }: Pick<ReadOptions, 'index' | 'waitMs'>,
   ): Promise<void> {

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
 import type { Metrics } from '../../../base/metrics.ts'
 import { isKeyKind } from '../protocol.ts'
-import type { Cache, Held } from './cache.ts'
+import type { Cache, EntryRef } from './cache.ts'
 
 /** Elections and a change of server take less. */
 const outdatedMs = 10_000
@@ -15,14 +15,14 @@ export interface StatusParts {
 }
 
 /** Entries from disk whose token nobody has used since the start do not count: no server can confirm them. */
-function inUse({ cache }: StatusParts): readonly Held[] {
+function inUse({ cache }: StatusParts): readonly EntryRef[] {
   return [...cache.held()].filter(
     ({ view, entry }) => view.secret !== undefined && entry.contact && !entry.isInternal,
   )
 }
 
 /** Of the oldest entry. */
-function ageMs(held: readonly Held[], clock: Clock): number {
+function ageMs(held: readonly EntryRef[], clock: Clock): number {
   const nowMs = clock.nowMs()
   return held.reduce((most, { entry }) => Math.max(most, nowMs - (entry.contact?.currentAtMs ?? nowMs)), 0)
 }
@@ -38,7 +38,7 @@ export function measureCache(parts: StatusParts, metrics: Metrics): void {
 export function cacheStats(parts: StatusParts): Readonly<Record<string, string>> {
   const { cache, clock, bytesMax } = parts
   const [all, used] = [[...cache.held()].filter(({ entry }) => !entry.isInternal), inUse(parts)]
-  const count = (isWanted: (held: Held) => boolean): string => String(all.filter(isWanted).length)
+  const count = (isWanted: (held: EntryRef) => boolean): string => String(all.filter(isWanted).length)
   return {
     age: `${Math.round(ageMs(used, clock))}ms`,
     entries: String(all.length),

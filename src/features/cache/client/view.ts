@@ -19,7 +19,7 @@ const missingMax = 256
  * - `unknown`: it has no content or the rights are too old, and no server answers.
  * - `refused`: only a server can answer.
  */
-export type Standing = 'usable' | 'loading' | 'unknown' | 'refused'
+export type ViewStatus = 'usable' | 'loading' | 'unknown' | 'refused'
 
 export interface ViewParts extends StreamParts {
   readonly wallNowMs: () => number
@@ -91,7 +91,7 @@ export class View implements StreamOwner {
     if (entry.contact?.position === -1) this.#main.awaitJoin()
   }
 
-  standingOf(entry: Entry): Standing {
+  standingOf(entry: Entry): ViewStatus {
     if (entry.isDropped || entry.content?.marks.refused) return 'refused'
     const stream = this.#streamOf(entry)
     if (!this.isLoaded(entry)) return stream.isDown ? 'unknown' : 'loading'

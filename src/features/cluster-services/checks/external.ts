@@ -8,7 +8,7 @@ import { decodeBody } from '../../../records/decode.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import type { CheckData, CheckRecord, NodeData } from '../../../state/records.ts'
 import { isNetworkAction } from '../guard.ts'
-import type { Terms } from '../instances.ts'
+import type { CheckSpec } from '../instances.ts'
 
 /** The metadata that makes a node external. It needs all pairs. */
 export type Marker = Readonly<Record<string, string>>
@@ -67,7 +67,7 @@ const usedFields = (
 ).split(' ')
 
 /** Undefined if the definition has nothing that servers can probe. */
-export function externalTerms({ definition }: CheckData): Terms | undefined {
+export function externalTerms({ definition }: CheckData): CheckSpec | undefined {
   const given = usedFields.flatMap((name) => (definition[name] ? [[name, definition[name]] as const] : []))
   try {
     const body = decodeBody(Buffer.from(JSON.stringify(Object.fromEntries(given))), readCheckBody)

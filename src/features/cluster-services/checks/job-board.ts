@@ -5,7 +5,7 @@ import { runSteps, type Steps } from '../../../base/steps.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { onChange } from '../../../server/leader/passes.ts'
 import { formatLevelTopic, type CheckRecord, type NodeData, type StateReader } from '../../../state/index.ts'
-import { parseTerms, viewOf, type Terms } from '../instances.ts'
+import { parseTerms, viewOf, type CheckSpec } from '../instances.ts'
 import {
   checkTable,
   instanceOf,
@@ -22,7 +22,7 @@ export interface Job {
   readonly key: string
   readonly check: CheckRecord
   /** The same object as long as the check does the same. */
-  readonly terms: Terms
+  readonly terms: CheckSpec
   /** The text that `terms` was read from. */
   readonly source: string
   readonly isExternal: boolean
@@ -54,7 +54,7 @@ const criticalMsMax = ({ terms, criticalMsMin }: Job): number =>
   Math.max(terms.deregisterCriticalAfterMs ?? 0, criticalMsMin())
 
 /** How long a new check may need to pass. */
-function startMsOf({ action, successBeforePassing }: Terms): number {
+function startMsOf({ action, successBeforePassing }: CheckSpec): number {
   if (action.kind === 'ttl') return action.ttlMs
   return 'intervalMs' in action ? action.timeoutMs + action.intervalMs * Math.max(1, successBeforePassing) : 0
 }
@@ -196,7 +196,7 @@ export class JobBoard {
     const isExternal = stored === undefined
     if (before?.check === check && (isExternal ? before.isExternal : before.source === stored)) return before
     const source = stored ?? JSON.stringify(check.definition)
-    const read = (): Terms | undefined => (isExternal ? externalTerms(check) : parseTerms(source))
+    const read = (): CheckSpec | undefined => (isExternal ? externalTerms(check) : parseTerms(source))
     const terms = before?.source === source ? before.terms : read()
     if (!terms) return undefined
     const nowMs = this.#clock.nowMs()

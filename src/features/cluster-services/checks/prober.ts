@@ -14,9 +14,9 @@ import type { RegistryReader } from '../../../ports/registry.ts'
 import type { ApiHandler } from '../../../ports/request.ts'
 import { isNetworkAction, type NetworkAction } from '../guard.ts'
 import { Contact } from './contact.ts'
-import { Doubts } from './doubts.ts'
+import { ProbeFaults } from './probe-faults.ts'
 import { isOverdue, type Job, type JobBoard } from './job-board.ts'
-import { LeaderLine } from './leader-line.ts'
+import { LeaderClient } from './leader-client.ts'
 import type { Roster } from './messages.ts'
 import { Repeats } from './repeats.ts'
 import { sharedProbe, type ProbeParts } from './shared-probe.ts'
@@ -51,9 +51,9 @@ const failingHostsMin = 3
 
 export class Prober {
   readonly #parts: ProberParts
-  readonly #shared: ProbeParts & { readonly doubts: Doubts }
+  readonly #shared: ProbeParts & { readonly doubts: ProbeFaults }
   readonly #repeats: Repeats
-  readonly #line: LeaderLine
+  readonly #line: LeaderClient
   readonly #running = new Map<string, Running>()
   #servers: readonly string[] = []
   #requestedRuns = new Set<string>()
@@ -68,7 +68,7 @@ export class Prober {
     this.#parts = parts
     const { guard, clock, metrics, board, settings } = parts
     const contact = new Contact(clock)
-    this.#shared = { guard, clock, contact, open: { count: 0 }, doubts: new Doubts(clock, metrics) }
+    this.#shared = { guard, clock, contact, open: { count: 0 }, doubts: new ProbeFaults(clock, metrics) }
     this.#repeats = new Repeats({
       ...this.#shared,
       board,
@@ -76,7 +76,7 @@ export class Prober {
       outputBytesMaxOf: ({ terms, check }) => outputLimit(settings, { ...terms, data: check }),
       report: (run) => this.#line.reportRun(run),
     })
-    this.#line = new LeaderLine({
+    this.#line = new LeaderClient({
       ...parts,
       contact,
       isNeeded: () => this.#isNeeded,

@@ -6,13 +6,13 @@ import type { Clock } from '../../../base/clock.ts'
 import type { AddressGuard } from '../../../ports/local-services.ts'
 import type { NetworkAction } from '../guard.ts'
 import type { Contact } from './contact.ts'
-import type { Doubts } from './doubts.ts'
+import type { ProbeFaults } from './probe-faults.ts'
 
 export interface ProbeParts {
   readonly guard: AddressGuard
   readonly contact: Pick<Contact, 'confirm'>
   readonly clock: Pick<Clock, 'nowMs'>
-  readonly doubts: Pick<Doubts, 'note'>
+  readonly doubts: Pick<ProbeFaults, 'note'>
   /** Shared by all probes of this server. */
   readonly open: { count: number }
 }

@@ -19,7 +19,7 @@ export interface Attribution {
 
 const isLocal = (address: string): boolean => address === '' || address === '::1' || address === '127.0.0.1'
 
-export class Places {
+export class InstanceLocations {
   readonly #servicesOn = new Map<string, Set<string>>()
   readonly #nodesOf = new Map<string, Set<string>>()
   readonly #servicesAt = new Map<string, Set<string>>()

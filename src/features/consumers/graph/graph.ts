@@ -4,7 +4,7 @@ import type { Steps } from '../../../base/steps.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type { Consumer } from '../listing.ts'
 import type { Call, Edge, Evidence, Graph, HostsVertex, Verdict, Vertex } from './answer.ts'
-import { Places, type Attribution } from './attribution.ts'
+import { InstanceLocations, type Attribution } from './attribution.ts'
 import { addMeshCalls, verdictOn, type MeshView } from './mesh-calls.ts'
 import { healthOf, servicesIn, type Services } from './services.ts'
 
@@ -48,7 +48,7 @@ export function* graphOf(view: GraphView): Steps<Built> {
 }
 
 function* addReaders(view: GraphView, { placed }: Services, builder: Builder): Steps<void> {
-  const places = new Places()
+  const places = new InstanceLocations()
   for (const each of placed) yield places.add(each)
   for (const [to, readers] of Map.groupBy(view.readers, ({ Service = '' }) => Service)) {
     const unnamed = []

@@ -88,7 +88,7 @@ function* callsOf(
 }
 
 /** What a caller changes in a chain. */
-interface Way {
+interface ChainOverrides {
   readonly meshGatewayMode?: string
   readonly skipsRouter?: boolean
 }
@@ -117,7 +117,7 @@ class Routing {
     return query ? [{ service: rendered(query, name).search.service, datacenter, isFailover: false }] : []
   }
 
-  ofService(service: string, datacenter: string, way: Way = {}): readonly Destination[] {
+  ofService(service: string, datacenter: string, way: ChainOverrides = {}): readonly Destination[] {
     const key = `${datacenter} ${way.meshGatewayMode ?? ''} ${way.skipsRouter} ${service}`
     const found = this.#known.get(key) ?? this.#compile(service, datacenter, way)
     this.#known.set(key, found)
@@ -127,7 +127,7 @@ class Routing {
   #compile(
     service: string,
     datacenter: string,
-    { meshGatewayMode = '', skipsRouter }: Way,
+    { meshGatewayMode = '', skipsRouter }: ChainOverrides,
   ): readonly Destination[] {
     const { state, rights } = this.#view
     const unrouted = [{ service, datacenter, isFailover: false }]

@@ -4,7 +4,7 @@ import type { Condition } from '../../../base/condition.ts'
 import { activeRootOf, crossCertsOf, issuerOf } from './authority.ts'
 import type { CertificateFiles } from './certificate-files.ts'
 import { builtInProvider, settingsIn } from './configuration.ts'
-import type { Keeper } from './keeper.ts'
+import type { CaManager } from './ca-manager.ts'
 import { vaultRootName } from './records.ts'
 import type { Authority } from './tables.ts'
 import {
@@ -50,7 +50,7 @@ function notValidYet(root: Authority['roots'][number], nowMs: number): Condition
 
 export function conditionsOf(
   authority: Authority | undefined,
-  keeper: Pick<Keeper, 'problem' | 'rootProblem' | 'vaultConditions'>,
+  keeper: Pick<CaManager, 'problem' | 'rootProblem' | 'vaultConditions'>,
   nowMs: number,
 ): Condition[] {
   const { problem, rootProblem } = keeper

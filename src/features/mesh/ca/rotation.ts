@@ -24,13 +24,13 @@ import type { Path } from './trial.ts'
 import { checkedVaultConfig, vaultLevel, vaultProvider } from './vault-configuration.ts'
 import type { Vaults } from './vaults.ts'
 
-export interface Wanted {
+export interface DesiredCa {
   readonly provider: string
   readonly config: Config
   readonly forceWithoutCrossSigning: boolean
 }
 
-export interface Place {
+export interface RotationContext {
   /** Counts only if there is no authority yet. */
   readonly clusterId: string
   readonly isPrimary: boolean
@@ -47,8 +47,8 @@ const weekMs = 7 * 24 * 3_600_000
 /** Throws if the configuration is invalid. The intermediate of a secondary datacenter is left to its `Keeper`. */
 export async function configured(
   before: Authority | undefined,
-  wanted: Wanted,
-  place: Place,
+  wanted: DesiredCa,
+  place: RotationContext,
 ): Promise<Authority> {
   const next = { roots: [], keys: [], ...before, configuration: configurationOf(before, wanted, place) }
   if (next.configuration.usesVault) return inVault(before, next, place)
@@ -65,8 +65,8 @@ export async function configured(
 
 function configurationOf(
   before: Authority | undefined,
-  wanted: Wanted,
-  place: Place,
+  wanted: DesiredCa,
+  place: RotationContext,
 ): Authority['configuration'] {
   const { provider, forceWithoutCrossSigning } = wanted
   const usesVault = provider === vaultProvider
@@ -100,7 +100,11 @@ function configurationOf(
   }
 }
 
-async function withNewRoot(before: Authority | undefined, next: Authority, place: Place): Promise<Authority> {
+async function withNewRoot(
+  before: Authority | undefined,
+  next: Authority,
+  place: RotationContext,
+): Promise<Authority> {
   const { createRoot, pemOf } = await import('./certificates.ts')
   const { chainProblem, rootProblem } = await import('./trial.ts')
   const [{ clusterId, config }, { nowMs }] = [next.configuration, place]
@@ -127,7 +131,11 @@ async function withNewRoot(before: Authority | undefined, next: Authority, place
 }
 
 /** The root is the default issuer at `RootPKIPath`, so another one there is a rotation too. */
-async function inVault(before: Authority | undefined, next: Authority, place: Place): Promise<Authority> {
+async function inVault(
+  before: Authority | undefined,
+  next: Authority,
+  place: RotationContext,
+): Promise<Authority> {
   const vault = await place.vaults.of(next.configuration.config)
   await vault.session.keep()
   if (!place.isPrimary) return next
@@ -155,7 +163,7 @@ async function bridgeTo(
   successor: Successor,
   before: Authority | undefined,
   next: Authority,
-  place: Place,
+  place: RotationContext,
 ): Promise<string[]> {
   if (next.roots.length >= rootsMax)
     throw invalid(
@@ -175,7 +183,7 @@ async function crossCerts(
   { root, problemWith }: Successor,
   before: Authority,
   next: Authority,
-  { nowMs, vaults }: Place,
+  { nowMs, vaults }: RotationContext,
 ): Promise<string[]> {
   const { crossSign, maySignAuthorities } = await import('./certificates.ts')
   const { rootProblem } = await import('./trial.ts')

@@ -14,7 +14,7 @@ import type { CaSettings } from './api/context.ts'
 import { CertificateFiles } from './certificate-files.ts'
 import { conditionsOf, suppliedTo } from './expiry.ts'
 import * as handlers from './api/handlers.ts'
-import { Keeper } from './keeper.ts'
+import { CaManager } from './ca-manager.ts'
 import { listMeshRoots } from './api/roots.ts'
 import { agentRootsPath, agentRoutes, serverRoutes } from './routes.ts'
 import { expiryConditions } from './validity.ts'
@@ -57,7 +57,7 @@ export async function open({
   const { metrics, clock } = tools
   const initialConfig: unknown = JSON.parse(caConfig.reveal())
   const vaults = new Vaults({ clock, wallNowMs: () => registry.nowMs(), credentialDirs, initialConfig })
-  const keeper = new Keeper({
+  const keeper = new CaManager({
     ...tools,
     registry,
     primaryDatacenter,

@@ -12,13 +12,13 @@ import { entryLabel, type ConfigEntry } from '../entries/entry.ts'
 import { areModesOn, gatewayModesIn } from '../entries/gateway-modes.ts'
 import { entriesOf } from '../entries/table.ts'
 import { acceptedEntry } from '../entries/validation/validate.ts'
-import type { Surroundings } from '../writes/warnings.ts'
+import type { WarningContext } from '../writes/warnings.ts'
 import { findWarnings, logWarnings } from '../writes/warned-write.ts'
 
 interface Parts {
   readonly registry: Pick<Registry, 'state' | 'write' | 'datacenters'>
   readonly tools: Pick<Tools, 'log'>
-  readonly settings: Pick<Surroundings, 'defaultPolicy' | 'domain'>
+  readonly settings: Pick<WarningContext, 'defaultPolicy' | 'domain'>
 }
 
 function warnOf(log: Logger, entry: string, reason: string): void {

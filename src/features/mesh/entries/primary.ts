@@ -1,5 +1,5 @@
 /** Entries are the same in all datacenters: the primary one takes every write, and the others copy from it. */
-import { askInPrimary } from '../../../api/elsewhere.ts'
+import { askInPrimary } from '../../../api/remote-datacenter.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Run } from '../../../api/routing/route.ts'
 

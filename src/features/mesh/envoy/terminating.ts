@@ -60,7 +60,7 @@ function protocolOfService({ defaults }: LinkedService, { proxyDefaults }: Termi
 }
 
 const listeners = memoizedList(
-  (registration: Registration, mesh: MeshEntry | undefined, ways: readonly Way[]) => {
+  (registration: Registration, mesh: MeshEntry | undefined, ways: readonly SniRoute[]) => {
     // The last chain closes connections for any other name, and lets a gateway without services listen.
     const chains = [...ways.map(({ chain }) => chain), { filters: [] }]
     const logs = registration.proxy.accessLogs
@@ -83,7 +83,7 @@ const listeners = memoizedList(
 )
 
 /** From one server name to its instances. The cluster and the routes have that name too. */
-interface Way {
+interface SniRoute {
   readonly service: string
   readonly protocol: string
   readonly chain: EnvoyJson
@@ -99,7 +99,7 @@ const wayTo = memoized(
     mesh: MeshEntry | undefined,
     protocol: string,
     sni: string,
-  ): Way => {
+  ): SniRoute => {
     const { service } = link
     const { config, accessLogs: logs } = proxy
     const loadBalancer = resolver?.loadBalancer

@@ -15,7 +15,7 @@ import { some } from './words.ts'
 const say = about('caller')
 
 /** One way from a listener into the chain of the destination. */
-export interface Entrance {
+export interface ListenerRoute {
   /** As the route spells it. */
   readonly service: string
   readonly findings: readonly Finding[]
@@ -32,7 +32,7 @@ export function routedNames({ bound }: CallerFacts, destination: string): string
 const isSame = (a: string, b: string): boolean => foldCase(a) === foldCase(b)
 
 /** Without an entrance, `reasons` say why. */
-export function entrancesOf(facts: Facts): { entrances: Entrance[]; reasons: Finding[] } {
+export function entrancesOf(facts: Facts): { entrances: ListenerRoute[]; reasons: Finding[] } {
   const { source, destination } = facts.question
   const { bound: known = { problem: 'not read' } } = facts.caller
   if ('problem' in known)
@@ -64,7 +64,7 @@ function withoutRoute({ hasEntry, unbound }: BoundGateway, { question }: Facts):
   return say('failed', `no route of the API gateway ${source} leads to ${destination}`, remedy)
 }
 
-function waysOn(port: OpenPort, facts: Facts): (Entrance | Finding)[] {
+function waysOn(port: OpenPort, facts: Facts): (ListenerRoute | Finding)[] {
   const { question } = facts
   const { source, destination, request } = question
   const offer = `the API gateway ${source} offers ${destination} on port ${port.listener.port}`
@@ -88,9 +88,9 @@ function waysOn(port: OpenPort, facts: Facts): (Entrance | Finding)[] {
     return [
       say('failed', `${offer} for the host ${some(offered.map(([host]) => host))}, and not for ${asked}`),
     ]
-  return hosts.flatMap(([host, rules]): (Entrance | Finding)[] => {
+  return hosts.flatMap(([host, rules]): (ListenerRoute | Finding)[] => {
     const place = `${offer} for the host ${host}`
-    const enter = (rule: Rule): Entrance[] =>
+    const enter = (rule: Rule): ListenerRoute[] =>
       rule.shares.filter(leadsThere).map((share) => entranceOf(rule, share, { host, place, request }))
     if (!request) return rules.flatMap(enter)
     const at = rules.findIndex(({ match, destination }) => matches(match, destination, request))
@@ -128,14 +128,14 @@ function doubtAbout(facts: Facts, rules: readonly Rule[], request: Request): Fin
   return route('unknown', `a rule looks at the header ${header}, which clients add`, 'give it with -header')
 }
 
-interface Place {
+interface RouteContext {
   readonly host: string
   /** For messages. */
   readonly place: string
   readonly request: Request | undefined
 }
 
-function entranceOf(rule: Rule, share: Share, { host, place, request }: Place): Entrance {
+function entranceOf(rule: Rule, share: Share, { host, place, request }: RouteContext): ListenerRoute {
   const steps = [`http-route/${rule.route}`, ...(share.percent < 100 ? [`${share.percent} %`] : [])]
   const changed =
     request && withHeaders({ ...request, path: rewritten(request.path, rule) }, share.requestHeaders)

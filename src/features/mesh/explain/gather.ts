@@ -29,13 +29,13 @@ import {
   type TargetFacts,
 } from './facts.ts'
 import { lacksAlias } from './health.ts'
-import { Reader, type ReaderParts, type Wanted } from './reader.ts'
-import { instancesOf, localInstancesOf, placeIn, type LocalJson, type Place } from './rows.ts'
+import { Reader, type ReaderParts, type ReadSpec } from './reader.ts'
+import { instancesOf, localInstancesOf, placeIn, type LocalJson, type RowContext } from './rows.ts'
 
 export interface GatherParts extends ReaderParts {
   /** An agent that explains knows these three itself. */
   readonly agent?: AgentFacts
-  readonly reportOf?: Place['reportOf']
+  readonly reportOf?: RowContext['reportOf']
   readonly strayNodes?: Facts['strayNodes']
 }
 
@@ -48,7 +48,7 @@ const batchSize = 16
 
 interface Source {
   readonly reader: Reader
-  readonly place: Promise<Place>
+  readonly place: Promise<RowContext>
 }
 
 /** `dc` is empty for this datacenter. */
@@ -56,7 +56,7 @@ type Scope = { readonly dc?: string; readonly filter?: string }
 
 const escaped = (text: string): string => encodeURIComponent(text.toWellFormed())
 
-function stale(path: string, scope: Scope = {}): Wanted<never> {
+function stale(path: string, scope: Scope = {}): ReadSpec<never> {
   const given = Object.entries(scope).flatMap(([name, value]) => (value ? `${name}=${escaped(value)}` : []))
   const target = `${path}${path.includes('?') ? '&' : '?'}${['stale', ...given].join('&')}`
   return { target, from: scope.dc ? 'other-datacenter' : 'servers' }
@@ -85,7 +85,7 @@ async function readAll(reader: Reader, parts: GatherParts, question: Question) {
     ? Promise.resolve({ value: parts.agent, isPartial: false })
     : own('/v1/agent/self', agentOf)
   const place = Promise.all([self, own('/v1/agent/services', (json) => json as LocalJson)]).then(
-    ([agent, local]): Place => ({
+    ([agent, local]): RowContext => ({
       node: valueOf(agent)?.node,
       local: valueOf(local) ?? {},
       reportOf: parts.reportOf,

@@ -3,7 +3,7 @@ import { badRequest } from '../../../base/failure.ts'
 import { serviceNameProblem } from '../ca/records.ts'
 import type { Question, Request } from './facts.ts'
 
-export interface Asked {
+export interface ExplainArguments {
   readonly source: string | undefined
   readonly destination: string | undefined
   readonly method?: string | undefined
@@ -15,7 +15,7 @@ export interface Asked {
 const requestLengthMax = 4_096
 
 /** Throws `api.bad-request`. Its message has `dash` before the name of each part of the request. */
-export function questionOf(asked: Asked, dash = ''): Question {
+export function questionOf(asked: ExplainArguments, dash = ''): Question {
   const isRequest = [asked.method, asked.path, asked.header].some((each) => each !== undefined)
   return {
     source: serviceOf(asked, 'source'),
@@ -24,14 +24,14 @@ export function questionOf(asked: Asked, dash = ''): Question {
   }
 }
 
-function serviceOf(asked: Asked, end: 'source' | 'destination'): string {
+function serviceOf(asked: ExplainArguments, end: 'source' | 'destination'): string {
   const name = asked[end] ?? ''
   if (name === '*') throw badRequest("* is no service; 'intention match' lists the intentions of one")
   if (serviceNameProblem(name) === undefined) return name
   throw badRequest(`${end}=${name.slice(0, 64)}: expected the name of a service`)
 }
 
-function requestOf({ method = 'GET', path = '/', header = [] }: Asked, dash: string): Request {
+function requestOf({ method = 'GET', path = '/', header = [] }: ExplainArguments, dash: string): Request {
   const { length } = method + path + header.join('')
   if (length > requestLengthMax)
     throw badRequest(`method, path and headers may have ${requestLengthMax} characters, and have ${length}`)

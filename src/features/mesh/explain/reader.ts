@@ -20,7 +20,7 @@ type Decode<T> = (json: unknown, reply: ApiReply) => T
 /** For one answer; for one that needs a server, once none seems to be there; and for all together. */
 export const patienceMs = { each: 3_000, withoutServers: 500, all: 10_000 } as const
 
-export interface Wanted<T> {
+export interface ReadSpec<T> {
   readonly target: string
   /** Who has the answer; by default the servers of this datacenter, or the cache. */
   readonly from?: 'agent' | 'servers' | 'other-datacenter'
@@ -52,7 +52,7 @@ export class Reader {
   }
 
   /** Equal targets are asked once. */
-  async read<T>(wanted: Wanted<NoInfer<T>>, decode: Decode<T>): Promise<Fact<T>> {
+  async read<T>(wanted: ReadSpec<NoInfer<T>>, decode: Decode<T>): Promise<Fact<T>> {
     const { from, absent } = wanted
     const [reply, mayHide] = await Promise.all([this.#reply(wanted), this.#mayHide()])
     if (!reply) return { problem: from === 'agent' ? 'no answer in time' : 'no server answered in time' }
@@ -73,13 +73,13 @@ export class Reader {
     return (await this.#reply({ target: '/v1/acl/token/self' }))?.status !== 401
   }
 
-  #reply(wanted: Wanted<unknown>): Promise<ApiReply | undefined> {
+  #reply(wanted: ReadSpec<unknown>): Promise<ApiReply | undefined> {
     const reply = this.#replies.get(wanted.target) ?? this.#ask(wanted)
     this.#replies.set(wanted.target, reply)
     return reply
   }
 
-  async #ask({ target, from = 'servers' }: Wanted<unknown>): Promise<ApiReply | undefined> {
+  async #ask({ target, from = 'servers' }: ReadSpec<unknown>): Promise<ApiReply | undefined> {
     if (this.#isClosed) return undefined
     const { ask, clock } = this.#parts
     const request = apiRequest('GET', target)

@@ -54,7 +54,7 @@ interface Candidate extends Shares {
   readonly passage?: readonly Finding[]
 }
 
-interface Way {
+interface CallPath {
   readonly caller: Caller
   readonly request: Branch['request']
   readonly target: Target
@@ -166,7 +166,7 @@ export class Receivers {
     })
   }
 
-  #attempt(way: Way, { parties }: Candidate): Attempt {
+  #attempt(way: CallPath, { parties }: Candidate): Attempt {
     const { caller, target, known } = way
     const trust = allOf(explainTrust(this.#facts, target, known.roots))
     if (parties.length === 0)
@@ -190,7 +190,7 @@ export class Receivers {
   }
 
   /** The instances are the cause, or unknown. The intention and the proxies on this host are still of interest. */
-  #withoutReceiver(way: Way): Judgement[] {
+  #withoutReceiver(way: CallPath): Judgement[] {
     const { target, known } = way
     const here = this.#facts.local.filter(({ service }) => foldCase(service) === foldCase(target.service))
     const parties =
@@ -203,7 +203,7 @@ export class Receivers {
     return [explainInstances(target, known).status === 'failed' ? access : doubted(access)]
   }
 
-  #atParty(way: Way, party: Party): Judgement {
+  #atParty(way: CallPath, party: Party): Judgement {
     if (!this.countWay()) return tooMany
     const { target, known } = way
     const { instance, instances } = party
@@ -248,7 +248,7 @@ export class Receivers {
     ])
   }
 
-  #atProgram(way: Way, party: Party, program: Program): Judgement {
+  #atProgram(way: CallPath, party: Party, program: Program): Judgement {
     const { caller, request, target, known } = way
     const { instance } = party
     const given = instance.kind === 'terminating-gateway' ? known.gateways?.protocol : undefined
@@ -272,7 +272,7 @@ export class Receivers {
   }
 
   /** Permissions may have many patterns. */
-  #access({ caller, request, target, known }: Way, guard: Guard): Finding {
+  #access({ caller, request, target, known }: CallPath, guard: Guard): Finding {
     const call: Call = { source: caller.service, destination: target.service, request }
     const key = ['access', call, target.datacenter, guard]
     return this.once(key, () => explainAccess(call, guard, known.intentions))

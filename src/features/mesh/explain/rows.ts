@@ -27,7 +27,7 @@ interface RowJson {
   readonly Protected?: boolean
 }
 
-export interface Place {
+export interface RowContext {
   /** Of the agent that was asked. Without it, an instance counts as local only if no other has its ID. */
   readonly node: string | undefined
   readonly local: LocalJson
@@ -38,7 +38,7 @@ export interface Place {
 }
 
 /** Nodes of another datacenter may have the same names. `dc` is empty for this one. */
-export const placeIn = (here: Place, dc = ''): Place =>
+export const placeIn = (here: RowContext, dc = ''): RowContext =>
   dc ? { ...here, reportOf: undefined, datacenter: dc } : here
 
 function instanceOf(row: Omit<RowJson, 'Node'>, node: string, isLocal: boolean): Instance {
@@ -67,7 +67,7 @@ function instanceOf(row: Omit<RowJson, 'Node'>, node: string, isLocal: boolean):
   }
 }
 
-export function instancesOf(json: unknown, { node, local, reportOf, datacenter }: Place): Instance[] {
+export function instancesOf(json: unknown, { node, local, reportOf, datacenter }: RowContext): Instance[] {
   const rows = (json as readonly RowJson[] | null) ?? []
   const byId = Map.groupBy(rows, ({ Service }) => Service.ID)
   return rows.map((row) => {
@@ -86,7 +86,7 @@ export function instancesOf(json: unknown, { node, local, reportOf, datacenter }
 }
 
 /** Without their checks. */
-export function localInstancesOf({ node = 'this host', local }: Place): Instance[] {
+export function localInstancesOf({ node = 'this host', local }: RowContext): Instance[] {
   return Object.values(local)
     .filter(({ Kind, Connect }) => Kind || Connect?.Native)
     .map((Service) => instanceOf({ Service, Checks: [] }, node, true))

@@ -4,7 +4,7 @@ import { withoutRouter } from '../api-gateway/chains.ts'
 import { chainPath, type Chain } from '../chain/chain.ts'
 import { withNormalPaths } from '../chain/spelling.ts'
 import type { HeaderModifiers } from '../entries/kinds/shared.ts'
-import { entrancesOf, type Entrance } from './api-gateway.ts'
+import { entrancesOf, type ListenerRoute } from './api-gateway.ts'
 import {
   branchesOf,
   nameOf,
@@ -75,7 +75,7 @@ interface Start {
   /** What an ingress gateway changes after the routes. */
   readonly headers?: HeaderModifiers | undefined
   /** The rule of an API gateway, which takes the place of the router. */
-  readonly entrance?: Entrance
+  readonly entrance?: ListenerRoute
 }
 
 function judgeCallers(facts: Facts): Judgement {

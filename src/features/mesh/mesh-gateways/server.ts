@@ -1,7 +1,7 @@
 /** What servers need for mesh gateways. See `ServerFeature`. */
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
-import { lasting } from '../../../base/lasting.ts'
+import { lasting } from '../../../base/debounce.ts'
 import { silentLogger } from '../../../base/logger.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'

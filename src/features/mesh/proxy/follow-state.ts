@@ -7,7 +7,7 @@ import { WatchEnded, type MeshWatch, type ProxyState, type Registration } from '
 import type { Proxy } from './proxy.ts'
 import type { Reporter } from './reporter.ts'
 
-export interface Following {
+export interface FollowOptions {
   readonly watch: MeshWatch
   readonly proxy: Proxy
   readonly reporter?: Pick<Reporter, 'update'>
@@ -21,7 +21,7 @@ const expiryCheckMs = 60_000
 const overdueShare = 0.92
 
 /** Resolves after the cancellation. Throws `WatchEnded` if the proxy cannot start, or has become another kind of service. */
-export async function followState(source: string | Registration, following: Following): Promise<void> {
+export async function followState(source: string | Registration, following: FollowOptions): Promise<void> {
   const { watch, proxy, reporter, log, cancellation } = following
   void warnOfExpiry(following)
   let standIn: Cancellation | undefined
@@ -56,7 +56,7 @@ export async function followState(source: string | Registration, following: Foll
   forget()
 }
 
-function take({ proxy, reporter }: Following, state: ProxyState): void {
+function take({ proxy, reporter }: FollowOptions, state: ProxyState): void {
   if (state.kind === 'connect-proxy') {
     proxy.update(state)
     return reporter?.update(state)
@@ -65,7 +65,7 @@ function take({ proxy, reporter }: Following, state: ProxyState): void {
   throw new WatchEnded('unsupported', `${is}, which the built-in proxy cannot run; use 'connect envoy'`)
 }
 
-async function warnOfExpiry({ proxy, log, cancellation }: Following): Promise<void> {
+async function warnOfExpiry({ proxy, log, cancellation }: FollowOptions): Promise<void> {
   while (!cancellation.cancelled) {
     const { validAfterMs = 0, validBeforeMs = Infinity } = proxy.state?.leaf ?? {}
     if (Date.now() > validAfterMs + overdueShare * (validBeforeMs - validAfterMs)) {

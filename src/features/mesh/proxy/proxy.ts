@@ -19,7 +19,7 @@ interface Port {
   readonly stop: Stop
 }
 
-type Wanted = readonly [SocketAddress, Inbound | Outbound]
+type DesiredListener = readonly [SocketAddress, Inbound | Outbound]
 
 export class Proxy {
   readonly #log: Logger
@@ -125,14 +125,14 @@ export class Proxy {
     this.#applyPorts({ all: [...inbound, ...upstreams], outbound: upstreams, none: [] }[this.#accepts])
   }
 
-  #applyInbound(state: SidecarState, given: InboundPlan): Wanted {
+  #applyInbound(state: SidecarState, given: InboundPlan): DesiredListener {
     const plan = { ...given, refusal: this.#refusal ?? given.refusal }
     this.#inbound ??= new Inbound(this.#newTally({ listener: 'inbound' }), state, plan)
     this.#inbound.update(state, plan)
     return [plan.listen, this.#inbound]
   }
 
-  #applyUpstreams(state: SidecarState, plans: readonly UpstreamPlan[]): Wanted[] {
+  #applyUpstreams(state: SidecarState, plans: readonly UpstreamPlan[]): DesiredListener[] {
     const kept = this.#dialer && sameCredentials(this.#dialer.credentials, state) ? this.#dialer : undefined
     const dialer = (this.#dialer = kept ?? new Dialer(state))
     const wanted = new Map(plans.map((plan) => [JSON.stringify([plan.listen, plan.name]), plan]))
@@ -150,7 +150,7 @@ export class Proxy {
     })
   }
 
-  #applyPorts(list: readonly Wanted[]): void {
+  #applyPorts(list: readonly DesiredListener[]): void {
     const wanted = new Map(list.map((each) => [JSON.stringify(each[0]), each]))
     for (const [key, { stop }] of this.#ports) {
       if (wanted.has(key)) continue

@@ -65,14 +65,14 @@ export function createMeshWatch(parts: WatchParts): MeshWatch {
   }
 }
 
-interface Wanted extends Pick<ProxyRequest, 'proxy'> {
+interface ProxyOptions extends Pick<ProxyRequest, 'proxy'> {
   readonly dnsDomains: readonly string[]
   readonly agentAddress: string | undefined
 }
 
 function readProxy(
   read: Read,
-  wanted: Wanted,
+  wanted: ProxyOptions,
   previous: ProxyState | undefined,
 ): ProxyState | undefined | Promise<void> {
   const roots = required(read(rootsQuery))
@@ -102,7 +102,7 @@ function readProxy(
 
 function readKind(
   reading: Reading,
-  proxy: Wanted & Pick<CommonState, 'registration' | 'roots'>,
+  proxy: ProxyOptions & Pick<CommonState, 'registration' | 'roots'>,
   previous: ProxyState | undefined,
 ) {
   const { kind, id } = proxy.registration
@@ -129,7 +129,7 @@ function readKind(
 
 function readRegistration(
   read: Read,
-  { proxy, agentAddress }: Wanted,
+  { proxy, agentAddress }: ProxyOptions,
   previous: ProxyState | undefined,
 ): Registration | undefined {
   if (typeof proxy === 'string') {

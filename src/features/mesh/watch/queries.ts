@@ -123,7 +123,7 @@ export function chainQuery(service: string, overrides: ChainOverrides): Query<Ch
 }
 
 /** Who looks for instances. */
-export interface Seeker extends Origin {
+export interface DiscoveryContext extends Origin {
   readonly instances: 'connect' | 'service'
   /** It does not name the target in its handshake, so it cannot pass a mesh gateway. */
   readonly sendsNoSni?: true
@@ -131,7 +131,7 @@ export interface Seeker extends Origin {
 
 type Selection = Pick<ChainTarget, 'service' | 'datacenter' | 'subset'>
 
-export function endpointsQuery(selection: Selection, seeker: Seeker): Query<readonly Endpoint[]> {
+export function endpointsQuery(selection: Selection, seeker: DiscoveryContext): Query<readonly Endpoint[]> {
   const { service, datacenter } = selection
   const { filter, onlyPassing } = selection.subset
   const isRemote = datacenter !== seeker.datacenter
@@ -152,7 +152,7 @@ export function targetState(target: ChainTarget, endpoints: readonly Endpoint[])
   return { id, sni, identities: [serviceUri({ trustDomain, datacenter, service })], endpoints }
 }
 
-export function targetQuery(target: ChainTarget, seeker: Seeker): Query<TargetState> {
+export function targetQuery(target: ChainTarget, seeker: DiscoveryContext): Query<TargetState> {
   const query = endpointsQuery(target, seeker)
   return {
     ...query,

@@ -9,7 +9,7 @@ import { gatewaysPath, modesPath } from '../mesh-gateways/routes.ts'
 import { endpointsOf, isReallyHealthy, type HealthRow } from './endpoints.ts'
 import type { Answer, Query } from './answers.ts'
 import type { Endpoint, TargetState } from './proxy-state.ts'
-import { targetQuery, targetState, type Seeker } from './queries.ts'
+import { targetQuery, targetState, type DiscoveryContext } from './queries.ts'
 import type { Reading } from './upstream.ts'
 
 /** Consul lacks the endpoint. */
@@ -45,7 +45,11 @@ export function gatewaysQuery(datacenter: string, own: string): Query<Gateways> 
   }
 }
 
-export function readChainInEffect(reading: Reading, chain: Answer<Chain>, seeker: Seeker): Answer<Chain> {
+export function readChainInEffect(
+  reading: Reading,
+  chain: Answer<Chain>,
+  seeker: DiscoveryContext,
+): Answer<Chain> {
   if (chain.is !== 'known' || seeker.instances !== 'connect' || !hasGatewayModes(chain.value, seeker))
     return chain
   const areOn = reading.read(modesQuery)
@@ -54,7 +58,11 @@ export function readChainInEffect(reading: Reading, chain: Answer<Chain>, seeker
     : areOn
 }
 
-export function readTarget(reading: Reading, target: ChainTarget, seeker: Seeker): Answer<TargetState> {
+export function readTarget(
+  reading: Reading,
+  target: ChainTarget,
+  seeker: DiscoveryContext,
+): Answer<TargetState> {
   const own = seeker.datacenter
   const mode = seeker.instances === 'connect' ? gatewayModeOf(target, own) : undefined
   if (!mode) return reading.read(targetQuery(target, seeker))

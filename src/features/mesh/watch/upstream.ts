@@ -5,7 +5,7 @@ import { isReallyHealthy } from './endpoints.ts'
 import type { Read } from './derive.ts'
 import type { Answer } from './answers.ts'
 import type { HeldBack, TargetState, UpstreamState } from './proxy-state.ts'
-import { targetState, type Seeker } from './queries.ts'
+import { targetState, type DiscoveryContext } from './queries.ts'
 import { readChainInEffect, readTarget } from './through-gateways.ts'
 import { keepIfSame } from './unchanged.ts'
 
@@ -45,15 +45,15 @@ export class Reading {
   }
 }
 
-interface Wanted {
+interface UpstreamContext {
   readonly name: string
   readonly chain: Answer<Chain>
-  readonly seeker: Seeker
+  readonly seeker: DiscoveryContext
   readonly previous: UpstreamState | undefined
 }
 
 /** Until a new chain is usable, the previous one stays, and its endpoints are still followed. */
-export function readUpstream(reading: Reading, wanted: Wanted): UpstreamState | undefined {
+export function readUpstream(reading: Reading, wanted: UpstreamContext): UpstreamState | undefined {
   const { previous } = wanted
   const chain = reading.optional(readChainInEffect(reading, wanted.chain, wanted.seeker))?.value
   if (wanted.chain.is === 'denied') return undefined
@@ -67,7 +67,7 @@ export function readUpstream(reading: Reading, wanted: Wanted): UpstreamState | 
 /** The newest state of each chain, which all proxies with that chain share. */
 const newest = new WeakMap<Chain, UpstreamState>()
 
-function withTargets(reading: Reading, chain: Chain, wanted: Wanted): UpstreamState | undefined {
+function withTargets(reading: Reading, chain: Chain, wanted: UpstreamContext): UpstreamState | undefined {
   const { name, seeker, previous } = wanted
   const targets = new Map<string, TargetState>()
   const unreachable = new Set<string>()
@@ -112,7 +112,7 @@ function withTargets(reading: Reading, chain: Chain, wanted: Wanted): UpstreamSt
 function contestedTargets(
   chain: Chain,
   targets: UpstreamState['targets'],
-  seeker: Seeker,
+  seeker: DiscoveryContext,
 ): ReadonlySet<string> {
   const isRemote = (id: string): boolean => chain.targets[id]?.datacenter !== seeker.datacenter
   const servesHere = (id: string): boolean =>

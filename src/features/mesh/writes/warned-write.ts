@@ -9,12 +9,12 @@ import type { Entries, EntryData, EntryId } from '../entries/entry.ts'
 import { isApiGatewayKind } from '../entries/kinds/api-gateway.ts'
 import type { MeshContext } from '../entries/primary.ts'
 import { entriesOf } from '../entries/table.ts'
-import { warningsAbout, type Surroundings } from './warnings.ts'
+import { warningsAbout, type WarningContext } from './warnings.ts'
 
 /** For one write. */
 const loggedMax = 10
 
-export function* findWarnings(entries: readonly EntryData[], around: Surroundings): Steps<string[]> {
+export function* findWarnings(entries: readonly EntryData[], around: WarningContext): Steps<string[]> {
   const found: string[] = []
   for (const entry of entries) {
     for (const warning of warningsAbout(entry, around)) {

@@ -18,7 +18,7 @@ import { inEach, quoted, within, type Problems } from '../entries/validation/rul
 import { fitsLeaves, listenerTls } from '../entries/validation/tls.ts'
 
 /** The cluster after the write. */
-export interface Surroundings {
+export interface WarningContext {
   readonly state: StateReader
   readonly datacenters: readonly string[]
   /** Of DNS. */
@@ -31,7 +31,7 @@ export interface Surroundings {
 }
 
 /** Yields undefined between the warnings of a long entry, so that the caller can pause. */
-export function* warningsAbout(entry: EntryData, around: Surroundings): Generator<string | undefined> {
+export function* warningsAbout(entry: EntryData, around: WarningContext): Generator<string | undefined> {
   const label = entryLabel(entry).slice(0, 100)
   for (const warning of ofKind(entry, around)) yield warning && `${label}: ${warning}`
   for (const warning of meshGatewayWarnings(entry, around)) yield `${label}: ${warning}`
@@ -42,7 +42,7 @@ export function* warningsAbout(entry: EntryData, around: Surroundings): Generato
   if (around.defaultPolicy === 'allow') yield* openPathWarnings(entry)
 }
 
-function ofKind(entry: EntryData, around: Surroundings): Iterable<string | undefined> {
+function ofKind(entry: EntryData, around: WarningContext): Iterable<string | undefined> {
   switch (entry.kind) {
     case 'service-defaults':
       return [
@@ -72,7 +72,7 @@ function ofKind(entry: EntryData, around: Surroundings): Iterable<string | undef
   }
 }
 
-function* meshGatewayWarnings(entry: EntryData, { state, datacenters }: Surroundings): Problems {
+function* meshGatewayWarnings(entry: EntryData, { state, datacenters }: WarningContext): Problems {
   if (gatewayModesIn(entry).length === 0) return
   if (!areModesOn(state))
     yield 'MeshGateway.Mode has NO EFFECT until the modes are switched on; see the condition mesh-gateway-modes-off'
@@ -93,7 +93,7 @@ function* limitWarnings(upstream: UpstreamConfig | undefined): Problems {
     yield `Limits has 0 for ${zeros.join(', ')}, so Envoy can refuse every call; for its default of 1024, leave the field out`
 }
 
-function* resolverWarnings(entry: EntryData<'service-resolver'>, around: Surroundings): Problems {
+function* resolverWarnings(entry: EntryData<'service-resolver'>, around: WarningContext): Problems {
   const isUnknown = (name: string): boolean => name !== '' && !around.datacenters.includes(name)
   const target = entry.redirect?.datacenter ?? ''
   if (isUnknown(target))
@@ -105,7 +105,7 @@ function* resolverWarnings(entry: EntryData<'service-resolver'>, around: Surroun
   if (failovers.length > 0 && isBehindGateway(entry.name, around)) yield noFailover(entry.name)
 }
 
-function isBehindGateway(service: string, { state }: Surroundings): boolean {
+function isBehindGateway(service: string, { state }: WarningContext): boolean {
   const lists = (name: string): boolean =>
     entriesOf(state).referring(behindGateway('terminating-gateway', name)).length > 0
   return lists(service) || lists('*')
@@ -120,12 +120,12 @@ interface Changes {
   readonly responseHeaders?: object
 }
 
-const speaksGrpc = (service: string, { state }: Surroundings): boolean =>
+const speaksGrpc = (service: string, { state }: WarningContext): boolean =>
   protocolOf(entriesOf(state), service) === 'grpc'
 
 function* grpcWarnings(
   service: string,
-  around: Surroundings,
+  around: WarningContext,
   all: readonly (Changes | undefined)[],
 ): Problems {
   const changes = (value: object = {}): boolean =>
@@ -139,7 +139,7 @@ function* grpcWarnings(
 
 function* intentionWarnings(
   { name: destination, sources }: EntryData<'service-intentions'>,
-  around: Surroundings,
+  around: WarningContext,
 ): Generator<string | undefined> {
   const isGrpc = speaksGrpc(destination, around)
   for (const { name, permissions } of sources) {
@@ -156,7 +156,7 @@ function* intentionWarnings(
 }
 
 /** Undefined if the name is registered as it is written, or not at all. */
-function otherSpelling(name: string, { state, mayRead }: Surroundings): string | undefined {
+function otherSpelling(name: string, { state, mayRead }: WarningContext): string | undefined {
   const registered = [
     ...state
       .instances(name)
@@ -172,7 +172,7 @@ function otherSpelling(name: string, { state, mayRead }: Surroundings): string |
 
 function* ingressWarnings(
   entry: EntryData<'ingress-gateway'>,
-  { domain, rootPermits }: Surroundings,
+  { domain, rootPermits }: WarningContext,
 ): Problems {
   const listeners = entry.listeners.filter((listener) => showsLeaf(listener, entry))
   const hostsOf = (some: typeof entry.listeners): Set<string> =>
@@ -198,7 +198,7 @@ function* ingressWarnings(
 
 function* terminatingWarnings(
   { services }: EntryData<'terminating-gateway'>,
-  around: Surroundings,
+  around: WarningContext,
 ): Problems {
   for (const { name, sni, caFile } of services) {
     if (sni !== '' && caFile === '')

@@ -7,7 +7,7 @@ import { metadataKeys } from '../grpc/bootstrap.ts'
 import type { MeshWatch, ProxyState, UpstreamState, WatchRequest } from '../watch/proxy-state.ts'
 import type { Client } from './source.ts'
 
-type Wanted = Pick<XdsRead, 'kind' | 'name' | 'caller'>
+type ReadKey = Pick<XdsRead, 'kind' | 'name' | 'caller'>
 
 interface Parts {
   readonly observer: XdsObserver | undefined
@@ -29,7 +29,7 @@ export function recordedFor(
 ): (client: Client) => MeshWatch {
   if (!observer) return () => watch
   return ({ node, address = '' }) => {
-    const open = (wanted: Wanted, { token }: WatchRequest): Stop =>
+    const open = (wanted: ReadKey, { token }: WatchRequest): Stop =>
       observer({ ...wanted, address, secret: token ?? defaultToken() })
     const caller = node.metadata[metadataKeys.service] ?? ''
     return {
@@ -51,11 +51,11 @@ export function recordedFor(
 
 async function* recording<State>(
   states: AsyncIterable<State>,
-  wantedIn: (state: State) => readonly Wanted[],
-  { open, cancellation }: { readonly open: (wanted: Wanted) => Stop } & Pick<WatchRequest, 'cancellation'>,
+  wantedIn: (state: State) => readonly ReadKey[],
+  { open, cancellation }: { readonly open: (wanted: ReadKey) => Stop } & Pick<WatchRequest, 'cancellation'>,
 ): AsyncGenerator<State> {
   const stops = new Map<string, Stop>()
-  const keepOnly = (wanted: readonly Wanted[]): void => {
+  const keepOnly = (wanted: readonly ReadKey[]): void => {
     const byKey = new Map(wanted.map((each) => [`${each.kind} ${each.name}`, each]))
     for (const [key, stop] of stops) if (!byKey.has(key) && stops.delete(key)) stop()
     for (const [key, each] of byKey) if (!stops.has(key)) stops.set(key, open(each))
@@ -73,7 +73,7 @@ async function* recording<State>(
   }
 }
 
-function ofProxy(state: ProxyState): readonly Wanted[] {
+function ofProxy(state: ProxyState): readonly ReadKey[] {
   const { name: gateway, proxy, datacenter } = state.registration
   const own = { caller: proxy.destinationServiceName || gateway, datacenter }
   // It reads every service, whether anybody calls it or not.
@@ -91,7 +91,7 @@ function ofProxy(state: ProxyState): readonly Wanted[] {
 function ofUpstream(
   { name, chain }: UpstreamState,
   { caller, datacenter }: { readonly caller: string; readonly datacenter: string },
-): readonly Wanted[] {
+): readonly ReadKey[] {
   if (!chain) return [{ kind: 'query', name, caller }]
   return Object.values(chain.targets)
     .filter((target) => target.datacenter === datacenter)

@@ -46,7 +46,7 @@ export interface Rejection {
 export type Versioned = Pick<EncodedResource, 'name' | 'version'>
 
 /** The resources of a response that the client has certainly rejected. */
-export interface Blame {
+export interface RejectedResources {
   readonly resources: readonly Versioned[]
   readonly message: string
 }
@@ -102,7 +102,7 @@ export class Protocol {
   }
 
   /** Throws `TooManyNames`. */
-  receive(request: Request): Blame | undefined {
+  receive(request: Request): RejectedResources | undefined {
     const count = Math.max(request.subscribe.length, Object.keys(request.initialVersions).length)
     refuseMoreNames(count, request.type)
     const known = this.#subscriptions.get(request.type)
@@ -278,7 +278,11 @@ function isUpToDate(
   return true
 }
 
-function settle(subscription: Subscription, { nonce, error }: Request, dialect: Dialect): Blame | undefined {
+function settle(
+  subscription: Subscription,
+  { nonce, error }: Request,
+  dialect: Dialect,
+): RejectedResources | undefined {
   const { unanswered, changed, held, sent, awaited, rejected } = subscription
   if (unanswered?.nonce !== nonce) return undefined
   subscription.unanswered = undefined

@@ -15,7 +15,7 @@ import { createMeshWatch } from '../watch/mesh-watch.ts'
 import { StreamBudgets, streamLimits, type StreamLimits } from './limits/budgets.ts'
 import { addressOfPeer, recordedFor, unrecorded } from './consumers.ts'
 import { envoySource } from './envoy-source.ts'
-import { KeptWatches } from './kept-watches.ts'
+import { WatchCache } from './watch-cache.ts'
 import { encodeResponse, methodPath } from './messages.ts'
 import type { Dialect, Response } from './protocol.ts'
 import { readRequests, requestBytesMax } from './limits/requests.ts'
@@ -65,7 +65,7 @@ export function startXds({ config, tools }: AgentBasics, ports: ServingPorts, ro
   }
   const rightsOf = (token: string | undefined): Promise<string | undefined> =>
     rightsVersion(token ?? defaultToken(), { api: unrecorded(api), callers, clock })
-  const kept = new KeptWatches({ watch, clock, rightsOf })
+  const kept = new WatchCache({ watch, clock, rightsOf })
   const watchOf = recordedFor(
     { ...watch, watchProxy: (request) => kept.watchProxy(request) },
     { observer: xdsObserver, defaultToken },

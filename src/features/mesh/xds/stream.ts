@@ -11,7 +11,7 @@ import {
   bytesOfText,
   Protocol,
   TooManyNames,
-  type Blame,
+  type RejectedResources,
   type Dialect,
   type Response,
   type Snapshot,
@@ -21,7 +21,7 @@ import { Variants } from './rejections/variants.ts'
 import type { ResourceType } from '../envoy/resource.ts'
 import type { SharedEncoder } from './shared-encoder.ts'
 import { StreamError, type Configuration, type Feed, type ResourceSource } from './source.ts'
-import { continued, type ProxyStatus, type Trouble } from './status/proxy-status.ts'
+import { continued, type ProxyStatus, type ProxyProblem } from './status/proxy-status.ts'
 import { Progress } from './status/progress.ts'
 import type { Ending, Roster } from './status/roster.ts'
 
@@ -83,7 +83,7 @@ export class Stream {
   /** The newest configuration that the token was allowed to get. */
   #admitted: Configuration | undefined
   #snapshot: Snapshot | undefined
-  #refused: Trouble | undefined
+  #refused: ProxyProblem | undefined
   /** Ends the stream at its first request. */
   #tokenError: Error | undefined
 
@@ -283,7 +283,7 @@ export class Stream {
     this.#transport.assign(accessorId)
   }
 
-  #noteRejection(type: ResourceType, blame: Blame): void {
+  #noteRejection(type: ResourceType, blame: RejectedResources): void {
     const message = ownText(blame.message.slice(0, messageLengthMax))
     const names = this.#fallbacks.noteRejected(type, blame.resources, message)
     if (this.#transport.dialect === 'delta' && (type === 'listener' || type === 'cluster')) this.#retryLater()

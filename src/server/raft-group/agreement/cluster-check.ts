@@ -38,7 +38,7 @@ export interface ClusterCheckParts {
 }
 
 /** A server that gossip has shown with the ID of another cluster. Only its own answer confirms that. */
-interface Stranger {
+interface ForeignServer {
   readonly server: ServerMember
   seenAtMs: number
   /** The clusters have members or the address of a server in common. */
@@ -50,7 +50,7 @@ interface Stranger {
 
 export class ClusterCheck {
   readonly #parts: ClusterCheckParts
-  readonly #strangers = new Map<string, Stranger>()
+  readonly #strangers = new Map<string, ForeignServer>()
   readonly #stopListening: Stop
   #yields = false
   #cancelTimer: Stop
@@ -124,7 +124,7 @@ export class ClusterCheck {
     for (const server of servers.alive()) this.#note(server, true)
   }
 
-  async #ask(key: string, stranger: Stranger): Promise<void> {
+  async #ask(key: string, stranger: ForeignServer): Promise<void> {
     const { raft, state, peers, servers, groupOf, clock, address } = this.#parts
     const { server } = stranger
     const report = await peers.askStranger(server.id, server.address)
@@ -148,7 +148,7 @@ export class ClusterCheck {
 
   #decide(): void {
     const sinceMs = this.#parts.clock.nowMs() - silenceMsMax
-    const prevails = ({ prevailedAtMs = -Infinity }: Stranger): boolean => prevailedAtMs >= sinceMs
+    const prevails = ({ prevailedAtMs = -Infinity }: ForeignServer): boolean => prevailedAtMs >= sinceMs
     const yields = [...this.#strangers.values()].some(prevails) && this.#isFoundedEmpty()
     if (yields === this.#yields) return
     this.#yields = yields

@@ -12,7 +12,7 @@ import { seededRandom } from '../../../../src/base/random.ts'
 import { AgentCertificates } from '../../../../src/features/mesh/ca/agent/certificates.ts'
 import { activeRootOf, authorityIn } from '../../../../src/features/mesh/ca/authority.ts'
 import { conditionsOf } from '../../../../src/features/mesh/ca/expiry.ts'
-import { Keeper, type KeeperParts } from '../../../../src/features/mesh/ca/keeper.ts'
+import { CaManager, type CaManagerParts } from '../../../../src/features/mesh/ca/ca-manager.ts'
 import { leaf, roots, type Leaf, type Roots } from '../../../../src/features/mesh/ca/records.ts'
 import { agentRoutes } from '../../../../src/features/mesh/ca/routes.ts'
 import { caHandlers } from '../../../../src/features/mesh/ca/server.ts'
@@ -32,7 +32,7 @@ export const hourMs = 3_600_000
 
 interface Options {
   readonly access?: AccessControl
-  readonly initial?: KeeperParts['initial']
+  readonly initial?: CaManagerParts['initial']
   readonly level?: number
   /** The cluster gets its ID under this leader. */
   readonly isNew?: boolean
@@ -51,7 +51,7 @@ export class CaWorld {
   readonly registry = new LocalRegistry()
   readonly clock: ManualClock
   readonly startMs: number
-  readonly keeper: Keeper
+  readonly keeper: CaManager
   readonly server: ApiHandler
   readonly agent: ClassifiedHandler
   readonly certificates: AgentCertificates
@@ -86,7 +86,7 @@ export class CaWorld {
     const { credentialDirs = [] } = options
     const vaults = new Vaults({ clock, wallNowMs: this.nowMs, credentialDirs, initialConfig: initial.config })
     const place = { primaryDatacenter: 'dc1', vaults }
-    this.keeper = new Keeper({
+    this.keeper = new CaManager({
       ...tools,
       ...place,
       registry,

@@ -4,8 +4,8 @@ import { resolve } from 'node:path'
 import { isAnyAddress, parseAddress, type Address } from '../../../../base/net/address.ts'
 import { readAuthorities, UnusableFile } from '../../../../config/tls-files.ts'
 import type { AgentApi } from '../../../agent-api.ts'
-import { Refusal } from '../../../refusal.ts'
-import type { World } from '../../../world.ts'
+import { CliError } from '../../../cli-error.ts'
+import type { CliEnvironment } from '../../../environment.ts'
 import type { AgentPort } from './bootstrap.ts'
 import type { EnvoyFlags } from './flags.ts'
 
@@ -14,7 +14,11 @@ interface Self {
   readonly DebugConfig?: Readonly<Partial<Record<'GRPCAddrs' | 'GRPCTLSAddrs', readonly string[]>>>
 }
 
-export async function findAgentPort(flags: EnvoyFlags, api: AgentApi, world: World): Promise<AgentPort> {
+export async function findAgentPort(
+  flags: EnvoyFlags,
+  api: AgentApi,
+  world: CliEnvironment,
+): Promise<AgentPort> {
   const { environment } = world
   const own = {
     file: flags['grpc-ca-file'] || environment['CONSUL_GRPC_CACERT'],
@@ -37,7 +41,7 @@ export async function findAgentPort(flags: EnvoyFlags, api: AgentApi, world: Wor
   const place = isSocket ? { path: rest } : await resolveAddress('-grpc-addr', rest)
   if (!(isSocket ? hasOwn : scheme.toLowerCase() === 'https')) return { place, tls: undefined }
   if (!hasAuthorities)
-    throw new Refusal(
+    throw new CliError(
       `The gRPC port ${url} uses TLS: name the authority of its certificate with -grpc-ca-file or CONSUL_GRPC_CACERT`,
     )
   const certFile = flags['client-cert'] || environment['CONSUL_CLIENT_CERT']
@@ -55,7 +59,7 @@ export function authoritiesIn(place: Parameters<typeof readAuthorities>[0], flag
   try {
     return readAuthorities(place, { file: `${flag}-file`, folder: `${flag}-path` }).join('')
   } catch (error) {
-    throw error instanceof UnusableFile ? new Refusal(`Error loading TLS files: ${error.message}`) : error
+    throw error instanceof UnusableFile ? new CliError(`Error loading TLS files: ${error.message}`) : error
   }
 }
 
@@ -63,11 +67,11 @@ export function authoritiesIn(place: Parameters<typeof readAuthorities>[0], flag
 export async function resolveAddress(flag: string, text: string): Promise<Address> {
   const address = parseAddress(text.replace(/^:(?=\d+$)/, '127.0.0.1:'), -1)
   if (!address || address.port < 0)
-    throw new Refusal(`${flag}=${text}: expected a host and a port, such as 127.0.0.1:8502`)
+    throw new CliError(`${flag}=${text}: expected a host and a port, such as 127.0.0.1:8502`)
   try {
     return { host: await lookupOne(address.host), port: address.port }
   } catch (error) {
-    throw new Refusal(
+    throw new CliError(
       `${flag}=${text}: cannot find the address of ${address.host}: ${(error as Error).message}`,
     )
   }
@@ -76,7 +80,7 @@ export async function resolveAddress(flag: string, text: string): Promise<Addres
 /** Returns the URL of the gRPC port. `client` names the program that will connect, for a warning. */
 export async function askAgent(
   api: AgentApi,
-  world: World,
+  world: CliEnvironment,
   hasAuthorities: boolean,
   client: string,
 ): Promise<string> {

@@ -2,7 +2,7 @@
 import type { Address } from '../../../../base/net/address.ts'
 import { ads, duration, extension, socketAddress } from '../../../../features/mesh/envoy/json.ts'
 import { typeUrl, type EnvoyJson } from '../../../../features/mesh/envoy/resource.ts'
-import type { BootstrapConfig, Place } from './proxy-config.ts'
+import type { BootstrapConfig, SinkAddress } from './proxy-config.ts'
 import { statsTags } from './stats-tags.ts'
 
 export interface KeyPair {
@@ -11,7 +11,7 @@ export interface KeyPair {
 }
 
 export interface AgentPort {
-  readonly place: Place
+  readonly place: SinkAddress
   /** `authorities` is PEM. */
   readonly tls: { readonly authorities: string; readonly client: KeyPair | undefined } | undefined
 }
@@ -36,7 +36,7 @@ export interface Bootstrap {
   }
 }
 
-const addressOf = (place: Place): EnvoyJson =>
+const addressOf = (place: SinkAddress): EnvoyJson =>
   'path' in place ? { pipe: place } : socketAddress(place.host, place.port)
 
 export const fileAccessLog = (path: string): EnvoyJson =>
@@ -100,7 +100,7 @@ export function bootstrapJson(bootstrap: Bootstrap): EnvoyJson {
   }
 }
 
-const sink = (name: string, message: string, place: Place | undefined): EnvoyJson[] =>
+const sink = (name: string, message: string, place: SinkAddress | undefined): EnvoyJson[] =>
   place
     ? [
         {
@@ -110,7 +110,7 @@ const sink = (name: string, message: string, place: Place | undefined): EnvoyJso
       ]
     : []
 
-const staticCluster = (name: string, place: Place): EnvoyJson => ({
+const staticCluster = (name: string, place: SinkAddress): EnvoyJson => ({
   name,
   type: 'STATIC',
   connect_timeout: '5s',

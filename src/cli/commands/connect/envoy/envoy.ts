@@ -6,8 +6,8 @@ import { accessLogs } from '../../../../features/mesh/envoy/access-logs.ts'
 import type { EnvoyJson } from '../../../../features/mesh/envoy/resource.ts'
 import { tokenOf, type AgentApi } from '../../../agent-api.ts'
 import { agentCommand } from '../../../command.ts'
-import { Refusal } from '../../../refusal.ts'
-import type { World } from '../../../world.ts'
+import { CliError } from '../../../cli-error.ts'
+import type { CliEnvironment } from '../../../environment.ts'
 import { sidecarFor } from '../sidecar-for.ts'
 import { authoritiesIn, findAgentPort, resolveAddress } from './agent-port.ts'
 import { bootstrapJson, fileAccessLog, type Bootstrap } from './bootstrap.ts'
@@ -19,7 +19,7 @@ import { readBootstrapConfig } from './proxy-config.ts'
 interface Context {
   readonly flags: EnvoyFlags
   readonly api: AgentApi
-  readonly world: World
+  readonly world: CliEnvironment
 }
 
 export const envoy = agentCommand({
@@ -84,10 +84,10 @@ async function chooseId(kind: string | undefined, { flags, api, world }: Context
   const id = flags['proxy-id'] || (flags['sidecar-for'] ? '' : world.environment['CONNECT_PROXY_ID'])
   const serviceId = flags['sidecar-for'] || world.environment['CONNECT_SIDECAR_FOR']
   if (flags['node-name'] && (!id || flags.register))
-    throw new Refusal('-node-name needs -proxy-id, and excludes -register')
+    throw new CliError('-node-name needs -proxy-id, and excludes -register')
   if (flags.register) {
     if (!kind)
-      throw new Refusal(
+      throw new CliError(
         '-register is only for gateways; add -gateway, or register the sidecar with its service',
       )
     const name = flags.service || kind
@@ -99,14 +99,14 @@ async function chooseId(kind: string | undefined, { flags, api, world }: Context
   if (id) return id
   if (serviceId) return sidecarFor(api, serviceId)
   if (!kind)
-    throw new Refusal('No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required')
+    throw new CliError('No proxy ID specified. One of -proxy-id, -sidecar-for, or -gateway is required')
   const ids = Object.values(await api.get<Record<string, AgentService>>('/v1/agent/services'))
     .filter(({ Kind, Service }) => Kind === kind && (!flags.service || Service === flags.service))
     .map(({ ID }) => ID)
   if (ids[0] === undefined)
-    throw new Refusal(`The agent has no ${kind} that this token may read; add -register`)
+    throw new CliError(`The agent has no ${kind} that this token may read; add -register`)
   if (ids.length === 1) return ids[0]
-  throw new Refusal(`The agent has more than one ${kind}: ${ids.join(', ')}; choose one with -proxy-id`)
+  throw new CliError(`The agent has more than one ${kind}: ${ids.join(', ')}; choose one with -proxy-id`)
 }
 
 async function readProxy(id: string, api: AgentApi): Promise<AgentService> {
@@ -114,7 +114,7 @@ async function readProxy(id: string, api: AgentApi): Promise<AgentService> {
     accept: 404,
   })
   if (status === 404)
-    throw new Refusal(
+    throw new CliError(
       `The agent at ${api.address} has no service with the ID ${JSON.stringify(id)}; register the proxy there first`,
     )
   const service = api.read<AgentService>(body)
@@ -123,7 +123,7 @@ async function readProxy(id: string, api: AgentApi): Promise<AgentService> {
   const is = service.Kind
     ? `has the kind ${service.Kind}, which is not supported`
     : `is no proxy; use -sidecar-for=${id}`
-  throw new Refusal(`The service ${JSON.stringify(id)} ${is}`)
+  throw new CliError(`The service ${JSON.stringify(id)} ${is}`)
 }
 
 async function adminAccessLogs({ flags, api }: Context): Promise<readonly EnvoyJson[]> {
@@ -157,11 +157,11 @@ function prometheusOf(flags: EnvoyFlags): Bootstrap['prometheus'] {
   const trusted = { file: flags['prometheus-ca-file'], folder: flags['prometheus-ca-path'] }
   const given = [certFile, keyFile, trusted.file || trusted.folder].filter(Boolean).length
   if (given > 0 && given < 3)
-    throw new Refusal(
+    throw new CliError(
       'Metrics with TLS need -prometheus-cert-file, -prometheus-key-file, and -prometheus-ca-file or -prometheus-ca-path',
     )
   if (port && !(/^\d+$/.test(port) && Number(port) <= 65_535))
-    throw new Refusal(`-prometheus-backend-port=${port}: expected a port such as 20100`)
+    throw new CliError(`-prometheus-backend-port=${port}: expected a port such as 20100`)
   return {
     path: flags['prometheus-scrape-path'] || '/metrics',
     backendPort: port ? Number(port) : undefined,

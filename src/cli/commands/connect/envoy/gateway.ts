@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 import { formatAddress, isAnyAddress, parseAddress, type Address } from '../../../../base/net/address.ts'
 import { isLoopback, readWords } from '../../../../config/addresses.ts'
 import type { Host } from '../../../../config/host.ts'
-import { Refusal } from '../../../refusal.ts'
+import { CliError } from '../../../cli-error.ts'
 import type { EnvoyFlags } from './flags.ts'
 
 const defaultPort = 8443
@@ -11,27 +11,27 @@ const defaultPort = 8443
 /** The kind of service, such as `ingress-gateway`. Undefined without `-gateway`. */
 export function gatewayKind(flags: EnvoyFlags): string | undefined {
   if (flags['expose-servers'])
-    throw new Refusal(
+    throw new CliError(
       '-expose-servers is not supported: servers cannot talk through mesh gateways; join them with retry_join_wan',
     )
   if (flags['mesh-gateway'] && flags.gateway)
-    throw new Refusal('-mesh-gateway is the old name of -gateway=mesh; give only -gateway')
+    throw new CliError('-mesh-gateway is the old name of -gateway=mesh; give only -gateway')
   const name = flags['mesh-gateway'] ? 'mesh' : flags.gateway
   if (!name) return undefined
   if (['ingress', 'api', 'terminating', 'mesh'].includes(name)) return `${name}-gateway`
-  throw new Refusal(`-gateway=${name}: expected ingress, api, terminating or mesh`)
+  throw new CliError(`-gateway=${name}: expected ingress, api, terminating or mesh`)
 }
 
 /** Reads `IP`, `HOST:PORT` or `:PORT`, also with a template. The host may be empty. */
 export function gatewayAddress(flag: string, text: string | undefined, host: Host): Address {
   if (!text) return { host: '', port: defaultPort }
   const found = readWords(text, host)
-  if ('problem' in found) throw new Refusal(`${flag}: ${found.problem}`)
+  if ('problem' in found) throw new CliError(`${flag}: ${found.problem}`)
   const word = found.words.join(' ')
   const isPortOnly = /^:\d+$/.test(word)
   const address = parseAddress(isPortOnly ? `any${word}` : word, defaultPort)
   if (!address || found.words.length !== 1)
-    throw new Refusal(`${flag}=${word}: expected one address, such as 10.0.0.4:8443`)
+    throw new CliError(`${flag}=${word}: expected one address, such as 10.0.0.4:8443`)
   return isPortOnly ? { ...address, host: '' } : address
 }
 
@@ -80,7 +80,7 @@ function bindConfig(
     const addresses = binds.map((bind) => {
       const [, name, address] = /^([^=]+)=(.+)$/.exec(bind) ?? []
       if (name === undefined)
-        throw new Refusal(`-bind-address=${bind}: expected NAME=ADDRESS, such as lan=0.0.0.0:8443`)
+        throw new CliError(`-bind-address=${bind}: expected NAME=ADDRESS, such as lan=0.0.0.0:8443`)
       return [name, json(gatewayAddress('-bind-address', address, host))] as const
     })
     return {
@@ -91,7 +91,7 @@ function bindConfig(
   const canBind = ({ host: ip }: Address): boolean =>
     isIP(ip) !== 0 && !isAnyAddress(ip) && (isLoopback(ip) || host.addresses.some((own) => own.ip === ip))
   if (lan.host && !canBind(lan))
-    throw new Refusal(
+    throw new CliError(
       `-address=${lan.host} is not an address of this host; correct it, or say with -bind-address where the gateway listens`,
     )
   return canBind(lan) && canBind(wan)

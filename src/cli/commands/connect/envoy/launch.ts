@@ -5,16 +5,16 @@ import { tmpdir } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
 import { forPrograms } from '../../../../base/application-variables.ts'
 import { envoyVersions } from '../../../../features/mesh/xds/versions.ts'
-import { Refusal } from '../../../refusal.ts'
-import type { World } from '../../../world.ts'
+import { CliError } from '../../../cli-error.ts'
+import type { CliEnvironment } from '../../../environment.ts'
 
-export function findEnvoy(name: string, environment: World['environment']): string {
+export function findEnvoy(name: string, environment: CliEnvironment['environment']): string {
   if (process.platform === 'win32')
-    throw new Refusal('Envoy cannot be started on this system; print its configuration with -bootstrap')
+    throw new CliError('Envoy cannot be started on this system; print its configuration with -bootstrap')
   const folders = name.includes('/') ? [''] : (environment['PATH'] ?? '').split(delimiter).filter(Boolean)
   const found = folders.map((folder) => resolve(folder, name)).find(isProgram)
   if (found) return found
-  throw new Refusal(
+  throw new CliError(
     `Cannot find the program ${JSON.stringify(name)}: install Envoy, name it with -envoy-binary, or use 'connect proxy', which needs no Envoy`,
   )
 }
@@ -31,7 +31,7 @@ function isProgram(file: string): boolean {
 /** Returns a warning unless the version is among those that we have tried. */
 export function checkVersion(program: string): string | undefined {
   const { stdout, error } = spawnSync(program, ['--version'], { encoding: 'utf8', timeout: 30_000 })
-  if (error) throw new Refusal(`Cannot run ${program}: ${error.message}`)
+  if (error) throw new CliError(`Cannot run ${program}: ${error.message}`)
   const version = /\/(\d+\.\d+\.\d+)/.exec(stdout)?.[1]
   if (version === undefined) return `${program} does not tell its version; starting it anyway`
   const minor = (text = ''): number => text.split('.', 2).reduce((sum, part) => sum * 1_000 + Number(part), 0)
@@ -60,7 +60,7 @@ export async function becomeEnvoy(
   }
   setStandardInput(bootstrap)
   if (!process.execve)
-    throw new Refusal('This Node.js cannot start Envoy; print its configuration with -bootstrap')
+    throw new CliError('This Node.js cannot start Envoy; print its configuration with -bootstrap')
   return process.execve(program, [program, ...envoyArguments(args)], forPrograms(process.env))
 }
 
@@ -72,7 +72,7 @@ function setStandardInput(text: string): void {
     openAsStandardInput(join(tmpdir(), `envoy-${crypto.randomUUID()}`))
     if (writeSync(0, text, 0) !== Buffer.byteLength(text)) throw new Error('it is incomplete')
   } catch (error) {
-    throw new Refusal(
+    throw new CliError(
       `Cannot pass the configuration to Envoy: ${(error as Error).message}; set TMPDIR to a writable folder`,
     )
   }

@@ -3,17 +3,17 @@ import { isIP } from 'node:net'
 import { parseDurationMs } from '../../../../base/duration.ts'
 import { parseAddress, type Address } from '../../../../base/net/address.ts'
 import type { EnvoyJson } from '../../../../features/mesh/envoy/resource.ts'
-import { Refusal } from '../../../refusal.ts'
-import type { World } from '../../../world.ts'
+import { CliError } from '../../../cli-error.ts'
+import type { CliEnvironment } from '../../../environment.ts'
 
 /** An IP address with a port, or the path of a Unix domain socket. */
-export type Place = Address | { readonly path: string }
+export type SinkAddress = Address | { readonly path: string }
 
 export interface BootstrapConfig {
   readonly prometheus: Address | undefined
   readonly stats: Address | undefined
-  readonly statsd: Place | undefined
-  readonly dogstatsd: Place | undefined
+  readonly statsd: SinkAddress | undefined
+  readonly dogstatsd: SinkAddress | undefined
   readonly statsTags: readonly string[]
   readonly flushIntervalMs: number | undefined
   readonly statsConfig: EnvoyJson | undefined
@@ -29,14 +29,17 @@ const unsupported = {
   envoy_telemetry_collector_bind_socket_dir: 'use envoy_prometheus_bind_addr or envoy_statsd_url',
 }
 
-const invalid = (key: string, value: unknown, expected: string): Refusal =>
-  new Refusal(`Error in Proxy.Config: ${key} = ${JSON.stringify(value)}: expected ${expected}`)
+const invalid = (key: string, value: unknown, expected: string): CliError =>
+  new CliError(`Error in Proxy.Config: ${key} = ${JSON.stringify(value)}: expected ${expected}`)
 
-/** Throws a `Refusal` that names the key. */
-export function readBootstrapConfig(config: EnvoyJson, environment: World['environment']): BootstrapConfig {
+/** Throws a `CliError` that names the key. */
+export function readBootstrapConfig(
+  config: EnvoyJson,
+  environment: CliEnvironment['environment'],
+): BootstrapConfig {
   for (const [key, remedy] of Object.entries(unsupported))
     if (config[key])
-      throw new Refusal(`Error in Proxy.Config: ${key} is not supported; remove it, and ${remedy}`)
+      throw new CliError(`Error in Proxy.Config: ${key} is not supported; remove it, and ${remedy}`)
   const read = <T>(key: string, expected: string, parse: (text: string) => T | undefined): T | undefined => {
     const value = config[key] ?? ''
     if (value === '') return undefined
@@ -78,7 +81,7 @@ function ipAndPort(text: string): Address | undefined {
   return address && address.port >= 0 && isIP(address.host) !== 0 ? address : undefined
 }
 
-function sinkPlace(text: string, environment: World['environment']): Place | undefined {
+function sinkPlace(text: string, environment: CliEnvironment['environment']): SinkAddress | undefined {
   const url = /^\$\w+$/.test(text)
     ? (environment[text.slice(1)] ?? '')
     : text.replaceAll(/\$HOST_IP\b|\$\{HOST_IP\}/g, () => environment['HOST_IP'] ?? '?')

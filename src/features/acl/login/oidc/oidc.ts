@@ -2,7 +2,7 @@
 import type { Logger } from '../../../../base/logger.ts'
 import type { AuthMethodData } from '../../../../state/access.ts'
 import { authFailure, readConfig } from '../auth-method.ts'
-import type { AuthMethod, Surroundings, VerifiedIdentity } from '../auth-method.ts'
+import type { AuthMethod, AuthMethodContext, VerifiedIdentity } from '../auth-method.ts'
 import { JwtAuth } from '../jwt.ts'
 import { readOidcSettings, type OidcSettings } from '../settings.ts'
 import { Callbacks, type Sender } from './callbacks.ts'
@@ -45,7 +45,10 @@ export class OidcAuth implements AuthMethod {
   readonly #log: Logger
 
   /** Throws `api.failed`. */
-  constructor({ config, salt = '' }: Pick<AuthMethodData, 'config' | 'salt'>, surroundings: Surroundings) {
+  constructor(
+    { config, salt = '' }: Pick<AuthMethodData, 'config' | 'salt'>,
+    surroundings: AuthMethodContext,
+  ) {
     const settings = readConfig(config, readOidcSettings)
     const missing = (['OIDCDiscoveryURL', 'OIDCClientID'] as const).find((name) => settings[name] === '')
     if (missing) throw authFailure(`'${missing}' must be set for type "oidc"`)

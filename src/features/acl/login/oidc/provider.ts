@@ -3,7 +3,7 @@ import * as openid from 'openid-client'
 import { RegistryError } from '../../../../base/failure.ts'
 import { fetchWith } from '../../../../base/http/fetch.ts'
 import { trusting } from '../../../../base/net/trust.ts'
-import { authFailure, type Surroundings } from '../auth-method.ts'
+import { authFailure, type AuthMethodContext } from '../auth-method.ts'
 import type { Claims, IsWithheld } from '../claims.ts'
 import { discover } from '../discovery.ts'
 import { shownUrl } from '../fetch-json.ts'
@@ -41,7 +41,7 @@ export class Provider {
   readonly #metadata: RemoteKeys<openid.ServerMetadata>
 
   /** Throws `api.failed`. */
-  constructor(settings: OidcSettings, surroundings: Surroundings) {
+  constructor(settings: OidcSettings, surroundings: AuthMethodContext) {
     this.#settings = settings
     this.#auths = clientAuthsOf(settings)
     this.#metadata = new RemoteKeys(() => this.discover(), surroundings)

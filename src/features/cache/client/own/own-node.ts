@@ -10,7 +10,7 @@ import type { ClassifiedRequest } from '../../../../ports/route.ts'
 import type { CheckRecord, NodeRecord, ServiceData, ServiceInstance } from '../../../../state/records.ts'
 import { foldCase } from '../../../../state/topics.ts'
 import { nameOf } from '../../protocol.ts'
-import type { Cache, Held } from '../cache.ts'
+import type { Cache, EntryRef } from '../cache.ts'
 import type { Content, Entry } from '../entry.ts'
 import type { View } from '../view.ts'
 import { ownHost, type OwnHost } from './host.ts'
@@ -106,7 +106,7 @@ export class OwnNode {
   }
 
   /** Whether the agent knows its node better than this entry does. */
-  applies({ view, entry }: Held): boolean {
+  applies({ view, entry }: EntryRef): boolean {
     if (!this.#running) return false
     return (
       view.isCutOff(entry) ||
@@ -117,23 +117,23 @@ export class OwnNode {
   }
 
   /** Undefined if readers get the content of the entry as it is. */
-  shown(held: Held): Shown | undefined {
+  shown(held: EntryRef): Shown | undefined {
     const { view, entry } = held
     return this.#show(held, entry, entry.content as Content, (own) => this.#rowsOf(entry, view, own))
   }
 
   /** The same for the rows of a last reply. `held` tells the rights of its token and whether servers are there. */
-  shownReply(held: Held, request: ClassifiedRequest, sent: Sent): Shown | undefined {
+  shownReply(held: EntryRef, request: ClassifiedRequest, sent: Sent): Shown | undefined {
     return this.#show(held, sent, sent, (own) => this.#textsOf(sent.rows, request, own))
   }
 
   /** For DNS, which may know more about the rights than the entry shows. Undefined if the entry stands. */
-  own(held: Held, viewer?: Pick<Authorizer, 'allows'>): Own | undefined {
+  own(held: EntryRef, viewer?: Pick<Authorizer, 'allows'>): Own | undefined {
     return this.applies(held) ? withRights(this.#currentHost(), held, viewer) : undefined
   }
 
   #show(
-    held: Held,
+    held: EntryRef,
     owner: object,
     sent: Sent,
     rowsWith: (own: Own) => readonly unknown[],
@@ -214,7 +214,7 @@ export class OwnNode {
   }
 }
 
-function withRights(own: OwnHost, { view, entry }: Held, viewer?: Pick<Authorizer, 'allows'>): Own {
+function withRights(own: OwnHost, { view, entry }: EntryRef, viewer?: Pick<Authorizer, 'allows'>): Own {
   const { head } = view
   const isValid = view.permits(entry.contact?.heardAtMs ?? Number.NEGATIVE_INFINITY)
   const readsAll = (resource: 'node' | 'service'): boolean =>

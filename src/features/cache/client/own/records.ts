@@ -6,9 +6,14 @@ import type { Instance } from '../../../../state/catalog/host.ts'
 import type { CheckRecord, NodeRecord, ServiceInstance, ServiceRecord } from '../../../../state/records.ts'
 import { foldCase } from '../../../../state/topics.ts'
 import { keepsTags, withKeptFields, type KeptField, type KeptFields } from './kept-fields.ts'
-import { withOwnRows, type Own, type Place, type RowForm } from './rows.ts'
+import { withOwnRows, type Own, type RowKey, type RowForm } from './rows.ts'
 
-const placeOf = (node: string, id = '', serviceName = ''): Place => ({ node, id, serviceId: id, serviceName })
+const placeOf = (node: string, id = '', serviceName = ''): RowKey => ({
+  node,
+  id,
+  serviceId: id,
+  serviceName,
+})
 
 const isInMaintenance = (checks: readonly Pick<CheckRecord, 'id'>[]): boolean =>
   checks.some(({ id }) => isMaintenanceId(id))

@@ -13,7 +13,7 @@ export interface KnownRights {
 export interface Own extends OwnHost, KnownRights {}
 
 /** Where a row belongs. The name and the ID of the service are empty for a row about the node itself. */
-export interface Place {
+export interface RowKey {
   readonly node: string
   readonly serviceName: string
   readonly serviceId: string
@@ -22,7 +22,7 @@ export interface Place {
 }
 
 export interface RowForm<Row> {
-  placeOf(row: Row): Place
+  placeOf(row: Row): RowKey
   /** Whether an override may be why the row gets no traffic. */
   isDrained(row: Row): boolean
   /** Whether a new row goes before this row of another node. By default, nodes are sorted by name. */

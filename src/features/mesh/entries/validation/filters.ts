@@ -1,5 +1,5 @@
 /** The filters of subsets, as `/v1/health/` will compile them. */
-import { compile, Unfit } from '../../../../api/filter/compile.ts'
+import { compile, FieldMismatch } from '../../../../api/filter/compile.ts'
 import { instanceFields } from '../../../../api/filter/fields.ts'
 import { parse, SyntaxFault } from '../../../../api/filter/parse.ts'
 import { Budget } from '../../../../base/budget.ts'
@@ -25,7 +25,7 @@ function faultOf(filter: string, budget: Budget): string | undefined {
     return undefined
   } catch (error) {
     if (error instanceof SyntaxFault) return `is not a valid expression: ${error.message}`
-    if (!(error instanceof Unfit)) throw error
+    if (!(error instanceof FieldMismatch)) throw error
     return `does not fit the rows of /v1/health/service: ${error.message}`
   }
 }

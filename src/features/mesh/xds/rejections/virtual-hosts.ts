@@ -13,7 +13,7 @@ export interface VirtualHost extends EnvoyJson {
   readonly domains: readonly string[]
 }
 
-export interface Mixture {
+export interface MergedHosts {
   readonly hosts: readonly VirtualHost[]
   /** It holds back only what Envoy has rejected. */
   readonly isFinal: boolean
@@ -64,7 +64,7 @@ export class HostSearch {
   }
 
   /** What to send next. It equals `wanted` if nothing is held back. */
-  mixture(wanted: readonly VirtualHost[]): Mixture {
+  mixture(wanted: readonly VirtualHost[]): MergedHosts {
     this.#forgetErrorsBut(wanted)
     let changes = 0
     const hosts = wanted.flatMap((host) => {

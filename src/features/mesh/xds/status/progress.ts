@@ -2,12 +2,12 @@
 import type { HeldBack } from '../../watch/proxy-state.ts'
 import type { Protocol, Rejection, Response } from '../protocol.ts'
 import type { Fallbacks } from '../rejections/fallbacks.ts'
-import { continued, whyHeldBack, type ProxyStatus, type Trouble } from './proxy-status.ts'
+import { continued, whyHeldBack, type ProxyStatus, type ProxyProblem } from './proxy-status.ts'
 
 /** Envoy acknowledges a cluster only when it has its endpoints, for which it waits up to 15 s. */
 export const answerMsMax = 30_000
 
-type Dated = Rejection & { readonly atMs: number }
+type TimedRejection = Rejection & { readonly atMs: number }
 
 export class Progress {
   readonly #protocol: Pick<Protocol, 'unanswered'>
@@ -15,10 +15,10 @@ export class Progress {
   readonly #wallNowMs: () => number
   readonly #sentAtMs = new WeakMap<Response, number>()
   /** The last one, and all before it that still count. */
-  #rejections: readonly Dated[] = []
+  #rejections: readonly TimedRejection[] = []
   #problem: string | undefined
   #isWithheld = false
-  #outdated: Trouble | undefined
+  #outdated: ProxyProblem | undefined
 
   constructor(protocol: Protocol, fallbacks: Fallbacks, wallNowMs: () => number) {
     this.#protocol = protocol
@@ -43,7 +43,7 @@ export class Progress {
   }
 
   noteRejection(rejection: Rejection): void {
-    const isRepeated = ({ type, names }: Dated): boolean =>
+    const isRepeated = ({ type, names }: TimedRejection): boolean =>
       type === rejection.type && names.every((name) => rejection.names.includes(name))
     const earlier = this.#rejections.filter((each) => this.#isCurrent(each) && !isRepeated(each))
     this.#rejections = [...earlier.slice(0, rejectionsMax - 1), { ...rejection, atMs: this.#wallNowMs() }]

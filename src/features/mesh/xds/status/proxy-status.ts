@@ -4,7 +4,7 @@ import type { HeldBack } from '../../watch/proxy-state.ts'
 import type { ClientNode } from '../messages.ts'
 import type { Dialect, Rejection } from '../protocol.ts'
 
-export interface Trouble {
+export interface ProxyProblem {
   readonly reason: string
   /** By the wall clock, like all times here. */
   readonly sinceMs: number
@@ -38,9 +38,9 @@ export interface ProxyStatus {
   readonly closed: readonly string[]
   readonly rejection: (Rejection & { readonly atMs: number; readonly isCurrent: boolean }) | undefined
   /** It holds an older version than the agent. */
-  readonly outdated: Trouble | undefined
+  readonly outdated: ProxyProblem | undefined
   /** Its token lacks a right that it had, although it is still connected. */
-  readonly refused: Trouble | undefined
+  readonly refused: ProxyProblem | undefined
 }
 
 export const proxyStates = [
@@ -59,7 +59,7 @@ export interface ProxyRow {
   readonly isConnected: boolean
   readonly state: ProxyStateName
   /** Undefined while it follows, or has only begun to wait. */
-  readonly trouble: Trouble | undefined
+  readonly trouble: ProxyProblem | undefined
   /** The trouble has lasted long enough, and is not that of a stranger. */
   readonly isAlarming: boolean
 }
@@ -69,10 +69,10 @@ export const isGrpc = ({ node }: { readonly node: Pick<ClientNode, 'userAgent'> 
 
 /** Keeps the start of a trouble while its reason changes. */
 export function continued(
-  before: Trouble | undefined,
+  before: ProxyProblem | undefined,
   reason: string | undefined,
   nowMs: number,
-): Trouble | undefined {
+): ProxyProblem | undefined {
   return reason === undefined ? undefined : { reason, sinceMs: before?.sinceMs ?? nowMs }
 }
 

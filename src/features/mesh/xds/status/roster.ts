@@ -1,6 +1,6 @@
 /** The proxies of an agent, including those that have stopped following it. Absence is not health. Pure. */
 import { ownText } from '../../../../base/own-text.ts'
-import { isGrpc, type ProxyRow, type ProxyStatus, type Trouble } from './proxy-status.ts'
+import { isGrpc, type ProxyRow, type ProxyStatus, type ProxyProblem } from './proxy-status.ts'
 
 export interface RosterParts {
   /** The open streams, and the built-in proxies that report. */
@@ -17,7 +17,7 @@ export interface Ending {
   readonly reason: string
 }
 
-interface Lost extends Trouble {
+interface Lost extends ProxyProblem {
   readonly status: ProxyStatus
   readonly cause: Ending['cause']
   /** When it last tried to connect. */

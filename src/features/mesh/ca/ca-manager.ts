@@ -25,7 +25,7 @@ import { builtInProvider, defaultConfig, invalid, settingsIn } from './configura
 import { needsIntermediate, withIntermediate } from './intermediate.ts'
 import type { ProvenKey } from './proof.ts'
 import { roots, type Roots } from './records.ts'
-import { configured, type Place } from './rotation.ts'
+import { configured, type RotationContext } from './rotation.ts'
 import { agentRootsPath, intermediatePath } from './routes.ts'
 import { rootTable, tables, type Authority } from './tables.ts'
 import { untilRemovalMs } from './validity.ts'
@@ -33,7 +33,7 @@ import { vaultProvider } from './vault-configuration.ts'
 import type { Vault } from './vault/vault.ts'
 import type { Vaults } from './vaults.ts'
 
-export interface KeeperParts extends Omit<Tools, 'metrics'> {
+export interface CaManagerParts extends Omit<Tools, 'metrics'> {
   readonly registry: Pick<
     Registry,
     'state' | 'datacenter' | 'write' | 'nowMs' | 'isClockTrusted' | 'inDatacenter'
@@ -53,13 +53,13 @@ const retryDelayMs = exponentialBackoff({ min: 500, max: 15_000 })
 const answerMsMax = 30_000
 const topics = [metadataTopic, ...tables.map(tableTopic)]
 
-export class Keeper {
+export class CaManager {
   /** Why the last pass failed. Undefined on a server that does not lead. */
   problem: string | undefined
   /** Why proxies cannot use the active root, which an earlier release or Consul took without a trial. */
   rootProblem: string | undefined
   #triedRootId: string | undefined
-  readonly #parts: KeeperParts
+  readonly #parts: CaManagerParts
   #primaryRoots: Roots | Error | undefined
   /** That of the stored configuration. */
   #vault: Vault | undefined
@@ -68,7 +68,7 @@ export class Keeper {
   /** Whether this server has led the cluster before it had an ID. */
   #isFounder = false
 
-  constructor(parts: KeeperParts) {
+  constructor(parts: CaManagerParts) {
     this.#parts = parts
   }
 
@@ -178,7 +178,7 @@ export class Keeper {
     return kept
   }
 
-  #place(clusterId: string, nowMs: number): Place {
+  #place(clusterId: string, nowMs: number): RotationContext {
     const { registry, vaults } = this.#parts
     return { clusterId, isPrimary: this.#isPrimary, nowMs, formatLevel: registry.state.formatLevel, vaults }
   }

@@ -28,7 +28,7 @@ export type Authenticity = 'certificate' | 'unknown'
 const tlsType = 3
 const reviewMs = 10_000
 
-export class Entrance {
+export class ConnectionAcceptor {
   readonly #parts: EntranceParts
   readonly #refusals: Refusals
   readonly #tls: Server

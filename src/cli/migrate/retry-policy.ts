@@ -1,6 +1,6 @@
 /** Whether to try again after a failure, and when. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { PassingRefusal, Refusal } from '../refusal.ts'
+import { TransientCliError, CliError } from '../cli-error.ts'
 
 const firstPauseMs = 1_000
 const pauseMsMax = 10_000
@@ -16,7 +16,7 @@ interface Limits {
   readonly firstRejectionsMax?: number
 }
 
-export class Patience {
+export class RetryPolicy {
   readonly #triesMax: number
   readonly #firstRejectionsMax: number
   #failures = 0
@@ -36,9 +36,9 @@ export class Patience {
 
   /** Throws the error if trying again is pointless. */
   pauseMsAfter(error: unknown): number {
-    if (!(error instanceof Refusal)) throw error
+    if (!(error instanceof CliError)) throw error
     this.#failures += 1
-    if (!(error instanceof PassingRefusal)) this.#rejections += 1
+    if (!(error instanceof TransientCliError)) this.#rejections += 1
     const isMistake = this.#rejections >= (this.#hasSucceeded ? rejectionsMax : this.#firstRejectionsMax)
     if (isMistake || this.#failures >= this.#triesMax) throw error
     return Math.min(pauseMsMax, firstPauseMs * 2 ** (this.#failures - 1))

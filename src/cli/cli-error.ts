@@ -1,6 +1,6 @@
 /** Ends a command with an error message on stderr. */
-export class Refusal extends Error {
-  override readonly name = 'Refusal'
+export class CliError extends Error {
+  override readonly name = 'CliError'
   readonly exitCode: number
   /** Of the error with which an agent answered. */
   readonly errorCode: string | undefined
@@ -13,9 +13,9 @@ export class Refusal extends Error {
 }
 
 /** The same request may succeed later, or at another agent. */
-export class PassingRefusal extends Refusal {}
+export class TransientCliError extends CliError {}
 
 /** The one to show after several agents were asked: if any may pass, trying again makes sense. */
 export function mainReason(problems: readonly unknown[]): unknown {
-  return problems.find((each) => each instanceof PassingRefusal) ?? problems[0]
+  return problems.find((each) => each instanceof TransientCliError) ?? problems[0]
 }

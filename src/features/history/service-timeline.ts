@@ -1,5 +1,5 @@
 /** How the timeline of a service follows those of its instances. Pure. */
-import { continued, type Moment, type Observation } from './continuation.ts'
+import { continued, type EntryContext, type Observation } from './continuation.ts'
 import { changedAt, isOver, steadyAfter } from './flapping.ts'
 import type { Loss, Status, Timeline } from './records.ts'
 import { isGone, isHealthy, outageSince } from './states.ts'
@@ -22,7 +22,7 @@ export function absentService(serviceName: string): Observation {
 export function serviceAfter(
   old: Timeline,
   counted: Status,
-  moment: Moment,
+  moment: EntryContext,
   change?: InstanceChange,
 ): Timeline {
   if (!moment.hasStates)
@@ -58,7 +58,7 @@ function lossAfter(
   old: Timeline,
   status: Status,
   change: InstanceChange,
-  { index }: Moment,
+  { index }: EntryContext,
 ): Loss | undefined {
   if (change.loss) return change.loss
   if (old.loss?.index === index) return old.loss
@@ -71,7 +71,7 @@ function lossAfter(
 function flappingInstanceAfter(
   { flappingInstance: known }: Timeline,
   instance: Timeline | undefined,
-  { time }: Moment,
+  { time }: EntryContext,
 ): Timeline['flappingInstance'] {
   const lasting = known && !isOver(known.changedAt + steadyAfter, time) ? known : undefined
   if (instance?.flappingSince === undefined) return lasting

@@ -2,7 +2,7 @@
 import type { Flag } from '../../../config/flags.ts'
 import { clusterFlags, type AgentApi } from '../../agent-api.ts'
 import { agentCommand, type Command } from '../../command.ts'
-import { Refusal } from '../../refusal.ts'
+import { CliError } from '../../cli-error.ts'
 import { wholeId, type IdKind } from './ids.ts'
 import { expectNoArguments, recordCommand } from './record-command.ts'
 
@@ -23,12 +23,12 @@ export interface RecordKind<One> {
   listText(all: readonly One[], withMeta: boolean): string
 }
 
-interface Which {
+interface RecordRef {
   readonly id?: string | undefined
   readonly name?: string | undefined
 }
 
-type WhichFlags = Readonly<Partial<Record<keyof Which, Flag & { readonly kind: 'text' }>>>
+type WhichFlags = Readonly<Partial<Record<keyof RecordRef, Flag & { readonly kind: 'text' }>>>
 
 function whichFlags({ noun, ids, byName }: RecordKind<never>): WhichFlags {
   return {
@@ -40,12 +40,16 @@ function whichFlags({ noun, ids, byName }: RecordKind<never>): WhichFlags {
 }
 
 /** Where the record is that the flags name. */
-export async function pathOf(kind: RecordKind<never>, api: AgentApi, { id, name }: Which): Promise<string> {
+export async function pathOf(
+  kind: RecordKind<never>,
+  api: AgentApi,
+  { id, name }: RecordRef,
+): Promise<string> {
   const { path, ids, byName } = kind
   if (ids && id) return `${path}/${await wholeId(api, ids, id)}`
   if (byName && name) return `${path}${byName}${encodeURIComponent(name)}`
   const flags = Object.keys(whichFlags(kind)).map((flag) => `-${flag}`)
-  throw new Refusal(`Must specify the ${flags.join(' or ')} parameter`)
+  throw new CliError(`Must specify the ${flags.join(' or ')} parameter`)
 }
 
 export function readCommand<One>(kind: RecordKind<One>): Command {
@@ -55,7 +59,7 @@ export function readCommand<One>(kind: RecordKind<One>): Command {
     examples: [example(kind)],
     flags: whichFlags(kind),
     trouble: `Error reading ${kind.noun}`,
-    find: async ({ flags, api }) => api.get<One>(await pathOf(kind, api, flags as Which)),
+    find: async ({ flags, api }) => api.get<One>(await pathOf(kind, api, flags as RecordRef)),
     text: kind.text,
   })
 }
@@ -82,7 +86,7 @@ export function deleteCommand(kind: RecordKind<never>): Command {
     trouble: `Error deleting ${noun}`,
     async run({ flags, args, api, world }) {
       expectNoArguments({ args })
-      const found = await pathOf(kind, api, flags as Which)
+      const found = await pathOf(kind, api, flags as RecordRef)
       // Those with an id can be read by their name, but not deleted.
       const isName = byName === '/name/' && found.startsWith(`${path}/name/`)
       const place = isName ? `${path}/${(await api.get<{ readonly ID: string }>(found)).ID}` : found

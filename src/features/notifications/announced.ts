@@ -5,9 +5,9 @@
 import { isWhole, type Announced, type Failure } from './records.ts'
 
 /** `up` means that an instance is healthy. */
-export type Told = 'gone' | 'down' | 'flapping' | 'up'
+export type AnnouncedHealth = 'gone' | 'down' | 'flapping' | 'up'
 
-export function toldBy(row: Failure | undefined): Told {
+export function toldBy(row: Failure | undefined): AnnouncedHealth {
   if (!row) return 'up'
   if (isWhole(row, 'flapping')) return 'flapping'
   // Below format level 5, rows have no health.
@@ -17,7 +17,7 @@ export function toldBy(row: Failure | undefined): Told {
   return state === 'gone' ? 'gone' : 'down'
 }
 
-export const isOutage = (told: Told): boolean => told === 'down' || told === 'gone'
+export const isOutage = (told: AnnouncedHealth): boolean => told === 'down' || told === 'gone'
 
 type Stamped = Failure & Pick<Announced, 'modifyIndex'>
 
@@ -31,5 +31,5 @@ export function newestOf<Row extends Stamped>(rows: readonly Row[]): Row | undef
 }
 
 /** A warning wakes nobody, so it does not announce the outage that it mentions. */
-export const alarmOf = (rows: readonly Stamped[]): Told =>
+export const alarmOf = (rows: readonly Stamped[]): AnnouncedHealth =>
   toldBy(newestOf(rows.filter((row) => row.status === 'critical' || !isOutage(toldBy(row)))))

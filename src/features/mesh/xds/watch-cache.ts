@@ -48,7 +48,7 @@ class RunningWatch {
   }
 }
 
-export class KeptWatches {
+export class WatchCache {
   readonly #parts: Parts
   /** One for each proxy. Only a registered one has a state, so the registrations of the agent limit their number. */
   readonly #kept = new Map<string, { readonly running: RunningWatch; readonly stopTimer: Stop }>()

@@ -3,7 +3,7 @@ import { formatAddress, type Address } from '../../base/net/address.ts'
 import type { SocketRights } from './socket-file.ts'
 
 /** An address, or a Unix domain socket for local clients. `port` 0: any free one. */
-export type Place = Address | { readonly file: string; readonly rights: SocketRights }
+export type ListenAddress = Address | { readonly file: string; readonly rights: SocketRights }
 
 const listenProblems: Readonly<Record<string, string>> = {
   EADDRINUSE: 'another program uses it; stop that program, or choose another port with -http-port',
@@ -19,7 +19,7 @@ const fileProblems: Readonly<Record<string, string>> = {
 }
 
 export function cannotListen(
-  place: Place,
+  place: ListenAddress,
   isTls: boolean,
   { code = '', message }: NodeJS.ErrnoException,
 ): string {

@@ -14,7 +14,7 @@ const sweepEveryMs = 2_500
 const waitsForChange = /(^|&)index=[1-9]/
 const lastContactHeader = 'X-Consul-Lastcontact'
 
-interface Kept extends Grant {
+interface CachedAnswer extends Grant {
   readonly slot: number
   reply: ApiReply
   isUsed: boolean
@@ -26,9 +26,9 @@ interface KeptParts {
   readonly memory: Pick<SharedMemory, 'holds' | 'lastContactMs'>
 }
 
-export class KeptAnswers {
+export class ThreadCache {
   readonly #parts: KeptParts
-  readonly #byKey = new Map<string, Kept>()
+  readonly #byKey = new Map<string, CachedAnswer>()
   /** One of several equal requests asks for the lease. */
   readonly #requested = new Set<string>()
   readonly #freeSlots = Array.from({ length: slotCount }, (_, slot) => slot)
@@ -67,7 +67,7 @@ export class KeptAnswers {
     return Promise.resolve(kept.reply)
   }
 
-  #valid(key: string): Kept | undefined {
+  #valid(key: string): CachedAnswer | undefined {
     const kept = this.#byKey.get(key)
     if (!kept || !this.#parts.memory.holds(kept.slot)) return undefined
     return kept.expiresAtMs === undefined || Date.now() < kept.expiresAtMs ? kept : undefined

@@ -40,7 +40,7 @@ const stateAgeMsMax = 5_000
 const resultsMax = 256
 const outputLengthMax = 262_144
 
-export class LeaderLine {
+export class LeaderClient {
   readonly #parts: LineParts
   readonly #stopping = new Cancellation()
   /** By the key of the check, so only the newest result of each waits. */

@@ -2,7 +2,7 @@
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { runCommandLine } from '../../src/cli/run.ts'
-import type { World } from '../../src/cli/world.ts'
+import type { CliEnvironment } from '../../src/cli/environment.ts'
 
 export interface Outcome {
   readonly code: number
@@ -10,10 +10,13 @@ export interface Outcome {
   readonly stderr: string
 }
 
-export async function runWith(argv: readonly string[], changes: Partial<World> = {}): Promise<Outcome> {
+export async function runWith(
+  argv: readonly string[],
+  changes: Partial<CliEnvironment> = {},
+): Promise<Outcome> {
   const printed: Buffer[] = []
   let stderr = ''
-  const world: World = {
+  const world: CliEnvironment = {
     program: 'proconsul',
     environment: {},
     print: (data) => void printed.push(Buffer.from(data as Uint8Array)),

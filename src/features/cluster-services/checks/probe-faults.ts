@@ -4,7 +4,7 @@ import type { Condition } from '../../../base/condition.ts'
 import type { Meter, Metrics } from '../../../base/metrics.ts'
 
 /** `discarded` happens at every election, so it is only counted. */
-export type Doubt = 'discarded' | 'keeps pausing' | 'too many open'
+export type ProbeFault = 'discarded' | 'keeps pausing' | 'too many open'
 
 const shownMs = 5 * 60_000
 
@@ -16,7 +16,7 @@ const messages = {
     'this server skips probes of cluster services, because too many wait for their targets; shorten their Timeout, or add servers',
 } as const
 
-export class Doubts {
+export class ProbeFaults {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #discarded: Meter
   readonly #lastMs = new Map<keyof typeof messages, number>()
@@ -26,7 +26,7 @@ export class Doubts {
     this.#discarded = metrics.meter('cluster_services.discarded_probes')
   }
 
-  note(doubt: Doubt): void {
+  note(doubt: ProbeFault): void {
     if (doubt !== 'keeps pausing') this.#discarded.add(1)
     if (doubt !== 'discarded') this.#lastMs.set(doubt, this.#clock.nowMs())
   }

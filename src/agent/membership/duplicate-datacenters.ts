@@ -15,7 +15,7 @@ export interface Cluster {
   readonly servers: readonly ServerMember[]
 }
 
-interface NamesakeParts {
+interface DuplicateDatacentersParts {
   /** The WAN pool. */
   readonly pool: GossipPool
   readonly clock: Clock
@@ -36,9 +36,9 @@ const settledMs = 10_000
 /** One tag for each datacenter name that two clusters have: `asks:west` is `2:` and the ID of the cluster. */
 const tagPrefix = 'asks:'
 
-export class Namesakes {
+export class DuplicateDatacenters {
   readonly #here: string
-  readonly #parts: NamesakeParts
+  readonly #parts: DuplicateDatacentersParts
   readonly #settledAtMs: number
   /** By datacenter: the cluster that responded last. */
   readonly #choices = new Map<string, Choice>()
@@ -46,7 +46,7 @@ export class Namesakes {
   readonly #warned = new Map<string, string>()
   #servers: ServersByDatacenter = new Map()
 
-  constructor(here: string, parts: NamesakeParts) {
+  constructor(here: string, parts: DuplicateDatacentersParts) {
     this.#here = here
     this.#parts = parts
     this.#settledAtMs = parts.clock.nowMs() + settledMs

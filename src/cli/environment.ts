@@ -2,7 +2,7 @@ import type { StartAgent } from '../boot.ts'
 import type { Program, RunningProgram } from './program.ts'
 
 /** Everything that commands use outside themselves, except the agent that they send requests to. */
-export interface World {
+export interface CliEnvironment {
   /** The program name as typed: `proconsul` or `consul`. */
   readonly program: string
   readonly environment: Readonly<Record<string, string | undefined>>
@@ -31,7 +31,7 @@ export interface World {
  */
 export interface Recovery {
   /** `datacenter`: undefined accepts any. */
-  read(dataDir: string, datacenter: string | undefined): Promise<Remains>
+  read(dataDir: string, datacenter: string | undefined): Promise<RaftData>
   /** Sets the Raft group for the next start of this directory's agent. */
   write(dataDir: string, servers: readonly Voter[]): Promise<void>
 }
@@ -43,7 +43,7 @@ export interface Voter {
 }
 
 /** The remaining data of a server: the end of its log, and the members of its Raft group. */
-export interface Remains {
+export interface RaftData {
   readonly dataDir: string
   readonly id: string
   readonly lastIndex: number

@@ -5,14 +5,14 @@ import { defaultPolicyHeader } from '../../../../src/features/mesh/intentions/in
 import { untilTurn } from '../../../../src/features/mesh/watch/derive.ts'
 import { createMeshWatch } from '../../../../src/features/mesh/watch/mesh-watch.ts'
 import type { ProxyState } from '../../../../src/features/mesh/watch/proxy-state.ts'
-import { keptMs, KeptWatches } from '../../../../src/features/mesh/xds/kept-watches.ts'
+import { keptMs, WatchCache } from '../../../../src/features/mesh/xds/watch-cache.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
 import { chainJson, FakeAgent, rowJson, trustDomain } from '../watch/fake-agent.ts'
 
 const [leafPath, registrationPath] = ['/v1/agent/connect/ca/leaf/web', '/v1/agent/service/proxy']
 let agent: FakeAgent
 let clock: ManualClock
-let kept: KeptWatches
+let kept: WatchCache
 let rights: Map<string | undefined, string>
 
 function setIntentions(...sources: readonly string[]): void {
@@ -53,7 +53,7 @@ beforeEach(() => {
     ['other', 'all'],
   ])
   const watch = createMeshWatch({ handler: agent.handler, log: silentLogger, clock })
-  kept = new KeptWatches({ watch, clock, rightsOf: async (token) => rights.get(token) })
+  kept = new WatchCache({ watch, clock, rightsOf: async (token) => rights.get(token) })
   agent.set('/v1/agent/connect/ca/roots', { TrustDomain: trustDomain, Roots: [{ ID: 'a' }] })
   for (const entry of ['mesh/mesh', 'proxy-defaults/global'])
     agent.set(`/v1/config/${entry}`, '', { status: 404 })

@@ -32,7 +32,7 @@ interface Draft<Row> extends Rows<Row> {
 const rowsAtOnce = 1_000
 
 /** A long list that is built once, in steps. After that, only the slots that have changed are looked at. */
-export class KeptList<Row> {
+export class CachedList<Row> {
   readonly #source: ListSource<Row>
   readonly #progress: Progress
   #kept: Rows<Row> | undefined
