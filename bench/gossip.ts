@@ -22,7 +22,7 @@ const kills = Number(option('kills', '3'))
 const settleSeconds = Number(option('settle', '30'))
 const restSeconds = Number(option('rest', '30'))
 /** Starting a hundred agents on two cores takes a while. */
-const patienceMs = 600_000
+const timeoutMs = 600_000
 const [aliveStatus, failedStatus] = [1, 4]
 
 interface Measured {
@@ -90,7 +90,7 @@ async function untilAll(agents: readonly Agent[], look: (agent: Agent) => Promis
     // An agent that is starting does not respond yet.
     const seen = await Promise.all(waiting.map((agent) => look(agent).catch(() => false)))
     waiting = waiting.filter((_, at) => !seen[at])
-    if (performance.now() - startMs > patienceMs)
+    if (performance.now() - startMs > timeoutMs)
       throw new Error(`${waiting.length} agents did not see the change`)
   }
   return (performance.now() - startMs) / 1_000

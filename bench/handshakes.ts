@@ -4,7 +4,7 @@ import { connect, createSecureContext } from 'node:tls'
 import type { Load, LoadRequest } from './load.ts'
 import { median } from './median.ts'
 
-const patienceMs = 10_000
+const timeoutMs = 10_000
 
 export async function handshakes({ url, connections, seconds }: LoadRequest): Promise<Load> {
   const { hostname: host, port, pathname, search } = new URL(url)
@@ -12,7 +12,7 @@ export async function handshakes({ url, connections, seconds }: LoadRequest): Pr
   const tls = { secureContext: createSecureContext({ ecdhCurve: 'X25519' }), rejectUnauthorized: false }
   const ask = (): Promise<string> => {
     const socket = connect({ host, port: Number(port), ...tls })
-    socket.setNoDelay().setTimeout(patienceMs, () => socket.destroy(new Error('no answer')))
+    socket.setNoDelay().setTimeout(timeoutMs, () => socket.destroy(new Error('no answer')))
     socket.write(`GET ${pathname}${search} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`)
     return text(socket)
   }

@@ -18,7 +18,7 @@ const seconds = Number(given?.slice('--seconds='.length) ?? 10)
 const port = 8301
 const everyMs = 50
 /** Other members suspect a failure after this time. */
-const patienceMs = 500
+const timeoutMs = 500
 const loads = scenarios.filter(({ at, tls }) => at === 'leader' && !tls)
 
 /** All response times in milliseconds, sorted. Missing responses are infinite. */
@@ -42,14 +42,14 @@ async function ping(host: string, until: Promise<unknown>): Promise<number[]> {
     await sleep(everyMs)
   }
   await over
-  await sleep(2 * patienceMs)
+  await sleep(2 * timeoutMs)
   socket.close()
   return sentAtMs.map((_, seqNo) => tookMs[seqNo] ?? Infinity).toSorted((a, b) => a - b)
 }
 
 function print(what: string, tookMs: readonly number[]): void {
   const at = (share: number): string => `${tookMs[Math.floor(share * (tookMs.length - 1))]?.toFixed(1)} ms`
-  const late = tookMs.filter((ms) => ms > patienceMs).length
+  const late = tookMs.filter((ms) => ms > timeoutMs).length
   console.log(`| ${[what, at(0.5), at(0.99), at(1), `${late} of ${tookMs.length}`].join(' | ')} |`)
 }
 

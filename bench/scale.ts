@@ -30,7 +30,7 @@ const nodesAtOnce = Math.max(1, Math.floor(128 / (1 + 2 * instances)))
 const product = steadyProduct(process.argv.slice(2).find((argument) => !argument.startsWith('--')))
 const cluster = new BenchCluster(product, 47)
 /** For a transaction, on a busy machine. */
-const patienceMs = 600_000
+const timeoutMs = 600_000
 
 function operationsFor(node: number): object[] {
   const Node = `node-${node}`
@@ -62,7 +62,7 @@ async function fill({ api }: BenchAgent): Promise<void> {
           if (reply.status === 200) return true
           throw new Error(reply.body.toString().slice(0, 300))
         },
-        patienceMs,
+        timeoutMs,
       )
     }
   }

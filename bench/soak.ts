@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
 import { keptMemory, withMemoryProbe } from '../test/support/agent-memory.ts'
-import { eventually, patienceMs } from '../test/support/eventually.ts'
+import { eventually, timeoutMs } from '../test/support/eventually.ts'
 import { Receiver } from '../test/support/receiver.ts'
 import { bundleWith } from './bundles.ts'
 import type { BenchAgent } from './clusters.ts'
@@ -93,7 +93,7 @@ async function attempt(operation: string, work: () => Promise<unknown>): Promise
 
 /** Repeats each step until it works, since what is left behind would look like a leak. */
 async function remove({ removals }: Deployment): Promise<void> {
-  const untilMs = nowMs() + patienceMs
+  const untilMs = nowMs() + timeoutMs
   for (const removal of removals)
     while (!load.isOver && !(await attempt('step of a removal', removal)) && nowMs() < untilMs)
       await sleep(3_000)

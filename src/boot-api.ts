@@ -62,18 +62,18 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   const { config, tools, routes, role, tokens } = parts
   const { servers } = parts.network
   const fromPrograms = parts.used.map((feature) => feature.fromPrograms)
-  const entrances = agentLayers(
+  const entryPoints = agentLayers(
     { config, tools, servers, tokens, fromPrograms, agentApi: agentApi(parts) },
     role.handler,
   )
   const reloads = new Listeners()
-  await serveHttp(entrances.http, { ...parts, leases: leaseSource(parts, reloads) }, shutdown)
+  await serveHttp(entryPoints.http, { ...parts, leases: leaseSource(parts, reloads) }, shutdown)
 
-  const watches = new WatchRunner({ ...tools, api: routes.classified(entrances.watches) })
+  const watches = new WatchRunner({ ...tools, api: routes.classified(entryPoints.watches) })
   watches.set(config.watches)
   shutdown.push(() => watches.set([]))
 
-  const handler = routes.classified(entrances.dns)
+  const handler = routes.classified(entryPoints.dns)
   const access = role.control && { callers: role.control.callers, secret: () => tokens?.get('dns') ?? '' }
   const declaredNames = features.flatMap(({ dnsNames }) => dnsNames ?? [])
   const dnsParts = { ...tools, registry: role.registry, handler, declaredNames, access }
@@ -89,7 +89,7 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
     const { certificate, key } = parts.network.autoEncrypt?.current ?? {}
     return certificate === undefined ? undefined : { certificate, key }
   }
-  const api = routes.classified(entrances.watches)
+  const api = routes.classified(entryPoints.watches)
   const { xdsObserver } = parts
   const serving = { api, tokens, callers: role.control?.callers, issuedCertificate, xdsObserver }
   for (const feature of parts.used) if (feature.serve) shutdown.push(await feature.serve(serving))

@@ -64,7 +64,7 @@ async function openApi(
   const used = [...(acl ? [acl] : []), consumers, ...declared, notifications]
   const handlers = used.flatMap((feature) => feature.handlers ?? [])
   const names = new StateDirectory(registry.state, clock)
-  const residentAt = (address: string) => names.addressOwner(address).run().value
+  const addressOwnerAt = (address: string) => names.addressOwner(address).run().value
   const { defaultPolicy } = config.acl
   return {
     control,
@@ -81,7 +81,7 @@ async function openApi(
         random,
         log,
         metrics,
-        residentAt,
+        addressOwnerAt,
         routes,
         access: control,
         features: handlers,

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { eventually, patienceMs, statusError } from './support/eventually.ts'
+import { eventually, timeoutMs, statusError } from './support/eventually.ts'
 
 vi.mock('node:timers/promises', () => ({ setTimeout: async (ms: number) => void vi.advanceTimersByTime(ms) }))
 beforeEach(() => void vi.useFakeTimers())
@@ -27,8 +27,8 @@ test.each([
   statusError(500, 'No cluster leader'),
   new TypeError('fetch failed', { cause: new Error('refused') }),
 ])('%s counts as "not yet" until the limit', async (error) => {
-  expect(await outcomeOf(error, patienceMs - 1_000)).toMatchObject({ outcome: 'seen' })
+  expect(await outcomeOf(error, timeoutMs - 1_000)).toMatchObject({ outcome: 'seen' })
   expect(await outcomeOf(error)).toMatchObject({
-    outcome: `Error: not seen within ${patienceMs} ms: it works; last: ${String(error)}`,
+    outcome: `Error: not seen within ${timeoutMs} ms: it works; last: ${String(error)}`,
   })
 })

@@ -4,7 +4,7 @@ import type { BenchAgent } from '../clusters.ts'
 import { httpsPort } from './cluster.ts'
 
 /** The soak does not measure speed, and the machine may be busy. */
-export const patienceMs = 60_000
+export const timeoutMs = 60_000
 
 export class AgentError extends Error {
   readonly agent: BenchAgent
@@ -20,9 +20,9 @@ export async function using<T>(agent: BenchAgent, work: (signal: AbortSignal) =>
   const deadline = new AbortController()
   const late = Promise.withResolvers<never>()
   const timer = setTimeout(() => {
-    late.reject(new Error(`no answer within ${patienceMs / 1_000} s`))
+    late.reject(new Error(`no answer within ${timeoutMs / 1_000} s`))
     deadline.abort()
-  }, patienceMs)
+  }, timeoutMs)
   try {
     return await Promise.race([late.promise, work(deadline.signal)])
   } catch (error) {

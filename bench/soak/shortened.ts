@@ -14,7 +14,7 @@ export const shortenedSettings: readonly string[] = [
 
 export const shortenedConstants: readonly Constant[] = [
   ['server/leader/reaper.ts', 'keepMs', 2 * minute],
-  ['server/raft-group/timeline.ts', 'keptMs', 5 * minute],
+  ['server/raft-group/timeline.ts', 'retentionMs', 5 * minute],
   ['raft/driver/core-start.ts', 'memoryEntriesMax', 1_024],
   ['raft/driver/core-start.ts', 'everyBytesMin', 1_024 * KiB],
   ['api/registry-api.ts', 'answerBytesMax', 512 * KiB],

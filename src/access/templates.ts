@@ -88,7 +88,7 @@ export function isIdentityName(name: string): boolean {
 }
 
 /** Why the variables do not fit the template; undefined if they do. */
-export function unfitVariables(template: PolicyTemplate, name: string): string | undefined {
+export function invalidVariables(template: PolicyTemplate, name: string): string | undefined {
   if (template.schema === '') return undefined
   if (name === '') return `${template.name} needs the variable Name`
   const isIdentity = template.name === 'builtin/service' || template.name === 'builtin/node'

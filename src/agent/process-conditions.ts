@@ -1,6 +1,6 @@
 /** What this process lacks at the moment: file descriptors, or a disk that takes its writes. */
 import { descriptors, shortageText } from '../base/files/descriptors.ts'
-import { logTroubles } from '../base/files/line-writer.ts'
+import { logFailures } from '../base/files/line-writer.ts'
 import { fileWrites, type WriteFailure } from '../base/files/write-queue.ts'
 import type { Condition } from '../base/condition.ts'
 
@@ -18,13 +18,13 @@ export function conditions(): readonly Condition[] {
     const message = `${shortageText(shortage.limit)}; refused since the start: ${shortage.refused}`
     found.push({ code: 'connections-refused', message })
   }
-  const writes = fileWrites.trouble()
+  const writes = fileWrites.lastFailure()
   if (writes) {
     const problem = `cannot write ${writes.path}: ${writes.reason}`
     const effect = 'changes of local services, keys and tokens are not saved until it can'
     found.push({ code: `files-${writes.kind}`, message: `${problem}; ${effect}; ${remedies[writes.kind]}` })
   }
-  const logs = logTroubles().map(({ name, reason }) => `cannot write ${name}: ${reason}`)
+  const logs = logFailures().map(({ name, reason }) => `cannot write ${name}: ${reason}`)
   if (logs.length > 0) {
     found.push({ code: 'log-incomplete', message: `${logs.join('; ')}; lines may be lost; check the disk` })
   }

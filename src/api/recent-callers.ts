@@ -2,7 +2,7 @@ import type { Caller, Callers } from '../ports/access.ts'
 import type { Clock } from '../base/clock.ts'
 
 /** Short, because tokens can expire at any time. */
-const keptMs = 100
+const retentionMs = 100
 const keptMax = 4_096
 
 interface CallerCacheContext {
@@ -23,7 +23,7 @@ export function recentCallers(callers: Callers, { clock, applied }: CallerCacheC
       if (index !== basis || nowMs >= untilMs || known.size >= keptMax) {
         known.clear()
         basis = index
-        untilMs = nowMs + keptMs
+        untilMs = nowMs + retentionMs
       }
       const recent = known.get(secret)
       if (recent) return recent

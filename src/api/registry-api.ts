@@ -20,7 +20,7 @@ export interface RegistryApiParts extends DispatchParts {
   readonly clock: Clock
   readonly random: Random
   readonly metrics: Metrics
-  readonly residentAt: RegistryContext['residentAt']
+  readonly addressOwnerAt: RegistryContext['addressOwnerAt']
   /** The handlers of the features that run on this server. */
   readonly features?: readonly Handlers<RegistryContext>[]
   /** Only counts while access control is enabled. */
@@ -30,7 +30,7 @@ export interface RegistryApiParts extends DispatchParts {
 }
 
 export function createRegistryApi(parts: RegistryApiParts, settings: ApiConfig): ClassifiedHandler {
-  const { registry, clock, random, log, metrics, residentAt, routes, access, features = [] } = parts
+  const { registry, clock, random, log, metrics, addressOwnerAt, routes, access, features = [] } = parts
   const { answerBytesMax = 64 * 1_048_576, defaultPolicy } = parts
   const context: RegistryContext = {
     registry,
@@ -46,7 +46,7 @@ export function createRegistryApi(parts: RegistryApiParts, settings: ApiConfig):
     }),
     copiedReads: (target, rights) => copied(target, rights),
     settings,
-    residentAt,
+    addressOwnerAt,
     defaultPolicy: (access && defaultPolicy) ?? 'allow',
   }
   const { answers, blocking } = context

@@ -22,12 +22,12 @@ export function elsewhere({ route, scope, body }: ClassifiedRequest, here: strin
   }
 }
 
-/** Agents register all the time, nearly always in the datacenter `usual`, so this case must be fast. */
-function namedInBody(body: Buffer, usual: string): string | undefined {
+/** Agents register all the time, nearly always in the datacenter `local`, so this case must be fast. */
+function namedInBody(body: Buffer, local: string): string | undefined {
   // Metadata may also have this name, and comes first.
   const found = body.toString('latin1').match(/"datacenter"\s*:\s*"[^"]+"/gi)
-  const isUsual = (field: string): boolean => field.endsWith(`"${usual}"`)
-  return found && !found.every(isUsual) ? decodeBody(body, readDatacenter).Datacenter : undefined
+  const isLocal = (field: string): boolean => field.endsWith(`"${local}"`)
+  return found && !found.every(isLocal) ? decodeBody(body, readDatacenter).Datacenter : undefined
 }
 
 /** Has the primary datacenter answer a request for records that all datacenters share. */

@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import { Stanza, type Identity, type Recipient } from 'age-encryption'
 
 /** scrypt takes this power of two as its cost. */
-const usualCost = 16
+const defaultCost = 16
 const costMax = 20
 const tagBytes = 16
 const cipher = 'chacha20-poly1305'
@@ -26,10 +26,10 @@ export function passphraseRecipient(passphrase: string): Recipient {
   return {
     async wrapFileKey(fileKey) {
       const salt = randomBytes(16)
-      const key = await keyFrom(passphrase, salt, usualCost)
+      const key = await keyFrom(passphrase, salt, defaultCost)
       const seal = createCipheriv(cipher, key, nonce, { authTagLength: tagBytes })
       const body = Buffer.concat([seal.update(fileKey), seal.final(), seal.getAuthTag()])
-      return [new Stanza(['scrypt', salt.toString('base64').replaceAll('=', ''), String(usualCost)], body)]
+      return [new Stanza(['scrypt', salt.toString('base64').replaceAll('=', ''), String(defaultCost)], body)]
     },
   }
 }

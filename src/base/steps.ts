@@ -81,7 +81,7 @@ const jobsMax = 3
  * For work that takes memory in proportion to the state until it ends. Each owner runs one job at a time, and owners take
  * turns, so the many jobs of one do not hold up the others. A job must not wait for another job of the same queue.
  */
-export function fewAtATime(): <T>(owner: string, job: () => Promise<T>) => Promise<T> {
+export function fairSemaphore(): <T>(owner: string, job: () => Promise<T>) => Promise<T> {
   const lastOf = processLocal(() => new Map<string, Promise<void>>())
   const jobs = processLocal(() => ({ running: 0, ready: [] as (() => void)[] }))
   const run = async <T>(job: () => Promise<T>): Promise<T> => {

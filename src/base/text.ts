@@ -41,7 +41,7 @@ export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown
   } catch {
-    const at = mistakeIn(text)
+    const at = errorIn(text)
     const escape = unknownEscapeIn(text, at)
     if (escape !== undefined)
       throw new SyntaxError(
@@ -67,7 +67,7 @@ function unknownEscapeIn(text: string, at: number): number | undefined {
 }
 
 /** Returns the position at which the text stops being valid JSON. */
-function mistakeIn(text: string): number {
+function errorIn(text: string): number {
   let at = 0
   const take = (pattern: RegExp): boolean => {
     for (const each of [blank, pattern]) {

@@ -58,24 +58,30 @@ export interface ApiCall {
 interface AgentApiOptions {
   readonly flags: FlagValues<typeof reachFlags & Pick<typeof clusterFlags, 'datacenter'> & typeof idleFlags>
   readonly environment: Readonly<Record<string, string | undefined>>
-  readonly trouble: string
+  readonly errorPrefix: string
   /** No token is sent. */
   readonly isAnonymous?: boolean
   /** What to do if there is no agent. */
   readonly remedy?: string
 }
 
-const usualRemedy =
+const defaultRemedy =
   "start one with 'proconsul agent', or set the address of another with -http-addr or CONSUL_HTTP_ADDR"
 
 export class AgentApi {
   readonly #client: ApiClient
-  readonly #trouble: string
+  readonly #errorPrefix: string
   readonly #remedy: string
   readonly #scope: Query
 
-  constructor({ flags, environment, trouble, isAnonymous = false, remedy = usualRemedy }: AgentApiOptions) {
-    this.#trouble = trouble
+  constructor({
+    flags,
+    environment,
+    errorPrefix,
+    isAnonymous = false,
+    remedy = defaultRemedy,
+  }: AgentApiOptions) {
+    this.#errorPrefix = errorPrefix
     this.#remedy = remedy
     this.#scope = {
       dc: flags.datacenter,
@@ -128,7 +134,7 @@ export class AgentApi {
       return parseExact(body.toString()) as T
     } catch (error) {
       const reason = `the program at ${this.#client.address} is not an agent: ${(error as Error).message}`
-      throw new CliError(`${this.#trouble}: ${reason}`)
+      throw new CliError(`${this.#errorPrefix}: ${reason}`)
     }
   }
 
@@ -186,7 +192,7 @@ export class AgentApi {
   #expectDone({ status, headers }: Pick<ApiResponse, 'status' | 'headers'>, body: Buffer): void {
     if (status === 200) return
     const said = body.toString().trim()
-    const sentence = `${this.#trouble}: Unexpected response code: ${status}${said && ` (${said})`}${remedyForOlder(said)}${remedyForRedirect(headers.location)}`
+    const sentence = `${this.#errorPrefix}: Unexpected response code: ${status}${said && ` (${said})`}${remedyForOlder(said)}${remedyForRedirect(headers.location)}`
     const Kind = status >= 500 || status === 429 ? TransientCliError : CliError
     throw new Kind(sentence, 1, headers['x-proconsul-error']?.toString())
   }
@@ -197,11 +203,11 @@ export class AgentApi {
     const tlsProblem = explainTls(reason)
     if (tlsProblem) {
       const Kind = tlsProblem.mayPass ? TransientCliError : CliError
-      return new Kind(`${this.#trouble}: ${where}${tlsProblem.sentence}`)
+      return new Kind(`${this.#errorPrefix}: ${where}${tlsProblem.sentence}`)
     }
     const message = error.message.replace(/connect ECONNREFUSED .*/, 'connection refused')
-    if (!isFailure(error, 'client.unreachable')) return new CliError(`${this.#trouble}: ${message}`)
-    return new TransientCliError(`${this.#trouble}: ${message}; ${this.#remedy}`)
+    if (!isFailure(error, 'client.unreachable')) return new CliError(`${this.#errorPrefix}: ${message}`)
+    return new TransientCliError(`${this.#errorPrefix}: ${message}; ${this.#remedy}`)
   }
 }
 
@@ -234,8 +240,8 @@ export function tokenOf(
 ) {
   if (file) return readToken(file)
   if (token) return token
-  const { CONSUL_HTTP_TOKEN_FILE: usualFile, CONSUL_HTTP_TOKEN: usual } = environment
-  return usualFile ? readToken(usualFile) : usual
+  const { CONSUL_HTTP_TOKEN_FILE: defaultFile, CONSUL_HTTP_TOKEN: usual } = environment
+  return defaultFile ? readToken(defaultFile) : usual
 }
 
 function readToken(file: string): string {

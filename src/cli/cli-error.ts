@@ -16,6 +16,6 @@ export class CliError extends Error {
 export class TransientCliError extends CliError {}
 
 /** The one to show after several agents were asked: if any may pass, trying again makes sense. */
-export function mainReason(problems: readonly unknown[]): unknown {
+export function primaryError(problems: readonly unknown[]): unknown {
   return problems.find((each) => each instanceof TransientCliError) ?? problems[0]
 }

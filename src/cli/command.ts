@@ -17,20 +17,20 @@ export interface Help {
 export interface Command {
   readonly help: Help
   /** Resolves with the exit code, or with `help` to print the help instead. */
-  run(argv: readonly string[], world: CliEnvironment): Promise<number | 'help'>
+  run(argv: readonly string[], cli: CliEnvironment): Promise<number | 'help'>
 }
 
 export interface Call<F extends FlagTable> {
   readonly flags: FlagValues<F>
   readonly args: readonly string[]
   readonly api: AgentApi
-  readonly world: CliEnvironment
+  readonly cli: CliEnvironment
 }
 
 export interface AgentCommand<F extends FlagTable> extends Omit<Help, 'flags'> {
   readonly flags: F
   /** Begins the error message when the agent does not respond or rejects the request. */
-  readonly trouble: string
+  readonly errorPrefix: string
   /** No token is sent, whatever flags and environment say. */
   readonly isAnonymous?: true
   /** Resolves with the exit code, 0 by default. Throws a `CliError` to end with an error message. */
@@ -39,18 +39,18 @@ export interface AgentCommand<F extends FlagTable> extends Omit<Help, 'flags'> {
 
 /** A command that sends requests to a running agent. */
 export function agentCommand<F extends FlagTable>(definition: AgentCommand<F>): Command {
-  const { purpose, usage, examples, flags, trouble, isAnonymous = false } = definition
+  const { purpose, usage, examples, flags, errorPrefix, isAnonymous = false } = definition
   const ownFlags = Object.keys(flags).length > 0 ? { 'Flags of this command': flags } : {}
   return {
     help: { purpose, usage, examples, flags: { ...ownFlags, 'Flags for reaching an agent': reachFlags } },
-    async run(argv, world) {
+    async run(argv, cli) {
       const parsed = parseFlags(argv, { ...flags, ...reachFlags, ...idleFlags })
       if (parsed.help) return 'help'
       if (parsed.problems.length > 0) throw new CliError(parsed.problems.join('\n'))
-      const { environment } = world
-      const api = new AgentApi({ flags: parsed.values, environment, trouble, isAnonymous })
+      const { environment } = cli
+      const api = new AgentApi({ flags: parsed.values, environment, errorPrefix, isAnonymous })
       return (
-        (await definition.run({ flags: parsed.values as FlagValues<F>, args: parsed.rest, api, world })) ?? 0
+        (await definition.run({ flags: parsed.values as FlagValues<F>, args: parsed.rest, api, cli })) ?? 0
       )
     },
   }

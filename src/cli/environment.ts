@@ -9,7 +9,7 @@ export interface CliEnvironment {
   /** Writes data to stdout, unmodified. */
   print(data: string | Uint8Array): void
   /** Writes a line to stderr. */
-  complain(line: string): void
+  printError(line: string): void
   /** Reads standard input to its end. */
   readInput(): Promise<Buffer>
   /** Calls `take` with each line of standard input, as soon as it is complete. */

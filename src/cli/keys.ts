@@ -9,8 +9,8 @@ export async function findKeys(api: AgentApi, key: string, query: Query): Promis
   const call = { query, accept: 404 }
   const { status, body } = await api.send('GET', `/v1/kv/${keyPath(key)}`, call)
   if (status !== 404) return body
-  const usual = withoutEmptyParts(key)
-  return usual === key ? undefined : findKeys(api, usual, query)
+  const normalized = withoutEmptyParts(key)
+  return normalized === key ? undefined : findKeys(api, normalized, query)
 }
 
 export const withoutEmptyParts = (key: string): string => key.replaceAll(/\/{2,}/g, '/')

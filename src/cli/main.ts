@@ -29,11 +29,11 @@ const print = outputTo(process.stdout, 'the standard output')
 const printError = outputTo(process.stderr, 'the standard error')
 if (isAgent) process.on('exit', flushLogsSync)
 
-const world: CliEnvironment = {
+const cli: CliEnvironment = {
   program: process.env.PROCONSUL_INVOKED_AS === 'consul' ? 'consul' : 'proconsul',
   environment: process.env,
   print,
-  complain: (line) => printError(`${line}\n`),
+  printError: (line) => printError(`${line}\n`),
   readInput: () => buffer(process.stdin),
   readLines: (take) =>
     void import('node:readline').then(({ createInterface }) =>
@@ -60,12 +60,12 @@ process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
   if (isAgent) return
   // `proconsul kv get -recurse | head` closes the pipe early, which is not an error.
   if (code === 'EPIPE') process.exit(0)
-  world.complain(`Error writing the output: ${message}`)
+  cli.printError(`Error writing the output: ${message}`)
   process.exit(1)
 })
 process.stderr.on('error', () => {}) // There is no other place to report it.
 
-const exitCode = await runCommandLine(process.argv.slice(2), world)
+const exitCode = await runCommandLine(process.argv.slice(2), cli)
 if (isAgent) {
   await flushLogs(flushMsMax)
   process.exit(exitCode)

@@ -44,19 +44,19 @@ const passedSignals = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const
  * Ctrl-C and `kill` always do.
  */
 export async function passSignals(
-  world: Pick<CliEnvironment, 'nextStop' | 'onSignal'>,
+  cli: Pick<CliEnvironment, 'nextStop' | 'onSignal'>,
   running: () => RunningProgram | undefined,
   stop: () => void,
 ): Promise<never> {
   for (const name of passedSignals) {
-    world.onSignal(name, () => {
+    cli.onSignal(name, () => {
       const program = running()
       if (program) program.signal(name)
       else stop()
     })
   }
   for (;;) {
-    const name = await world.nextStop()
+    const name = await cli.nextStop()
     stop()
     running()?.signal(name)
   }

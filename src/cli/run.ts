@@ -7,19 +7,19 @@ import { CliError } from './cli-error.ts'
 import type { CliEnvironment } from './environment.ts'
 
 /** Exit codes are Consul's: 0 done, 1 failed or misused, 2 nothing matched, 127 no such command. */
-export async function runCommandLine(typed: readonly string[], world: CliEnvironment): Promise<number> {
-  const argv = translate(typed, world)
+export async function runCommandLine(typed: readonly string[], cli: CliEnvironment): Promise<number> {
+  const argv = translate(typed, cli)
   const name = findCommand(argv)
-  if (name === undefined) return overview(argv, world)
+  if (name === undefined) return overview(argv, cli)
   try {
     const command = await commandTable[name]?.load()
-    const outcome = await command?.run(argv.slice(name.split(' ').length), world)
+    const outcome = await command?.run(argv.slice(name.split(' ').length), cli)
     if (outcome !== 'help') return outcome ?? 0
-    if (command) world.print(renderHelp(`${world.program} ${name}`, command.help))
+    if (command) cli.print(renderHelp(`${cli.program} ${name}`, command.help))
     return 0
   } catch (error) {
     if (!(error instanceof CliError)) throw error
-    world.complain(error.message)
+    cli.printError(error.message)
     return error.exitCode
   }
 }
@@ -43,21 +43,21 @@ function findCommand(argv: readonly string[]): string | undefined {
 }
 
 /** Prints help for a group of commands or for all, and errors for unknown names. */
-function overview(argv: readonly string[], world: CliEnvironment): number {
+function overview(argv: readonly string[], cli: CliEnvironment): number {
   const names = Object.keys(commandTable)
   const group = argv.slice(0, groupLength(argv, names))
   const below = names.filter((name) => name.startsWith(group.map((word) => `${word} `).join('')))
   const rows = below.map((name) => [`    ${name}`, commandTable[name]?.purpose ?? ''])
   const text =
-    `Usage: ${[world.program, ...group].join(' ')} <command> [flags] [arguments]\n\n` +
-    `${columns(rows, 4)}\nHelp for one command: ${world.program} help ${below[0]}`
+    `Usage: ${[cli.program, ...group].join(' ')} <command> [flags] [arguments]\n\n` +
+    `${columns(rows, 4)}\nHelp for one command: ${cli.program} help ${below[0]}`
   const next = argv[group.length]
   if (next !== undefined && /^--?h(elp)?$/.test(next)) {
-    world.print(`${text}\n`)
+    cli.print(`${text}\n`)
     return 0
   }
-  if (next !== undefined) world.complain(`${unknownCommand([...group, next].join(' '), names)}\n`)
-  world.complain(text)
+  if (next !== undefined) cli.printError(`${unknownCommand([...group, next].join(' '), names)}\n`)
+  cli.printError(text)
   return group.length === 0 ? 127 : 1
 }
 

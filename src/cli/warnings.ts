@@ -4,7 +4,7 @@ import { warningsHeader, warningsIn } from '../base/warnings-header.ts'
 import type { CliEnvironment } from './environment.ts'
 
 /** Shows the warnings of a successful write on standard error. */
-export function printWarnings(world: CliEnvironment, { headers }: ApiResponse): void {
+export function printWarnings(cli: CliEnvironment, { headers }: ApiResponse): void {
   for (const warning of warningsIn(headers[warningsHeader.toLowerCase()]))
-    world.complain(`Warning: ${printable(warning)}`)
+    cli.printError(`Warning: ${printable(warning)}`)
 }

@@ -142,7 +142,7 @@ const waitMsMax = setting('max_query_time', {
 export const apiSettings = {
   /** How long blocking queries wait, and how stale answers may be, unless the request says otherwise. */
   queries: {
-    waitMsUsual: setting('default_query_time', {
+    defaultWaitMs: setting('default_query_time', {
       kind: 'duration',
       default: '300s',
       zeroIsDefault: true,

@@ -167,14 +167,14 @@ function httpHandler(given: unknown): WatchHandler {
   }
 }
 
-const timeoutMsUsual = 10_000
+const defaultTimeoutMs = 10_000
 
 function timeoutOf(json: Json): number {
   const timeout = text(json, 'timeout')
-  if (timeout === undefined) return timeoutMsUsual
+  if (timeout === undefined) return defaultTimeoutMs
   const ms = parseDurationMs(timeout)
   if (ms !== undefined && ms > 0) return ms
-  const example = formatDurationMs(timeoutMsUsual)
+  const example = formatDurationMs(defaultTimeoutMs)
   throw new Error(`http_handler_config.timeout: "${timeout}": expected a duration such as ${example}`)
 }
 

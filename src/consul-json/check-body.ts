@@ -125,6 +125,6 @@ function httpAction(body: CheckBody): CheckAction {
   }
 }
 
-function timeoutOf({ Timeout }: CheckBody, usualMs: number): number {
-  return Timeout > 0 ? Timeout : usualMs
+function timeoutOf({ Timeout }: CheckBody, defaultMs: number): number {
+  return Timeout > 0 ? Timeout : defaultMs
 }

@@ -12,7 +12,7 @@ export interface SessionBody extends Omit<SessionData, 'id' | 'node' | 'behavior
   readonly behavior: string
 }
 
-const lockDelayMsUsual = 15_000
+const defaultLockDelayMs = 15_000
 /** Go's limit: 64 bits of nanoseconds. */
 const durationMsMax = 9.2e12
 const serfHealth = ['serfHealth']
@@ -24,7 +24,7 @@ const givenTexts: Reader<readonly string[] | undefined | null> = (value, at) =>
 
 /** Numbers below 1000 are seconds, whatever their unit, because many clients send 5 and mean 5 seconds. */
 const lockDelay: Reader<number> = (value) => {
-  if (value === undefined || value === null) return lockDelayMsUsual
+  if (value === undefined || value === null) return defaultLockDelayMs
   const isNumber = typeof value === 'number' || typeof value === 'bigint'
   const written = typeof value === 'string' || isNumber ? String(value) : JSON.stringify(value)
   const ms = isNumber ? Number(value) / 1e6 : parseDurationMs(written)
@@ -67,7 +67,7 @@ export function readSession(bytes: Buffer): SessionBody {
   return {
     name: body?.Name ?? '',
     node: body?.Node,
-    lockDelayMs: body?.LockDelay ?? lockDelayMsUsual,
+    lockDelayMs: body?.LockDelay ?? defaultLockDelayMs,
     behavior: body?.Behavior ?? '',
     ttl: body?.TTL ?? '',
     serviceChecks: body?.ServiceChecks?.map(({ ID, Namespace }) => ({ id: ID, namespace: Namespace })),
@@ -84,6 +84,6 @@ type Given = readonly string[] | undefined | null
 function checksOf(checks: Given, nodeChecks: Given): Pick<SessionData, 'checks' | 'nodeChecks'> {
   const [old = serfHealth, current = serfHealth] = [checks, nodeChecks]
   if (!old?.length) return { checks: [], nodeChecks: [] }
-  const isUsual = old.length === 1 && old[0] === 'serfHealth'
-  return { checks: isUsual || !current?.length ? [] : old, nodeChecks: current ?? undefined }
+  const isOrdinary = old.length === 1 && old[0] === 'serfHealth'
+  return { checks: isOrdinary || !current?.length ? [] : old, nodeChecks: current ?? undefined }
 }

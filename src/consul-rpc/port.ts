@@ -51,7 +51,7 @@ export class ConsulPort implements OtherProtocol {
   readonly #parts: ConsulPortParts
   readonly #limits: ConsulLimits
   readonly #answers: StoppableAnswers
-  readonly #entrance: ConnectionAcceptor
+  readonly #acceptor: ConnectionAcceptor
   readonly #admitGrpc: (socket: Socket) => void
   readonly #arriving = new MemoryPool('incoming')
   readonly #room: { streams: number }
@@ -74,7 +74,7 @@ export class ConsulPort implements OtherProtocol {
     addUnaryMethods(this.grpc, parts.handler)
     const answer = answerWith(parts.methods, parts.handler, parts.log)
     this.#answers = new StoppableAnswers(parts.issuer ? withCertificates(parts.issuer, answer) : answer)
-    this.#entrance = new ConnectionAcceptor({ ...parts, admit: (socket, type) => this.#admit(socket, type) })
+    this.#acceptor = new ConnectionAcceptor({ ...parts, admit: (socket, type) => this.#admit(socket, type) })
     const injector = this.grpc.createConnectionInjector(plainServer())
     this.#admitGrpc = (socket) => injector.injectConnection(isTlsSocket(socket) ? relay(socket) : socket)
   }
@@ -86,7 +86,7 @@ export class ConsulPort implements OtherProtocol {
   /** `start`: the bytes that have arrived. The socket is paused. */
   take(socket: Socket, start: Buffer): void {
     socket.setKeepAlive(true, keepAliveMs)
-    this.#entrance.take(socket, start)
+    this.#acceptor.take(socket, start)
   }
 
   /** For a server that is about to stop. Resolves when all writes are answered, or after about `graceMs`. */
@@ -107,14 +107,14 @@ export class ConsulPort implements OtherProtocol {
     if (type === types.yamux) this.#serveCalls(socket)
     else if (type === types.snapshot) {
       const refuse = (error: Error): void =>
-        this.#entrance.refuse(socket, `it did not transfer a snapshot: ${error.message}`)
+        this.#acceptor.refuse(socket, `it did not transfer a snapshot: ${error.message}`)
       serveSnapshot(socket, this.#parts.handler).catch(refuse)
     } else if (type === types.grpc) this.#admitGrpc(socket)
-    else this.#entrance.refuse(socket, `it uses a protocol of Consul that is not supported (${type})`)
+    else this.#acceptor.refuse(socket, `it uses a protocol of Consul that is not supported (${type})`)
   }
 
   #serveCalls(socket: Socket): void {
-    const refuse = (reason: string): void => this.#entrance.report(socket, reason)
+    const refuse = (reason: string): void => this.#acceptor.report(socket, reason)
     const peer = { address: peerAddress(socket.remoteAddress, { hasPort: false }), isLegacy: true }
     const answer: Answer = (call, cancellation) => this.#answers.answer({ ...call, peer }, cancellation)
     const parts = { answer, limits: this.#limits, arriving: this.#arriving, turns: this.#turns.calls, refuse }

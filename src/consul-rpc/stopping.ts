@@ -9,7 +9,7 @@ import type { Answer, Outcome } from './calls.ts'
 const elsewhere: Outcome = { error: failure('raft.no-leader').message }
 
 /** Enough time for an agent to receive the error. */
-const partingMs = 250
+const drainMs = 250
 
 export class StoppableAnswers {
   readonly #answer: Answer
@@ -32,7 +32,7 @@ export class StoppableAnswers {
   async stop(graceMs: number): Promise<void> {
     this.#stopping.cancel()
     await Promise.race([Promise.all(this.#pending), delay(graceMs, undefined, { ref: false })])
-    await delay(partingMs)
+    await delay(drainMs)
   }
 
   #unlessStopping(answered: Promise<Outcome>): Promise<Outcome> {

@@ -80,8 +80,8 @@ export class Replica<T> {
   async refresh(): Promise<ApiReply> {
     const before = this.#copy.index
     const reply = await this.#askLeader().catch(replyOf)
-    const isOvertaken = this.#copy.index > Math.max(before, indexIn(reply))
-    if (reply.status !== 200 || isOvertaken) return reply
+    const isSuperseded = this.#copy.index > Math.max(before, indexIn(reply))
+    if (reply.status !== 200 || isSuperseded) return reply
     await this.#take(reply)
     this.#publish()
     return reply

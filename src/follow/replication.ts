@@ -32,7 +32,7 @@ const toleratedMs = 30_000
 export class Replication implements Replicator {
   readonly #parts: ReplicationParts
   readonly #primary: string
-  readonly #copiers: Pick<TableCopier<unknown>, 'run' | 'name' | 'trouble'>[] = []
+  readonly #copiers: Pick<TableCopier<unknown>, 'run' | 'name' | 'lastError'>[] = []
 
   constructor(parts: ReplicationParts, primary: string) {
     this.#parts = parts
@@ -45,7 +45,7 @@ export class Replication implements Replicator {
     const { metrics } = this.#parts.tools
     const gauge = (name: 'status' | 'index', read: () => number): void =>
       metrics.gauge(`leader.replication.${table.name}.${name}`, () => (status.isRunning ? read() : undefined))
-    gauge('status', () => Number(!copier.trouble))
+    gauge('status', () => Number(!copier.lastError))
     gauge('index', () => status.index)
     this.#copiers.push(copier)
     return status
@@ -61,11 +61,11 @@ export class Replication implements Replicator {
 
   conditions(): readonly Condition[] {
     const nowMs = this.#parts.tools.clock.nowMs()
-    const troubles = this.#copiers.flatMap(({ name, trouble }) => (trouble ? { name, ...trouble } : []))
-    const conditions = troubles.flatMap(({ error }): Condition[] =>
+    const errors = this.#copiers.flatMap(({ name, lastError }) => (lastError ? { name, ...lastError } : []))
+    const conditions = errors.flatMap(({ error }): Condition[] =>
       error instanceof NeedsConsent ? [{ code: 'replication-needs-consent', message: error.message }] : [],
     )
-    const stalled = troubles.filter(
+    const stalled = errors.filter(
       ({ error, sinceMs }) => !(error instanceof NeedsConsent) && nowMs - sinceMs >= toleratedMs,
     )
     if (stalled.length === 0) return conditions
@@ -88,7 +88,7 @@ class TableCopier<Row> {
     failure: undefined,
   }
   /** Undefined unless the last round has failed, or has left something out. */
-  trouble: { readonly error: Error; readonly sinceMs: number } | undefined
+  lastError: { readonly error: Error; readonly sinceMs: number } | undefined
   readonly #parts: ReplicationParts
   readonly #table: ReplicatedTable<Row>
 
@@ -105,7 +105,7 @@ class TableCopier<Row> {
     Object.assign(status, { isRunning: true, index: 0 })
     leading.onCancel(() => {
       status.isRunning = false
-      this.trouble = undefined
+      this.lastError = undefined
     })
     const basis = (): string => `${registry.state.restores} ${table.basis?.()}`
     let copied = { basis: '', cluster: undefined as string | undefined, isComplete: true }
@@ -165,8 +165,8 @@ class TableCopier<Row> {
 
   #note(error: Error | undefined): void {
     const { registry, tools } = this.#parts
-    const before = this.trouble
-    this.trouble = error && { error, sinceMs: before?.sinceMs ?? tools.clock.nowMs() }
+    const before = this.lastError
+    this.lastError = error && { error, sinceMs: before?.sinceMs ?? tools.clock.nowMs() }
     const table = this.name
     if (!error)
       return before && tools.log.info('replication from the primary datacenter works again', { table })

@@ -27,17 +27,17 @@ class DecodeError extends Error {}
 export function decodeBody<T>(
   body: Buffer,
   read: Reader<T>,
-  trouble = 'Request decode failed',
+  errorPrefix = 'Request decode failed',
   valuesMax?: number,
 ): T {
   const excess = jsonExcess(body, valuesMax)
-  if (excess === undefined) return decodeTrusted(body, read, trouble)
-  throw failure('api.bad-request', { reason: `${trouble}: ${excess}; send less in one request` })
+  if (excess === undefined) return decodeTrusted(body, read, errorPrefix)
+  throw failure('api.bad-request', { reason: `${errorPrefix}: ${excess}; send less in one request` })
 }
 
 /** The same without limits, for configuration files and stored data, which must stay usable. */
-export function decodeTrusted<T>(body: Buffer, read: Reader<T>, trouble: string): T {
-  return refusing(trouble, () => {
+export function decodeTrusted<T>(body: Buffer, read: Reader<T>, errorPrefix: string): T {
+  return refusing(errorPrefix, () => {
     if (looksLikeUtf16(body)) throw new DecodeError('this is UTF-16 text; send UTF-8')
     const json = body.toString()
     return read(parse(json.startsWith('\uFEFF') ? json.slice(1) : json), '')
@@ -45,12 +45,12 @@ export function decodeTrusted<T>(body: Buffer, read: Reader<T>, trouble: string)
 }
 
 /** Turns the refusal of a reader, or a `SyntaxError`, into `api.bad-request`. */
-export function refusing<T>(trouble: string, read: () => T): T {
+export function refusing<T>(errorPrefix: string, read: () => T): T {
   try {
     return read()
   } catch (error) {
     if (!(error instanceof DecodeError || error instanceof SyntaxError)) throw error
-    throw failure('api.bad-request', { reason: `${trouble}: ${error.message}` })
+    throw failure('api.bad-request', { reason: `${errorPrefix}: ${error.message}` })
   }
 }
 

@@ -18,7 +18,7 @@ import type { Limits } from '../config/limits.ts'
 import { consulIssuer, type CertificateApi } from './consul-certificates.ts'
 
 /** After a restart, agents connect before gossip has found them again. */
-const patienceMs = 5_000
+const timeoutMs = 5_000
 
 interface ConsulAgentsParts {
   readonly methods: Methods
@@ -89,7 +89,7 @@ export class ConsulAgents {
         forget()
         resolve(found)
       }
-      const giveUp = this.#parts.clock.after(patienceMs, () => end(false))
+      const giveUp = this.#parts.clock.after(timeoutMs, () => end(false))
       const forget = pool.onEvent(() => {
         if (isThere()) end(true)
       })

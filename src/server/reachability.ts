@@ -20,7 +20,7 @@ const silentMs = 2_500
 /** If this process was suspended, the whole time counts as one step. */
 const stepMs = 500
 /** Probe results are shared between requests for this long. */
-const keptMs = 500
+const retentionMs = 500
 /** About the time that gossip needs to detect the failure of a distant server. */
 const avoidMs = 30_000
 
@@ -87,7 +87,7 @@ export class Reachability {
     const known = this.#probes.get(address)
     if (known) return known
     const call = this.#sendProbe(address, datacenter)
-    const forget = (): void => void this.#parts.clock.after(keptMs, () => this.#probes.delete(address))
+    const forget = (): void => void this.#parts.clock.after(retentionMs, () => this.#probes.delete(address))
     call.then(forget, () => {
       this.lost.add(address)
       forget()

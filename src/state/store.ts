@@ -14,7 +14,7 @@ import { SnapshotReader } from './snapshot/snapshot-reader.ts'
 import { filler } from './snapshot/snapshot-restore.ts'
 import { writeSnapshot } from './snapshot/snapshot-writer.ts'
 import { Tables } from './tables/tables.ts'
-import { crowdingOf } from './usage/node-limit.ts'
+import { nodeLimitErrorOf } from './usage/node-limit.ts'
 import { growthOf, sweepStepsMax } from './usage/growth.ts'
 import { Watchers } from './watchers.ts'
 
@@ -145,8 +145,8 @@ export class StateStore extends StateQueries implements StateReader {
     return this.schema.registrationIn(command, this.tables)
   }
 
-  crowding(command: Command): string | undefined {
-    return crowdingOf(this.tables.catalog, command)
+  nodeLimitError(command: Command): string | undefined {
+    return nodeLimitErrorOf(this.tables.catalog, command)
   }
 
   /** Frees some of the keys that large deletes have left in memory. No answer changes. */

@@ -4,7 +4,7 @@ import { Authorizers, type DefaultPolicy } from '../../src/access/authorizers.ts
 import { builtInPolicies } from '../../src/access/built-in.ts'
 import { explain } from '../../src/access/explain.ts'
 import { readPolicy } from '../../src/access/read-policy.ts'
-import { fillIn, policyTemplates, unfitVariables } from '../../src/access/templates.ts'
+import { fillIn, policyTemplates, invalidVariables } from '../../src/access/templates.ts'
 import type { Access, Authorizer, Resource } from '../../src/ports/access.ts'
 
 const hash = (text: string): string => createHash('sha256').update(text).digest('base64')
@@ -324,15 +324,17 @@ describe('templated policies', () => {
   })
 
   test('take the names that identities may have', () => {
-    const reasons = policyTemplates.map((template) => [template.name, unfitVariables(template, 'Web')])
+    const reasons = policyTemplates.map((template) => [template.name, invalidVariables(template, 'Web')])
     expect(Object.fromEntries(reasons)).toMatchObject({
       'builtin/service': expect.stringContaining('"Web" has an invalid name'),
       'builtin/node': expect.stringContaining('"Web" has an invalid name'),
       'builtin/api-gateway': undefined,
       'builtin/dns': undefined,
     })
-    expect(policyTemplates.filter((template) => unfitVariables(template, '') !== undefined)).toHaveLength(3)
-    expect(policyTemplates.filter((template) => unfitVariables(template, 'a-b_1') !== undefined)).toEqual([])
+    expect(policyTemplates.filter((template) => invalidVariables(template, '') !== undefined)).toHaveLength(3)
+    expect(policyTemplates.filter((template) => invalidVariables(template, 'a-b_1') !== undefined)).toEqual(
+      [],
+    )
   })
 })
 

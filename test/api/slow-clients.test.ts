@@ -6,7 +6,7 @@ import { afterEach, expect, test } from 'vitest'
 import type { ApiHandler, ApiReply } from '../../src/ports/request.ts'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { startListener, type Listener } from '../../src/api/index.ts'
-import { usualRules } from '../../src/api/http/http-rules.ts'
+import { defaultRules } from '../../src/api/http/http-rules.ts'
 import type { ListenerSettings } from '../../src/api/http/listener.ts'
 import { ClientConnections } from '../../src/base/net/client-connections.ts'
 import { memory } from '../../src/base/system/memory.ts'
@@ -159,7 +159,10 @@ test('if only some networks can write, a client that has already disconnected ca
     seen.push(method)
     return reply('ok')
   }
-  const { address } = await serve(handler, { clients, rules: { ...usualRules, writersFrom: ['10.0.0.0/8'] } })
+  const { address } = await serve(handler, {
+    clients,
+    rules: { ...defaultRules, writersFrom: ['10.0.0.0/8'] },
+  })
   const put = 'PUT /v1/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\nx'
   // Meanwhile this process accepts nothing: it finds a connection whose other end has no address any more.
   execFileSync(process.execPath, [
@@ -198,7 +201,7 @@ test('requests sent without waiting for answers have a limit, and the answers th
 })
 
 test('headers that are too long cause an error with the limit', async () => {
-  const listener = await serve(answerOk, { rules: { ...usualRules, headerBytesMax: 1_000 } })
+  const listener = await serve(answerOk, { rules: { ...defaultRules, headerBytesMax: 1_000 } })
   const socket = await dial(listener)
   socket.write(`GET /v1/a HTTP/1.1\r\nX-Long: ${'x'.repeat(2_000)}\r\n\r\n`)
   const told = await readAll(socket)

@@ -27,7 +27,7 @@ function measuredWorld(): World {
   const parts = { registry: new LocalRegistry(), clock: new ManualClock(), random: seededRandom(1) }
   const api = classified(
     createRegistryApi(
-      { ...parts, routes, log: silentLogger, metrics, residentAt: () => undefined },
+      { ...parts, routes, log: silentLogger, metrics, addressOwnerAt: () => undefined },
       apiConfig,
     ),
   )

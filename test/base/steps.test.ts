@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import {
-  fewAtATime,
+  fairSemaphore,
   filterInSteps,
   forEachInSteps,
   runSteps,
@@ -86,7 +86,7 @@ test('background work gets its share of a long turn', async () => {
 })
 
 test('the jobs of one owner keep their order, also after one has failed', async () => {
-  const [inTurn, events] = [fewAtATime(), new Array<string>()]
+  const [inTurn, events] = [fairSemaphore(), new Array<string>()]
   const job = (name: string) => async (): Promise<string> => {
     events.push(`${name} begins`)
     await runSteps([undefined, undefined].values())
@@ -100,7 +100,7 @@ test('the jobs of one owner keep their order, also after one has failed', async 
 })
 
 test('three owners work at a time, and take turns with the others', async () => {
-  const [inTurn, begun] = [fewAtATime(), new Array<string>()]
+  const [inTurn, begun] = [fairSemaphore(), new Array<string>()]
   let [running, most] = [0, 0]
   const job = async (owner: string): Promise<void> => {
     begun.push(owner)

@@ -3,7 +3,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess } from '../support/agent-process.ts'
-import { eventually, patienceMs } from '../support/eventually.ts'
+import { eventually, timeoutMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { openPage, startBrowser } from './browser-page.ts'
 
@@ -171,7 +171,7 @@ test('what the reader may not see is not called absent, and the login returns th
   const limited = '11111111-2222-3333-4444-666666666666'
   await write('/v1/acl/token', { SecretID: limited, ServiceIdentities: [{ ServiceName: 'till' }] })
   const context = await browser.newContext({ locale: 'en-US', viewport: { width: 360, height: 700 } })
-  context.setDefaultTimeout(patienceMs)
+  context.setDefaultTimeout(timeoutMs)
   const [first, second] = [await context.newPage(), await context.newPage()]
   const address = (view: string) => `http://${agent.host}:8500/ui/${view}`
   const logInThere = async (secret: string) => {

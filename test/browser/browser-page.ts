@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed } from 'vitest'
 import type { AgentProcess } from '../support/agent-process.ts'
-import { patienceMs } from '../support/eventually.ts'
+import { timeoutMs } from '../support/eventually.ts'
 import { startBrowser } from './chromium.ts'
 
 export { startBrowser }
@@ -29,7 +29,7 @@ export async function openPage(
 ): Promise<Page> {
   // The headless shell refuses the clipboard unless it is granted.
   const page = await browser.newPage({ locale: 'en-US', permissions: ['clipboard-write'], ...options })
-  page.setDefaultTimeout(patienceMs)
+  page.setDefaultTimeout(timeoutMs)
   if (slowdown > 1) await slowDown(page)
   page.on('pageerror', (error) => faults.push(String(error.stack)))
   page.on('console', (message) => {

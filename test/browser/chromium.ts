@@ -1,5 +1,5 @@
 import { chromium, type Browser } from 'playwright-core'
-import { patienceMs } from '../support/eventually.ts'
+import { timeoutMs } from '../support/eventually.ts'
 import { findProgram } from '../support/find-program.ts'
 
 /** The first has the same engine, but builds no window with an address bar for each page, and needs less than half the time. */
@@ -20,7 +20,7 @@ function chromiumOnPath(): string {
 export function startBrowser(): Promise<Browser> {
   return chromium.launch({
     executablePath: chromiumOnPath(),
-    timeout: patienceMs,
+    timeout: timeoutMs,
     args: [
       '--disable-quic',
       '--no-first-run',

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
-import { eventually, patienceMs } from '../support/eventually.ts'
+import { eventually, timeoutMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { openPage, pageForEachTest } from './browser-page.ts'
 
@@ -61,7 +61,7 @@ async function shows(selector: string, texts: readonly (string | RegExp)[]): Pro
   const expected = texts.map((text) => (typeof text === 'string' ? text : expect.stringMatching(text)))
   const read = async () =>
     (await page.locator(selector).allInnerTexts()).map((text) => text.replaceAll(/\s+/g, ' ').trim())
-  await expect.poll(read, { timeout: patienceMs }).toEqual(expected)
+  await expect.poll(read, { timeout: timeoutMs }).toEqual(expected)
 }
 
 test('the page of a service leads from the symptom to the cause, and explains the call', async () => {
@@ -245,7 +245,7 @@ test('300 services open with what is in trouble, and can be grouped, searched, z
   await page.mouse.up()
   expect(await scrolled()).not.toBe(before)
   await button('Fit').click()
-  await expect.poll(scrolled, { timeout: patienceMs }).toBeLessThan(400)
+  await expect.poll(scrolled, { timeout: timeoutMs }).toBeLessThan(400)
   await page.getByRole('searchbox').fill('s100')
   await shows('.vertex b', ['s100', 's24'])
 })

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
-import { patienceMs } from '../support/eventually.ts'
+import { timeoutMs } from '../support/eventually.ts'
 import { OpensslAuthority } from '../support/openssl.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { startBrowser } from './browser-page.ts'
@@ -39,7 +39,7 @@ test('it works with a client certificate only, and warns before that of the agen
   const { cert, key } = authority.issue('browser', { uses: 'clientAuth' })
   const clientCertificates = [{ origin, certPath: cert, keyPath: key }]
   const context = await browser.newContext({ ignoreHTTPSErrors, clientCertificates })
-  context.setDefaultTimeout(patienceMs)
+  context.setDefaultTimeout(timeoutMs)
   const page = await context.newPage()
   await page.goto(`${origin}/ui/`)
   await page.getByRole('status').getByText('secure-1 leads').waitFor()

@@ -2,7 +2,7 @@
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
-import { eventually, patienceMs } from '../support/eventually.ts'
+import { eventually, timeoutMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { pageForEachTest } from './browser-page.ts'
 
@@ -83,7 +83,7 @@ async function press(...keys: readonly string[]): Promise<void> {
 /** Moves on until the focus is on something with this name, and looks at each stop on the way. */
 async function moveTo(name: string | RegExp, key = 'Tab'): Promise<void> {
   const passed = new Set<string>()
-  const deadlineMs = performance.now() + patienceMs
+  const deadlineMs = performance.now() + timeoutMs
   // A long list takes a while on a slow machine, and what is wanted may still be loading.
   for (let stops = 0; stops < 300 || performance.now() < deadlineMs; stops++) {
     await page.keyboard.press(key)

@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, expect, test } from 'vitest'
 import { Client } from '../../sdk/src/index.ts'
 import { AgentProcess } from '../support/agent-process.ts'
-import { eventually, patienceMs } from '../support/eventually.ts'
+import { eventually, timeoutMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { openPage, pageForEachTest } from './browser-page.ts'
 
@@ -113,7 +113,7 @@ async function shows(selector: string, texts: readonly (string | RegExp)[]): Pro
   const expected = texts.map((text) => (typeof text === 'string' ? text : expect.stringMatching(text)))
   const read = async () =>
     (await page.locator(selector).allInnerTexts()).map((text) => text.replaceAll(/\s+/g, ' ').trim())
-  await expect.poll(read, { timeout: patienceMs }).toEqual(expected)
+  await expect.poll(read, { timeout: timeoutMs }).toEqual(expected)
 }
 
 async function create(source: string, destination: string): Promise<void> {

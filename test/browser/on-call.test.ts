@@ -5,7 +5,7 @@ import { createRequire } from 'node:module'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
-import { eventually, patienceMs } from '../support/eventually.ts'
+import { eventually, timeoutMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { pageForEachTest } from './browser-page.ts'
 
@@ -244,7 +244,7 @@ test('rows line up and fit a phone, and every state has enough contrast in both 
 test('only the newest of several windows keeps connections, and the others still update', async () => {
   const context = await page.context().browser()?.newContext()
   if (!context) throw new Error('the page has no browser')
-  context.setDefaultTimeout(patienceMs)
+  context.setDefaultTimeout(timeoutMs)
   const [first, second] = [await context.newPage(), await context.newPage()]
   const isBlocking = (request: { url(): string }) => request.url().includes('&index=')
   await Promise.all([first.waitForRequest(isBlocking), open('services', first)])

@@ -5,7 +5,7 @@ import type { KvEntry, KvInput } from '../linz/kv.ts'
 import type { Recording } from '../linz/recording.ts'
 import type { Agent } from './agent.ts'
 
-const patienceMs = 5_000
+const timeoutMs = 5_000
 const thinkMs = 30
 const waitMsMax = 500
 /** Large enough to cause frequent snapshots, which servers then need after a short absence. */
@@ -113,7 +113,7 @@ const unanswered: Reply = { status: 0, body: Buffer.alloc(0) }
 
 async function ask(agent: Agent, method: string, target: string, body?: string): Promise<Reply> {
   const [key, query = ''] = target.split('?')
-  const signal = AbortSignal.timeout(patienceMs)
+  const signal = AbortSignal.timeout(timeoutMs)
   try {
     return await agent.api.request(method, `/v1/kv/${key}`, { query, signal, ...(body && { body }) })
   } catch (error) {

@@ -8,7 +8,7 @@ interface Group {
 }
 
 /** Requests to Raft's status may fail, so do not wait for them. */
-const patienceMs = 5_000
+const timeoutMs = 5_000
 
 /** Prevents autopilot from treating slow hosts as unhealthy, and lets servers that return vote soon. */
 export async function calmAutopilot({ api }: Agent): Promise<boolean> {
@@ -19,7 +19,7 @@ export async function calmAutopilot({ api }: Agent): Promise<boolean> {
     ServerStabilizationTime: '1s',
   }
   const body = JSON.stringify(settings)
-  const signal = AbortSignal.timeout(patienceMs)
+  const signal = AbortSignal.timeout(timeoutMs)
   return (await api.request('PUT', '/v1/operator/autopilot/configuration', { body, signal })).status === 200
 }
 
@@ -41,7 +41,7 @@ export async function isWhole(servers: readonly Agent[]): Promise<boolean> {
 }
 
 async function get<T>({ api }: Agent, path: string): Promise<T> {
-  const { status, body } = await api.request('GET', path, { signal: AbortSignal.timeout(patienceMs) })
+  const { status, body } = await api.request('GET', path, { signal: AbortSignal.timeout(timeoutMs) })
   if (status !== 200) throw new Error(`${path}: ${status}`)
   return JSON.parse(body.toString()) as T
 }

@@ -3,7 +3,7 @@ import type { Random } from '../../src/base/random.ts'
 import type { Agent } from './agent.ts'
 
 const key = 'chaos-lock'
-const patienceMs = 5_000
+const timeoutMs = 5_000
 const ttlMs = 3_000
 const holdMs = 300
 
@@ -76,7 +76,7 @@ export class Locker {
     const { agents, random } = this.#parts
     const [path, query = ''] = target.split('?')
     const agent = agents[random.below(agents.length)] as Agent
-    const signal = AbortSignal.timeout(patienceMs)
+    const signal = AbortSignal.timeout(timeoutMs)
     try {
       const reply = await agent.api.request(method, `/v1/${path}`, { query, signal, ...(body && { body }) })
       return reply.status === 200 ? reply.body.toString() : undefined

@@ -112,7 +112,7 @@ describe('debug', () => {
       {
         nextStop: () => stop.promise,
         print: () => server.close().closeAllConnections(),
-        complain: () => stop.resolve('SIGINT'),
+        printError: () => stop.resolve('SIGINT'),
       },
     )
     expect({ code, stdout, stderr }).toEqual({ code: 0, stdout: '', stderr: '' })

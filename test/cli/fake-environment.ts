@@ -20,7 +20,7 @@ export async function runWith(
     program: 'proconsul',
     environment: {},
     print: (data) => void printed.push(Buffer.from(data as Uint8Array)),
-    complain: (line) => void (stderr += `${line}\n`),
+    printError: (line) => void (stderr += `${line}\n`),
     readInput: async () => Buffer.from('from stdin'),
     readLines: () => {},
     color: false,

@@ -31,7 +31,7 @@ beforeEach(async () => {
     random: seededRandom(1),
     log: silentLogger,
     metrics: silentMetrics,
-    residentAt: () => undefined,
+    addressOwnerAt: () => undefined,
     routes,
   }
   const api = createRegistryApi(parts, { ...apiConfig, sessionTtlMinMs: 1 })
@@ -109,7 +109,7 @@ test('locks are known by their flags however an agent writes its JSON, and never
   const api = new AgentApi({
     flags: { 'http-addr': agent.address, stale: true },
     environment: {},
-    trouble: 'Error',
+    errorPrefix: 'Error',
   })
   const { keys: found } = await new LockKeys(api).read('a/.lock')
   await agent.stop()

@@ -100,13 +100,13 @@ test('it continues while the agent has not found a server yet', async () => {
   isAlone = true
   let stop = (): void => {}
   const lines: string[] = []
-  const complain = (line: string): void => {
+  const printError = (line: string): void => {
     lines.push(line)
     if (line.includes('No known Consul servers')) stop()
   }
   const nextStop = (): Promise<never> => new Promise((resolve) => (stop = resolve as () => void))
   const argv = ['snapshot', 'agent', reach(), '-interval=1s', `-local-path=${backups()}`]
-  const { code } = await runWith(argv, { complain, nextStop }).finally(() => (isAlone = false))
+  const { code } = await runWith(argv, { printError, nextStop }).finally(() => (isAlone = false))
   expect(code).toBe(0)
   expect(lines[0]).toContain('Backups go to')
 })

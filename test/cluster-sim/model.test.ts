@@ -10,7 +10,7 @@ import { topicNamed, type TopicName } from '../model/topics.ts'
 import { buildBundles } from './host/bundle.ts'
 import type { Bundles, SourceEdit } from './host/world.ts'
 
-const patienceMs = 30_000
+const timeoutMs = 30_000
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-cluster-sim-'))
 let unedited: Bundles
 
@@ -22,10 +22,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 function run(name: TopicName, seed: number, bundles: Bundles, stepsMax?: number): Promise<Outcome> {
   const topic = topicNamed(name)
   const plan = topic.planOf(seed, true)
-  return new SimulatedRunner(topic, bundles).run(
-    { ...plan, steps: plan.steps.slice(0, stepsMax) },
-    patienceMs,
-  )
+  return new SimulatedRunner(topic, bundles).run({ ...plan, steps: plan.steps.slice(0, stepsMax) }, timeoutMs)
 }
 
 const edited = (edit: SourceEdit): Promise<Bundles> => buildBundles(folder, { releases: ['current'], edit })

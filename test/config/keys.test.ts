@@ -38,7 +38,7 @@ describe('a setting in a file takes effect:', () => {
     [
       'how long queries wait',
       'default_query_time = "900s" max_query_time = "60s" discovery_max_stale = "5s"',
-      { queries: { waitMsUsual: 60_000, waitMsMax: 60_000, discoveryMaxStaleMs: 5_000 } },
+      { queries: { defaultWaitMs: 60_000, waitMsMax: 60_000, discoveryMaxStaleMs: 5_000 } },
     ],
     [
       'who may do what over HTTP',

@@ -75,7 +75,7 @@ describe('defaults', () => {
           uiPath: '/ui/',
         },
         checksKeyNames: false,
-        queries: { waitMsUsual: 300_000, waitMsMax: 600_000, discoveryMaxStaleMs: 0 },
+        queries: { defaultWaitMs: 300_000, waitMsMax: 600_000, discoveryMaxStaleMs: 0 },
         httpsHosts: [],
         tls: {
           internalRpc: noTls,

@@ -5,7 +5,7 @@ import { findCompose, output, startEngine } from './engine.ts'
 
 const root = join(import.meta.dirname, '../..')
 /** Images are built and containers started by an engine that may be busy with others. */
-const patienceMs = 300_000
+const timeoutMs = 300_000
 
 /** A line of `operator raft list-peers`. */
 export interface Peer {
@@ -73,13 +73,13 @@ export class ComposeProject {
       })
       return accept(peers) && peers
     }
-    return eventually(what, look, patienceMs)
+    return eventually(what, look, timeoutMs)
   }
 
   /** Resolves when the engine calls all `count` containers healthy. */
   async healthy(count: number): Promise<void> {
     const look = async (): Promise<boolean> => (await this.#running('health=healthy')).length === count
-    await eventually(`${count} healthy containers`, look, patienceMs)
+    await eventually(`${count} healthy containers`, look, timeoutMs)
   }
 
   /** How often the engine started the container of a service again by itself. */

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect } from 'vitest'
 import { Client } from '../../sdk/src/index.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
-import { eventually, patienceMs } from '../support/eventually.ts'
+import { eventually, timeoutMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { Receiver } from '../support/receiver.ts'
 import { output } from './engine.ts'
@@ -120,7 +120,7 @@ function announced({ about }: Scene, service: string, event: string): Promise<Me
   return eventually(
     `the ${event} of ${service}`,
     () => about(service).find(({ Event }) => Event === event),
-    2 * patienceMs,
+    2 * timeoutMs,
   )
 }
 

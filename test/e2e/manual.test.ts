@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { proconsul, run } from '../support/agent-process.ts'
-import { eventually, patienceMs } from '../support/eventually.ts'
+import { eventually, timeoutMs } from '../support/eventually.ts'
 import { findProgram } from '../support/find-program.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { programs, shellExamples, type Example } from '../support/shell-examples.ts'
@@ -22,7 +22,7 @@ const started: { readonly child: ChildProcess; readonly ended: Promise<unknown> 
 let output = ''
 
 /** Many programs start here, each of which may be as slow as others are alone. */
-const slowMs = 3 * patienceMs
+const slowMs = 3 * timeoutMs
 
 /** What cannot run here, and why. */
 const elsewhere: readonly (readonly [pattern: RegExp, reason: string])[] = [

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { AgentProcess, run } from '../support/agent-process.ts'
-import { eventually, patienceMs } from '../support/eventually.ts'
+import { eventually, timeoutMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { endOf } from './program.ts'
@@ -237,7 +237,7 @@ test("Consul's servers register themselves with their new IDs", async () => {
         await asManager(host).request('PUT', '/v1/agent/reload')
         return (await asManager(host).request('GET', `/v1/catalog/node/${name}`)).body.includes(id)
       },
-      2 * patienceMs,
+      2 * timeoutMs,
     )
   }
 })

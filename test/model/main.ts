@@ -46,7 +46,7 @@ function numberOf(flag: 'minutes' | 'seed' | 'runs' | 'patience'): number {
   throw new Error(`--${flag}=${values[flag]} is not valid; give a number above 0`)
 }
 
-const [minutes, seed, runs, patienceMs] = [
+const [minutes, seed, runs, timeoutMs] = [
   numberOf('minutes'),
   numberOf('seed'),
   numberOf('runs'),
@@ -120,7 +120,7 @@ async function search(): Promise<void> {
 }
 
 async function attempt(plan: Plan): Promise<readonly Difference[]> {
-  const { steps, answers, differences, hash } = await runner.run(plan, patienceMs)
+  const { steps, answers, differences, hash } = await runner.run(plan, timeoutMs)
   const counts = `${steps} steps, ${answers} answers, ${differences.length} differences`
   console.log(`seed ${plan.seed}: ${counts}${hash ? `, hash ${hash}` : ''}`)
   total.runs++
@@ -136,7 +136,7 @@ async function attempt(plan: Plan): Promise<readonly Difference[]> {
 async function explain(plan: Plan, difference: Difference): Promise<void> {
   console.log('Looking for a shorter run with the first difference …')
   const fails = async (shorter: Plan): Promise<boolean> => {
-    const { differences } = await runner.run(shorter, Math.min(patienceMs, 5_000))
+    const { differences } = await runner.run(shorter, Math.min(timeoutMs, 5_000))
     return differences.some(({ subject }) => subject === difference.subject)
   }
   const shortest = await shrink(topic, plan, difference, fails, performance.now() + shrinkingMs)

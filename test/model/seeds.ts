@@ -26,7 +26,7 @@ export function shortened<Each extends Plan>(name: TopicName, plan: Each): Each 
 }
 
 /** Far beyond what a slow, busy machine needs. */
-const patienceMs = 90_000
+const timeoutMs = 90_000
 
 /** One test for each seed, on one cluster. A run must compare more than `answersPerStep`. */
 export function testSeeds(
@@ -46,7 +46,7 @@ export function testSeeds(
     'every reader agrees with the model in the run with seed %i',
     async (seed) => {
       const plan = shortened(name, topic.planOf(seed, hasAccessControl))
-      const { differences, answers, steps } = await runner.run(plan, patienceMs)
+      const { differences, answers, steps } = await runner.run(plan, timeoutMs)
       const again = `npm run model -- --topic=${name} --seed=${seed} --runs=1${flags}`
       if (differences.length > 0) console.log(`${describeSteps(plan)}\n${runner.log}`)
       expect(differences.map(describeDifference), again).toEqual([])

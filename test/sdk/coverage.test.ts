@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Client } from '../../sdk/src/index.ts'
 import type { Endpoints } from '../../sdk/src/api/endpoints.ts'
-import { patienceMs } from '../support/eventually.ts'
+import { timeoutMs } from '../support/eventually.ts'
 import { routes } from '../support/routes.ts'
 
 type Groups = { [Name in keyof Client as Client[Name] extends Endpoints ? Name : never]: Client[Name] }
@@ -225,7 +225,7 @@ beforeAll(async () => {
   await Promise.all(
     names.map(async (name) => {
       const [group = '', method = ''] = name.split('.')
-      const client = new Client({ address, token: name, retryMs: patienceMs })
+      const client = new Client({ address, token: name, retryMs: timeoutMs })
       const endpoints = client[group as keyof Groups] as unknown as Record<
         string,
         (...args: unknown[]) => unknown

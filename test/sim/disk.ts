@@ -46,7 +46,7 @@ export class Disk implements LogStore {
   readonly #world: World
   readonly medium: Medium
   readonly snapshots: SnapshotDisk
-  #underWay: (() => Promise<void>) | undefined
+  #inFlight: (() => Promise<void>) | undefined
   /** Its process has ended. */
   #isLeft = false
   /** An entry that cannot be read until it is compacted. */
@@ -120,7 +120,7 @@ export class Disk implements LogStore {
 
   /** Returns the disk for the next process. Pending requests of the last process no longer reach it. */
   crash(): Disk {
-    if (this.#underWay && this.#world.random.below(2) === 1) void this.#underWay()
+    if (this.#inFlight && this.#world.random.below(2) === 1) void this.#inFlight()
     this.#isLeft = true
     const next = new Disk(this.#host, this.#world, this.medium)
     next.snapshots.inherit(this.snapshots)
@@ -187,13 +187,13 @@ export class Disk implements LogStore {
       Object.assign(this.medium, { hard, notes })
       return this.#apply(change)
     }
-    this.#underWay = sync
+    this.#inFlight = sync
     if (this.health === 'hanging') return new Promise(() => {})
     return this.#take(() => {
       this.hasFailed ||= this.health === 'failing'
       if (this.health === 'failing') return Promise.reject(new Error('input/output error'))
       if (this.#isFull) return Promise.reject(full())
-      this.#underWay = undefined
+      this.#inFlight = undefined
       return sync()
     })
   }

@@ -20,7 +20,7 @@ interface Transfer extends Path {
  */
 export class Transfers {
   readonly #world: World
-  readonly #underWay = new Set<Transfer>()
+  readonly #inFlight = new Set<Transfer>()
 
   constructor(world: World) {
     this.#world = world
@@ -30,7 +30,7 @@ export class Transfers {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     const transfer = { ...path, fail: reject, isBroken: false }
     const { from, to } = path
-    this.#underWay.add(transfer)
+    this.#inFlight.add(transfer)
     const content = this.#carry(transfer, snapshot.content)
     to.later(this.#delayMs(path), () => {
       const answer = (tell: () => void) => from.later(this.#delayMs(path), () => !transfer.isBroken && tell())
@@ -43,12 +43,12 @@ export class Transfers {
         (error: Error) => answer(() => reject(error)),
       )
     })
-    await promise.finally(() => this.#underWay.delete(transfer))
+    await promise.finally(() => this.#inFlight.delete(transfer))
   }
 
   /** Breaks the transfers of this host, or only those between the two. */
   break(host: Host, peer?: Host): void {
-    for (const transfer of this.#underWay) {
+    for (const transfer of this.#inFlight) {
       const ends = [transfer.from, transfer.to]
       if (!ends.includes(host) || (peer && !ends.includes(peer))) continue
       transfer.isBroken = true

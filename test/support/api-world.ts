@@ -108,7 +108,7 @@ export function registryWorld(
     random: seededRandom(1),
     log: silentLogger,
     metrics: silentMetrics,
-    residentAt: (address: string) => names.addressOwner(address).run().value,
+    addressOwnerAt: (address: string) => names.addressOwner(address).run().value,
     access,
     routes,
     features: [

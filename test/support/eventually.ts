@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 /** How long anything may take before a test calls it broken. It covers a busy machine, and the slowest retry of an agent. */
-export const patienceMs = 90_000
+export const timeoutMs = 90_000
 
 /** How long a fault may repeat. A single one can come from an answer that was read in the middle of a change. */
 const faultMs = 3_000
@@ -35,7 +35,7 @@ const pauseMs = (lookMs: number, waitedMs: number, limitMs: number): number =>
 export async function eventually<T>(
   what: string,
   look: () => Promise<T> | T,
-  limitMs = patienceMs,
+  limitMs = timeoutMs,
 ): Promise<Exclude<T, false | undefined | null>> {
   const startMs = performance.now()
   let last: unknown

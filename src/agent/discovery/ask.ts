@@ -33,7 +33,7 @@ export interface CloudWorld {
 /** A page of a thousand instances has a few megabytes. */
 const bodyBytesMax = 64 * 1_048_576
 
-export function realWorld(environment: CloudWorld['environment'] = process.env): CloudWorld {
+export function realEnvironment(environment: CloudWorld['environment'] = process.env): CloudWorld {
   return {
     environment,
     home: environment['HOME'] || homedir(),

@@ -67,35 +67,35 @@ async function fromProfile(
   dependents: readonly string[],
   context: ProfileContext,
 ): Promise<AwsCredentials | undefined> {
-  const complain = (reason: string): never => {
+  const fail = (reason: string): never => {
     throw new Error(`the AWS profile "${name}" ${reason}`)
   }
-  const profile = context.profiles.byName.get(name) ?? complain(`is not in ${context.profiles.files}`)
+  const profile = context.profiles.byName.get(name) ?? fail(`is not in ${context.profiles.files}`)
   const { aws_access_key_id: id, aws_secret_access_key: secret, role_arn: role, credential_process } = profile
   const keys = complete(id, secret, profile['aws_session_token'])
-  if (!keys && (id || secret)) complain('needs both aws_access_key_id and aws_secret_access_key')
+  if (!keys && (id || secret)) fail('needs both aws_access_key_id and aws_secret_access_key')
   // The keys of a source end the chain, so a profile can be its own source.
   if (keys && (dependents.length > 0 || !(profile['source_profile'] || profile['credential_source'])))
     return keys
-  if (dependents.includes(name)) complain('is its own source_profile, and has no keys')
+  if (dependents.includes(name)) fail('is its own source_profile, and has no keys')
   if (role) {
-    if (profile['mfa_serial']) complain('asks for an MFA code, which nobody can enter; use another profile')
+    if (profile['mfa_serial']) fail('asks for an MFA code, which nobody can enter; use another profile')
     const source =
       profile['web_identity_token_file'] ||
       (await sourceOf(profile, [...dependents, name], context)) ||
-      complain('has role_arn, but no credentials from source_profile or credential_source')
+      fail('has role_arn, but no credentials from source_profile or credential_source')
     return assumeRole(profile, source, context)
   }
   if (credential_process) return fromProcess(name, credential_process, context.world)
   if (profile['sso_session'] || profile['sso_start_url'] || profile['login_session']) {
-    complain(
+    fail(
       'needs a login, which is not supported; use credential_process with "aws configure export-credentials"',
     )
   }
   const orphan = ['source_profile', 'credential_source', 'web_identity_token_file'].find(
     (key) => profile[key],
   )
-  return orphan === undefined ? undefined : complain(`has ${orphan}, but no role_arn`)
+  return orphan === undefined ? undefined : fail(`has ${orphan}, but no role_arn`)
 }
 
 async function sourceOf(

@@ -1,7 +1,7 @@
 /** Finds agents to join through a cloud provider. Each provider's code is loaded when it is first needed. */
 import { isIPv6 } from 'node:net'
 import { isCloudSearch, readCloudSearch, type CloudName, type CloudSearch } from '../../config/clouds.ts'
-import { realWorld, type CloudWorld } from './ask.ts'
+import { realEnvironment, type CloudWorld } from './ask.ts'
 
 /** Returns `HOST` or `HOST:PORT` of each agent. Throws an error with the reason if the provider refuses to answer. */
 export type FindAddresses = (options: CloudSearch['options'], world: CloudWorld) => Promise<readonly string[]>
@@ -20,7 +20,7 @@ export type FindAll = (
   world?: CloudWorld,
 ) => Promise<readonly string[]>
 
-export const findAll: FindAll = async (retryJoin, failed, world = realWorld()) => {
+export const findAll: FindAll = async (retryJoin, failed, world = realEnvironment()) => {
   const found = await Promise.all(
     retryJoin.map(async (text) => {
       if (!isCloudSearch(text)) return [text]

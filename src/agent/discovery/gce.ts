@@ -90,8 +90,11 @@ async function readAccount(
   if (file) return JSON.parse(await readFile(file, 'utf8')) as Account
   const folder =
     environment['CLOUDSDK_CONFIG'] ?? join(system.files.configFolder(environment, home), 'gcloud')
-  const usual = await readFile(join(folder, 'application_default_credentials.json'), 'utf8').catch(() => '')
-  return usual === '' ? undefined : (JSON.parse(usual) as Account)
+  const defaultCredentials = await readFile(
+    join(folder, 'application_default_credentials.json'),
+    'utf8',
+  ).catch(() => '')
+  return defaultCredentials === '' ? undefined : (JSON.parse(defaultCredentials) as Account)
 }
 
 async function exchange(account: Account, world: CloudWorld): Promise<Grant> {

@@ -43,9 +43,9 @@ export async function readCluster(chosen: string | undefined, world: CloudWorld)
   if (chosen) return fromFiles([sourceOf(chosen, await readFile(chosen))], world)
   const list = environment['KUBECONFIG']
   if (list) return fromFiles(await readList(list), world)
-  const usual = join(home, '.kube/config')
-  const bytes = await readFile(usual).catch(() => undefined)
-  return bytes?.length ? fromFiles([sourceOf(usual, bytes)], world) : fromPod(world)
+  const defaultPath = join(home, '.kube/config')
+  const bytes = await readFile(defaultPath).catch(() => undefined)
+  return bytes?.length ? fromFiles([sourceOf(defaultPath, bytes)], world) : fromPod(world)
 }
 
 /** As lenient as `kubectl`. Errors of the parser would quote the line, which may hold a secret. */

@@ -8,7 +8,7 @@ import { guardedLinkService } from './service-definition.ts'
 import { LinkSession, type IncomingStream } from './session.ts'
 
 /** Enough time for a caller whose request was declined to send it to another server. */
-const partingMs = 250
+const drainMs = 250
 
 /** Handles requests that other agents send with `AgentLink`. */
 export class LinkService {
@@ -46,7 +46,7 @@ export class LinkService {
    */
   async #part(): Promise<void> {
     await this.#drained()
-    if (this.#sessions.size > 0) await delay(partingMs)
+    if (this.#sessions.size > 0) await delay(drainMs)
     await this.#drained()
   }
 

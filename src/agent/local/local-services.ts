@@ -10,7 +10,7 @@ import { mayRun, outputLimit, probeFor, refuseScripts } from './checks/check-ter
 import { definitionFault, hold, idsOf, withSidecars } from './defined.ts'
 import type { Ending } from '../../base/rules/ending.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
-import { keptMsMax } from '../../base/rules/protection-options.ts'
+import { retentionMsMax } from '../../base/rules/protection-options.ts'
 import {
   type HeldCheck,
   doesTheSame,
@@ -369,7 +369,7 @@ export class LocalServices implements LocalAgent {
         },
         onExpired: () => this.#note(id, 'critical', expiredOutput(this.#checks.get(id)?.output ?? '')),
         onGivenUp: () => this.#giveUp(id),
-        criticalMsMin: () => keptMsMax(this.#services.get(data.serviceId)),
+        criticalMsMin: () => retentionMsMax(this.#services.get(data.serviceId)),
       },
       held,
     )

@@ -20,7 +20,7 @@ export class DatacenterDirectory {
   /** The datacenter of this agent. */
   readonly here: string
   #pool: GossipPool | undefined
-  #namesakes: DuplicateDatacenters | undefined
+  #duplicates: DuplicateDatacenters | undefined
   #known: KnownDatacenters | undefined
   #servers: ReadonlyMap<string, readonly ServerMember[]> = new Map()
 
@@ -31,7 +31,7 @@ export class DatacenterDirectory {
   /** Before this call, and without a WAN pool, there is only this datacenter. */
   follow(parts: DirectoryParts): void {
     const { pool } = parts
-    const namesakes = new DuplicateDatacenters(this.here, parts)
+    const duplicates = new DuplicateDatacenters(this.here, parts)
     const known = (this.#known = new KnownDatacenters(parts))
     const read = (): void => {
       const members = pool.members().filter(({ status }) => status !== 'left')
@@ -39,7 +39,7 @@ export class DatacenterDirectory {
       this.#servers = new Map(
         [...byDatacenter].map(([name, found]) => [name, found.flatMap((member) => serverOf(member) ?? [])]),
       )
-      namesakes.update(this.#servers)
+      duplicates.update(this.#servers)
       const others = [...byDatacenter.keys()].filter((name) => name !== this.here)
       known.update(
         others,
@@ -47,7 +47,7 @@ export class DatacenterDirectory {
       )
     }
     this.#pool = pool
-    this.#namesakes = namesakes
+    this.#duplicates = duplicates
     read()
     pool.onEvent(read)
   }
@@ -58,7 +58,7 @@ export class DatacenterDirectory {
    */
   clusters(datacenter: string): readonly Cluster[] | undefined {
     if (!this.#servers.has(datacenter)) return this.#known?.isMissing(datacenter) ? [] : undefined
-    return this.#namesakes?.inOrder(datacenter).map(({ id, servers }) => ({
+    return this.#duplicates?.inOrder(datacenter).map(({ id, servers }) => ({
       id,
       servers: this.#nearestFirst(servers.filter(({ status }) => status === 'alive')),
     }))
@@ -72,7 +72,7 @@ export class DatacenterDirectory {
 
   /** `cluster` responded and is used from now on. `first` was the first cluster when the request began. */
   noteAnswer(datacenter: string, cluster: string, first: string): void {
-    this.#namesakes?.noteAnswer(datacenter, cluster, first)
+    this.#duplicates?.noteAnswer(datacenter, cluster, first)
   }
 
   /** This datacenter first, then by the median distance of their servers. */

@@ -236,10 +236,10 @@ function refuseOtherCluster(theirs: Members, ours: Members): string | undefined 
 function refuseTwins(theirs: Members, ours: Members): string | undefined {
   const byId = new Map(ours.map((member) => [member.tags['id'], member]))
   for (const { name, host, tags } of theirs) {
-    const twin = tags['id'] ? byId.get(tags['id']) : undefined
-    if (!twin || twin.name === name || twin.host === host) continue
+    const duplicate = tags['id'] ? byId.get(tags['id']) : undefined
+    if (!duplicate || duplicate.name === name || duplicate.host === host) continue
     return (
-      `Member '${name}' has conflicting node ID '${tags['id']}' with member '${twin.name}'; ` +
+      `Member '${name}' has conflicting node ID '${tags['id']}' with member '${duplicate.name}'; ` +
       'stop the copy, move its data directory aside, and start it without -node-id'
     )
   }

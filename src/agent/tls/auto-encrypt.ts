@@ -19,7 +19,7 @@ const renewMs = 600_000
 /** All agents are refused together when the servers get another authority, so their requests are spread over this time. */
 const refusedSpreadMs = 3_000
 /** Between requests, because a refusal may have a cause that no certificate removes. */
-const refusedPauseMs = 10_000
+const refusedBackoffMs = 10_000
 const retryMinMs = 250
 const retryMaxMs = 30_000
 const toldMax = 100
@@ -143,10 +143,10 @@ export class AutoEncrypt implements TlsSource {
         this.#stop = clock.after(ms, () => void ask(nextRetryMs))
       }
       askIn(delayMs)
-      if (delayMs <= refusedPauseMs) return
+      if (delayMs <= refusedBackoffMs) return
       this.#hurry = () => {
         this.#hurry = undefined
-        askIn(Math.max(0, askedAtMs + refusedPauseMs - clock.nowMs()) + random.next() * refusedSpreadMs)
+        askIn(Math.max(0, askedAtMs + refusedBackoffMs - clock.nowMs()) + random.next() * refusedSpreadMs)
       }
     }
     this.#parts = parts

@@ -34,7 +34,7 @@ export const closeDelayMs = 2_000
 
 export class Connections {
   readonly #clients: ClientConnections | undefined
-  readonly #underWay = new Map<Socket, InFlightRequests>()
+  readonly #inFlight = new Map<Socket, InFlightRequests>()
 
   /** `clients` is undefined if the limits were applied before, as for HTTPS. */
   constructor(clients: ClientConnections | undefined) {
@@ -45,34 +45,34 @@ export class Connections {
   add(socket: Socket): void {
     const refusal = this.#clients && admit(socket, this.#clients)
     if (refusal) return refuse(socket, refusal)
-    const underWay = new InFlightRequests()
-    this.#underWay.set(socket, underWay)
+    const inFlight = new InFlightRequests()
+    this.#inFlight.set(socket, inFlight)
     // A client that closed its sending side still receives quick responses. If it would have to wait, it has more
     // likely disconnected.
     socket.on('end', () => {
-      if (underWay.has('long')) socket.destroy()
+      if (inFlight.has('long')) socket.destroy()
     })
     socket.on('close', () => {
-      this.#underWay.delete(socket)
-      for (const { cancellation } of underWay.requests) cancellation.cancel()
+      this.#inFlight.delete(socket)
+      for (const { cancellation } of inFlight.requests) cancellation.cancel()
     })
   }
 
   /** Undefined for a connection that was rejected or has closed. */
   requestsOn(socket: Socket): InFlightRequests | undefined {
-    return this.#underWay.get(socket)
+    return this.#inFlight.get(socket)
   }
 
   /** Blocking queries return the current state. All other requests finish soon. */
   cancelWaiting(): void {
-    for (const underWay of this.#underWay.values()) {
-      for (const { kind, cancellation } of underWay.requests) if (kind === 'long') cancellation.cancel()
+    for (const inFlight of this.#inFlight.values()) {
+      for (const { kind, cancellation } of inFlight.requests) if (kind === 'long') cancellation.cancel()
     }
   }
 
   /** Resolves when no complete response is still being sent to a slow client. */
   async answersLeft(): Promise<void> {
-    for (const [socket, { lastAnswer }] of this.#underWay) {
+    for (const [socket, { lastAnswer }] of this.#inFlight) {
       if (!lastAnswer?.writableEnded || lastAnswer.writableFinished) continue
       await new Promise<void>((resolve) => {
         // A response that waits for its turn is not notified when its connection closes.

@@ -21,7 +21,7 @@ export interface HttpRules {
   readonly defaultPolicy?: 'allow' | 'deny'
 }
 
-export const usualRules: HttpRules = {
+export const defaultRules: HttpRules = {
   headers: {},
   blockedPaths: [],
   writersFrom: [],

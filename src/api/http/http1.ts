@@ -27,14 +27,14 @@ export class Http1Exchange implements Exchange {
   readonly caller: Socket
   readonly #response: ServerResponse
   /** On the same connection. */
-  readonly #underWay: InFlightRequests
+  readonly #inFlight: InFlightRequests
   readonly #listener: ListenerState
 
-  constructor(response: ServerResponse, underWay: InFlightRequests, listener: ListenerState) {
+  constructor(response: ServerResponse, inFlight: InFlightRequests, listener: ListenerState) {
     this.body = response.req
     this.caller = response.req.socket
-    this.#response = underWay.lastAnswer = response
-    this.#underWay = underWay
+    this.#response = inFlight.lastAnswer = response
+    this.#inFlight = inFlight
     this.#listener = listener
   }
 
@@ -72,16 +72,16 @@ export class Http1Exchange implements Exchange {
   }
 
   begin(): ApiReply | Promise<unknown> | undefined {
-    const underWay = this.#underWay
-    if (underWay.requests.length >= pipelinedMax) return tooManyAtOnce
+    const inFlight = this.#inFlight
+    if (inFlight.requests.length >= pipelinedMax) return tooManyAtOnce
     // Only reads may be processed out of order: a key that is written and then deleted must be gone.
-    const isOrdered = this.kind === 'write' || underWay.has('write')
-    underWay.requests.push(this)
+    const isOrdered = this.kind === 'write' || inFlight.has('write')
+    inFlight.requests.push(this)
     return isOrdered && !this.#response.socket ? this.#turn() : undefined
   }
 
   settle(): void {
-    this.#underWay.remove(this)
+    this.#inFlight.remove(this)
   }
 
   watchBody(): () => void {
@@ -125,12 +125,12 @@ export class Http1Exchange implements Exchange {
   }
 
   finish(): void {
-    const [response, underWay] = [this.#response, this.#underWay]
-    underWay.remove(this)
+    const [response, inFlight] = [this.#response, this.#inFlight]
+    inFlight.remove(this)
     // The headers may have been created before the stop, and promised to keep the connection open.
     if (this.#listener.isStopping && response.shouldKeepAlive) this.caller.end()
     // Otherwise thousands of idle connections would each keep their last response in memory.
-    if (response.writableLength === 0 && underWay.lastAnswer === response) underWay.lastAnswer = undefined
+    if (response.writableLength === 0 && inFlight.lastAnswer === response) inFlight.lastAnswer = undefined
   }
 
   #writeHead(status: number, head: Head): ServerResponse {

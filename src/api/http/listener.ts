@@ -8,7 +8,7 @@ import { failure } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import { endHead, watchHeads } from './arriving-heads.ts'
 import { closeWith, Connections, offerFirst } from './connections.ts'
-import { headersTooLarge, usualRules, type HttpRules } from './http-rules.ts'
+import { headersTooLarge, defaultRules, type HttpRules } from './http-rules.ts'
 import { Http1Exchange } from './http1.ts'
 import { Http2Connections } from './http2.ts'
 import { cannotListen, type ListenAddress } from './listen-address.ts'
@@ -53,12 +53,12 @@ export interface Listener {
 
 /** Longer than clients keep idle connections, so that the client closes them. */
 const idleMsMax = 180_000
-const usualPatience: TimeLimits = { headMs: 10_000, stalledMs: stalledMsMax }
+const defaultTimeLimits: TimeLimits = { headMs: 10_000, stalledMs: stalledMsMax }
 /** After this time without data, the kernel checks whether the other host is still reachable. */
 const keepAliveMs = 30_000
 /** Time for pending responses to reach their clients when stopping. */
 const graceMs = 2_000
-const usualBodyBytesMax = 4 * 1_048_576
+const defaultBodyBytesMax = 4 * 1_048_576
 
 /** Rejects with `agent.cannot-start` if the address is not available. */
 export async function startListener(parts: ListenerParts, settings: ListenerSettings): Promise<Listener> {
@@ -92,8 +92,8 @@ class HttpListener implements Listener {
   #stopping: Promise<void> | undefined
 
   constructor(parts: ListenerParts, settings: ConnectionSettings, clients: ClientConnections | undefined) {
-    const { rules = usualRules, timeLimits = usualPatience } = settings
-    const { bodyBytesMax = usualBodyBytesMax } = settings
+    const { rules = defaultRules, timeLimits = defaultTimeLimits } = settings
+    const { bodyBytesMax = defaultBodyBytesMax } = settings
     this.#parts = parts
     const { tls, handOver, offersHttp2 } = settings
     const { stalledMs } = timeLimits
@@ -189,15 +189,15 @@ class HttpListener implements Listener {
   }
 
   #answer(incoming: IncomingMessage, response: ServerResponse): void {
-    const underWay = this.#connections.requestsOn(incoming.socket)
-    if (!endHead(incoming.socket) || !underWay) return void incoming.resume()
-    this.#responder.answer(new Http1Exchange(response, underWay, this.#responder))
+    const inFlight = this.#connections.requestsOn(incoming.socket)
+    if (!endHead(incoming.socket) || !inFlight) return void incoming.resume()
+    this.#responder.answer(new Http1Exchange(response, inFlight, this.#responder))
   }
 
   /** Complete requests are answered first. Otherwise the client would take the error for one of those answers. */
   #refuse(error: Error, socket: Socket): void {
-    const underWay = this.#connections.requestsOn(socket)
-    const answer = underWay?.lastAnswer
+    const inFlight = this.#connections.requestsOn(socket)
+    const answer = inFlight?.lastAnswer
     const refuse = (): void => {
       if (!socket.writable) return void socket.destroy()
       const [status, text] = refusalOfMalformed(error, this.#rules)
@@ -206,9 +206,9 @@ class HttpListener implements Listener {
       )
       closeWith(socket, status, text)
     }
-    if (!underWay || !answer?.req.complete || answer.writableFinished) return refuse()
-    if (!underWay.isMalformed) answer.once('close', refuse)
-    underWay.isMalformed = true
+    if (!inFlight || !answer?.req.complete || answer.writableFinished) return refuse()
+    if (!inFlight.isMalformed) answer.once('close', refuse)
+    inFlight.isMalformed = true
   }
 }
 

@@ -13,7 +13,7 @@ import type { TlsFrontParts } from './tls-front.ts'
 import { loadUiFiles } from './ui-files.ts'
 
 /** Larger than any registration. Only larger values increase it. */
-const usualBodyBytesMax = 4 * 1_048_576
+const defaultBodyBytesMax = 4 * 1_048_576
 
 interface Parts extends Pick<ListenerParts, 'handler' | 'audit'>, Pick<Tools, 'clock' | 'log' | 'metrics'> {
   readonly routes: RouteTable
@@ -33,7 +33,7 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
   const { handler, routes, audit, log } = parts
   const { clientHosts, httpsHosts, ports, http, limits } = config
   const ui = config.ui ? await loadUiFiles({ path: http.uiPath, folder: http.uiFolder }) : undefined
-  const bodyBytesMax = Math.max(limits.kvValueBytesMax, usualBodyBytesMax)
+  const bodyBytesMax = Math.max(limits.kvValueBytesMax, defaultBodyBytesMax)
   const clients = new ClientConnections(parts.connectionsPerClient)
   const tls = { source: parts.tls, handshakeMs: limits.httpsHandshakeMs, log: log.child({ area: 'tls' }) }
   const rules = { ...http, defaultPolicy: config.acl.defaultPolicy }

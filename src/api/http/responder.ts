@@ -166,9 +166,9 @@ export class Responder {
       : query.includes('=') && waitsForNews.test(query)
         ? 'long'
         : 'read'
-    const obstacle = exchange.begin()
-    if (obstacle instanceof Promise) return obstacle.then(() => this.#handle(asked, route))
-    return obstacle ?? this.#handle(asked, route)
+    const blocker = exchange.begin()
+    if (blocker instanceof Promise) return blocker.then(() => this.#handle(asked, route))
+    return blocker ?? this.#handle(asked, route)
   }
 
   #handle(asked: RequestContext, route: RouteFacts): Promise<ApiReply> {

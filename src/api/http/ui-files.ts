@@ -16,7 +16,7 @@ export interface UiFile {
 /** By URL path. The page itself is at the path that ends with a slash: `/ui/`. */
 export type UiFiles = ReadonlyMap<string, UiFile>
 
-const usualPath = '/ui/'
+const defaultPath = '/ui/'
 const types: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
@@ -38,7 +38,7 @@ interface UiSettings {
 }
 
 /** Reads all files once. */
-export async function loadUiFiles({ path = usualPath, folder }: UiSettings = {}): Promise<UiFiles> {
+export async function loadUiFiles({ path = defaultPath, folder }: UiSettings = {}): Promise<UiFiles> {
   const places = new Map([
     ['index.html', path],
     // Search engines only look for it there.
@@ -64,7 +64,7 @@ function readFolder(folder: string): ReadonlyMap<string, Buffer> {
 
 /** Our page always uses absolute URLs in quotes. */
 function moved(body: Buffer, path: string): Buffer {
-  return path === usualPath ? body : Buffer.from(body.toString().replaceAll(/(?<=["'`])\/ui\//g, path))
+  return path === defaultPath ? body : Buffer.from(body.toString().replaceAll(/(?<=["'`])\/ui\//g, path))
 }
 
 /** Only allows our own files to run, style, load or frame anything, whatever the stored data contains. */
@@ -83,7 +83,7 @@ export function isOfPage(ui: UiFiles | undefined, path: string, pagePath: string
 }
 
 /** Handles paths that are not under `/v1/`. */
-export function uiReply(ui: UiFiles | undefined, path: string, pagePath = usualPath): ApiReply {
+export function uiReply(ui: UiFiles | undefined, path: string, pagePath = defaultPath): ApiReply {
   const file = ui?.get(path) ?? (isOfPage(ui, path, pagePath) ? ui?.get(pagePath) : undefined)
   if (file) {
     const own = file.foreign ? {} : headers

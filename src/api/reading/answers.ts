@@ -67,9 +67,9 @@ export class Answers implements Cache {
   readonly #bytesMax: number
   readonly #state: Pick<StateReader, 'restores'>
   #restores = 0
-  readonly #kept = new Map<string, CachedAnswer>()
+  readonly #cached = new Map<string, CachedAnswer>()
   /** Long answers that are being encoded. */
-  readonly #coming = new Map<string, InFlightAnswer>()
+  readonly #inFlight = new Map<string, InFlightAnswer>()
 
   constructor(settings: { readonly bytesMax: number }, state: Pick<StateReader, 'restores'>) {
     this.#bytesMax = settings.bytesMax
@@ -115,7 +115,7 @@ export class Answers implements Cache {
     { answer, viewer }: { readonly answer: Answer<T>; readonly viewer: Authorizer },
   ): EncodedAnswer | Promise<EncodedAnswer> {
     const { index } = answer
-    const whole = this.#kept.get(key)
+    const whole = this.#cached.get(key)
     if (whole?.index === index && whole.wholeFor.has(viewer.id)) return this.#whole(question, key, answer)
     // No other key begins with this character.
     const ownKey = `\0${viewer.id}\0${key}`
@@ -144,18 +144,18 @@ export class Answers implements Cache {
   }
 
   #known(key: string, index: number): EncodedAnswer | Promise<EncodedAnswer> | undefined {
-    const kept = this.#kept.get(key)
-    if (kept?.index === index) {
-      kept.used = true
+    const cached = this.#cached.get(key)
+    if (cached?.index === index) {
+      cached.used = true
       this.counters.hits++
-      return kept
+      return cached
     }
-    const coming = this.#coming.get(key)
-    return coming?.index === index ? coming.answer : undefined
+    const inFlight = this.#inFlight.get(key)
+    return inFlight?.index === index ? inFlight.answer : undefined
   }
 
   #await(key: string, index: number, encoded: Promise<EncodedAnswer>): Promise<EncodedAnswer> {
-    const forget = (): boolean => this.#coming.get(key)?.answer === answer && this.#coming.delete(key)
+    const forget = (): boolean => this.#inFlight.get(key)?.answer === answer && this.#inFlight.delete(key)
     const answer = encoded.then(
       // Answers that are kept already are stored under the shared key.
       (done) => (forget() && !isKept(done) ? this.#keep(key, done) : done),
@@ -164,17 +164,17 @@ export class Answers implements Cache {
         throw error
       },
     )
-    this.#coming.set(key, { index, answer })
+    this.#inFlight.set(key, { index, answer })
     return answer
   }
 
   #keep(key: string, answer: EncodedAnswer): EncodedAnswer {
     const { body } = answer
-    const older = this.#kept.get(key)
+    const older = this.#cached.get(key)
     if (older) this.#forget(key, older)
     if (!Buffer.isBuffer(body) || body.length < keptBytesMin || body.length > this.#bytesMax) return answer
     const fresh = { ...answer, body: ownBytes(body), used: false, wholeFor: new Set<string>() }
-    this.#kept.set(key, fresh)
+    this.#cached.set(key, fresh)
     this.counters.bytes += sizeOf(key, fresh)
     if (this.counters.bytes > this.#bytesMax) this.shrinkTo(this.#bytesMax)
     memory.noteGrowth(body.length)
@@ -184,29 +184,29 @@ export class Answers implements Cache {
   /** After a restore, the same index may have another answer. */
   #startAnew(): void {
     this.#restores = this.#state.restores
-    this.#coming.clear()
-    this.#kept.clear()
+    this.#inFlight.clear()
+    this.#cached.clear()
     this.counters.bytes = 0
   }
 
   /** Oldest first. Answers that were used since the last eviction are kept for another round. */
   shrinkTo(bytes: number): void {
-    for (const [key, kept] of this.#kept) {
+    for (const [key, cached] of this.#cached) {
       if (this.counters.bytes <= bytes) return
-      this.#forget(key, kept)
-      if (kept.used) {
-        kept.used = false
-        this.#kept.set(key, kept)
-        this.counters.bytes += sizeOf(key, kept)
+      this.#forget(key, cached)
+      if (cached.used) {
+        cached.used = false
+        this.#cached.set(key, cached)
+        this.counters.bytes += sizeOf(key, cached)
       } else {
         this.counters.evicted++
       }
     }
   }
 
-  #forget(key: string, kept: CachedAnswer): void {
-    this.#kept.delete(key)
-    this.counters.bytes -= sizeOf(key, kept)
+  #forget(key: string, cached: CachedAnswer): void {
+    this.#cached.delete(key)
+    this.counters.bytes -= sizeOf(key, cached)
   }
 }
 

@@ -27,7 +27,7 @@ interface NewerOptions extends WaitOptions {
   /** In mode `stale`, asked whenever the state is found to be outdated. True ends the wait. */
   readonly isTooOld?: () => boolean
   /** Asked every `aheadMsMax`. True ends the wait. */
-  readonly isInVain?: (() => boolean) | undefined
+  readonly isIndexUnreachable?: (() => boolean) | undefined
 }
 
 /**
@@ -44,7 +44,7 @@ export const hasCaughtUp = ({ knownLeader, lastContactMs }: ReturnType<Registry[
 const releasedAtOnce = 64
 
 /** Each takes about 20 KB including its connection. */
-const waitingMaxUsual = 50_000
+const defaultWaitingMax = 50_000
 
 export class BlockingQueries {
   /** Number of waiting queries. */
@@ -57,7 +57,7 @@ export class BlockingQueries {
   /** Woken, but not processed yet. */
   #woken: (() => void)[] = []
 
-  constructor(parts: BlockingQueryParts, waitingMax = waitingMaxUsual) {
+  constructor(parts: BlockingQueryParts, waitingMax = defaultWaitingMax) {
     this.#parts = parts
     this.#batches = new BatchedWakes(parts.clock)
     this.#waitingMax = waitingMax
@@ -70,7 +70,7 @@ export class BlockingQueries {
    */
   untilNewer(
     query: Query<unknown>,
-    { index, mode, waitMs, cancellation, isTooOld, isInVain }: NewerOptions,
+    { index, mode, waitMs, cancellation, isTooOld, isIndexUnreachable }: NewerOptions,
   ): Promise<void> {
     const { state, clock, random, onOutdated } = this.#parts
     const { restores } = state
@@ -97,7 +97,7 @@ export class BlockingQueries {
         this.waiting--
         unwatch()
         cancelTimer()
-        cancelDoubt?.()
+        cancelIndexCheck?.()
         forget()
         forgetAge?.()
         resolve()
@@ -106,11 +106,11 @@ export class BlockingQueries {
         if (mode !== 'stale') reject(failure('raft.no-leader'))
         if (mode !== 'stale' || isTooOld?.()) end()
       }
-      const doubt = (): void => {
-        if (isInVain?.()) this.#later(end)
-        else cancelDoubt = clock.after(aheadMsMax, doubt)
+      const checkIndex = (): void => {
+        if (isIndexUnreachable?.()) this.#later(end)
+        else cancelIndexCheck = clock.after(aheadMsMax, checkIndex)
       }
-      let cancelDoubt = isInVain && clock.after(aheadMsMax, doubt)
+      let cancelIndexCheck = isIndexUnreachable && clock.after(aheadMsMax, checkIndex)
       let unwatch = this.#watch(query, wake)
       // In steps, because Node.js keeps timers of equal length in one list.
       const cancelTimer = clock.after(waitMs * (1 + random.below(17) / 256), () => this.#later(end))

@@ -117,7 +117,7 @@ export interface RecordJson {
   check(check: CheckRecord): object
 }
 
-const usual: RecordJson = { form: '', node: nodeJson, service: nodeServiceJson, check: checkJson }
+const defaultJson: RecordJson = { form: '', node: nodeJson, service: nodeServiceJson, check: checkJson }
 const exact: RecordJson = {
   form: 'exact ',
   node: exactNodeJson,
@@ -126,5 +126,5 @@ const exact: RecordJson = {
 }
 
 export function recordJson({ request }: Call): RecordJson {
-  return request.headers[exactHeader] === undefined ? usual : exact
+  return request.headers[exactHeader] === undefined ? defaultJson : exact
 }

@@ -5,7 +5,7 @@ import { roundTripMs } from '../../base/coordinate.ts'
 import type { StateReader } from '../../state/reader.ts'
 import type { EncodedAnswer, Question } from './answers.ts'
 import type { Call } from '../call.ts'
-import { fewAtATime, forEachInSteps, isShort } from '../../base/steps.ts'
+import { fairSemaphore, forEachInSteps, isShort } from '../../base/steps.ts'
 
 const agentItself = /(^|&)near=_agent(?=&|$)/
 
@@ -29,7 +29,7 @@ export function nearOf({ query, request, rights }: Call): string | undefined {
 }
 
 /** Sorting takes memory for each row. */
-const inTurn = fewAtATime()
+const inTurn = fairSemaphore()
 
 /** Sorted for each request, because coordinates change all the time and no query waits for that. */
 export async function answerNear<T>(

@@ -22,7 +22,7 @@ export type ReadDefaults = ApiConfig['queries']
 
 /** Reads of an agent's own data wait this long, whatever the settings say. */
 const localWaits = {
-  waitMsUsual: 300_000,
+  defaultWaitMs: 300_000,
   waitMsMax: 600_000,
 }
 
@@ -91,10 +91,10 @@ export function indexOf(query: QueryString): number {
   return Number(index)
 }
 
-export function waitOf(query: QueryString, { waitMsUsual, waitMsMax } = localWaits): number {
+export function waitOf(query: QueryString, { defaultWaitMs, waitMsMax } = localWaits): number {
   const wait = query.first('wait')
-  if (!wait) return waitMsUsual
+  if (!wait) return defaultWaitMs
   const waitMs = parseDurationMs(wait)
   if (waitMs === undefined) throw badRequest('Invalid wait time')
-  return waitMs > 0 ? Math.min(waitMs, waitMsMax) : waitMsUsual
+  return waitMs > 0 ? Math.min(waitMs, waitMsMax) : defaultWaitMs
 }

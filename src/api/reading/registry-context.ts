@@ -45,7 +45,7 @@ export interface RegistryContext extends ReadContext {
   /** `allow` while access control is disabled. */
   readonly defaultPolicy: 'allow' | 'deny'
   /** The node or service with this IP address, given as hexadecimal digits; undefined if there is none. */
-  readonly residentAt: (address: string) => AddressOwner | undefined
+  readonly addressOwnerAt: (address: string) => AddressOwner | undefined
 }
 
 /** Answers a read of the state, in the requested consistency mode, and for blocking queries after a change. */
@@ -123,13 +123,20 @@ export async function waitForChange(
     return headers
   }
   // In mode `stale`, this server may just be behind.
-  const isInVain = isAhead
+  const isIndexUnreachable = isAhead
     ? (): boolean => hasCaughtUp(registry.contact()) && query.run().index < index
     : undefined
   // If there is a leader, other servers are current. The age in the answer sends agents there.
   const isTooOld = (): boolean =>
     registry.contact().knownLeader || consistencyOf(request, context, cacheable).mode !== 'stale'
-  await blocking.untilNewer(query, { index, mode, waitMs: askedMs, cancellation, isInVain, isTooOld })
+  await blocking.untilNewer(query, {
+    index,
+    mode,
+    waitMs: askedMs,
+    cancellation,
+    isIndexUnreachable,
+    isTooOld,
+  })
   const now = consistencyOf(request, context, cacheable)
   if (now.mode !== 'stale') await registry.readBarrier(now.mode)
   return now.headers

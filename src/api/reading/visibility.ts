@@ -11,7 +11,7 @@ import type {
   ServiceRecord,
   SessionRecord,
 } from '../../state/records.ts'
-import { fewAtATime, filterInSteps, forEachInSteps, runSteps } from '../../base/steps.ts'
+import { fairSemaphore, filterInSteps, forEachInSteps, runSteps } from '../../base/steps.ts'
 
 export interface Visibility<T> {
   /** Whether the caller may see every result of the query. Then rows need no check. */
@@ -118,7 +118,7 @@ export function visibleOnNodes<T extends NodeWithChecks>(): Visibility<readonly 
 
 export type Tags = ReadonlyMap<string, readonly string[]>
 
-const inTurn = fewAtATime()
+const inTurn = fairSemaphore()
 
 /** The name of each service, with the tags of all instances on nodes that the caller may see. */
 export function visibleTags(state: StateReader): Visibility<Tags> {

@@ -36,8 +36,8 @@ export function secretStartIn(path: string): string | undefined {
   const isBefore = (prefix: string): boolean => normal.startsWith(prefix) && normal !== prefix
   const beforeName = pathsBeforeTokenName.find(isBefore)
   if (beforeName === undefined) return pathsBeforeSecret.find(isBefore)
-  const isUsual = /^(self|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(\/clone)?)$/i.test(
+  const isOrdinary = /^(self|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(\/clone)?)$/i.test(
     normal.slice(beforeName.length),
   )
-  return isUsual ? undefined : beforeName
+  return isOrdinary ? undefined : beforeName
 }

@@ -30,7 +30,7 @@ import * as kv from '../v1/kv.ts'
 import * as peering from '../v1/peering.ts'
 import * as operator from '../v1/operator.ts'
 import * as registration from '../v1/registration.ts'
-import { readResident } from '../v1/address-owners.ts'
+import { readAddressOwner } from '../v1/address-owners.ts'
 import * as session from '../v1/session.ts'
 import * as snapshot from '../v1/snapshot.ts'
 import * as txn from '../v1/txn.ts'
@@ -194,7 +194,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     scope: 'cluster',
     permission: 'none',
   }),
-  get('/v1/internal/dns/resident/', readResident, {
+  get('/v1/internal/dns/resident/', readAddressOwner, {
     exposes: ['/v1/catalog/nodes', '/v1/catalog/service/'],
     permission: 'by-record',
   }),

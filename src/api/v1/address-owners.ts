@@ -5,8 +5,8 @@ import type { RegistryContext } from '../reading/registry-context.ts'
 import { jsonReply } from '../replies.ts'
 
 /** The entry in the DNS data of a server. */
-export function readResident({ residentAt }: RegistryContext, { rest, rights }: Call): ApiReply {
-  const resident = residentAt(rest)
-  const isShown = resident && rights.allows(resident.kind, 'read', resident.name)
-  return jsonReply(isShown ? resident : null)
+export function readAddressOwner({ addressOwnerAt }: RegistryContext, { rest, rights }: Call): ApiReply {
+  const addressOwner = addressOwnerAt(rest)
+  const isShown = addressOwner && rights.allows(addressOwner.kind, 'read', addressOwner.name)
+  return jsonReply(isShown ? addressOwner : null)
 }

@@ -1,7 +1,7 @@
 import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
-import { fewAtATime, filterInSteps } from '../../base/steps.ts'
+import { fairSemaphore, filterInSteps } from '../../base/steps.ts'
 import type { NodeWithServices, Query, StateReader } from '../../state/reader.ts'
 import type { NodeRecord, ServiceInstance, ServiceRecord } from '../../state/records.ts'
 import { cachedRead } from '../reading/cached-read.ts'
@@ -58,7 +58,7 @@ export function answerNodes(
   })
 }
 
-const inTurn = fewAtATime()
+const inTurn = fairSemaphore()
 
 export function listServices(context: RegistryContext, call: Call): Promise<ApiReply> {
   noteInstances(call.rights.authorizer)

@@ -7,7 +7,7 @@ import { ownerOf, type Call } from '../call.ts'
 import { instanceFields, nodeInfoFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
 import { encodeJson, encodeKept, encodeRows, type Encoded } from '../../consul-json/encode.ts'
-import { fewAtATime, runSteps, type Steps } from '../../base/steps.ts'
+import { fairSemaphore, runSteps, type Steps } from '../../base/steps.ts'
 import { checkJson } from '../../consul-json/check.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { nodeJson } from '../../consul-json/node.ts'
@@ -33,7 +33,7 @@ type MeshSummaries = ReadonlyMap<string, MeshSummary>
 
 const withoutMesh: Query<MeshSummaries> = { key: '', topics: [], run: () => ({ index: 1, value: new Map() }) }
 
-const inTurn = fewAtATime()
+const inTurn = fairSemaphore()
 
 /** One row for each service, for pages that list them. `?health` adds the number of instances with each status, and a proxy's service. */
 export function listServices(context: RegistryContext, call: Call, mesh = withoutMesh): Promise<ApiReply> {

@@ -46,10 +46,10 @@ export function keyring(kind: KeyTask['kind']): (context: RegistryContext, call:
       return found.flat().map((row) => concealed(row, withheld))
     }
     const rows = await (withheld.size > 0 ? whileReplacing(task, withheld, askAll) : askAll(task))
-    const troubles = rows.flatMap(troublesOf)
+    const problems = rows.flatMap(problemsOf)
     // For a request from another server, that server evaluates the errors.
-    if (isRouted || troubles.length === 0) return jsonReply(rows)
-    throw failure('api.failed', { reason: listed(troubles) })
+    if (isRouted || problems.length === 0) return jsonReply(rows)
+    throw failure('api.failed', { reason: listed(problems) })
   }
 }
 
@@ -107,18 +107,18 @@ async function askPool(pool: KeyedPool, task: KeyTask): Promise<PoolJson> {
   const report = await pool.manageKeys(task)
   // Its purpose is to go on without the members that lack the key.
   const endsWait = task.kind === 'use' && namesWithheld && report.answered > report.failed
-  const trouble = endsWait ? undefined : troubleOf(report)
+  const problem = endsWait ? undefined : problemOf(report)
   return {
     ...about,
     ...(report.remarks.size > 0 && { Messages: Object.fromEntries(report.remarks) }),
     Keys: Object.fromEntries(report.keys),
     PrimaryKeys: Object.fromEntries(report.primaryKeys),
     NumNodes: report.members,
-    ...(trouble !== undefined && { Error: trouble }),
+    ...(problem !== undefined && { Error: problem }),
   }
 }
 
-function troubleOf({ members, answered, failed }: KeyReport): string | undefined {
+function problemOf({ members, answered, failed }: KeyReport): string | undefined {
   if (failed > 0) return `${failed}/${members} nodes reported failure`
   return answered < members ? `${answered}/${members} nodes reported success` : undefined
 }
@@ -140,16 +140,16 @@ async function askDatacenter(
   return [{ ...about, Error: body.toString() }]
 }
 
-function troublesOf({ WAN, Datacenter, Messages = {}, Error: trouble }: PoolJson): string[] {
-  if (trouble === undefined) return []
+function problemsOf({ WAN, Datacenter, Messages = {}, Error: problem }: PoolJson): string[] {
+  if (problem === undefined) return []
   const single = Object.entries(Messages).map(([node, message]) => `${node}: ${message}`)
-  return [`${WAN ? 'WAN' : `${Datacenter} (LAN)`} error: ${trouble}`, ...single]
+  return [`${WAN ? 'WAN' : `${Datacenter} (LAN)`} error: ${problem}`, ...single]
 }
 
 /** In the format of Go programs. */
-function listed(troubles: readonly string[]): string {
-  const count = troubles.length === 1 ? '1 error' : `${troubles.length} errors`
-  return `${count} occurred:\n${troubles.map((trouble) => `\t* ${trouble}\n`).join('')}\n`
+function listed(problems: readonly string[]): string {
+  const count = problems.length === 1 ? '1 error' : `${problems.length} errors`
+  return `${count} occurred:\n${problems.map((problem) => `\t* ${problem}\n`).join('')}\n`
 }
 
 function relayFactorOf(query: QueryString): number {

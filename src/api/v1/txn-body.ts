@@ -22,7 +22,7 @@ import { refuseAnyAddress, serviceBodyFields, serviceOf } from '../../consul-jso
 import { uuidFault } from '../../consul-json/uuid.ts'
 import { checkOfNode } from './registration.ts'
 
-const trouble = 'Failed to parse body'
+const errorPrefix = 'Failed to parse body'
 const foreign = {
   ...each(ignored, 'Locality', 'CreateIndex'),
   PeerName: unsupported,
@@ -37,7 +37,7 @@ const base64: Reader<Buffer> = (value, at) => {
   const written = text(value, at).replace(/[\r\n]/g, '')
   if (written.length % 4 === 0 && /^[a-z\d+/]*={0,2}$/i.test(written)) return Buffer.from(written, 'base64')
   const wrong = written.search(/[^\w+/=]|_/)
-  const reason = `${trouble}: illegal base64 data at input byte ${wrong < 0 ? written.length : wrong}`
+  const reason = `${errorPrefix}: illegal base64 data at input byte ${wrong < 0 ? written.length : wrong}`
   throw failure('api.bad-request', { reason })
 }
 
@@ -91,7 +91,7 @@ export interface TransactionBody {
 export function readTransaction(bytes: Buffer): TransactionBody {
   const operations: Operation[] = []
   const errors: OperationError[] = []
-  const bodies = decodeBody(bytes, readOperations, trouble).filter((body) =>
+  const bodies = decodeBody(bytes, readOperations, errorPrefix).filter((body) =>
     Object.values(body).some(Boolean),
   )
   for (const [at, body] of bodies.entries()) {

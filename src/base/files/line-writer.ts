@@ -11,7 +11,7 @@ const writeSome = promisify(write)
 const pendingBytesMax = 8_388_608
 const stalledMs = 5_000
 /** How long a failure counts as current if no other line follows. */
-const troubleMs = 60_000
+const failureVisibleMs = 60_000
 
 export interface LineTarget {
   /** For messages. */
@@ -78,14 +78,14 @@ export class LineWriter {
     }
   }
 
-  trouble(): LogFailure | undefined {
+  lastFailure(): LogFailure | undefined {
     const { name } = this.#target
     const nowMs = performance.now()
     if (this.#writing && nowMs > this.#writingSinceMs + stalledMs) {
       return { name, reason: `the disk has not finished a write for ${stalledMs / 1_000} s` }
     }
     const failure = this.#failure
-    return failure && nowMs < failure.atMs + troubleMs ? { name, reason: failure.reason } : undefined
+    return failure && nowMs < failure.atMs + failureVisibleMs ? { name, reason: failure.reason } : undefined
   }
 
   async #writeAll(): Promise<void> {
@@ -133,8 +133,8 @@ export class LineWriter {
 }
 
 /** The logs of this process that are losing lines, or waiting for their disk. */
-export function logTroubles(): LogFailure[] {
-  return [...unsettled].flatMap((writer) => writer.trouble() ?? [])
+export function logFailures(): LogFailure[] {
+  return [...unsettled].flatMap((writer) => writer.lastFailure() ?? [])
 }
 
 /** Resolves when all logs of this process are written, or after `limitMs`. */
@@ -145,5 +145,5 @@ export async function flushLogs(limitMs: number): Promise<void> {
 
 /** For the `exit` event, after an uncaught exception: the last lines explain it. */
 export function flushLogsSync(): void {
-  for (const writer of unsettled) if (!writer.trouble()) writer.flushSync()
+  for (const writer of unsettled) if (!writer.lastFailure()) writer.flushSync()
 }

@@ -8,11 +8,11 @@ import { processLocal } from '../system/process-local.ts'
 import { isOverQuota } from './disk-space.ts'
 import { ThreadShare } from './thread-share.ts'
 
-const usualStalledMs = 5_000
+const defaultStalledMs = 5_000
 /** Time between attempts to write again what could not be written. */
 export const writeRetryMs = 1_000
 /** A failure that is not repeated counts as current for this long. */
-const troubleMs = 5 * writeRetryMs
+const failureVisibleMs = 5 * writeRetryMs
 
 export interface WriteFailure {
   readonly kind: 'stalled' | 'full' | 'failing'
@@ -26,9 +26,9 @@ export class WriteQueue {
   /** The writes that have been running for too long. */
   readonly #stalled = new Set<WriteFailure>()
   readonly #waiters = new Set<(error: Error) => void>()
-  #failure: { readonly trouble: WriteFailure; readonly atMs: number } | undefined
+  #failure: { readonly lastFailure: WriteFailure; readonly atMs: number } | undefined
 
-  constructor(stalledMs: number = usualStalledMs) {
+  constructor(stalledMs: number = defaultStalledMs) {
     this.#stalledMs = stalledMs
   }
 
@@ -57,10 +57,13 @@ export class WriteQueue {
   }
 
   /** Undefined while writes succeed. */
-  trouble(): WriteFailure | undefined {
+  lastFailure(): WriteFailure | undefined {
     const [stalled] = this.#stalled
     const failure = this.#failure
-    return stalled ?? (failure && performance.now() < failure.atMs + troubleMs ? failure.trouble : undefined)
+    return (
+      stalled ??
+      (failure && performance.now() < failure.atMs + failureVisibleMs ? failure.lastFailure : undefined)
+    )
   }
 
   async #watch<T>(path: string, write: () => Promise<T>): Promise<T> {
@@ -71,11 +74,14 @@ export class WriteQueue {
     const timer = setTimeout(() => setImmediate(() => isRunning && this.#stall(stall)), this.#stalledMs)
     try {
       const result = await write()
-      if (this.#failure?.trouble.path === path) this.#failure = undefined
+      if (this.#failure?.lastFailure.path === path) this.#failure = undefined
       return result
     } catch (error) {
       const kind = isDiskFull(error) ? 'full' : 'failing'
-      this.#failure = { trouble: { kind, path, reason: (error as Error).message }, atMs: performance.now() }
+      this.#failure = {
+        lastFailure: { kind, path, reason: (error as Error).message },
+        atMs: performance.now(),
+      }
       throw error
     } finally {
       isRunning = false

@@ -42,7 +42,7 @@ export function valueOf<Value>({ key, parse }: Option<Value>, { meta }: Service)
 }
 
 /** For how long a protection may keep this instance after it has failed. To deregister it earlier would empty the service. */
-export function keptMsMax(service: Service | undefined): number {
+export function retentionMsMax(service: Service | undefined): number {
   if (!service || !valueOf(threshold, service)) return 0
   return (valueOf(window, service) ?? window.default) + (valueOf(duration, service) ?? duration.default)
 }

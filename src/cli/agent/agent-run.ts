@@ -29,15 +29,15 @@ export interface AgentRun {
  * Resolves with 0 after leaving the cluster, and with 1 after stopping without leaving. Service managers expect these
  * codes of Consul.
  */
-export async function runAgent(run: AgentRun, world: CliEnvironment): Promise<number> {
+export async function runAgent(run: AgentRun, cli: CliEnvironment): Promise<number> {
   const { config, log, reloader } = run
-  world.onSignal('SIGHUP', reloader.reloadSoon)
-  const restart = new Promise<'SIGUSR2'>((resolve) => world.onSignal('SIGUSR2', () => resolve('SIGUSR2')))
+  cli.onSignal('SIGHUP', reloader.reloadSoon)
+  const restart = new Promise<'SIGUSR2'>((resolve) => cli.onSignal('SIGUSR2', () => resolve('SIGUSR2')))
   const begun = performance.now()
-  const starting = world.startAgent(config, log, reloader.reload).catch((error: unknown) => {
+  const starting = cli.startAgent(config, log, reloader.reload).catch((error: unknown) => {
     throw explain(error)
   })
-  const agent = await Promise.race([starting, world.nextStop()])
+  const agent = await Promise.race([starting, cli.nextStop()])
   if (typeof agent === 'string') return 1
   reloader.serve(agent)
   // Test kits wait for Consul's first words.
@@ -46,11 +46,11 @@ export async function runAgent(run: AgentRun, world: CliEnvironment): Promise<nu
   )
   // Written late, so that a second agent started by mistake does not overwrite the file of the first.
   if (config.pidFile !== undefined) await writePid(config.pidFile, agent, log)
-  const { NOTIFY_SOCKET: systemd } = world.environment
+  const { NOTIFY_SOCKET: systemd } = cli.environment
   if (systemd)
     void notifyReady(systemd).catch((error: Error) => log.warn(notNotified, { reason: error.message }))
   try {
-    return await untilStopped(agent, { ...run, restart }, world)
+    return await untilStopped(agent, { ...run, restart }, cli)
   } finally {
     if (config.pidFile !== undefined) rmSync(config.pidFile, { force: true })
   }
@@ -74,15 +74,13 @@ interface Running extends AgentRun {
 async function untilStopped(
   agent: RunningAgent,
   { config, log, restart }: Running,
-  world: CliEnvironment,
+  cli: CliEnvironment,
 ): Promise<number> {
-  const signal = await Promise.race([agent.ended, world.nextStop(), restart]).catch(
-    async (error: unknown) => {
-      // Acknowledged writes are safe already; close what can still be closed.
-      await Promise.race([agent.stop(), wait(shutdownTimeoutMs)])
-      throw explain(error)
-    },
-  )
+  const signal = await Promise.race([agent.ended, cli.nextStop(), restart]).catch(async (error: unknown) => {
+    // Acknowledged writes are safe already; close what can still be closed.
+    await Promise.race([agent.stop(), wait(shutdownTimeoutMs)])
+    throw explain(error)
+  })
   if (signal === undefined) return 0
   const mayLeave = { SIGINT: !config.skipLeaveOnInterrupt, SIGTERM: config.leaveOnTerminate, SIGUSR2: false }
   // Service managers may ask it to leave first, and then send a signal.
@@ -93,7 +91,7 @@ async function untilStopped(
   const limitMs = shutdownTimeoutMs + (config.server && !isRestart ? handoverMsMax : 0)
   return Promise.race([
     end(agent, { leaves, isRestart }, log),
-    world.nextStop().then(() => 1),
+    cli.nextStop().then(() => 1),
     wait(limitMs).then(() => {
       log.error(`shutdown did not finish within ${limitMs / 1_000} s; stopping now`)
       return 1

@@ -111,7 +111,7 @@ export async function storeOf(
   const keys = keysOf(flags, environment)
   // Other commands do not need these libraries.
   const { s3Store } = await import('./s3-store.ts')
-  const { realWorld } = await import('../../agent/discovery/ask.ts')
+  const { realEnvironment } = await import('../../agent/discovery/ask.ts')
   const settings = {
     bucket,
     keyPrefix: flags['aws-s3-key-prefix'] ?? 'consul-snapshot',
@@ -121,7 +121,7 @@ export async function storeOf(
     keys,
     objectHeaders: encryptionHeaders(flags),
   }
-  return s3Store(settings, realWorld(environment))
+  return s3Store(settings, realEnvironment(environment))
 }
 
 /** Half a key is a mistake, and no reason to use the role of the host. */

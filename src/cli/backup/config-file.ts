@@ -45,13 +45,13 @@ const settings: Readonly<Record<string, string | undefined>> = {
 
 /** Throws a `CliError` for a file that cannot be used. Empty values are defaults, as in Consul. */
 export function flagsIn(file: string): readonly string[] {
-  const complain = (reason: string): never => {
+  const printError = (reason: string): never => {
     throw new CliError(`-config-file=${file}: ${reason}`)
   }
   const found: string[] = []
   const take = (value: unknown, path: string): void => {
     if (Array.isArray(value)) {
-      if (value.length > 1) complain(`${path} has ${value.length} entries; only one is supported`)
+      if (value.length > 1) printError(`${path} has ${value.length} entries; only one is supported`)
       value.forEach((one) => take(one, path))
     } else if (isObject(value)) {
       for (const [name, inner] of Object.entries(value)) take(inner, path === '' ? name : `${path}.${name}`)
@@ -59,24 +59,24 @@ export function flagsIn(file: string): readonly string[] {
       const name = path.replace(/^backup_destinations\./, '')
       // A feature that we lack does no harm while it is turned off.
       if (!Object.hasOwn(settings, name) && value !== false)
-        complain(`snapshot_agent.${path} is not supported`)
+        printError(`snapshot_agent.${path} is not supported`)
       if (settings[name] !== undefined) found.push(`-${settings[name]}=${value as string | number | boolean}`)
     }
   }
-  const content = read(file, complain)
+  const content = read(file, printError)
   if (!isObject(content) || !isObject(content['snapshot_agent']))
-    complain('expected an object "snapshot_agent"')
+    printError('expected an object "snapshot_agent"')
   else take(content['snapshot_agent'], '')
   return found
 }
 
-function read(file: string, complain: (reason: string) => never): unknown {
+function read(file: string, printError: (reason: string) => never): unknown {
   try {
     const text = decodeText(readFileSync(file))
     parseJson(text)
     // A second `snapshot` block must not drop the encryption key of the first.
     return parseMerging(text)
   } catch (error) {
-    return complain((error as Error).message)
+    return printError((error as Error).message)
   }
 }

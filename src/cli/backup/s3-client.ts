@@ -79,13 +79,13 @@ export function bucketUrl({ bucket, region, endpoint, pathStyle }: Omit<BucketSe
 
 export class S3Client {
   readonly #settings: BucketSettings
-  readonly #world: CloudWorld
+  readonly #cli: CloudWorld
   readonly #url: string
   #cached: { readonly credentials: AwsCredentials; readonly sinceMs: number } | undefined
 
-  constructor(settings: BucketSettings, world: CloudWorld) {
+  constructor(settings: BucketSettings, cli: CloudWorld) {
     this.#settings = settings
-    this.#world = world
+    this.#cli = cli
     this.#url = bucketUrl(settings)
   }
 
@@ -134,7 +134,7 @@ export class S3Client {
     }
     const signer = { service: 's3', region: this.#settings.region, credentials: await this.#credentials() }
     const outgoing = { ...(await signed({ url, method, headers }, signer)), body, signal, idleMs }
-    const client = new HttpClient({ environment: this.#world.environment })
+    const client = new HttpClient({ environment: this.#cli.environment })
     const { status, body: response } = await client.open(outgoing).catch((error) => this.#broken(error))
     if (status >= 200 && status < 300) return response
     const { socket } = response
@@ -167,7 +167,7 @@ export class S3Client {
     // By the time of day, because credentials also expire while the host sleeps.
     if (!this.#cached || Math.abs(Date.now() - this.#cached.sinceMs) > credentialsAgeMsMax) {
       const { keys, region } = this.#settings
-      this.#cached = { credentials: await credentialsFor(keys, region, this.#world), sinceMs: Date.now() }
+      this.#cached = { credentials: await credentialsFor(keys, region, this.#cli), sinceMs: Date.now() }
     }
     return this.#cached.credentials
   }

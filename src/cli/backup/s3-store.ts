@@ -34,11 +34,11 @@ const parser = new XMLParser({
 const parse = (text: string): Documents => parser.parse(text) as Documents
 
 /** Keeps backups in a bucket of an S3-compatible store. */
-export function s3Store(settings: S3Settings, world: CloudWorld): BackupStore {
+export function s3Store(settings: S3Settings, cli: CloudWorld): BackupStore {
   const { bucket, keyPrefix, objectHeaders: headers } = settings
   const prefix = keyPrefix === '' ? '' : `${keyPrefix.replace(/\/+$/, '')}/`
   const place = `s3://${bucket}/${prefix}`
-  const client = new S3Client(settings, world)
+  const client = new S3Client(settings, cli)
   const explain = (error: Error): never => {
     throw new Error(`${place}: ${error.message}`, { cause: error })
   }

@@ -27,21 +27,21 @@ export const agent: Command = {
     ],
     flags: { 'Flags of this command': agentFlagsOf(schema) },
   },
-  async run(argv, world) {
+  async run(argv, cli) {
     const atStart = loadConfig(argv, thisHost(), schema)
     const { config, warnings, problems, help } = atStart
     if (help) return 'help'
-    if (!config) throw refuse(problems, world)
+    if (!config) throw refuse(problems, cli)
     const identified = { ...config, nodeId: identify(config) }
     const { logLevel: level, areaLogLevels: areaLevels, logJson: json } = config
     // Programs that read the log as JSON, line by line, cannot parse the banner.
-    if (!json) world.print(banner(identified))
-    const copies = [...openLogFile(config.logFile, world), ...connectSyslog(config.syslog, world)]
+    if (!json) cli.print(banner(identified))
+    const copies = [...openLogFile(config.logFile, cli), ...connectSyslog(config.syslog, cli)]
     const log = openLog({
       levels: { level, areaLevels },
       json,
-      isColored: world.color,
-      write: (line) => world.print(line),
+      isColored: cli.color,
+      write: (line) => cli.print(line),
       copies,
     })
     for (const warning of warnings) log.warn(warning)
@@ -49,7 +49,7 @@ export const agent: Command = {
     const reloader = new Reloader({ log, atStart, readAgain: () => loadConfig(argv, thisHost(), schema) })
     const unfollow = config.autoReload ? reloader.follow() : undefined
     try {
-      return await runAgent({ config: identified, log, reloader }, renewingIdentity(config, world))
+      return await runAgent({ config: identified, log, reloader }, renewingIdentity(config, cli))
     } finally {
       unfollow?.()
     }
@@ -74,32 +74,32 @@ function identify(config: AgentConfig): string {
 }
 
 /** A server that no longer knows how it voted starts once more with a new ID, unless the configuration sets one. */
-function renewingIdentity(config: AgentConfig, world: CliEnvironment): CliEnvironment {
+function renewingIdentity(config: AgentConfig, cli: CliEnvironment): CliEnvironment {
   const startAgent: CliEnvironment['startAgent'] = async (identified, log, reload) => {
     try {
-      return await world.startAgent(identified, log, reload)
+      return await cli.startAgent(identified, log, reload)
     } catch (error) {
       if (!isFailure(error, 'raft.identity-lost')) throw error
       if (config.nodeId !== undefined) throw new CliError(`==> ${error.message}; change or remove node_id`)
       const nodeId = identify({ ...config, nodeId: crypto.randomUUID() })
       log.warn(error.message, { nodeId })
-      return world.startAgent({ ...identified, nodeId }, log, reload)
+      return cli.startAgent({ ...identified, nodeId }, log, reload)
     }
   }
-  return { ...world, startAgent }
+  return { ...cli, startAgent }
 }
 
-function connectSyslog(facility: AgentConfig['syslog'], world: CliEnvironment): TakeLine[] {
+function connectSyslog(facility: AgentConfig['syslog'], cli: CliEnvironment): TakeLine[] {
   if (facility === undefined) return []
   const onFailure = (reason: string): void =>
-    world.complain(`==> enable_syslog: log lines are missing in syslog until it works again: ${reason}`)
+    cli.printError(`==> enable_syslog: log lines are missing in syslog until it works again: ${reason}`)
   return [openSyslog({ facility, onFailure, nowMs: () => performance.now() })]
 }
 
-function openLogFile(config: AgentConfig['logFile'], world: CliEnvironment): TakeLine[] {
+function openLogFile(config: AgentConfig['logFile'], cli: CliEnvironment): TakeLine[] {
   if (!config) return []
   const onFailure = ({ message }: Error): void =>
-    world.complain(`==> log_file: log lines may be missing from now on: ${message}`)
+    cli.printError(`==> log_file: log lines may be missing from now on: ${message}`)
   try {
     return [new LogFile(config, { wallNowMs: Date.now, onFailure }).write]
   } catch (error) {

@@ -25,8 +25,8 @@ export const getConfig = agentCommand({
   usage: '[flags]',
   examples: [['Print it', '']],
   flags: clusterFlags,
-  trouble: 'Error querying Autopilot configuration',
-  async run({ api, world }) {
+  errorPrefix: 'Error querying Autopilot configuration',
+  async run({ api, cli }) {
     const settings = await api.get<Settings>(path)
     const shown = [
       ['CleanupDeadServers', settings.CleanupDeadServers],
@@ -38,7 +38,7 @@ export const getConfig = agentCommand({
       ['DisableUpgradeMigration', settings.DisableUpgradeMigration],
       ['UpgradeVersionTag', JSON.stringify(settings.UpgradeVersionTag)],
     ]
-    world.print(shown.map(([name, value]) => `${name} = ${value}\n`).join(''))
+    cli.print(shown.map(([name, value]) => `${name} = ${value}\n`).join(''))
   },
 })
 
@@ -79,8 +79,8 @@ export const setConfig = agentCommand({
     'upgrade-version-tag': { kind: 'text', value: 'TAG', help: 'No effect; accepted for compatibility' },
     datacenter: clusterFlags.datacenter,
   },
-  trouble: 'Error setting Autopilot configuration',
-  async run({ flags, api, world }) {
+  errorPrefix: 'Error setting Autopilot configuration',
+  async run({ flags, api, cli }) {
     const old = await api.get<Settings>(path)
     const time = (ms: number | undefined, otherwise: string): string =>
       ms === undefined ? otherwise : formatDurationMs(ms)
@@ -100,7 +100,7 @@ export const setConfig = agentCommand({
     if (body.toString().trim() !== 'true') {
       throw new CliError('Configuration could not be atomically updated, please try again')
     }
-    world.print('Configuration updated!\n')
+    cli.print('Configuration updated!\n')
   },
 })
 
@@ -137,13 +137,13 @@ export const state = agentCommand({
     format: { kind: 'text', value: 'FORMAT', help: 'pretty or json (default pretty)' },
     ...clusterFlags,
   },
-  trouble: 'Error retrieving Autopilot state',
-  async run({ flags: { format = 'pretty' }, api, world }) {
+  errorPrefix: 'Error retrieving Autopilot state',
+  async run({ flags: { format = 'pretty' }, api, cli }) {
     if (format !== 'pretty' && format !== 'json') {
       throw new CliError(`Unknown format: ${format}; choose pretty or json`)
     }
     const found = await api.get<State>('/v1/operator/autopilot/state')
-    world.print(format === 'json' ? `${exactText(found, 4)}\n` : pretty(found))
+    cli.print(format === 'json' ? `${exactText(found, 4)}\n` : pretty(found))
   },
 })
 

@@ -44,16 +44,16 @@ export const catalogNodes = agentCommand({
     'node-meta': nodeMeta,
     ...clusterFlags,
   },
-  trouble: 'Error listing nodes',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error listing nodes',
+  async run({ flags, args, api, cli }) {
     expectNone(args)
     const path = flags.service
       ? `/v1/catalog/service/${encodeURIComponent(flags.service)}`
       : '/v1/catalog/nodes'
     const query = { near: flags.near, filter: flags.filter, 'node-meta': metaQuery(flags['node-meta']) }
     const found = unique(await api.get<Row[]>(path, query))
-    if (found.length === 0) world.complain('No nodes match the given query - try expanding your search.')
-    else world.print(columns(flags.detailed ? detailed(found) : overview(found)))
+    if (found.length === 0) cli.printError('No nodes match the given query - try expanding your search.')
+    else cli.print(columns(flags.detailed ? detailed(found) : overview(found)))
   },
 })
 
@@ -101,23 +101,23 @@ export const catalogServices = agentCommand({
     'node-meta': nodeMeta,
     ...clusterFlags,
   },
-  trouble: 'Error listing services',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error listing services',
+  async run({ flags, args, api, cli }) {
     expectNone(args)
     const query = { 'node-meta': metaQuery(flags['node-meta']) }
     const services = flags.node
       ? await servicesOf(api, flags.node)
       : await api.get<Record<string, string[]>>('/v1/catalog/services', query)
     const rows = Object.entries(services).sort(compareKeys)
-    if (rows.length === 0) world.complain('No services match the given query - try expanding your search.')
+    if (rows.length === 0) cli.printError('No services match the given query - try expanding your search.')
     else if (flags.tags)
-      world.print(
+      cli.print(
         columns(
           rows.map(([name, tags]) => [name, [...tags].sort().join(',')]),
           6,
         ),
       )
-    else world.print(rows.map(([name]) => `${name}\n`).join(''))
+    else cli.print(rows.map(([name]) => `${name}\n`).join(''))
   },
 })
 
@@ -139,10 +139,10 @@ export const catalogDatacenters = agentCommand({
   usage: '[flags]',
   examples: [['Print one name per line', '']],
   flags: clusterFlags,
-  trouble: 'Error listing datacenters',
-  async run({ args, api, world }) {
+  errorPrefix: 'Error listing datacenters',
+  async run({ args, api, cli }) {
     expectNone(args)
     const names = await api.get<string[]>('/v1/catalog/datacenters')
-    world.print(names.map((name) => `${name}\n`).join(''))
+    cli.print(names.map((name) => `${name}\n`).join(''))
   },
 })

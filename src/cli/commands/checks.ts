@@ -7,8 +7,8 @@ export const checksRun = agentCommand({
   usage: '[flags] CHECK-ID',
   examples: [['Run the check of the instance web-1', 'service:web-1']],
   flags: {},
-  trouble: 'Error running check',
-  async run({ args, api, world }) {
+  errorPrefix: 'Error running check',
+  async run({ args, api, cli }) {
     const [id] = args
     if (!id || args.length > 1)
       throw new CliError(
@@ -17,7 +17,7 @@ export const checksRun = agentCommand({
     const { body } = await api.send('PUT', `/v1/agent/check/run/${encodeURIComponent(id)}`)
     const { Status: status, Result: result } = api.read<CheckRun>(body)
     const pending = status === result.Status ? '' : ` (the check is ${status} until more runs agree)`
-    world.print(`${result.Status}${pending}\n${result.Output && `${result.Output.trimEnd()}\n`}`)
+    cli.print(`${result.Status}${pending}\n${result.Output && `${result.Output.trimEnd()}\n`}`)
     return result.Status === 'passing' ? 0 : 2
   },
 })

@@ -7,14 +7,14 @@ import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 import { system } from '../../base/system/system.ts'
 
-type Run = (world: CliEnvironment, argv: readonly string[]) => void | Promise<void>
+type Run = (cli: CliEnvironment, argv: readonly string[]) => void | Promise<void>
 
 function command(help: Omit<Help, 'flags'>, run: Run): Command {
   return {
     help: { ...help, flags: {} },
-    async run(argv, world) {
+    async run(argv, cli) {
       if (/^--?h(elp)?$/.test(argv[0] ?? '')) return 'help'
-      await run(world, argv)
+      await run(cli, argv)
       return 0
     },
   }

@@ -19,8 +19,8 @@ export const catalogConsumers = agentCommand({
     json: { kind: 'boolean', help: 'Print the readers as JSON' },
     ...clusterFlags,
   },
-  trouble: 'Error listing consumers',
-  async run({ flags: { key, missing, filter, json }, args, api, world }) {
+  errorPrefix: 'Error listing consumers',
+  async run({ flags: { key, missing, filter, json }, args, api, cli }) {
     const paths = [
       ...args.map((service) => `consumers/${encodeURIComponent(service)}`),
       ...(key === undefined ? [] : [`key-consumers/${encodeURIComponent(key.replace(/^\//, ''))}`]),
@@ -29,13 +29,13 @@ export const catalogConsumers = agentCommand({
     if (paths.length !== 1) throw new CliError('Give exactly one of these: a service, -key=KEY or -missing')
     const { body, headers } = await api.send('GET', `/v1/catalog/${paths[0]}`, { query: { filter } })
     const consumers = api.read<Consumer[]>(body)
-    if (json) world.print(`${JSON.stringify(consumers, undefined, 2)}\n`)
-    else if (consumers.length === 0) world.complain('No consumers were found.')
-    else world.print(table(consumers))
+    if (json) cli.print(`${JSON.stringify(consumers, undefined, 2)}\n`)
+    else if (consumers.length === 0) cli.printError('No consumers were found.')
+    else cli.print(table(consumers))
     if (headers['x-proconsul-incomplete'] === 'true')
-      world.complain(`The list may be incomplete: ${gap(Number(headers['x-proconsul-agents-unreached']))}.`)
+      cli.printError(`The list may be incomplete: ${gap(Number(headers['x-proconsul-agents-unreached']))}.`)
     if (headers['x-consul-results-filtered-by-acls'] === 'true')
-      world.complain('The list leaves out consumers that this token may not see.')
+      cli.printError('The list leaves out consumers that this token may not see.')
   },
 })
 

@@ -44,8 +44,8 @@ export const debug = agentCommand({
     archive: { kind: 'boolean', help: 'Write a .tar.gz archive instead of a folder (default true)' },
     capture: { kind: 'list', value: 'WHAT', help: 'agent, host, members, metrics or logs; repeat for more' },
   },
-  trouble: 'Error querying target agent',
-  async run({ flags, api, world }) {
+  errorPrefix: 'Error querying target agent',
+  async run({ flags, api, cli }) {
     const { duration: durationMs = 300_000, interval: intervalMs = 30_000, archive = true } = flags
     if (durationMs <= 0 || intervalMs <= 0) throw invalid('duration and interval must be longer than 0s')
     const captured = captureOf(flags.capture)
@@ -58,7 +58,7 @@ export const debug = agentCommand({
       Duration: formatDurationMs(durationMs),
       Targets: captured,
     }
-    world.print(
+    cli.print(
       '==> Starting debugger and capturing static information...\n' +
         `      Interval: ${formatDurationMs(intervalMs)}\n` +
         `      Duration: ${formatDurationMs(durationMs)}; stop earlier with Ctrl-C\n` +
@@ -66,12 +66,12 @@ export const debug = agentCommand({
     )
     await makeFolder(folder)
     await writeFile(join(folder, 'index.json'), JSON.stringify(index, null, 2))
-    await new Capture(api, world, folder).run(captured, { durationMs, intervalMs })
+    await new Capture(api, cli, folder).run(captured, { durationMs, intervalMs })
     if (archive) {
       await packFolder(folder, `${folder}.tar.gz`)
       await rm(folder, { recursive: true })
     }
-    world.print(`Saved debug ${archive ? `archive: ${folder}.tar.gz` : `files: ${folder}`}\n`)
+    cli.print(`Saved debug ${archive ? `archive: ${folder}.tar.gz` : `files: ${folder}`}\n`)
   },
 })
 
@@ -107,19 +107,19 @@ interface Span {
 
 class Capture {
   readonly #api: AgentApi
-  readonly #world: CliEnvironment
+  readonly #cli: CliEnvironment
   readonly #folder: string
 
-  constructor(api: AgentApi, world: CliEnvironment, folder: string) {
+  constructor(api: AgentApi, cli: CliEnvironment, folder: string) {
     this.#api = api
-    this.#world = world
+    this.#cli = cli
     this.#folder = folder
   }
 
   async run(wanted: readonly string[], { durationMs, intervalMs }: Span): Promise<void> {
     for (const name of wanted) if (facts[name]) await this.#note(`${name}.json`, facts[name])
     const over = new AbortController()
-    const interrupted = this.#world.nextStop().then(() => over.abort())
+    const interrupted = this.#cli.nextStop().then(() => over.abort())
     const ended = Promise.race([wait(durationMs, undefined, { signal: over.signal }), interrupted])
     const endLog = wanted.includes('logs') ? await this.#followLog() : undefined
     const measuring = wanted.includes('metrics') ? this.#measure(intervalMs, over.signal) : undefined
@@ -141,10 +141,10 @@ class Capture {
     for (let count = 1; !over.aborted; count++) {
       try {
         await this.#note('metrics.json', '/v1/agent/metrics')
-        this.#world.print(`==> Capture successful ${new Date().toISOString()} (${count})\n`)
+        this.#cli.print(`==> Capture successful ${new Date().toISOString()} (${count})\n`)
       } catch (error) {
         if (!(error instanceof CliError)) throw error
-        this.#world.complain(error.message)
+        this.#cli.printError(error.message)
       }
       await wait(intervalMs, undefined, { signal: over }).catch(() => {})
     }

@@ -17,8 +17,8 @@ export const event = agentCommand({
     tag: { kind: 'text', value: 'REGEXP', help: 'Only if a tag of that service matches; needs -service' },
     datacenter: clusterFlags.datacenter,
   },
-  trouble: 'Error firing event',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error firing event',
+  async run({ flags, args, api, cli }) {
     if (!flags.name) throw new CliError('Event name must be specified')
     if (args.length > 1) throw new CliError('Too many command line arguments.')
     const { body } = await api.send('PUT', `/v1/event/fire/${encodeURIComponent(flags.name)}`, {
@@ -29,6 +29,6 @@ export const event = agentCommand({
       },
       body: args[0] ?? '',
     })
-    world.print(`Event ID: ${api.read<UserEvent>(body).ID}\n`)
+    cli.print(`Event ID: ${api.read<UserEvent>(body).ID}\n`)
   },
 })

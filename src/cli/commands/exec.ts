@@ -8,9 +8,9 @@ import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 
 const ttlMs = 15_000
-const quietMsUsual = 2_000
+const defaultQuietMs = 2_000
 /** Agents may read from a server that lags a little behind. */
-const replicationMsUsual = 200
+const defaultReplicationMs = 200
 
 export const exec = agentCommand({
   purpose:
@@ -36,23 +36,23 @@ export const exec = agentCommand({
     verbose: { kind: 'boolean', help: 'Print each step' },
     ...clusterFlags,
   },
-  trouble: 'Error querying Consul agent',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error querying Consul agent',
+  async run({ flags, args, api, cli }) {
     if (args.length === 0) throw new CliError('Must specify a command to execute')
     if (flags.tag && !flags.service) throw new CliError('Cannot provide tag filter without service filter.')
-    const { node, service, tag, prefix: Prefix = '_rexec', wait: quietMs = quietMsUsual } = flags
+    const { node, service, tag, prefix: Prefix = '_rexec', wait: quietMs = defaultQuietMs } = flags
     const report = (step: string): void => {
-      if (flags.verbose) world.print(`${step}\n`)
+      if (flags.verbose) cli.print(`${step}\n`)
     }
     const session = await openSession(api, flags.datacenter)
     try {
       report(`Created remote execution session: ${session.id}`)
       const folder = `${Prefix}/${session.id}/`
       const keys = new LockKeys(api)
-      const task = { ...(await taskOf(args, flags.shell ?? true, world)), Wait: quietMs * 1e6 }
+      const task = { ...(await taskOf(args, flags.shell ?? true, cli)), Wait: quietMs * 1e6 }
       await keys.write(`${folder}job`, { acquire: session.id }, JSON.stringify(task))
       report('Uploaded remote execution spec')
-      await pause(flags['wait-repl'] ?? replicationMsUsual, session.lost)
+      await pause(flags['wait-repl'] ?? defaultReplicationMs, session.lost)
       const { body } = await api.send('PUT', '/v1/event/fire/_rexec', {
         query: { node: node || undefined, service: service || undefined, tag: tag || undefined },
         body: JSON.stringify({ Prefix, Session: session.id }),
@@ -62,7 +62,7 @@ export const exec = agentCommand({
         keys,
         folder,
         quietMs,
-        world,
+        cli,
         verbose: flags.verbose ?? false,
       }).run()
     } finally {
@@ -89,8 +89,8 @@ async function openSession(api: AgentApi, datacenter: string | undefined): Promi
   return HeldSession.create(api, { ...wish, node: server.Node.Node })
 }
 
-async function taskOf(words: readonly string[], shell: boolean, world: CliEnvironment): Promise<object> {
-  if (words.length === 1 && words[0] === '-') return { Script: (await world.readInput()).toString('base64') }
+async function taskOf(words: readonly string[], shell: boolean, cli: CliEnvironment): Promise<object> {
+  if (words.length === 1 && words[0] === '-') return { Script: (await cli.readInput()).toString('base64') }
   return shell ? { Command: words.join(' ') } : { Args: words }
 }
 
@@ -98,7 +98,7 @@ interface CollectorParts {
   readonly keys: LockKeys
   readonly folder: string
   readonly quietMs: number
-  readonly world: CliEnvironment
+  readonly cli: CliEnvironment
   readonly verbose: boolean
 }
 
@@ -116,10 +116,10 @@ class OutputCollector {
 
   /** Resolves with 2 if a command failed, or did not end. */
   async run(): Promise<number> {
-    const { keys, folder, quietMs, world, verbose } = this.#parts
+    const { keys, folder, quietMs, cli, verbose } = this.#parts
     const beganMs = performance.now()
     const stopped = new AbortController()
-    void world.nextStop().then(() => stopped.abort())
+    void cli.nextStop().then(() => stopped.abort())
     let index: number | undefined
     let newsMs = beganMs
     for (;;) {
@@ -127,19 +127,19 @@ class OutputCollector {
       const leftMs = Math.max(0, Math.ceil(newsMs + shutdownTimeoutMs - performance.now()))
       const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(leftMs)])
       const look = keys.read(folder, { index, recurse: true, signal })
-      const sight = await Promise.race([look, aborted(signal)]).catch((error: unknown) => {
+      const observed = await Promise.race([look, aborted(signal)]).catch((error: unknown) => {
         if (!signal.aborted) throw error
       })
       if (stopped.signal.aborted) return 1
-      if (!sight) break
-      index = sight.index
-      if (this.#report(sight.keys)) newsMs = performance.now()
+      if (!observed) break
+      index = observed.index
+      if (this.#report(observed.keys)) newsMs = performance.now()
     }
     const [completed, acknowledged] = [this.#completed, this.#acknowledged]
-    world.print(`${completed} / ${acknowledged} node(s) completed / acknowledged\n`)
+    cli.print(`${completed} / ${acknowledged} node(s) completed / acknowledged\n`)
     if (acknowledged === 0)
-      world.complain('No agent responded. Agents refuse commands unless disable_remote_exec = false')
-    if (verbose) world.print(`Completed in ${((performance.now() - beganMs) / 1_000).toFixed(2)} seconds\n`)
+      cli.printError('No agent responded. Agents refuse commands unless disable_remote_exec = false')
+    if (verbose) cli.print(`Completed in ${((performance.now() - beganMs) / 1_000).toFixed(2)} seconds\n`)
     return this.#failed > 0 || completed < acknowledged ? 2 : 0
   }
 
@@ -155,17 +155,17 @@ class OutputCollector {
   }
 
   #reportOne(node: string, kind: string, text: string): void {
-    const { world, verbose } = this.#parts
+    const { cli, verbose } = this.#parts
     if (kind === 'ack') {
       this.#acknowledged += 1
-      if (verbose) world.print(`==> ${node}: acknowledged\n`)
+      if (verbose) cli.print(`==> ${node}: acknowledged\n`)
     } else if (kind === 'exit') {
       this.#completed += 1
       if (text !== '0') this.#failed += 1
-      world.print(`==> ${node}: finished with exit code ${text}\n`)
+      cli.print(`==> ${node}: finished with exit code ${text}\n`)
     } else if (text !== '') {
       const lines = text.split('\n').map((line) => `    ${node}: ${line}`)
-      world.print(`${lines.join('\n').trimEnd()}\n`)
-    } else if (verbose) world.print(`==> ${node}: heartbeat received\n`)
+      cli.print(`${lines.join('\n').trimEnd()}\n`)
+    } else if (verbose) cli.print(`==> ${node}: heartbeat received\n`)
   }
 }

@@ -38,8 +38,8 @@ export const healthHistory = agentCommand({
     json: { kind: 'boolean', help: 'Print the entries as JSON, with their whole output' },
     ...clusterFlags,
   },
-  trouble: 'Error reading the history of health',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error reading the history of health',
+  async run({ flags, args, api, cli }) {
     if (args.length > 0)
       throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)
     const { service, node, instance, since, until, filter, limit = limitDefault } = flags
@@ -53,11 +53,11 @@ export const healthHistory = agentCommand({
       limit,
       states: true,
     })
-    if (flags.json) world.print(`${JSON.stringify(entries, undefined, 2)}\n`)
-    else if (entries.length === 0) world.complain('No changes match the given query.')
-    else world.print(columns([['Time', 'Node', 'Instance', 'Change', 'Output'], ...entries.map(rowOf)]))
+    if (flags.json) cli.print(`${JSON.stringify(entries, undefined, 2)}\n`)
+    else if (entries.length === 0) cli.printError('No changes match the given query.')
+    else cli.print(columns([['Time', 'Node', 'Instance', 'Change', 'Output'], ...entries.map(rowOf)]))
     if (entries.length === limit)
-      world.complain(`These are the latest ${limit}; use -limit or -until for older ones.`)
+      cli.printError(`These are the latest ${limit}; use -limit or -until for older ones.`)
   },
 })
 

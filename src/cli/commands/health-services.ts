@@ -25,8 +25,8 @@ export const healthServices = agentCommand({
     json: { kind: 'boolean', help: 'Print the services as JSON' },
     ...clusterFlags,
   },
-  trouble: 'Error reading the states of services',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error reading the states of services',
+  async run({ flags, args, api, cli }) {
     if (args.length > 0)
       throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service`)
     const { service, failing, filter } = flags
@@ -37,9 +37,9 @@ export const healthServices = agentCommand({
       filter,
     })
     rows.sort((a, b) => urgency(a) - urgency(b) || compareText(a.ServiceName, b.ServiceName))
-    if (flags.json) world.print(`${JSON.stringify(rows, undefined, 2)}\n`)
-    else if (rows.length === 0) world.complain('No services match the given query.')
-    else world.print(columns([['Service', 'State', 'Since', 'Healthy', 'Cause'], ...rows.map(rowOf)]))
+    if (flags.json) cli.print(`${JSON.stringify(rows, undefined, 2)}\n`)
+    else if (rows.length === 0) cli.printError('No services match the given query.')
+    else cli.print(columns([['Service', 'State', 'Since', 'Healthy', 'Cause'], ...rows.map(rowOf)]))
   },
 })
 
@@ -59,8 +59,8 @@ export const healthDismiss = agentCommand({
   usage: '[flags] SERVICE',
   examples: [['The service shop was retired', 'shop']],
   flags: { datacenter: clusterFlags.datacenter },
-  trouble: 'Error dismissing the service',
-  async run({ args, api, world }) {
+  errorPrefix: 'Error dismissing the service',
+  async run({ args, api, cli }) {
     const [name] = args
     if (!name || args.length > 1)
       throw new CliError(`Expected the name of one service, but got ${args.length} arguments`)
@@ -69,6 +69,6 @@ export const healthDismiss = agentCommand({
       throw new CliError(
         `The service ${JSON.stringify(name)} is not gone; "proconsul health services" lists those that are`,
       )
-    world.print(`Dismissed ${name}\n`)
+    cli.print(`Dismissed ${name}\n`)
   },
 })

@@ -28,18 +28,18 @@ export const healthTrafficChanges = agentCommand({
     json: { kind: 'boolean', help: 'Print the changes as JSON' },
     ...clusterFlags,
   },
-  trouble: 'Error reading the changes of traffic',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error reading the changes of traffic',
+  async run({ flags, args, api, cli }) {
     if (args.length > 0)
       throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)
     const { service, node, since, until, filter, limit = limitDefault } = flags
     const query = { service, node, since, until, filter, limit }
     const changes = await api.get<TrafficChangeJson[]>('/v1/health/traffic-changes', query)
-    if (flags.json) world.print(`${JSON.stringify(changes, undefined, 2)}\n`)
-    else if (changes.length === 0) world.complain('No changes match the given query.')
-    else world.print(columns([['Time', 'Author', 'Subject', 'Change', 'Reason'], ...changes.map(rowOf)]))
+    if (flags.json) cli.print(`${JSON.stringify(changes, undefined, 2)}\n`)
+    else if (changes.length === 0) cli.printError('No changes match the given query.')
+    else cli.print(columns([['Time', 'Author', 'Subject', 'Change', 'Reason'], ...changes.map(rowOf)]))
     if (changes.length === limit)
-      world.complain(`These are the latest ${limit}; use -limit or -until for older ones.`)
+      cli.printError(`These are the latest ${limit}; use -limit or -until for older ones.`)
   },
 })
 

@@ -7,12 +7,12 @@ export const info = agentCommand({
   usage: '[flags]',
   examples: [['Print everything', '']],
   flags: {},
-  trouble: 'Error querying agent',
-  async run({ api, world }) {
+  errorPrefix: 'Error querying agent',
+  async run({ api, cli }) {
     const { Stats } = await api.get<Required<AgentSelf>>('/v1/agent/self')
     for (const [section, facts] of sorted(Stats)) {
       const lines = sorted(facts).map(([name, value]) => `\t${name} = ${value}\n`)
-      world.print(`${section}:\n${lines.join('')}`)
+      cli.print(`${section}:\n${lines.join('')}`)
     }
   },
 })

@@ -6,8 +6,8 @@ export const join = agentCommand({
   usage: '[flags] ADDRESS...',
   examples: [['Join through any one member', '10.0.0.4']],
   flags: { wan: { kind: 'boolean', help: 'Join a server of another datacenter' } },
-  trouble: 'Error joining',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error joining',
+  async run({ flags, args, api, cli }) {
     if (args.length === 0) throw new CliError('At least one address to join must be specified.')
     let joined = 0
     for (const address of args) {
@@ -18,10 +18,10 @@ export const join = agentCommand({
         joined++
       } catch (error) {
         if (!(error instanceof CliError)) throw error
-        world.complain(error.message.replace(/^Error joining/, `Error joining address '${address}'`))
+        cli.printError(error.message.replace(/^Error joining/, `Error joining address '${address}'`))
       }
     }
     if (joined === 0) throw new CliError('Failed to join any nodes.')
-    world.print(`Successfully joined cluster by contacting ${joined} nodes.\n`)
+    cli.print(`Successfully joined cluster by contacting ${joined} nodes.\n`)
   },
 })

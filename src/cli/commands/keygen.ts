@@ -12,11 +12,11 @@ export const keygen: Command = {
     examples: [['Generate a key for the -encrypt flag of every agent', '']],
     flags: {},
   },
-  async run(argv, world) {
+  async run(argv, cli) {
     const { help, problems } = parseFlags(argv, {})
     if (help) return 'help'
     if (problems.length > 0) throw new CliError(problems.join('\n'))
-    world.print(`${randomBytes(keyBytes).toString('base64')}\n`)
+    cli.print(`${randomBytes(keyBytes).toString('base64')}\n`)
     return 0
   },
 }

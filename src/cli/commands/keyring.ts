@@ -41,8 +41,8 @@ export const keyring = agentCommand({
     },
     'local-only': { kind: 'boolean', help: 'With -list: only agents in this datacenter' },
   },
-  trouble: 'error',
-  async run({ flags, api, world }) {
+  errorPrefix: 'error',
+  async run({ flags, api, cli }) {
     const { list = false, 'list-primary': listPrimary = false } = flags
     const wanted = (['install', 'use', 'remove'] as const).filter((name) => flags[name] !== undefined)
     if (wanted.length + Number(list) + Number(listPrimary) !== 1)
@@ -50,22 +50,22 @@ export const keyring = agentCommand({
     const query = { 'relay-factor': flags['relay-factor'], 'local-only': flags['local-only'] && 'true' }
     const [change] = wanted
     if (change === undefined) {
-      world.print(`==> Gathering installed ${listPrimary ? 'primary ' : ''}encryption keys...\n`)
+      cli.print(`==> Gathering installed ${listPrimary ? 'primary ' : ''}encryption keys...\n`)
       const pools = await api.get<KeyringState[]>(path, query)
-      world.print(
+      cli.print(
         pools.map((pool) => describe(pool, listPrimary ? (pool.PrimaryKeys ?? {}) : pool.Keys)).join(''),
       )
       return
     }
     const { method, doing } = changes[change]
-    world.print(`==> ${doing}...\n`)
+    cli.print(`==> ${doing}...\n`)
     const { body } = await api.send(method, path, { query, body: JSON.stringify({ Key: flags[change] }) })
     // Consul's agents report success only.
     const pools = body.length === 0 ? [] : api.read<KeyringState[]>(body)
     for (const pool of pools) {
       const missed = Object.entries(pool.Messages ?? {})
-      world.complain(`${nameOf(pool)}: ${pool.NumNodes - missed.length}/${pool.NumNodes} nodes`)
-      for (const [node, message] of missed) world.complain(`  ${node}: ${message}`)
+      cli.printError(`${nameOf(pool)}: ${pool.NumNodes - missed.length}/${pool.NumNodes} nodes`)
+      for (const [node, message] of missed) cli.printError(`  ${node}: ${message}`)
     }
   },
 })

@@ -17,8 +17,8 @@ export const kvDelete = agentCommand({
     'modify-index': { kind: 'number', value: 'INDEX', help: 'Expected ModifyIndex' },
     ...clusterFlags,
   },
-  trouble: 'Error! Failed deleting key',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error! Failed deleting key',
+  async run({ flags, args, api, cli }) {
     if (args.length > 1) throw new CliError(`Error! Too many arguments (expected 1, got ${args.length})`)
     const key = (args[0] ?? '').replace(/^\//, '')
     if (key === '' && !flags.recurse) throw new CliError('Error! Missing KEY argument')
@@ -26,14 +26,14 @@ export const kvDelete = agentCommand({
     if (flags.cas && !flags['modify-index']) throw new CliError('Must specify -modify-index with -cas!')
     const query = { recurse: flags.recurse, cas: flags.cas ? flags['modify-index'] : undefined }
     const path = `/v1/kv/${keyPath(key)}`
-    const usual = withoutEmptyParts(key)
-    if (usual !== key) {
+    const normalized = withoutEmptyParts(key)
+    if (normalized !== key) {
       // Deleting a missing key succeeds, but this may be `a/b` with an extra slash.
       const { status } = await api.send('GET', path, { query: { keys: flags.recurse }, accept: 404 })
-      if (status === 404) throw new CliError(`Error! No key exists at: ${key}; did you mean ${usual}?`)
+      if (status === 404) throw new CliError(`Error! No key exists at: ${key}; did you mean ${normalized}?`)
     }
     const { body } = await api.send('DELETE', path, { query })
     if (body.toString().trim() !== 'true') throw new CliError(`Error! Did not delete key ${key}: CAS failed`)
-    world.print(`Success! Deleted ${flags.recurse ? 'keys with prefix' : 'key'}: ${key}\n`)
+    cli.print(`Success! Deleted ${flags.recurse ? 'keys with prefix' : 'key'}: ${key}\n`)
   },
 })

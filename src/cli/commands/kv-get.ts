@@ -8,7 +8,7 @@ import { CliError } from '../cli-error.ts'
 /** Commands read the flags exactly. */
 export type Pair = Omit<KeyRecord, 'Flags'> & { readonly Flags: number | bigint }
 
-const trouble = 'Error querying Consul agent'
+const errorPrefix = 'Error querying Consul agent'
 
 export const kvGet = agentCommand({
   purpose: 'Prints the value of a key, or all keys with a prefix.',
@@ -26,25 +26,25 @@ export const kvGet = agentCommand({
     separator: { kind: 'text', value: 'TEXT', help: 'With -keys, cut names after this text (default /)' },
     ...clusterFlags,
   },
-  trouble,
-  async run({ flags, args, api, world }) {
+  errorPrefix,
+  async run({ flags, args, api, cli }) {
     if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
     const key = (args[0] ?? '').replace(/^\//, '')
     if (key === '' && !flags.keys && !flags.recurse) throw new CliError('Error! Missing KEY argument')
     if (flags.keys) {
-      world.print(await listKeys(api, key, flags.separator ?? '/'))
+      cli.print(await listKeys(api, key, flags.separator ?? '/'))
       return
     }
     const pairs = await read(api, key, flags.recurse ?? false)
     if (pairs.length === 0 && !flags.recurse) {
-      const remedy = key.endsWith('/') ? `; ${world.program} kv list ${key} prints the keys in it` : ''
+      const remedy = key.endsWith('/') ? `; ${cli.program} kv list ${key} prints the keys in it` : ''
       throw new CliError(`Error! No key exists at: ${key}${remedy}`)
     }
     const valueOf = (pair: Pair): Buffer => (flags.base64 ? Buffer.from(pair.Value ?? '') : decode(pair))
     for (const [at, pair] of pairs.entries()) {
-      if (flags.detailed) world.print((at > 0 ? '\n' : '') + describe(pair))
-      else if (flags.recurse) world.print(`${pair.Key}:`)
-      world.print(Buffer.concat([valueOf(pair), newline]))
+      if (flags.detailed) cli.print((at > 0 ? '\n' : '') + describe(pair))
+      else if (flags.recurse) cli.print(`${pair.Key}:`)
+      cli.print(Buffer.concat([valueOf(pair), newline]))
     }
   },
 })
@@ -54,10 +54,10 @@ export const kvList = agentCommand({
   usage: '[flags] [PREFIX]',
   examples: [['List the keys that begin with config/', 'config/']],
   flags: clusterFlags,
-  trouble,
-  async run({ args, api, world }) {
+  errorPrefix,
+  async run({ args, api, cli }) {
     if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
-    world.print(await listKeys(api, (args[0] ?? '').replace(/^\//, ''), ''))
+    cli.print(await listKeys(api, (args[0] ?? '').replace(/^\//, ''), ''))
   },
 })
 

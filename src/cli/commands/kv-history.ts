@@ -27,8 +27,8 @@ export const kvHistory = agentCommand({
     restore: { kind: 'number', value: 'VERSION', help: 'Write the value of this version again' },
     ...clusterFlags,
   },
-  trouble: 'Error querying Consul agent',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error querying Consul agent',
+  async run({ flags, args, api, cli }) {
     const given = (args[0] ?? '').replace(/^\//, '')
     if (given === '') throw new CliError('Error! Missing KEY argument')
     if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
@@ -37,7 +37,7 @@ export const kvHistory = agentCommand({
     }
     const { key, versions } = await findVersions(api, given)
     const wanted = flags.restore ?? flags.show
-    if (wanted === undefined) return world.print(tableOf(versions))
+    if (wanted === undefined) return cli.print(tableOf(versions))
     const version = versions.find(({ ModifyIndex }) => ModifyIndex === wanted)
     if (!version) {
       const known = versions.map(({ ModifyIndex }) => ModifyIndex).join(', ')
@@ -46,9 +46,9 @@ export const kvHistory = agentCommand({
     if (version.Deleted) {
       throw new CliError(`Error! Version ${wanted} is the deletion of ${key}; choose the one below it`)
     }
-    if (flags.restore === undefined) return world.print(Buffer.from(version.Value ?? '', 'base64'))
+    if (flags.restore === undefined) return cli.print(Buffer.from(version.Value ?? '', 'base64'))
     await restore(api, key, { version, newest: versions[0] })
-    world.print(`Success! Restored version ${wanted} of: ${key}\n`)
+    cli.print(`Success! Restored version ${wanted} of: ${key}\n`)
   },
 })
 

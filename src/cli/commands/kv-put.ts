@@ -41,8 +41,8 @@ export const kvPut = agentCommand({
     session: { kind: 'text', value: 'ID', help: 'Session that acquires or releases the lock' },
     ...clusterFlags,
   },
-  trouble: 'Error! Failed writing data',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error! Failed writing data',
+  async run({ flags, args, api, cli }) {
     const [key = '', data] = args
     if (key === '') throw new CliError('Error! Missing KEY argument')
     if (args.length > 2) throw new CliError(`Error! Too many arguments (expected 1 or 2, got ${args.length})`)
@@ -57,7 +57,7 @@ export const kvPut = agentCommand({
     if (flags.flags !== undefined && !/^\d+$/.test(flags.flags)) {
       throw new CliError(`-flags=${flags.flags}: expected a whole number such as 3`)
     }
-    const body = await readValue(data, world)
+    const body = await readValue(data, cli)
     const query = {
       ...flagsAndExpiry(flags.flags, flags.expire),
       cas: flags.cas ? flags['modify-index'] : undefined,
@@ -78,7 +78,7 @@ export const kvPut = agentCommand({
       : flags.release
         ? 'Lock released on'
         : 'Data written to'
-    world.print(`Success! ${outcome}: ${key}\n`)
+    cli.print(`Success! ${outcome}: ${key}\n`)
   },
 })
 
@@ -87,8 +87,8 @@ export function flagsAndExpiry(flags: string | undefined, expire: string | undef
 }
 
 /** The argument itself, the content of a `@FILE`, or standard input for `-`. */
-export async function readValue(data: string | undefined, world: CliEnvironment): Promise<Buffer> {
-  if (data === '-') return world.readInput()
+export async function readValue(data: string | undefined, cli: CliEnvironment): Promise<Buffer> {
+  if (data === '-') return cli.readInput()
   if (!data?.startsWith('@')) return Buffer.from(data ?? '')
   try {
     return readFileSync(data.slice(1))
@@ -98,8 +98,8 @@ export async function readValue(data: string | undefined, world: CliEnvironment)
 }
 
 /** Like `readValue`, but for text. Editors on Windows add a byte-order mark, and PowerShell writes UTF-16. */
-export async function readText(data: string | undefined, world: CliEnvironment): Promise<string> {
-  const bytes = await readValue(data, world)
+export async function readText(data: string | undefined, cli: CliEnvironment): Promise<string> {
+  const bytes = await readValue(data, cli)
   try {
     return decodeText(bytes)
   } catch (error) {

@@ -27,8 +27,8 @@ export const kvExport = agentCommand({
   usage: '[flags] [PREFIX]',
   examples: [['Save them to a file', 'config/ > config.json']],
   flags: clusterFlags,
-  trouble: 'Error querying Consul agent',
-  async run({ args, api, world }) {
+  errorPrefix: 'Error querying Consul agent',
+  async run({ args, api, cli }) {
     if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
     const prefix = (args[0] ?? '').replace(/^\//, '')
     const found = await findKeys(api, prefix, { recurse: true })
@@ -36,11 +36,11 @@ export const kvExport = agentCommand({
     const entries = pairs.map(({ Key: key, Flags: flags, Value, Expire: expire }): Entry => {
       return { key, flags, value: Value ?? '', ...(expire !== undefined && { expire }) }
     })
-    world.print(`${exactText(entries, '\t')}\n`)
+    cli.print(`${exactText(entries, '\t')}\n`)
   },
 })
 
-const trouble = 'Error! Failed writing data'
+const errorPrefix = 'Error! Failed writing data'
 
 export const kvImport = agentCommand({
   purpose: 'Imports keys that kv export printed.',
@@ -53,12 +53,12 @@ export const kvImport = agentCommand({
     prefix: { kind: 'text', value: 'PREFIX', help: 'Prepend this prefix to every key' },
     ...clusterFlags,
   },
-  trouble,
-  async run({ flags, args, api, world }) {
+  errorPrefix,
+  async run({ flags, args, api, cli }) {
     const [data] = args
     if (data === undefined) throw new CliError('Error! Missing DATA argument')
     if (args.length > 1) throw new CliError(`Error! Too many arguments (expected 1, got ${args.length})`)
-    const entries = readEntries(await readValue(data, world), data)
+    const entries = readEntries(await readValue(data, cli), data)
     // All entries are validated before the first is written.
     const decoded = entries.map((entry) => ({ ...entry, value: decode(entry) }))
     const prefix = flags.prefix ? `${flags.prefix.replace(/\/$/, '')}/` : ''
@@ -67,13 +67,13 @@ export const kvImport = agentCommand({
       const name = prefix + key
       const query = flagsAndExpiry(String(number), expire)
       const answer = await sendFor(name, api, 'PUT', { query, body: value })
-      if (answer !== 'true') throw new CliError(`${trouble} for key ${name}`)
+      if (answer !== 'true') throw new CliError(`${errorPrefix} for key ${name}`)
       return name
     }
     for (const group of groupsOf(decoded)) {
       const outcomes = await Promise.allSettled(group.map(write))
       for (const outcome of outcomes)
-        if (outcome.status === 'fulfilled') world.print(`Imported: ${outcome.value}\n`)
+        if (outcome.status === 'fulfilled') cli.print(`Imported: ${outcome.value}\n`)
       const failed = outcomes.find((outcome) => outcome.status === 'rejected')
       if (failed) throw failed.reason
     }
@@ -132,7 +132,7 @@ async function sendFor(name: string, api: AgentApi, method: string, call: ApiCal
     return body.toString().trim()
   } catch (error) {
     if (!(error instanceof CliError)) throw error
-    throw new CliError(error.message.replace(trouble, () => `${trouble} for key ${name}`))
+    throw new CliError(error.message.replace(errorPrefix, () => `${errorPrefix} for key ${name}`))
   }
 }
 

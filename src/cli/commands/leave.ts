@@ -9,14 +9,14 @@ export const leave = agentCommand({
     ['Leave even if the cluster loses its majority', '-force'],
   ],
   flags: { force: { kind: 'boolean', help: 'Leave even if the remaining servers have no majority' } },
-  trouble: 'Error leaving',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error leaving',
+  async run({ flags, args, api, cli }) {
     if (args.length > 0) {
       const other = "to remove another node, use 'force-leave'"
       throw new CliError(`Error found unexpected args: [${args.join(' ')}]; ${other}`)
     }
     await api.send('PUT', '/v1/agent/leave', { query: { force: flags.force } })
-    world.print('Graceful leave complete\n')
+    cli.print('Graceful leave complete\n')
   },
 })
 
@@ -31,7 +31,7 @@ export const forceLeave = agentCommand({
     prune: { kind: 'boolean', help: 'Remove the member from the list completely' },
     wan: { kind: 'boolean', help: 'Use the WAN pool: the servers of all datacenters' },
   },
-  trouble: 'Error force leaving',
+  errorPrefix: 'Error force leaving',
   async run({ flags, args, api }) {
     if (args.length !== 1) throw new CliError('A single node name must be specified to force leave.')
     const query = { prune: flags.prune ? 1 : undefined, wan: flags.wan ? 1 : undefined }

@@ -13,8 +13,8 @@ export const listPeers = agentCommand({
     ['Ask any server, for clusters without a leader', '-stale'],
   ],
   flags: clusterFlags,
-  trouble: 'Error getting peers: Failed to retrieve raft configuration',
-  async run({ api, world }) {
+  errorPrefix: 'Error getting peers: Failed to retrieve raft configuration',
+  async run({ api, cli }) {
     const { Servers } = await api.get<{ readonly Servers: readonly Peer[] }>(
       '/v1/operator/raft/configuration',
     )
@@ -39,7 +39,7 @@ export const listPeers = agentCommand({
       'Commit Index',
       'Trails Leader By',
     ]
-    world.print(columns([head, ...rows]))
+    cli.print(columns([head, ...rows]))
   },
 })
 

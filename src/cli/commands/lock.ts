@@ -14,7 +14,7 @@ import { passSignals, programFor, type Program, type RunningProgram } from '../p
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 
-const ttlMsUsual = 15_000
+const defaultTtlMs = 15_000
 /** How long a program may take to end before it is killed. Never longer than the TTL, because the session expires after two. */
 const graceMsMax = 5_000
 
@@ -59,13 +59,13 @@ export const lock = agentCommand({
     },
     datacenter: clusterFlags.datacenter,
   },
-  trouble: 'Error querying Consul agent',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error querying Consul agent',
+  async run({ flags, args, api, cli }) {
     const {
       n: limit = 1,
       timeout = 0,
       'monitor-retry': retries = 3,
-      'session-ttl': ttlMs = ttlMsUsual,
+      'session-ttl': ttlMs = defaultTtlMs,
     } = flags
     if (limit <= 0) throw new CliError('Lock holder limit must be positive')
     if (args.length < 2) throw new CliError('Key prefix and child command must be specified')
@@ -78,16 +78,16 @@ export const lock = agentCommand({
     const terms = leaseTerms({ ttlMs, graceMs, lockDelayMs: flags['lock-delay'] })
     if (terms.lockDelayMs < terms.leaseMs + graceMs) {
       const needed = formatDurationMs(terms.leaseMs + graceMs)
-      world.complain(
+      cli.printError(
         `Warning: with a -lock-delay below ${needed}, two programs may run at once if this agent fails`,
       )
     }
     const holding = new LockRunner({
       api,
-      world,
+      cli,
       contest: contestFor(api, prefix, limit),
       name: flags.name || `Consul lock for '${words.join(' ')}' at '${prefix}'`,
-      program: programOf(words, flags, world),
+      program: programOf(words, flags, cli),
       terms,
       graceMs,
       timeoutMs: timeout,
@@ -119,7 +119,7 @@ function programOf(
 
 interface Plan {
   readonly api: AgentApi
-  readonly world: CliEnvironment
+  readonly cli: CliEnvironment
   readonly contest: Contest
   readonly name: string
   readonly program: Omit<Program, 'environment'>
@@ -144,7 +144,7 @@ class LockRunner {
   async run(): Promise<boolean> {
     const { api, contest, name, terms } = this.#plan
     const stop = (): void => this.#stop.abort()
-    void passSignals(this.#plan.world, () => this.#program, stop)
+    void passSignals(this.#plan.cli, () => this.#program, stop)
     this.#report(contest.title)
     const session = await HeldSession.create(api, { name, behavior: contest.behavior, ...terms })
     try {
@@ -163,9 +163,9 @@ class LockRunner {
 
   async #acquire(session: HeldSession): Promise<void> {
     const { contest, timeoutMs } = this.#plan
-    const patience = [this.#stop.signal, session.lost]
-    if (timeoutMs > 0) patience.push(AbortSignal.timeout(timeoutMs))
-    const signal = AbortSignal.any(patience)
+    const abortSignals = [this.#stop.signal, session.lost]
+    if (timeoutMs > 0) abortSignals.push(AbortSignal.timeout(timeoutMs))
+    const signal = AbortSignal.any(abortSignals)
     const isHeld = await contest.acquire(session.id, signal).catch((error: unknown) => {
       if (signal.aborted) return false
       throw error
@@ -175,22 +175,22 @@ class LockRunner {
   }
 
   async #runProgram(session: HeldSession): Promise<'done' | 'failed' | 'stopped' | 'lost'> {
-    const { contest, world, program, retries, graceMs } = this.#plan
-    const sight = await contest.look({})
-    if (!contest.isHeld(sight, session.id)) return 'lost'
+    const { contest, cli, program, retries, graceMs } = this.#plan
+    const observed = await contest.look({})
+    if (!contest.isHeld(observed, session.id)) return 'lost'
     if (this.#stop.signal.aborted) return 'stopped'
-    const token = contest.fencingTokenIn(sight)
+    const token = contest.fencingTokenIn(observed)
     const environment = {
       CONSUL_LOCK_HELD: 'true',
       ...(token !== undefined && { PROCONSUL_FENCING_TOKEN: String(token) }),
     }
     this.#report('Starting handler')
-    const running = world.startProgram({ ...program, environment })
+    const running = cli.startProgram({ ...program, environment })
     this.#program = running
     const done = new AbortController()
     const outcome = await Promise.race([
       running.ended.then((fault) => this.#judge(fault)),
-      untilLost({ contest, session, retries }, sight, done.signal).then(() => 'lost' as const),
+      untilLost({ contest, session, retries }, observed, done.signal).then(() => 'lost' as const),
       aborted(this.#stop.signal).then(() => 'stopped' as const),
     ])
     done.abort()
@@ -202,7 +202,7 @@ class LockRunner {
   }
 
   #judge(fault: string | undefined): 'done' | 'failed' {
-    if (fault !== undefined) this.#plan.world.complain(`Error running handler: ${fault}`)
+    if (fault !== undefined) this.#plan.cli.printError(`Error running handler: ${fault}`)
     this.#report('Child terminated, releasing lock')
     return fault === undefined ? 'done' : 'failed'
   }
@@ -220,6 +220,6 @@ class LockRunner {
   }
 
   #report(step: string): void {
-    if (this.#plan.verbose) this.#plan.world.print(`${step}\n`)
+    if (this.#plan.verbose) this.#plan.cli.print(`${step}\n`)
   }
 }

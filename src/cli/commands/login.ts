@@ -41,9 +41,9 @@ export const login = agentCommand({
     },
     ...clusterFlags,
   },
-  trouble: 'Error logging in',
+  errorPrefix: 'Error logging in',
   isAnonymous: true,
-  async run({ flags, args, api, world }) {
+  async run({ flags, args, api, cli }) {
     expectNoArguments({ args })
     const { method, 'bearer-token-file': source, 'token-sink-file': sink } = flags
     if (!method) throw new CliError("Missing required '-method' flag")
@@ -61,7 +61,7 @@ export const login = agentCommand({
       address: flags['oidc-callback-listen-addr'] || 'localhost:8550',
       opensBrowser: !flags['no-browser'],
     }
-    return logInWithBrowser({ api, world }, { login, ...way, keep: (secret) => keep(api, secret, sink) })
+    return logInWithBrowser({ api, cli }, { login, ...way, keep: (secret) => keep(api, secret, sink) })
   },
 })
 

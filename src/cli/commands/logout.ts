@@ -7,7 +7,7 @@ export const logout = agentCommand({
   usage: '-token-file=FILE',
   examples: [['The one that login wrote', '-token-file=token']],
   flags: clusterFlags,
-  trouble: 'Error destroying token',
+  errorPrefix: 'Error destroying token',
   async run({ args, api }) {
     expectNoArguments({ args })
     await api.send('POST', '/v1/acl/logout')

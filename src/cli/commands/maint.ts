@@ -31,8 +31,8 @@ export const maint = agentCommand({
       help: 'With -node: its datacenter (default: that of the agent)',
     },
   },
-  trouble: 'Error changing maintenance mode',
-  async run({ flags, api, world }) {
+  errorPrefix: 'Error changing maintenance mode',
+  async run({ flags, api, cli }) {
     const { enable = false, disable = false, reason, service, node, ttl } = flags
     if (node === '') throw new CliError('-node needs the name of a node')
     if (ttl !== undefined && !(node && enable))
@@ -43,7 +43,7 @@ export const maint = agentCommand({
     if (!enable && !disable) {
       if (service) throw new CliError('Service requires either -enable or -disable')
       const overrides = node ? [] : await drainingOverrides(api, undefined)
-      return world.print((await list(api, node)) + overrides.map(overrideBlock).join(''))
+      return cli.print((await list(api, node)) + overrides.map(overrideBlock).join(''))
     }
     const path = service
       ? `/v1/agent/service/maintenance/${encodeURIComponent(service)}`
@@ -60,11 +60,11 @@ export const maint = agentCommand({
     const what = service ? 'Service' : 'Node'
     const whom =
       (service ? ` for ${JSON.stringify(service)}` : '') + (node ? ` on ${JSON.stringify(node)}` : '')
-    world.print(`${what} maintenance is now ${enable ? 'enabled' : 'disabled'}${whom}\n`)
+    cli.print(`${what} maintenance is now ${enable ? 'enabled' : 'disabled'}${whom}\n`)
     if (node || enable) return
     for (const each of await drainingOverrides(api, service || undefined)) {
       const what = each.ServiceID ? `the instance "${each.ServiceID}"` : `the node "${each.Node}"`
-      world.complain(
+      cli.printError(
         printable(
           `An override still drains ${what}: ${each.Maintenance}. To end it, run: ${endCommand(each)}`,
         ),

@@ -32,8 +32,8 @@ export const members = agentCommand({
     wan: { kind: 'boolean', help: 'List the servers of all datacenters' },
     product: { kind: 'boolean', help: 'Add a column that shows which agents still run Consul' },
   },
-  trouble: 'Error retrieving members',
-  async run({ flags, api, world }) {
+  errorPrefix: 'Error retrieving members',
+  async run({ flags, api, cli }) {
     const wanted = compile(flags.status ?? '')
     const query = {
       segment: flags.wan ? undefined : (flags.segment ?? '_all'),
@@ -42,11 +42,11 @@ export const members = agentCommand({
     }
     const all = (await api.get<Member[] | null>('/v1/agent/members', query)) ?? []
     if (flags.wan && all.length === 0)
-      world.complain('Only servers know the members of other datacenters; query a server with -http-addr.')
+      cli.printError('Only servers know the members of other datacenters; query a server with -http-addr.')
     const found = all.filter(({ Status }) => wanted.foundIn(statuses[Status] ?? 'unknown')).sort(serversFirst)
     if (found.length === 0) return 2
     const rows = flags.detailed ? withTags(found) : overview(found)
-    world.print(columns(flags.product ? withProduct(rows, found) : rows))
+    cli.print(columns(flags.product ? withProduct(rows, found) : rows))
     return 0
   },
 })

@@ -74,7 +74,7 @@ export const migrate: Command = {
       'Flags for reaching the new cluster': newFlags,
     },
   },
-  async run(argv, world) {
+  async run(argv, cli) {
     const { values, rest, help, problems } = parseFlags(argv, table)
     if (help) return 'help'
     if (problems.length > 0) throw new CliError(problems.join('\n'))
@@ -83,14 +83,14 @@ export const migrate: Command = {
     const addresses = separate(rest)
     if (addresses.length === 0)
       throw new CliError('Missing CONSUL_ADDRESS argument, such as http://10.0.0.1:8500')
-    const { environment } = world
+    const { environment } = cli
     const consul = new Consul({
       addresses,
       flags: consulReach(values),
       environment,
-      trouble: 'Error asking Consul',
+      errorPrefix: 'Error asking Consul',
     })
-    return values.copy ? copy(consul, values, world) : report(consul, values, world)
+    return values.copy ? copy(consul, values, cli) : report(consul, values, cli)
   },
 }
 
@@ -112,48 +112,48 @@ function withConsulToken(values: Values): Values {
 const separate = (typed: readonly string[]): readonly string[] =>
   typed.flatMap((each) => each.split(',').map((address) => address.trim())).filter(Boolean)
 
-async function report(consul: Consul, values: Values, world: CliEnvironment): Promise<number> {
-  const ours = await newClusterOf(values, world)
+async function report(consul: Consul, values: Values, cli: CliEnvironment): Promise<number> {
+  const ours = await newClusterOf(values, cli)
     .self()
     .catch(() => undefined)
-  const facts = await inspected({ consul, ours, triesMax: 7 }, world)
+  const facts = await inspected({ consul, ours, attemptsMax: 7 }, cli)
   const findings = findingsOf(facts)
   const where = values['http-addr']?.join(',') ?? (facts.ours ? undefined : 'NEW_SERVER:8500')
-  const next = `${world.program} migrate -copy ${where === undefined ? '' : `-http-addr=${where} `}${consul.given}`
+  const next = `${cli.program} migrate -copy ${where === undefined ? '' : `-http-addr=${where} `}${consul.given}`
   const shown = { address: consul.given, facts, findings, next }
-  world.print(values.format === 'json' ? reportJson(shown) : reportText(shown))
+  cli.print(values.format === 'json' ? reportJson(shown) : reportText(shown))
   return findings.some(isBlocking) ? 2 : 0
 }
 
 interface Inspection {
   readonly consul: Consul
   readonly ours: AgentSelf | undefined
-  readonly triesMax?: number
+  readonly attemptsMax?: number
 }
 
 /** Waits for an election, but not for an agent at a wrong address. */
 async function inspected(
-  { consul, ours, triesMax }: Inspection,
-  { complain }: CliEnvironment,
+  { consul, ours, attemptsMax }: Inspection,
+  { printError }: CliEnvironment,
 ): Promise<Facts> {
   await consul.find()
-  return new RetryPolicy({ triesMax }).repeat(() => inspect(consul, ours), complain)
+  return new RetryPolicy({ attemptsMax }).repeat(() => inspect(consul, ours), printError)
 }
 
 const isBlocking = ({ importance }: Finding): boolean => importance === 'solve'
 
-async function copy(consul: Consul, values: Values, world: CliEnvironment): Promise<number> {
-  const newCluster = newClusterOf(values, world)
+async function copy(consul: Consul, values: Values, cli: CliEnvironment): Promise<number> {
+  const newCluster = newClusterOf(values, cli)
   const ours = await newCluster.self()
-  const facts = await inspected({ consul, ours }, world)
+  const facts = await inspected({ consul, ours }, cli)
   const watch = new LeaderWatch(consul, values['others-stopped'] ?? false)
-  const progress = new Progress(world)
+  const progress = new Progress(cli)
   for (const { text, names } of findingsOf(facts).filter(isBlocking)) {
-    world.complain(`Warning: ${text}${names.length > 0 ? `: ${namesText(names)}` : ''}`)
+    cli.printError(`Warning: ${text}${names.length > 0 ? `: ${namesText(names)}` : ''}`)
   }
   const copier = new Copier(newCluster, values.force ?? false)
   const agentAt = (address: string): AgentApi => consul.agentAt(address)
-  const moved = await Promise.race([follow({ watch, copier, progress, agentAt }), world.nextStop()]).finally(
+  const moved = await Promise.race([follow({ watch, copier, progress, agentAt }), cli.nextStop()]).finally(
     () => watch.stop(),
   )
   if (typeof moved === 'string') {
@@ -161,17 +161,19 @@ async function copy(consul: Consul, values: Values, world: CliEnvironment): Prom
       'Stopped. The new cluster has the last copy, and Consul is unchanged. Start again at any time; it may need -force.',
     )
   }
-  world.print(values.format === 'json' ? movedJson(moved) : movedText(moved))
+  cli.print(values.format === 'json' ? movedJson(moved) : movedText(moved))
   return moved.missing.length > 0 ? 1 : 0
 }
 
 function newClusterOf(values: Values, { environment }: CliEnvironment): NewCluster {
-  const { PROCONSUL_HTTP_ADDR: own, CONSUL_HTTP_ADDR: usual } = environment
+  const { PROCONSUL_HTTP_ADDR: own, CONSUL_HTTP_ADDR: fallback } = environment
   const typed = separate(values['http-addr'] ?? [])
-  const addresses = typed.length > 0 ? typed : separate([own || usual || '127.0.0.1:8500'])
-  const trouble = 'Error asking the new cluster'
+  const addresses = typed.length > 0 ? typed : separate([own || fallback || '127.0.0.1:8500'])
+  const errorPrefix = 'Error asking the new cluster'
   const withTokens = [...new Set([values, withConsulToken(values)])]
-  return new NewCluster(withTokens.map((flags) => new Cluster({ addresses, flags, environment, trouble })))
+  return new NewCluster(
+    withTokens.map((flags) => new Cluster({ addresses, flags, environment, errorPrefix })),
+  )
 }
 
 function movedText({ content, missing, lastServer }: Moved): string {

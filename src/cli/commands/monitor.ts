@@ -13,13 +13,13 @@ export const monitor = agentCommand({
     'log-level': { kind: 'text', value: 'LEVEL', help: 'trace, debug, info, warn or error (default info)' },
     'log-json': { kind: 'boolean', help: 'Print each line as JSON' },
   },
-  trouble: 'Error starting monitor',
-  async run({ flags, api, world }) {
+  errorPrefix: 'Error starting monitor',
+  async run({ flags, api, cli }) {
     const query = { loglevel: flags['log-level'], logjson: flags['log-json'] }
     const { body } = await api.transfer('GET', '/v1/agent/monitor', { query })
     const ended = finished(body).catch(() => {})
-    body.on('data', (chunk: Buffer) => world.print(chunk))
-    if (!(await Promise.race([world.nextStop(), ended]))) {
+    body.on('data', (chunk: Buffer) => cli.print(chunk))
+    if (!(await Promise.race([cli.nextStop(), ended]))) {
       throw new CliError('Remote side ended the monitor! The agent stopped or is unreachable.')
     }
     body.destroy()

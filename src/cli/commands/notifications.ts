@@ -22,11 +22,11 @@ export const notificationsList = agentCommand({
   usage: '[flags]',
   examples: [['Check that alarms get through', '']],
   flags: { datacenter: clusterFlags.datacenter },
-  trouble: 'Error listing the watches',
-  async run({ args, api, world }) {
+  errorPrefix: 'Error listing the watches',
+  async run({ args, api, cli }) {
     if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"`)
     const watches = await api.get<readonly NotificationStatus[]>(path)
-    if (watches.length === 0) return world.print('The leader has no watch of the type health_changes\n')
+    if (watches.length === 0) return cli.print('The leader has no watch of the type health_changes\n')
     const rows = watches.map((each) => [
       each.Name,
       each.Format,
@@ -37,10 +37,10 @@ export const notificationsList = agentCommand({
       each.Filter || '-',
     ])
     const problems = watches.map(problemsOf).join('')
-    world.print(
+    cli.print(
       columns([['Name', 'Format', 'Receiver', 'Announced', 'Queued', 'Last delivery', 'Filter'], ...rows]),
     )
-    if (problems !== '') world.print(`\n${problems}`)
+    if (problems !== '') cli.print(`\n${problems}`)
   },
 })
 
@@ -53,19 +53,19 @@ export const notificationsTest = agentCommand({
     ['Try one', 'on-call'],
   ],
   flags: { datacenter: clusterFlags.datacenter },
-  trouble: 'Error sending a trial message',
-  async run({ args, api, world }) {
+  errorPrefix: 'Error sending a trial message',
+  async run({ args, api, cli }) {
     if (args.length > 1) throw new CliError(`Expected at most one name of a watch, got ${args.length}`)
     const { body } = await api.send('POST', `${path}/test`, { query: { name: args[0] } })
     const trials = api.read<readonly NotificationTrial[]>(body)
     for (const { Name, Receiver, Accepted, Answer } of trials) {
       const outcome = Accepted ? `accepted by ${Receiver}` : 'not delivered'
-      world.print(`${Name}: ${outcome}${Answer && `: ${printable(Answer)}`}\n`)
+      cli.print(`${Name}: ${outcome}${Answer && `: ${printable(Answer)}`}\n`)
     }
     // A receiver that works is no proof that the watch will see a failure.
     const watches = await api.get<readonly NotificationStatus[]>(path)
     const tried = watches.filter(({ Name }) => trials.some((trial) => trial.Name === Name))
-    world.print(tried.map(problemsOf).join(''))
+    cli.print(tried.map(problemsOf).join(''))
     return trials.every(({ Accepted }) => Accepted) ? 0 : 2
   },
 })

@@ -35,7 +35,7 @@ const waitMinutes = 10
 const foreign = 'This is not the address at which this login ends.'
 
 export async function logInWithBrowser(
-  { api, world }: { readonly api: AgentApi; readonly world: CliEnvironment },
+  { api, cli }: { readonly api: AgentApi; readonly cli: CliEnvironment },
   { login, address, opensBrowser, keep }: BrowserLogin,
 ): Promise<void> {
   const post = async <T>(name: string, json: object): Promise<T> =>
@@ -49,13 +49,13 @@ export async function logInWithBrowser(
       RedirectURI,
       ClientNonce,
     })
-    const arrival = await arrivalFrom(webUrl(AuthURL), { server, world, opensBrowser })
+    const arrival = await arrivalFrom(webUrl(AuthURL), { server, cli, opensBrowser })
     try {
       const callback = { AuthMethod: login.AuthMethod, ClientNonce, ...grantIn(arrival.parameters) }
       const { SecretID, Person } = await post<PersonToken>('callback', callback)
       await keep(SecretID)
       const success = Person ? `You are logged in as ${Person}.` : 'You are logged in.'
-      world.complain(success)
+      cli.printError(success)
       await arrival.tell(`${success} You can close this window.`)
     } catch (error) {
       await arrival.tell((error as Error).message)
@@ -92,12 +92,12 @@ function webUrl(text: string): URL {
 
 interface Waiting {
   readonly server: Server
-  readonly world: CliEnvironment
+  readonly cli: CliEnvironment
   readonly opensBrowser: boolean
 }
 
 /** Only the state of this login counts, because any web page can send the browser to our port. */
-function arrivalFrom(start: URL, { server, world, opensBrowser }: Waiting): Promise<Arrival> {
+function arrivalFrom(start: URL, { server, cli, opensBrowser }: Waiting): Promise<Arrival> {
   const { promise, resolve, reject } = Promise.withResolvers<Arrival>()
   let isWaiting = true
   const arrives = (address: string, tell: Arrival['tell']): void => {
@@ -115,18 +115,18 @@ function arrivalFrom(start: URL, { server, world, opensBrowser }: Waiting): Prom
     })
   })
   const askForAddress = (): void => {
-    world.complain(
+    cli.printError(
       'If the browser runs on another host, it ends at a page that it cannot load. Paste the address of that page here:',
     )
-    world.readLines((line) => {
+    cli.readLines((line) => {
       if (line.trim() === '') return
       arrives(line, async (text) => {
-        if (text === foreign) world.complain(text)
+        if (text === foreign) cli.printError(text)
       })
     })
   }
-  world.complain(`To log in, open this address in a browser:\n\n    ${start.href}\n`)
-  void (opensBrowser ? openBrowser(start.href, world) : Promise.resolve(false)).then((isOpen) => {
+  cli.printError(`To log in, open this address in a browser:\n\n    ${start.href}\n`)
+  void (opensBrowser ? openBrowser(start.href, cli) : Promise.resolve(false)).then((isOpen) => {
     if (!isOpen && isWaiting) askForAddress()
   })
   const late = new CliError(`Error logging in: the browser has not returned within ${waitMinutes} minutes`)
@@ -135,11 +135,11 @@ function arrivalFrom(start: URL, { server, world, opensBrowser }: Waiting): Prom
 }
 
 /** Resolves with false if there is no browser, or it fails. */
-async function openBrowser(url: string, world: CliEnvironment): Promise<boolean> {
-  const { BROWSER: chosen } = world.environment
-  const [command, ...args] = (chosen ? [chosen, url] : system.programs.browser(url, world.environment)) ?? []
+async function openBrowser(url: string, cli: CliEnvironment): Promise<boolean> {
+  const { BROWSER: chosen } = cli.environment
+  const [command, ...args] = (chosen ? [chosen, url] : system.programs.browser(url, cli.environment)) ?? []
   if (command === undefined) return false
-  return (await world.startProgram({ command, args, environment: {}, withInput: false }).ended) === undefined
+  return (await cli.startProgram({ command, args, environment: {}, withInput: false }).ended) === undefined
 }
 
 function grantIn(parameters: URLSearchParams): object {

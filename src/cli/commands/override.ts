@@ -39,24 +39,24 @@ export const servicesOverride = agentCommand({
     ['List all overrides', ''],
   ],
   flags: flagTable,
-  trouble: 'Error with overrides',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error with overrides',
+  async run({ flags, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"; name a service with -name`)
     if (flags['with-tag'] !== undefined && !flags.name) throw new CliError('-with-tag requires -name')
     const change = changeOf(flags)
     if (change && flags.remove !== undefined)
       throw new CliError('Either set values or give -remove, not both')
-    if (!change && flags.remove === undefined) return world.print(await list(api, flags))
+    if (!change && flags.remove === undefined) return cli.print(await list(api, flags))
     if (!flags.name && !(flags.node && flags.id)) {
       throw new CliError('Name one instance with -node and -id, or those of a service with -name')
     }
-    if (!change) return world.print(await remove(api, flags))
+    if (!change) return cli.print(await remove(api, flags))
     const targets = await targetsOf(api, flags)
     await api.put(
       overridePath,
       targets.map((target) => ({ ...target, ...change })),
     )
-    world.print(columns(targets.map(({ Node, ServiceID }) => [`Overridden: ${ServiceID} on ${Node}`])))
+    cli.print(columns(targets.map(({ Node, ServiceID }) => [`Overridden: ${ServiceID} on ${Node}`])))
   },
 })
 

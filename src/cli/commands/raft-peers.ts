@@ -16,14 +16,14 @@ export const removePeer = agentCommand({
     address: { kind: 'text', value: 'HOST:PORT', help: 'Address of the server' },
     datacenter,
   },
-  trouble: 'Error removing peer',
-  async run({ flags: { id, address }, api, world }) {
+  errorPrefix: 'Error removing peer',
+  async run({ flags: { id, address }, api, cli }) {
     if (!id && !address) {
       throw new CliError('Error removing peer: an address or id is required for the peer to remove')
     }
     if (id && address) throw new CliError('Error removing peer: use either the address or the ID, not both')
     await api.send('DELETE', '/v1/operator/raft/peer', { query: { id, address } })
-    world.print(id ? `Removed peer with id "${id}"\n` : `Removed peer with address "${address}"\n`)
+    cli.print(id ? `Removed peer with id "${id}"\n` : `Removed peer with address "${address}"\n`)
   },
 })
 
@@ -35,9 +35,9 @@ export const transferLeader = agentCommand({
     ['To a server by the ID that list-peers prints', '-id=55a061af-…'],
   ],
   flags: { id: { kind: 'text', value: 'ID', help: 'ID of the new leader' }, datacenter },
-  trouble: 'Error transferring leadership',
-  async run({ flags: { id }, api, world }) {
+  errorPrefix: 'Error transferring leadership',
+  async run({ flags: { id }, api, cli }) {
     await api.send('POST', '/v1/operator/raft/transfer-leader', { query: { id } })
-    world.print('Success\n')
+    cli.print('Success\n')
   },
 })

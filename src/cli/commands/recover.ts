@@ -29,7 +29,7 @@ export const recover: Command = {
     ],
     flags: { 'Flags of this command': flags },
   },
-  async run(argv, world) {
+  async run(argv, cli) {
     const { values, rest, help, problems } = parseFlags(argv, flags)
     if (help) return 'help'
     if (problems.length > 0) throw new CliError(problems.join('\n'))
@@ -37,15 +37,15 @@ export const recover: Command = {
     if (dataDirs.length === 0 || rest.length > 0) {
       throw new CliError('Set -data-dir to the data directory of each surviving server')
     }
-    const plan = planRecovery(await readAll(world, dataDirs, datacenter))
-    world.print(describe(plan))
+    const plan = planRecovery(await readAll(cli, dataDirs, datacenter))
+    cli.print(describe(plan))
     if (plan.suffices) return 0
     if (!apply) {
-      world.print('\nNothing was changed. To recover with this result, run the command again with -apply.\n')
+      cli.print('\nNothing was changed. To recover with this result, run the command again with -apply.\n')
       return 0
     }
-    for (const { dataDir } of plan.found) await world.recovery.write(dataDir, plan.servers)
-    world.print(
+    for (const { dataDir } of plan.found) await cli.recovery.write(dataDir, plan.servers)
+    cli.print(
       '\nDone. Start the agents of these directories now. Never start a missing server with its old data:\n' +
         'move its data directory aside first, and it joins as a new server.\n',
     )
@@ -81,10 +81,10 @@ interface Plan {
 function planRecovery(remains: readonly RaftData[]): Plan {
   const found = remains.toSorted((a, b) => b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex)
   const group = found[0]?.servers ?? []
-  const stranger = found.find(({ id }) => !group.some((server) => server.id === id))
-  if (stranger) {
+  const outsider = found.find(({ id }) => !group.some((server) => server.id === id))
+  if (outsider) {
     throw new CliError(
-      `The server of ${stranger.dataDir} belongs to no cluster, or not to the cluster of ${found[0]?.dataDir}; ` +
+      `The server of ${outsider.dataDir} belongs to no cluster, or not to the cluster of ${found[0]?.dataDir}; ` +
         'leave it out, and keep its directory until the cluster works and has your data',
     )
   }

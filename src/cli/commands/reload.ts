@@ -5,9 +5,9 @@ export const reload = agentCommand({
   usage: '[flags]',
   examples: [['After changing a file', '']],
   flags: {},
-  trouble: 'Error reloading',
-  async run({ api, world }) {
+  errorPrefix: 'Error reloading',
+  async run({ api, cli }) {
     await api.send('PUT', '/v1/agent/reload')
-    world.print('Configuration reload triggered\n')
+    cli.print('Configuration reload triggered\n')
   },
 })

@@ -17,8 +17,8 @@ export const rtt = agentCommand({
     ['Between servers of two datacenters', '-wan s1.dc1 s2.dc2'],
   ],
   flags: { wan: { kind: 'boolean', help: 'Between servers, each written as NODE.DATACENTER' } },
-  trouble: 'Error getting coordinates',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error getting coordinates',
+  async run({ flags, args, api, cli }) {
     const [one, other] = args
     if (one === undefined || args.length > 2) throw new CliError('One or two node names must be specified')
     if (flags.wan && args.some((name) => !/^[^.].*\../.test(name)))
@@ -34,7 +34,7 @@ export const rtt = agentCommand({
     const ms = from && to && roundTripMs(from, to)
     if (ms === undefined) throw new CliError(`${pair.join(' and ')} have incompatible coordinates`)
     const kind = flags.wan ? 'WAN' : 'LAN'
-    world.print(`Estimated ${pair.join(' <-> ')} rtt: ${ms.toFixed(3)} ms (using ${kind} coordinates)\n`)
+    cli.print(`Estimated ${pair.join(' <-> ')} rtt: ${ms.toFixed(3)} ms (using ${kind} coordinates)\n`)
   },
 })
 

@@ -50,8 +50,8 @@ export const servicesRegister = agentCommand({
     kind: { kind: 'text', value: 'KIND', help: 'Kind of service, for proxies and gateways' },
     datacenter,
   },
-  trouble: 'Error registering service',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error registering service',
+  async run({ flags, args, api, cli }) {
     if (!flags.name && args.length === 0)
       throw new CliError('Service registration requires at least one argument or flags.')
     if (flags.name && args.length > 0)
@@ -70,7 +70,7 @@ export const servicesRegister = agentCommand({
     }
     const services = flags.name
       ? [{ service: typed, from: '' }]
-      : args.flatMap((file) => readServices(file, world).map((service) => ({ service, from: `${file}: ` })))
+      : args.flatMap((file) => readServices(file, cli).map((service) => ({ service, from: `${file}: ` })))
     for (const { service, from } of services) {
       const address = fieldOf(service, 'address')
       if (typeof address === 'string' && parseAddress(address, 0)?.port)
@@ -84,9 +84,9 @@ export const servicesRegister = agentCommand({
         .catch((error: unknown) => {
           throw error instanceof CliError ? new CliError(from + error.message) : error
         })
-      printWarnings(world, response)
+      printWarnings(cli, response)
       const name = fieldOf(service, 'name') ?? fieldOf(service, 'service')
-      world.print(`Registered service: ${String(name)}\n`)
+      cli.print(`Registered service: ${String(name)}\n`)
     }
   },
 })
@@ -99,8 +99,8 @@ export const servicesDeregister = agentCommand({
     ['Deregister the services in a file', 'web.hcl'],
   ],
   flags: { id: { kind: 'text', value: 'ID', help: 'ID of the instance' }, datacenter },
-  trouble: 'Error deregistering service',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error deregistering service',
+  async run({ flags, args, api, cli }) {
     if (!flags.id && args.length === 0)
       throw new CliError('Service deregistration requires at least one argument or -id.')
     if (flags.id && args.length > 0)
@@ -108,11 +108,11 @@ export const servicesDeregister = agentCommand({
     const ids = flags.id
       ? [flags.id]
       : args
-          .flatMap((file) => readServices(file, world))
+          .flatMap((file) => readServices(file, cli))
           .map((service) => fieldOf(service, 'id') || fieldOf(service, 'name'))
     for (const id of ids) {
       await api.send('PUT', `/v1/agent/service/deregister/${encodeURIComponent(String(id))}`)
-      world.print(`Deregistered service: ${String(id)}\n`)
+      cli.print(`Deregistered service: ${String(id)}\n`)
     }
   },
 })
@@ -148,13 +148,13 @@ function taggedAddress(pair: string): [string, { readonly Address: string; reado
  * Reads the same files as the agent: `{"service": {…}}` or `{"services": […]}`, in JSON or HCL. Also accepts the body
  * of a registration request.
  */
-function readServices(file: string, world: Pick<CliEnvironment, 'complain'>): Block[] {
+function readServices(file: string, cli: Pick<CliEnvironment, 'printError'>): Block[] {
   const body = requestBodyIn(file)
   if (body) return [body]
   const choices = new Choices(schema)
   readConfigFiles([file], choices)
   if (choices.problems.length > 0) throw new CliError(`Error: ${choices.problems.join('\n')}`)
-  for (const warning of choices.warnings) world.complain(`Warning: ${warning}`)
+  for (const warning of choices.warnings) cli.printError(`Warning: ${warning}`)
   const found = serviceBodies(choices)
   if (found.length === 0)
     throw new CliError(`${file} defines no service; expected {"service": {"name": "web"}}`)

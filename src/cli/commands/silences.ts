@@ -22,21 +22,21 @@ export const notificationsSilence = agentCommand({
     remove: { kind: 'boolean', help: 'End the silence now' },
     datacenter: clusterFlags.datacenter,
   },
-  trouble: 'Error with silences',
-  async run({ flags: { service, node, ttl, reason, remove }, args, api, world }) {
+  errorPrefix: 'Error with silences',
+  async run({ flags: { service, node, ttl, reason, remove }, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"; give -service or -node`)
     const isSetting = ttl !== undefined || reason !== undefined
     if (!isSetting && !remove)
-      return world.print(table(await api.get<readonly Silence[]>(`${path}s`, { service, node })))
+      return cli.print(table(await api.get<readonly Silence[]>(`${path}s`, { service, node })))
     if (!service === !node) throw new CliError('Give either -service or -node')
     if (isSetting && remove) throw new CliError('Either give -ttl and -reason, or -remove')
     if (remove) {
       const { body } = await api.send('DELETE', path, { query: { service, node } })
-      return world.print(api.read<boolean>(body) ? 'Removed\n' : 'There was no such silence\n')
+      return cli.print(api.read<boolean>(body) ? 'Removed\n' : 'There was no such silence\n')
     }
     if (!ttl || !reason) throw new CliError('A silence needs -ttl and -reason')
     await api.put(path, { Service: service, Node: node, Reason: reason, TTL: ttl })
-    world.print(`Silenced ${service ? `service ${service}` : `node ${node}`} for ${ttl}\n`)
+    cli.print(`Silenced ${service ? `service ${service}` : `node ${node}`} for ${ttl}\n`)
   },
 })
 

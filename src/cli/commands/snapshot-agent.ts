@@ -28,24 +28,24 @@ const command = agentCommand({
     ['Take one backup now, for example from cron', '-interval=0 -local-path=/var/backups/consul'],
   ],
   flags: flagTable,
-  trouble: 'Error querying Consul agent',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error querying Consul agent',
+  async run({ flags, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     const { interval: intervalMs = 3_600_000, retain = 30 } = flags
     if (intervalMs !== 0 && intervalMs < 1_000) throw new CliError('-interval: expected 0 or at least 1s')
     if (retain < 0) throw new CliError(`-retain=${retain}: expected 0 or more`)
     const keyFile = flags['encryption-key-file']
     const key = keyFile ? readKeyFile(keyFile) : undefined
-    const plan = { api, store: await storeOf(flags, world.environment), key, retain }
-    await (intervalMs === 0 ? runOnce(plan, world) : runForever({ plan, intervalMs, flags, world }))
+    const plan = { api, store: await storeOf(flags, cli.environment), key, retain }
+    await (intervalMs === 0 ? runOnce(plan, cli) : runForever({ plan, intervalMs, flags, cli }))
   },
 })
 
-async function runOnce(plan: BackupPlan, world: CliEnvironment): Promise<void> {
+async function runOnce(plan: BackupPlan, cli: CliEnvironment): Promise<void> {
   try {
     const { signal } = new AbortController()
     const { name, index } = await takeBackup(plan, signal)
-    world.print(`Saved and verified ${name} to index ${index}, in ${plan.store.place}\n`)
+    cli.print(`Saved and verified ${name} to index ${index}, in ${plan.store.place}\n`)
     await removeOldBackups(plan, signal)
   } catch (error) {
     if (error instanceof CliError) throw error
@@ -57,10 +57,10 @@ interface Schedule {
   readonly plan: BackupPlan
   readonly intervalMs: number
   readonly flags: FlagValues<typeof flagTable>
-  readonly world: CliEnvironment
+  readonly cli: CliEnvironment
 }
 
-async function runForever({ plan, intervalMs, flags, world }: Schedule): Promise<void> {
+async function runForever({ plan, intervalMs, flags, cli }: Schedule): Promise<void> {
   const { api, store } = plan
   const { 'max-failures': maxFailures = 3, 'deregister-after': deregisterAfterMs = 72 * 3_600_000 } = flags
   if (maxFailures < 0) throw new CliError(`-max-failures=${maxFailures}: expected 0 or more`)
@@ -71,8 +71,8 @@ async function runForever({ plan, intervalMs, flags, world }: Schedule): Promise
   const address = flags['metrics-addr'] ? parseMetricsAddress(flags['metrics-addr']) : undefined
   const metrics = address && (await serveMetrics(address, () => renderMetrics(status)))
   const stop = new AbortController()
-  void world.nextStop().then(() => stop.abort())
-  const report = (line: string): void => world.complain(`${new Date().toISOString()} ${line}`)
+  void cli.nextStop().then(() => stop.abort())
+  const report = (line: string): void => cli.printError(`${new Date().toISOString()} ${line}`)
   report(`Backups go to ${store.place}`)
   const service = flags.service || 'consul-snapshot'
   const registration = new Registration({ api, service, address, deregisterAfterMs })
@@ -85,9 +85,9 @@ async function runForever({ plan, intervalMs, flags, world }: Schedule): Promise
 /** Flags have priority over those in files. */
 export const snapshotAgent: Command = {
   help: command.help,
-  run(argv, world) {
+  run(argv, cli) {
     const { values } = parseFlags(argv, { ...flagTable, ...reachFlags, ...idleFlags })
     const inFiles = (values['config-file'] ?? []).flatMap((file) => flagsIn(file))
-    return command.run([...inFiles, ...argv], world)
+    return command.run([...inFiles, ...argv], cli)
   },
 }

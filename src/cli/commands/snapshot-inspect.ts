@@ -14,7 +14,7 @@ import { features } from '../../features/features.ts'
 
 interface FileCommand<F extends FlagTable> extends Omit<Help, 'flags'> {
   readonly flags: F
-  run(archive: Archive, flags: FlagValues<F>, world: CliEnvironment): Promise<void>
+  run(archive: Archive, flags: FlagValues<F>, cli: CliEnvironment): Promise<void>
 }
 
 interface Archive {
@@ -26,14 +26,14 @@ interface Archive {
 function fileCommand<F extends FlagTable>({ flags, run, ...help }: FileCommand<F>): Command {
   return {
     help: { ...help, flags: { 'Flags of this command': { ...flags, ...encryptionFlags } } },
-    async run(argv, world) {
+    async run(argv, cli) {
       const { values, rest, help: wanted, problems } = parseFlags(argv, { ...flags, ...encryptionFlags })
       if (wanted) return 'help'
       if (problems.length > 0) throw new CliError(problems.join('\n'))
       const file = await decrypted(await openFile(fileOf(rest)), values)
       try {
         const { meta, state } = await openArchive(file)
-        await run({ meta, records: listRecords(await loadTables(features), state) }, values, world)
+        await run({ meta, records: listRecords(await loadTables(features), state) }, values, cli)
         return 0
       } catch (error) {
         if (error instanceof CliError) throw error
@@ -48,8 +48,8 @@ export const decode = fileCommand({
   usage: '[flags] FILE',
   examples: [['Print all records', 'backup.snap']],
   flags: {},
-  async run({ records }, _flags, world) {
-    for await (const { type, json } of records) world.print(`{"Type":"${type}","Data":${json()}}\n`)
+  async run({ records }, _flags, cli) {
+    for await (const { type, json } of records) cli.print(`{"Type":"${type}","Data":${json()}}\n`)
   },
 })
 
@@ -70,7 +70,7 @@ export const inspect = fileCommand({
     kvfilter: { kind: 'text', value: 'PREFIX', help: 'With -kvdetails, count only keys with this prefix' },
     format: { kind: 'text', value: 'FORMAT', help: 'pretty or json (default pretty)' },
   },
-  async run({ meta, records }, flags, world) {
+  async run({ meta, records }, flags, cli) {
     const { format = 'pretty', kvdetails, kvdepth = 2, kvfilter = '' } = flags
     if (!/^(pretty|json)$/.test(format)) throw new CliError(`-format=${format}: expected pretty or json`)
     const types = new Tally()
@@ -83,13 +83,13 @@ export const inspect = fileCommand({
     }
     const { Version, ID, Index, Term, Size } = meta
     const shown = { ID, Size, Index, Term, Version }
-    if (format === 'json') world.print(asJson({ meta: shown, types, keys }, kvdetails))
+    if (format === 'json') cli.print(asJson({ meta: shown, types, keys }, kvdetails))
     else {
       const head = columns(
         Object.entries(shown).map(([name, value]) => [` ${name}`, value]),
         6,
       )
-      world.print(`${head}\n${types.table('Type')}${kvdetails ? `\n${keys.table('Key Name')}` : ''}`)
+      cli.print(`${head}\n${types.table('Type')}${kvdetails ? `\n${keys.table('Key Name')}` : ''}`)
     }
   },
 })

@@ -43,8 +43,8 @@ export const save = agentCommand({
     },
     ...clusterFlags,
   },
-  trouble: 'Error saving snapshot',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error saving snapshot',
+  async run({ flags, args, api, cli }) {
     const file = await nameWith(flags['append-filename'], fileOf(args), api)
     const unverified = `${file}.unverified`
     try {
@@ -65,12 +65,12 @@ export const save = agentCommand({
           `Consul ${version} would crash on this snapshot. ${needed} Delete these records first, or use a newer release.`,
         )
       await system.files.retryWhileOpen(() => rename(unverified, file))
-      world.print(`Saved and verified snapshot to index ${Index}\n`)
+      cli.print(`Saved and verified snapshot to index ${Index}\n`)
       const omitted = formatLosses(Omitted)
       if (needed)
-        world.complain(`${file}: ${needed} Earlier releases crash on it; name yours with -consul-version.`)
-      if (omitted) world.complain(`${file} leaves out what Consul cannot store (${omitted}).`)
-      world.complain(
+        cli.printError(`${file}: ${needed} Earlier releases crash on it; name yours with -consul-version.`)
+      if (omitted) cli.printError(`${file} leaves out what Consul cannot store (${omitted}).`)
+      cli.printError(
         `${file} contains secrets: all keys, and all tokens. Allow only administrators to read it.`,
       )
     } finally {
@@ -97,10 +97,10 @@ export const restore = agentCommand({
     ['Restore what another program writes to stdout', '- < backup.snap'],
   ],
   flags: { datacenter: clusterFlags.datacenter, ...encryptionFlags },
-  trouble: 'Error restoring snapshot',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error restoring snapshot',
+  async run({ flags, args, api, cli }) {
     const file = fileOf(args)
-    const input = file === '-' ? await world.readInput() : undefined
+    const input = file === '-' ? await cli.readInput() : undefined
     const archive = async (): Promise<Readable> =>
       decrypted(input ? Readable.from([input]) : await openFile(file), flags)
     // The agent says what is wrong with an invalid archive.
@@ -113,16 +113,16 @@ export const restore = agentCommand({
       ? changesOfClusterServices(await listClusterServices(api), clusterServices)
       : []
     const omitted = await send(archive, api)
-    world.print('Restored snapshot\n')
+    cli.print('Restored snapshot\n')
     if (omitted) {
-      world.complain(
+      cli.printError(
         `The format level of this cluster is too low for some records (${omitted}). To get them back, upgrade all servers and restore again.`,
       )
     }
-    for (const { text, names } of findings) world.complain(`${text}:\n${listed(names)}`)
+    for (const { text, names } of findings) cli.printError(`${text}:\n${listed(names)}`)
     // Nothing else remembers them, so none is left out.
-    for (const { text, names } of changes) world.complain(`${text}:\n  ${names.join('\n  ')}`)
-    if (omissions.length > 0) await saveOmissions(omissions, input ? 'snapshot' : file, world)
+    for (const { text, names } of changes) cli.printError(`${text}:\n  ${names.join('\n  ')}`)
+    if (omissions.length > 0) await saveOmissions(omissions, input ? 'snapshot' : file, cli)
   },
 })
 
@@ -148,12 +148,12 @@ function listed(names: readonly string[]): string {
 async function saveOmissions(
   omissions: readonly Omission[],
   source: string,
-  world: CliEnvironment,
+  cli: CliEnvironment,
 ): Promise<void> {
   const file = `${source}.not-restored.json`
   system.files.preparePrivateFile(file)
   await writeFile(file, `${JSON.stringify(omissions, undefined, 2)}\n`, { mode: 0o600 })
-  world.complain(`Not supported and not restored: ${countsInWords(omissions)}. They are saved in ${file}.`)
+  cli.printError(`Not supported and not restored: ${countsInWords(omissions)}. They are saved in ${file}.`)
 }
 
 export function fileOf(args: readonly string[]): string {

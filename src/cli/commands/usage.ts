@@ -27,8 +27,8 @@ export const usageInstances = agentCommand({
     'all-datacenters': { kind: 'boolean', help: 'Count in all datacenters' },
     ...clusterFlags,
   },
-  trouble: 'Error fetching usage information',
-  async run({ flags, api, world }) {
+  errorPrefix: 'Error fetching usage information',
+  async run({ flags, api, cli }) {
     if (flags.billable && flags.connect) {
       throw new CliError('Cannot specify both -billable and -connect flags')
     }
@@ -38,8 +38,8 @@ export const usageInstances = agentCommand({
       { global: isGlobal },
     )
     const counts = Object.entries(Usage).toSorted(compareKeys)
-    if (!flags.connect) world.print(billable(counts, isGlobal) + nodes(counts))
-    if (!flags.billable) world.print(mesh(counts, isGlobal))
+    if (!flags.connect) cli.print(billable(counts, isGlobal) + nodes(counts))
+    if (!flags.billable) cli.print(mesh(counts, isGlobal))
   },
 })
 

@@ -27,7 +27,7 @@ export const validate: Command = {
     ],
     flags: { 'Flags of this command': flags },
   },
-  async run(argv, world) {
+  async run(argv, cli) {
     const { values, rest, help, problems } = parseFlags(argv, flags)
     if (help) return 'help'
     if (problems.length > 0) throw new CliError(problems.join('\n'))
@@ -46,8 +46,8 @@ export const validate: Command = {
     const trust = await trustWarnings(tls, readTlsFiles(tls.internalRpc).settings)
     const certificates = [...tlsWarnings(tls, Date.now()), ...trust]
     const notes = schema.features.flatMap((feature) => feature.notes?.(config) ?? [])
-    for (const warning of [...loaded.warnings, ...certificates, ...notes]) world.complain(warning)
-    world.print('Configuration is valid!\n')
+    for (const warning of [...loaded.warnings, ...certificates, ...notes]) cli.printError(warning)
+    cli.print('Configuration is valid!\n')
     return 0
   },
 }

@@ -19,7 +19,7 @@ export const version: Command = {
     examples: [['Print JSON for other programs', '-format=json']],
     flags: { 'Flags of this command': flags },
   },
-  async run(argv, world) {
+  async run(argv, cli) {
     const { values, help, problems } = parseFlags(argv, flags)
     if (help) return 'help'
     if (problems.length > 0) throw new CliError(problems.join('\n'))
@@ -33,13 +33,13 @@ export const version: Command = {
     if (format === 'json') {
       const facts = { Version: consulVersion, Revision: '', Prerelease: '', Proconsul: ownVersion }
       const Runtime = { Node: node, OpenSSL: openssl, System: system }
-      world.print(
+      cli.print(
         `${JSON.stringify({ ...facts, Runtime, RPC: { Default: 2, Min: 2, Max: 3 } }, undefined, 2)}\n`,
       )
-    } else if (world.program === 'consul') {
-      world.print(`${asConsul.join('\n')}\n${runtime}\n${protocol}\n\n`)
+    } else if (cli.program === 'consul') {
+      cli.print(`${asConsul.join('\n')}\n${runtime}\n${protocol}\n\n`)
     } else {
-      world.print(`Proconsul v${ownVersion}\nCompatible with Consul v${consulVersion}\n${runtime}\n`)
+      cli.print(`Proconsul v${ownVersion}\nCompatible with Consul v${consulVersion}\n${runtime}\n`)
     }
     return 0
   },

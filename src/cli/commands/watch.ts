@@ -52,12 +52,12 @@ export const watch = agentCommand({
     },
     ...clusterFlags,
   },
-  trouble: 'Error querying Consul agent',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error querying Consul agent',
+  async run({ flags, args, api, cli }) {
     // The API client adds the datacenter and staleness to every request.
     const query = { subject: subjectFrom(flags), datacenter: undefined, stale: false }
     await api.get('/v1/agent/self')
-    const handlers = new Handlers(world, args, flags.shell ?? true)
+    const handlers = new Handlers(cli, args, flags.shell ?? true)
     return handlers.follow(query, api)
   },
 })
@@ -79,15 +79,15 @@ function subjectFrom(flags: FlagValues<typeof subjectFlags>): Subject {
 
 /** Prints the first result, or runs a program with each result. */
 class Handlers {
-  readonly #world: CliEnvironment
+  readonly #cli: CliEnvironment
   readonly #words: readonly string[]
   readonly #shell: boolean
   readonly #cancellation = new Cancellation()
   #running: RunningProgram | undefined
   #exitCode = 0
 
-  constructor(world: CliEnvironment, words: readonly string[], shell: boolean) {
-    this.#world = world
+  constructor(cli: CliEnvironment, words: readonly string[], shell: boolean) {
+    this.#cli = cli
     this.#words = words
     this.#shell = shell
   }
@@ -97,30 +97,30 @@ class Handlers {
     const stopped = new AbortController()
     this.#cancellation.onCancel(() => stopped.abort())
     const stop = (): void => this.#cancellation.cancel()
-    void passSignals(this.#world, () => this.#running, stop)
+    void passSignals(this.#cli, () => this.#running, stop)
     await followWatch(query, {
       follow: createFollow({ handler: (request) => ask(api, request, stopped.signal) }),
       cancellation: this.#cancellation,
       report: (update) => (this.#words.length === 0 ? this.#print(update) : this.#run(update)),
       failed: ({ message }, retryMs) =>
-        this.#world.complain(`${message}; retrying in ${Math.round(retryMs / 1_000)} s`),
+        this.#cli.printError(`${message}; retrying in ${Math.round(retryMs / 1_000)} s`),
     })
     return this.#exitCode
   }
 
   async #print({ payload }: WatchUpdate): Promise<void> {
-    this.#world.print(`${exactText(parseExact(payload), 4)}\n`)
+    this.#cli.print(`${exactText(parseExact(payload), 4)}\n`)
     this.#cancellation.cancel()
   }
 
   async #run({ index, payload }: WatchUpdate): Promise<void> {
-    const program = programFor(this.#words, { shell: this.#shell, environment: this.#world.environment })
+    const program = programFor(this.#words, { shell: this.#shell, environment: this.#cli.environment })
     const environment = { CONSUL_INDEX: index }
-    this.#running = this.#world.startProgram({ ...program, environment, input: `${payload}\n` })
+    this.#running = this.#cli.startProgram({ ...program, environment, input: `${payload}\n` })
     const fault = await this.#running.ended
     this.#running = undefined
     if (fault === undefined || this.#cancellation.cancelled) return
-    this.#world.complain(`Error executing handler: ${fault}`)
+    this.#cli.printError(`Error executing handler: ${fault}`)
     this.#exitCode = 1
     this.#cancellation.cancel()
   }

@@ -6,16 +6,16 @@ export interface Contest {
   readonly behavior: 'release' | 'delete'
   /** Printed with `-verbose`. */
   readonly title: string
-  /** Resolves with false when `signal` is aborted. Throws a `Refusal` if the keys are in use for something else. */
+  /** Resolves with false when `signal` is aborted. Throws a `CliError` if the keys are in use for something else. */
   acquire(session: string, signal: AbortSignal): Promise<boolean>
   /** Reads the keys that record who holds the lock. */
   look(options: NonNullable<Parameters<LockKeys['read']>[1]>): Promise<LockState>
-  isHeld(sight: LockState, session: string): boolean
+  isHeld(observed: LockState, session: string): boolean
   /**
    * A fencing token: greater than that of every earlier holder, for the protected resource to check. Only if there
    * can be just one holder.
    */
-  fencingTokenIn(sight: LockState): number | undefined
+  fencingTokenIn(observed: LockState): number | undefined
   release(session: string): Promise<void>
   /** Deletes the remaining keys of the lock; false if others use it. */
   cleanUp(): Promise<boolean>

@@ -22,11 +22,11 @@ async function watch(
   first: LockState,
   signal: AbortSignal,
 ): Promise<void> {
-  let sight = first
+  let observed = first
   let failed = 0
-  while (!signal.aborted && isHeld(contest, sight, session)) {
+  while (!signal.aborted && isHeld(contest, observed, session)) {
     try {
-      sight = await contest.look({ index: failed > 0 ? undefined : sight.index, signal })
+      observed = await contest.look({ index: failed > 0 ? undefined : observed.index, signal })
       failed = 0
     } catch {
       failed += 1
@@ -37,9 +37,9 @@ async function watch(
 }
 
 /** If the keys were overwritten with something else, the lock is lost. */
-function isHeld(contest: Contest, sight: LockState, { id }: HeldSession): boolean {
+function isHeld(contest: Contest, observed: LockState, { id }: HeldSession): boolean {
   try {
-    return contest.isHeld(sight, id)
+    return contest.isHeld(observed, id)
   } catch {
     return false
   }

@@ -22,9 +22,9 @@ export class Mutex implements Contest {
   async acquire(session: string, signal: AbortSignal): Promise<boolean> {
     let index: number | undefined
     while (!signal.aborted) {
-      const sight = await this.#keys.read(this.#key, { index, signal })
-      const key = checked(sight)
-      index = key?.Session ? sight.index : undefined
+      const observed = await this.#keys.read(this.#key, { index, signal })
+      const key = checked(observed)
+      index = key?.Session ? observed.index : undefined
       if (key?.Session) continue
       if (await this.#keys.write(this.#key, { acquire: session, flags: lockFlags })) return true
       if (!checked(await this.#keys.read(this.#key))?.Session) await pause(retryMs, signal)

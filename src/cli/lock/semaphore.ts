@@ -38,15 +38,15 @@ export class Semaphore implements Contest {
     }
     let index: number | undefined
     while (!signal.aborted) {
-      const sight = await this.look({ index, signal })
-      const alive = this.#holders(sight)
-      index = alive.length < this.#limit ? undefined : sight.index
+      const observed = await this.look({ index, signal })
+      const alive = this.#holders(observed)
+      index = alive.length < this.#limit ? undefined : observed.index
       if (index !== undefined) continue
       const holders = [...alive]
-      for (const holder of this.#listed(sight))
+      for (const holder of this.#listed(observed))
         if (!alive.includes(holder) && (await this.#isDelayed(holder, session))) holders.push(holder)
       if (holders.length >= this.#limit) await pause(retryMs, signal)
-      else if (await this.#write(sight, [...holders, session])) return true
+      else if (await this.#write(observed, [...holders, session])) return true
     }
     return false
   }
@@ -55,8 +55,8 @@ export class Semaphore implements Contest {
     return this.#keys.read(posix.join(this.#prefix, '/'), { ...options, recurse: true })
   }
 
-  isHeld(sight: LockState, session: string): boolean {
-    return this.#holders(sight).includes(session)
+  isHeld(observed: LockState, session: string): boolean {
+    return this.#holders(observed).includes(session)
   }
 
   fencingTokenIn(): undefined {
@@ -65,18 +65,18 @@ export class Semaphore implements Contest {
 
   async release(session: string): Promise<void> {
     for (let isDone = false; !isDone;) {
-      const sight = await this.look({})
-      const holders = this.#listed(sight)
+      const observed = await this.look({})
+      const holders = this.#listed(observed)
       const others = holders.filter((holder) => holder !== session)
-      isDone = others.length === holders.length || (await this.#write(sight, others))
+      isDone = others.length === holders.length || (await this.#write(observed, others))
     }
     await this.#keys.delete(posix.join(this.#prefix, session))
   }
 
   async cleanUp(): Promise<boolean> {
-    const sight = await this.look({})
-    if (this.#listed(sight).length > 0) return false
-    const places = this.#holdersKey(sight)
+    const observed = await this.look({})
+    if (this.#listed(observed).length > 0) return false
+    const places = this.#holdersKey(observed)
     return !places || this.#keys.delete(places.Key, places.ModifyIndex)
   }
 
@@ -99,13 +99,13 @@ export class Semaphore implements Contest {
   }
 
   /** Holders whose session still exists. */
-  #holders(sight: LockState): readonly string[] {
-    const alive = new Set(sight.keys.map(({ Session }) => Session))
-    return this.#listed(sight).filter((holder) => alive.has(holder))
+  #holders(observed: LockState): readonly string[] {
+    const alive = new Set(observed.keys.map(({ Session }) => Session))
+    return this.#listed(observed).filter((holder) => alive.has(holder))
   }
 
-  #listed(sight: LockState): readonly string[] {
-    const key = this.#holdersKey(sight)
+  #listed(observed: LockState): readonly string[] {
+    const key = this.#holdersKey(observed)
     if (!key) return []
     if (key.Flags !== semaphoreFlags) {
       throw new CliError('Lock acquisition failed: Existing key does not match semaphore use')
@@ -119,10 +119,10 @@ export class Semaphore implements Contest {
   }
 
   /** False if the key has changed since. */
-  #write(sight: LockState, holders: readonly string[]): Promise<boolean> {
+  #write(observed: LockState, holders: readonly string[]): Promise<boolean> {
     const Holders = Object.fromEntries(holders.map((holder) => [holder, true as const]))
     const places: SemaphoreValue = { Limit: this.#limit, Holders }
-    const cas = this.#holdersKey(sight)?.ModifyIndex ?? 0
+    const cas = this.#holdersKey(observed)?.ModifyIndex ?? 0
     return this.#keys.write(this.#placesName, { cas, flags: semaphoreFlags }, JSON.stringify(places))
   }
 }

@@ -9,7 +9,7 @@ export interface ClusterOptions {
   readonly flags: FlagValues<Omit<typeof reachFlags, 'http-addr'>>
   readonly environment: Readonly<Record<string, string | undefined>>
   /** Begins error messages. */
-  readonly trouble: string
+  readonly errorPrefix: string
 }
 
 /** Of a request that a healthy agent answers at once, even if its host is busy. */
@@ -52,11 +52,11 @@ export class Cluster {
   agentAt(address: string): AgentApi {
     const known = this.#agents.get(address)
     if (known) return known
-    const { flags, environment, trouble } = this.#reach
+    const { flags, environment, errorPrefix } = this.#reach
     const agent = new AgentApi({
       flags: { ...flags, 'http-addr': address },
       environment,
-      trouble,
+      errorPrefix,
       remedy: 'give the address of an agent that runs',
     })
     this.#agents.set(address, agent)

@@ -1,7 +1,7 @@
 /** Requests to the agents of a Consul cluster, and which of its servers still run. */
 import { dial } from '../../base/dial/connect.ts'
 import { parseAddress } from '../../base/net/address.ts'
-import { mainReason, CliError } from '../cli-error.ts'
+import { primaryError, CliError } from '../cli-error.ts'
 import { isConsul, serverStatusOf, type AgentSelf, type ServerStatus } from './agent-status.ts'
 import { Cluster } from './cluster.ts'
 import type { Presence } from './last-server.ts'
@@ -27,7 +27,7 @@ export class Consul extends Cluster {
         problems.push(error)
       }
     }
-    throw mainReason(problems)
+    throw primaryError(problems)
   }
 
   /** Of a client agent, only the leader is known. */

@@ -28,13 +28,13 @@ export interface Moved {
 const pausesPerCopy = 4
 const pauseMsMin = 1_000
 
-/** Resolves when the new cluster has everything. Rejects with a `Refusal` if it must not be overwritten. */
+/** Resolves when the new cluster has everything. Rejects with a `CliError` if it must not be overwritten. */
 export async function follow(parts: FollowParts): Promise<Moved> {
   const { watch, progress } = parts
   let copiedIndex: number | undefined
   let resumeMs = 0
   // The inspection has just succeeded, so a rejection may pass.
-  const patience = new RetryPolicy({ firstRejectionsMax: 4 })
+  const retryPolicy = new RetryPolicy({ firstRejectionsMax: 4 })
   watch.start()
   for (;;) {
     try {
@@ -51,10 +51,10 @@ export async function follow(parts: FollowParts): Promise<Moved> {
         resumeMs = performance.now() + Math.max(pauseMsMin, pausesPerCopy * (performance.now() - beganMs))
       }
       if (verdict.is !== 'leading' || copiedIndex !== undefined) progress.observed(view, isInStep)
-      patience.succeeded()
+      retryPolicy.succeeded()
     } catch (error) {
       if (error instanceof TargetNotEmptyError) throw error
-      const pauseMs = patience.pauseMsAfter(error)
+      const pauseMs = retryPolicy.backoffMsAfter(error)
       progress.tell(`Trying again: ${(error as Error).message}`)
       await sleep(pauseMs)
     }

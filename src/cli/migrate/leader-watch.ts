@@ -1,6 +1,6 @@
 /** Observes the leader of Consul all the time, also during copies, until it is the last server. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { mainReason, TransientCliError, CliError } from '../cli-error.ts'
+import { primaryError, TransientCliError, CliError } from '../cli-error.ts'
 import { presenceOf, type Consul } from './consul.ts'
 import type { ServerStatus } from './agent-status.ts'
 import { LastServer, type Presence, type Verdict } from './last-server.ts'
@@ -111,7 +111,7 @@ export class LeaderWatch {
     if (named) return this.#reachable(named)
     const follower = found.find(({ status }) => status && 'servers' in status)
     if (follower) return follower.address
-    throw mainReason(found.map(({ problem }) => problem))
+    throw primaryError(found.map(({ problem }) => problem))
   }
 
   /** Until the others elect a new leader, they name one that has ended. */

@@ -1,6 +1,6 @@
 /** The cluster that receives the copy. Each of its agents can do what a copy needs, so one that ends is replaced. */
 import type { AgentApi } from '../agent-api.ts'
-import { mainReason, TransientCliError, CliError } from '../cli-error.ts'
+import { primaryError, TransientCliError, CliError } from '../cli-error.ts'
 import { isConsul, type AgentSelf } from './agent-status.ts'
 import type { Cluster } from './cluster.ts'
 
@@ -37,7 +37,7 @@ export class NewCluster {
         }
       }
     }
-    throw mainReason(problems)
+    throw primaryError(problems)
   }
 
   /** Notes which servers there are now, for when this agent ends. */

@@ -8,14 +8,14 @@ import { countsText } from './report.ts'
 const logEveryMs = 60_000
 
 export class Progress {
-  readonly #world: Pick<CliEnvironment, 'complain' | 'color'>
+  readonly #cli: Pick<CliEnvironment, 'printError' | 'color'>
   #told = ''
   #loggedMs = -Infinity
   /** When the last copy began. Nothing written before that is missing. */
   #copiedMs = 0
 
-  constructor(world: Pick<CliEnvironment, 'complain' | 'color'>) {
-    this.#world = world
+  constructor(cli: Pick<CliEnvironment, 'printError' | 'color'>) {
+    this.#cli = cli
   }
 
   copied(content: Content, beganMs: number): void {
@@ -56,19 +56,19 @@ export class Progress {
   tell(sentence: string): void {
     if (sentence === this.#told) return
     this.#told = sentence
-    this.#world.complain(`${this.#clear}${sentence}`)
+    this.#cli.printError(`${this.#clear}${sentence}`)
   }
 
   /** On a terminal, this line replaces the last one. */
   #state(line: string): void {
-    if (this.#world.color) return this.#world.complain(`${this.#clear}${line}\u001B[1A`)
+    if (this.#cli.color) return this.#cli.printError(`${this.#clear}${line}\u001B[1A`)
     if (performance.now() < this.#loggedMs + logEveryMs) return
     this.#loggedMs = performance.now()
-    this.#world.complain(line)
+    this.#cli.printError(line)
   }
 
   get #clear(): string {
-    return this.#world.color ? '\r\u001B[2K' : ''
+    return this.#cli.color ? '\r\u001B[2K' : ''
   }
 }
 

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TransientCliError, CliError } from '../cli-error.ts'
 
-const firstPauseMs = 1_000
+const firstBackoffMs = 1_000
 const pauseMsMax = 10_000
 /**
  * In a row, about five minutes. At the beginning, a rejection is a mistake in the command. Later it may pass too: after an
@@ -11,20 +11,20 @@ const pauseMsMax = 10_000
 const rejectionsMax = 30
 
 interface Limits {
-  readonly triesMax?: number | undefined
+  readonly attemptsMax?: number | undefined
   /** So many rejections at the beginning are a mistake. */
   readonly firstRejectionsMax?: number
 }
 
 export class RetryPolicy {
-  readonly #triesMax: number
+  readonly #attemptsMax: number
   readonly #firstRejectionsMax: number
   #failures = 0
   #rejections = 0
   #hasSucceeded = false
 
-  constructor({ triesMax = Infinity, firstRejectionsMax = 1 }: Limits = {}) {
-    this.#triesMax = triesMax
+  constructor({ attemptsMax = Infinity, firstRejectionsMax = 1 }: Limits = {}) {
+    this.#attemptsMax = attemptsMax
     this.#firstRejectionsMax = firstRejectionsMax
   }
 
@@ -35,13 +35,13 @@ export class RetryPolicy {
   }
 
   /** Throws the error if trying again is pointless. */
-  pauseMsAfter(error: unknown): number {
+  backoffMsAfter(error: unknown): number {
     if (!(error instanceof CliError)) throw error
     this.#failures += 1
     if (!(error instanceof TransientCliError)) this.#rejections += 1
-    const isMistake = this.#rejections >= (this.#hasSucceeded ? rejectionsMax : this.#firstRejectionsMax)
-    if (isMistake || this.#failures >= this.#triesMax) throw error
-    return Math.min(pauseMsMax, firstPauseMs * 2 ** (this.#failures - 1))
+    const isPermanent = this.#rejections >= (this.#hasSucceeded ? rejectionsMax : this.#firstRejectionsMax)
+    if (isPermanent || this.#failures >= this.#attemptsMax) throw error
+    return Math.min(pauseMsMax, firstBackoffMs * 2 ** (this.#failures - 1))
   }
 
   /** Repeats it until it succeeds. `tell` gets each reason for trying again. */
@@ -52,7 +52,7 @@ export class RetryPolicy {
         this.succeeded()
         return result
       } catch (error) {
-        const pauseMs = this.pauseMsAfter(error)
+        const pauseMs = this.backoffMsAfter(error)
         tell(`Trying again: ${(error as Error).message}`)
         await sleep(pauseMs)
       }

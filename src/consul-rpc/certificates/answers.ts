@@ -38,7 +38,7 @@ interface CertificateCall {
   readonly issuer: CertificateIssuer
   readonly args: Fields
   /** Returns the result of a method as a server without `auto_encrypt` has it. Throws a `VerbatimError`. */
-  usual(method: string, args: Fields): Promise<unknown>
+  callDefault(method: string, args: Fields): Promise<unknown>
 }
 
 /** Agents compare these errors with known texts, so they pass unchanged. */
@@ -61,7 +61,7 @@ const methods: Readonly<Record<string, (asked: CertificateCall) => Promise<unkno
   },
   async 'ConnectCA.Sign'(asked) {
     if (!(await asked.issuer.isForAgent(textOf(asked.args['CSR']))))
-      return asked.usual('ConnectCA.Sign', asked.args)
+      return asked.callDefault('ConnectCA.Sign', asked.args)
     return issued(asked, await roots(asked, { AllowStale: true }))
   },
   'ConnectCA.Roots': (asked) => roots(asked, asked.args),
@@ -101,11 +101,11 @@ interface Roots {
 }
 
 /** The roots of the service mesh and the authority of agents. Their index counts from that of servers of 0.3.0. */
-async function roots({ issuer, usual }: CertificateCall, args: Fields): Promise<Roots> {
+async function roots({ issuer, callDefault }: CertificateCall, args: Fields): Promise<Roots> {
   const authority = new X509Certificate(issuer.authority())
   const offset = indexOf(authority.validFrom)
   const MinQueryIndex = Math.max(0, numberOf(args['MinQueryIndex']) - offset)
-  const found = (await usual('ConnectCA.Roots', { ...args, MinQueryIndex })) as Roots
+  const found = (await callDefault('ConnectCA.Roots', { ...args, MinQueryIndex })) as Roots
   const own = { ID: authority.fingerprint.toLowerCase(), SigningKeyID: withColons(keyIdOf(authority)) }
   const Roots = found.Roots.map((root) => (root.ID === own.ID ? { ...root, ...own } : root))
   return { ...found, Roots, Index: found.Index + offset }
@@ -124,13 +124,13 @@ export function withCertificates(issuer: CertificateIssuer, others: Answer): Ans
   return async (call, cancellation) => {
     const run = Object.hasOwn(methods, call.method) ? methods[call.method] : undefined
     if (!run) return others(call, cancellation)
-    const usual: CertificateCall['usual'] = async (method, args) => {
+    const callDefault: CertificateCall['callDefault'] = async (method, args) => {
       const outcome = await others({ ...call, method, args }, cancellation)
       if ('error' in outcome) throw new VerbatimError(outcome.error)
       return outcome.result
     }
     try {
-      return { result: await run({ issuer, args: call.args, usual }) }
+      return { result: await run({ issuer, args: call.args, callDefault }) }
     } catch (error) {
       // Errors of the libraries about a malformed request are for its sender too.
       const reason = error instanceof Error ? error.message : String(error)

@@ -31,7 +31,7 @@ export function judgeOf(
 }
 
 /** For those that a feature has chosen already. */
-export const judgeChosen: ToCandidate = (instance) => chosenCandidateOf(healthOf(instance))
+export const evaluateChosen: ToCandidate = (instance) => chosenCandidateOf(healthOf(instance))
 
 /** Returns whether an instance belongs in the answer. */
 export function listedOf(

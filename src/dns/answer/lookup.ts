@@ -14,7 +14,7 @@ import {
 } from './answer.ts'
 import { pending, type Directory, type Instance, type Node, type Pending } from '../directory/directory.ts'
 import { parseIp } from '../../base/net/ip.ts'
-import { canTakeTraffic, judgeChosen, judgeOf, listedOf, type ToCandidate } from './candidates.ts'
+import { canTakeTraffic, evaluateChosen, judgeOf, listedOf, type ToCandidate } from './candidates.ts'
 import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
 import { atPort, findPort, portInTag } from './named-ports.ts'
@@ -189,7 +189,7 @@ export class Lookup {
       return this.#declared(declaration, name.slice(dot + 1), asked, name.slice(0, dot))
     }
     const isSelected = (each: Instance): boolean => tag === '' || hasTag(each, (own) => own === tag)
-    const judge = found?.isLikeService ? judgeOf(this.#settings, isSelected) : judgeChosen
+    const judge = found?.isLikeService ? judgeOf(this.#settings, isSelected) : evaluateChosen
     const usable = all.filter(listedOf(all, judge, this.#settings))
     this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0 })
     if (!found || usable.length === 0) return this.#nothing(asked, rcode.noSuchName)

@@ -178,8 +178,8 @@ function rivalsOf(
     before && !isSame ? [{ what: `service ID ${JSON.stringify(serviceId)}`, holder: before }] : []
   for (const { data } of checks.filter(({ action }) => action?.kind === 'ttl')) {
     for (const other of checksAskedAs(state, data.id)) {
-      const isRival = other.type === 'ttl' && other.node !== node.name && other.serviceId !== serviceId
-      const holder = isRival ? instanceOf(state, other.serviceId) : undefined
+      const isCompetitor = other.type === 'ttl' && other.node !== node.name && other.serviceId !== serviceId
+      const holder = isCompetitor ? instanceOf(state, other.serviceId) : undefined
       if (holder) claims.push({ what: `check ID ${JSON.stringify(data.id)}`, holder })
     }
   }

@@ -15,7 +15,7 @@ const allowedCidrs = setting('cluster_services.allowed_cidrs', {
   convert: networks,
 })
 
-export const usualMarker: Readonly<Record<string, string>> = { 'external-node': 'true' }
+export const defaultMarker: Readonly<Record<string, string>> = { 'external-node': 'true' }
 
 export const clusterServicesSettings = featureSettings({
   name: 'clusterServices',
@@ -33,7 +33,7 @@ export const clusterServicesSettings = featureSettings({
       kind: 'pairs',
       help: 'The metadata that marks an external node, instead of `external-node=true`, as in consul-esm',
       example: '{ monitored = "yes" }',
-      convert: (pairs) => (Object.keys(pairs).length > 0 ? pairs : usualMarker),
+      convert: (pairs) => (Object.keys(pairs).length > 0 ? pairs : defaultMarker),
     }),
   },
 })

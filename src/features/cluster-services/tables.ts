@@ -159,7 +159,7 @@ const change: CommandDeclaration<ChangeCommand> = {
   level,
   meter: 'catalog.register',
   apply(command, state, index) {
-    if (isOvertaken(state, command)) return { done: false }
+    if (isSuperseded(state, command)) return { done: false }
     for (const id of command.deletedServices) deleteService(state, id, index)
     for (const id of command.deletedChecks) deleteCheck(state, id, index)
     if (command.registration) register(state, command.registration, index)
@@ -240,7 +240,7 @@ export const formerTable: Table<FormerRow, never, 'subject'> = table({
 
 export const tables: readonly Table[] = [instanceTable, checkTable, formerTable]
 
-function isOvertaken(state: View, { holders, deletedChecks, registration }: ChangeCommand): boolean {
+function isSuperseded(state: View, { holders, deletedChecks, registration }: ChangeCommand): boolean {
   const ids = new Set(holders.map(({ id }) => id))
   const isForeign = (checkId: string): boolean => {
     const check = resultOf(state, state.rows(checkTable).get(checkId))

@@ -10,7 +10,7 @@ import { requireKey } from '../../api/v1/kv.ts'
 import { failure, RegistryError } from '../../base/failure.ts'
 import { foldCase } from '../../state/topics.ts'
 import { isUuid } from '../../base/rules/uuid.ts'
-import { fewAtATime, forEachInSteps, runSteps } from '../../base/steps.ts'
+import { fairSemaphore, forEachInSteps, runSteps } from '../../base/steps.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import { apiRequest, type ApiReply } from '../../ports/request.ts'
 import type { DefaultPolicy } from '../mesh/intentions/intention.ts'
@@ -76,7 +76,7 @@ export async function readGraph(context: ConsumersContext, call: Call): Promise<
   return inTurn(ownerOf(call), () => graphReply(context, call, readers))
 }
 
-const inTurn = fewAtATime()
+const inTurn = fairSemaphore()
 
 async function graphReply(context: ConsumersContext, call: Call, readers: Collection): Promise<ApiReply> {
   const { registry, intentionPolicy = context.defaultPolicy } = context

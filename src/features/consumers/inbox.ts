@@ -4,7 +4,7 @@ import { failure } from '../../base/failure.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { Report } from './protocol.ts'
 
-const keptMs = 10_000
+const retentionMs = 10_000
 const rowsMax = 100_000
 /** So that the readers of all services leave room for other questions. */
 const rowsOfRoundMax = rowsMax / 2
@@ -37,7 +37,7 @@ export class Inbox {
     const round = known ?? {
       reports: new Map(),
       rows: 0,
-      cancelTimer: this.#clock.after(keptMs, () => this.#drop(id)),
+      cancelTimer: this.#clock.after(retentionMs, () => this.#drop(id)),
     }
     round.reports.set(report.node, report)
     this.#rounds.set(id, round)

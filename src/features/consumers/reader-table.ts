@@ -85,10 +85,10 @@ export class ReaderTable {
   }
 
   #promoteOrForget(candidate: Reader, nowMs: number): void {
-    const resident = this.#residents.next()
-    if (resident && !givesWay(resident, candidate, nowMs)) return this.#forget(candidate)
+    const addressOwner = this.#residents.next()
+    if (addressOwner && !givesWay(addressOwner, candidate, nowMs)) return this.#forget(candidate)
     this.#residents.put(candidate)
-    if (resident) this.#forget(resident)
+    if (addressOwner) this.#forget(addressOwner)
   }
 
   #forget(reader: Reader): void {
@@ -118,10 +118,10 @@ export function newReader({ kind, name, via, address, secret, xdsCaller }: Read,
 
 const isSteady = ({ firstMs, lastMs }: Reader): boolean => lastMs - firstMs >= steadyMs
 
-function givesWay(resident: Reader, candidate: Reader, nowMs: number): boolean {
-  const silenceMs = nowMs - resident.lastMs
+function givesWay(addressOwner: Reader, candidate: Reader, nowMs: number): boolean {
+  const silenceMs = nowMs - addressOwner.lastMs
   if (silenceMs >= rememberedMs) return true
-  return isSteady(candidate) && (!isSteady(resident) || silenceMs >= silentMs)
+  return isSteady(candidate) && (!isSteady(addressOwner) || silenceMs >= silentMs)
 }
 
 /** DNS has no time to build a text, and all its readers have the same token. */

@@ -10,7 +10,7 @@ export interface Collection {
   readonly hasHidden: boolean
 }
 
-const keptMs = 15_000
+const retentionMs = 15_000
 const listsMax = 16
 
 export class RecentReaders {
@@ -30,7 +30,10 @@ export class RecentReaders {
     this.#drop(rights)
     const [oldest = ''] = this.#kept.keys()
     if (this.#kept.size >= listsMax) this.#drop(oldest)
-    this.#kept.set(rights, { collection, cancelTimer: this.#clock.after(keptMs, () => this.#drop(rights)) })
+    this.#kept.set(rights, {
+      collection,
+      cancelTimer: this.#clock.after(retentionMs, () => this.#drop(rights)),
+    })
   }
 
   clear(): void {

@@ -23,7 +23,7 @@ export function openDocker(
   let definedIds = definedIdsOf(config)
   let agentNetworks: readonly Network[] = []
   let reconciler: Reconciler | undefined
-  let trouble: Condition | undefined
+  let condition: Condition | undefined
   const site = (): Site => {
     const { nodeName, advertiseHost } = config
     return siteOf({ ...settingsOf(config, dockerSettings), nodeName, advertiseHost }, agentNetworks)
@@ -40,14 +40,14 @@ export function openDocker(
     )
     reconciler = services
     const onListed = (all: readonly (readonly Network[])[]): void => {
-      trouble = undefined
+      condition = undefined
       const isOwn = ({ addresses }: Network): boolean => addresses.includes(config.advertiseHost)
       agentNetworks = all.find((networks) => networks.some(isOwn)) ?? []
       services.setSite(site())
       services.renewResults()
     }
     const onError = (error: Error, id?: string): void => {
-      if (id === undefined) trouble = unreachable(engine, error)
+      if (id === undefined) condition = unreachable(engine, error)
       else if (!isShuttingDown(error))
         log.warn('could not inspect a container; its services stay as they are', { container: id, error })
     }
@@ -63,7 +63,7 @@ export function openDocker(
       },
       services.unconfirmed,
     )
-    agent.conditions.add(() => (trouble ? [trouble] : []))
+    agent.conditions.add(() => (condition ? [condition] : []))
     metrics.gauge('docker.containers', () => services.containerCount())
     metrics.gauge('docker.problems', () => services.problemCount())
     log.info('registering containers', { engine: engine.text })

@@ -128,8 +128,8 @@ export class Reconciler {
     this.#cancelPass ??= this.#parts.clock.after(batchMs, () => {
       this.#removeUnwanted()
       this.#endings.clear()
-      const strangers = this.#servicesOfRegistrator()
-      for (const entry of this.#entries.values()) this.#apply(entry, strangers)
+      const foreignServices = this.#servicesOfRegistrator()
+      for (const entry of this.#entries.values()) this.#apply(entry, foreignServices)
       this.#cancelPass = undefined
     })
   }
@@ -160,7 +160,7 @@ export class Reconciler {
     return found
   }
 
-  #apply(entry: Entry, strangers: ReadonlyMap<string, string>): void {
+  #apply(entry: Entry, foreignServices: ReadonlyMap<string, string>): void {
     const { local, log } = this.#parts
     const { container, plan } = entry
     const problems = new Set(plan.problems)
@@ -168,7 +168,7 @@ export class Reconciler {
       const conflict = this.#applyService(container, planned)
       if (conflict) problems.add(conflict)
     }
-    const twin = local.services().get(strangers.get(container.name) ?? '')
+    const twin = local.services().get(foreignServices.get(container.name) ?? '')
     if (twin && !ownerOf(twin)) {
       problems.add(
         `registrator seems to register it too; stop registrator, then run "proconsul services deregister -id=${twin.id}"`,

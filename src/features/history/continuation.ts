@@ -1,6 +1,6 @@
 /** How a timeline continues with a log entry, and when it needs one although nothing happens. */
 import { foldCase } from '../../state/topics.ts'
-import { courseAfter, isInFailure, isOver, steadyAfter, steadyAt } from './flapping.ts'
+import { flapStateAfter, isInFailure, isOver, steadyAfter, steadyAt } from './flapping.ts'
 import { lossBytes } from './loss.ts'
 import type { Timeline } from './records.ts'
 import { isGone, isHealthy } from './states.ts'
@@ -52,7 +52,7 @@ export function continued(old: Timeline | undefined, seen: Observation, moment: 
   if (!hasStates || (!isFailing && (status === '' || !old?.failures))) return next
   return {
     ...next,
-    ...courseAfter(old ?? {}, { time, isFailing, wasHealthy: old !== undefined && isHealthy(old) }),
+    ...flapStateAfter(old ?? {}, { time, isFailing, wasHealthy: old !== undefined && isHealthy(old) }),
   }
 }
 

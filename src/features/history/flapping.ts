@@ -33,10 +33,10 @@ export function changedAt({ failures }: FlapState): number {
 }
 
 /** When its flapping ends unless something changes. */
-export const steadyAt = (course: FlapState): number =>
-  course.flappingSince === undefined ? Infinity : changedAt(course) + steadyAfter
+export const steadyAt = (flapState: FlapState): number =>
+  flapState.flappingSince === undefined ? Infinity : changedAt(flapState) + steadyAfter
 
-export function courseAfter(old: FlapState, { time, isFailing, wasHealthy }: Step): FlapState {
+export function flapStateAfter(old: FlapState, { time, isFailing, wasHealthy }: Step): FlapState {
   const isSteady = isOver(steadyAt(old), time)
   let flappingSince = isSteady ? undefined : old.flappingSince
   let failures = (old.failures ?? []).filter(

@@ -17,7 +17,7 @@ import {
   type Timeline,
 } from './records.ts'
 import { undoneLoss } from './restore.ts'
-import { discardsOutput, startingUntil, surroundingsOf, type StartupContext } from './starting.ts'
+import { discardsOutput, startingUntil, contextOf, type StartupContext } from './starting.ts'
 import { isFlapping, isGone } from './states.ts'
 import type { Timelines } from './timelines.ts'
 
@@ -51,7 +51,7 @@ export function record(recording: Recording, node: string, serviceId: string): v
   }
   if (!host || serviceName === undefined) return
   const current = host.shownChecksOf(serviceId)
-  const around = recording.hasStates ? surroundingsOf(service, current, time) : undefined
+  const around = recording.hasStates ? contextOf(service, current, time) : undefined
   const { checks, changes } = compare(old?.checks, current, { time, around })
   let status: Status = (serviceId !== '' && onNode?.get('')?.status) || 'passing'
   for (const check of checks) status = worse(status, check.status)

@@ -19,7 +19,7 @@ export interface StartupContext {
   readonly isContainerStarting: boolean
 }
 
-export function surroundingsOf(
+export function contextOf(
   service: ServiceRecord | undefined,
   checks: readonly CheckRecord[],
   time: number,
@@ -35,11 +35,11 @@ export function surroundingsOf(
 }
 
 /** Each result of these has an output, unless the agent discards it. */
-const talkativeTypes = new Set(['http', 'tcp', 'udp', 'grpc', 'h2ping', 'alias'])
+const typesWithOutput = new Set(['http', 'tcp', 'udp', 'grpc', 'h2ping', 'alias'])
 
 /** An empty output of such a check does not show that it lacks a result. */
 export const discardsOutput = ({ type, output, status }: CheckRecord): boolean =>
-  output === '' && status !== 'critical' && talkativeTypes.has(type)
+  output === '' && status !== 'critical' && typesWithOutput.has(type)
 
 /** The time at which a critical check stops being starting. 0 if it fails already. */
 export function startingUntil(
@@ -62,7 +62,7 @@ function awaitsResult({ type, output, definition }: CheckRecord, { listensLate }
 /** An agent without saved results begins its checks anew, and so does a container that restarts. */
 function wasReset({ type, output }: CheckRecord, old: CheckState): boolean {
   if (old.status === 'critical') return false
-  return saysStarting(output) || (output === '' && talkativeTypes.has(type) && !old.isSilent)
+  return saysStarting(output) || (output === '' && typesWithOutput.has(type) && !old.isSilent)
 }
 
 /** An alias repeats the output of the check that it follows. */

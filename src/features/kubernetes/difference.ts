@@ -84,13 +84,13 @@ export function differenceOf(
   node: string,
   wanted: ReadonlyMap<string, Instance>,
   stored: Entries,
-  troubles: NotReadyReasons,
+  notReadyReasons: NotReadyReasons,
 ): Difference {
   const changes: Change[] = []
   for (const [id, instance] of wanted) {
     const before = stored.get(id)
     if (before?.source === instance && before.check?.Status === 'passing') continue
-    const entry = entryOf(instance, before, troubles)
+    const entry = entryOf(instance, before, notReadyReasons)
     changes.push({ entry, operations: operationsFor(node, entry, before) })
   }
   const fails = ({ entry }: Change): number => Number(entry.check?.Status !== 'passing')
@@ -109,7 +109,7 @@ const podsOf = (namespace: string, endpoints: readonly Endpoint[]): readonly Pod
     target?.kind === 'Pod' ? [{ namespace, name: target.name, uid: target.uid }] : [],
   )
 
-function entryOf(source: Instance, before: Entry | undefined, troubles: NotReadyReasons): Entry {
+function entryOf(source: Instance, before: Entry | undefined, notReadyReasons: NotReadyReasons): Entry {
   const { namespace, service, endpoints } = source
   const earlier = new Set(before?.started)
   const started = endpoints.filter(
@@ -117,7 +117,7 @@ function entryOf(source: Instance, before: Entry | undefined, troubles: NotReady
       each.isReady ||
       earlier.has(identityOf(each)) ||
       earlier.has(everyEndpoint) ||
-      troubles.has(identityOf(each)),
+      notReadyReasons.has(identityOf(each)),
   )
   const isReady = endpoints.some((each) => each.isReady)
   const check = {
@@ -127,7 +127,7 @@ function entryOf(source: Instance, before: Entry | undefined, troubles: NotReady
     Status: isReady ? 'passing' : 'critical',
     Output: isReady
       ? 'Kubernetes health checks passing'
-      : failureOutput(namespace, started, { before, troubles }),
+      : failureOutput(namespace, started, { before, notReadyReasons }),
   }
   return { service, check, pods: podsOf(namespace, endpoints), started: started.map(identityOf), source }
 }
@@ -135,14 +135,17 @@ function entryOf(source: Instance, before: Entry | undefined, troubles: NotReady
 function failureOutput(
   namespace: string,
   failing: readonly Endpoint[],
-  { before, troubles }: { readonly before: Entry | undefined; readonly troubles: NotReadyReasons },
+  {
+    before,
+    notReadyReasons,
+  }: { readonly before: Entry | undefined; readonly notReadyReasons: NotReadyReasons },
 ): string {
-  const endpoint = failing.find((each) => troubles.has(identityOf(each))) ?? failing[0]
+  const endpoint = failing.find((each) => notReadyReasons.has(identityOf(each))) ?? failing[0]
   if (!endpoint) return podStartingOutput
   const { target, address } = endpoint
   const text = `${target ? `the ${target.kind.toLowerCase()} ${namespace}/${target.name}` : `the endpoint ${address}`} is not ready`
-  const trouble = troubles.get(identityOf(endpoint))
-  if (trouble) return `${text}: ${trouble}`
+  const notReadyReason = notReadyReasons.get(identityOf(endpoint))
+  if (notReadyReason) return `${text}: ${notReadyReason}`
   // A former writer may have known the reason.
   return before?.check?.Output.startsWith(text) ? before.check.Output : text
 }

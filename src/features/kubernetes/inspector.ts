@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Ending } from '../../base/rules/ending.ts'
 import { isRefusal, type ApiServer } from './api-server.ts'
 import type { Pod } from './difference.ts'
-import { endingOf, stopped, troubleOf, type RawPod } from './pods.ts'
+import { endingOf, stopped, notReadyReasonOf, type RawPod } from './pods.ts'
 
 interface Departure {
   readonly pod: Pod
@@ -33,7 +33,7 @@ const unreadyPerSecond = 10
 
 export class Inspector {
   /** Why a pod is not ready, by its UID. */
-  readonly troubles = new Map<string, string>()
+  readonly notReadyReasons = new Map<string, string>()
   problem: string | undefined
   readonly #parts: InspectorParts
   #departures = new Map<string, Departure>()
@@ -56,7 +56,7 @@ export class Inspector {
     const uids = new Set([...pods.failing, ...pods.starting].map(({ uid }) => uid))
     for (const uid of [...this.#unready.keys()].filter((each) => !uids.has(each))) {
       this.#unready.delete(uid)
-      this.troubles.delete(uid)
+      this.notReadyReasons.delete(uid)
     }
     const add = (pod: Pod, dueMs: number): unknown =>
       this.#unready.has(pod.uid) || this.#unready.set(pod.uid, { pod, dueMs })
@@ -105,10 +105,12 @@ export class Inspector {
     this.#unready.set(pod.uid, { pod, dueMs: clock.nowMs() + unreadyEveryMs })
     const { problem } = this
     const found = await this.#read(pod)
-    const trouble = found && !found.metadata?.deletionTimestamp ? troubleOf(found) : undefined
+    const notReadyReason = found && !found.metadata?.deletionTimestamp ? notReadyReasonOf(found) : undefined
     const isNew =
-      trouble !== undefined && this.#unready.has(pod.uid) && trouble !== this.troubles.get(pod.uid)
-    if (isNew) this.troubles.set(pod.uid, trouble)
+      notReadyReason !== undefined &&
+      this.#unready.has(pod.uid) &&
+      notReadyReason !== this.notReadyReasons.get(pod.uid)
+    if (isNew) this.notReadyReasons.set(pod.uid, notReadyReason)
     if (isNew || problem !== this.problem) wake()
     this.ask()
   }

@@ -88,11 +88,11 @@ export function byId(
   const instances = new Map<string, Instance>()
   for (const [id, group] of Map.groupBy(all, ({ service }) => service.ID)) {
     const candidates = group.filter(({ idWithPort }) => !stored(idWithPort))
-    const usual = candidates.find(({ service }) => service.Port === stored(id)?.Port) ?? candidates[0]
-    if (usual) instances.set(id, usual)
+    const primary = candidates.find(({ service }) => service.Port === stored(id)?.Port) ?? candidates[0]
+    if (primary) instances.set(id, primary)
     for (const each of group) {
       const { idWithPort: ID, service } = each
-      if (ID !== usual?.idWithPort && !instances.has(ID))
+      if (ID !== primary?.idWithPort && !instances.has(ID))
         instances.set(ID, { ...each, service: { ...service, ID } })
     }
   }

@@ -49,7 +49,7 @@ const retryMs = 3_000
 const renewEveryMs = 3_000
 const checkNodeEveryMs = 60_000
 /** How long the holder may be without the API server before another agent gets its chance. */
-const patienceMs = 5_000
+const timeoutMs = 5_000
 const releaseMs = 2_000
 
 export class Lock {
@@ -101,7 +101,7 @@ export class Lock {
 
   async #keep(): Promise<void> {
     const { ask, cluster, clock } = this.#parts
-    if (clock.nowMs() - cluster.failingSinceMs >= patienceMs) return this.release('the API server is away')
+    if (clock.nowMs() - cluster.failingSinceMs >= timeoutMs) return this.release('the API server is away')
     if (!(await this.#confirm()) || clock.nowMs() - this.#renewedAtMs < renewEveryMs) return
     await ask(`PUT /v1/session/renew/${this.#held?.session}`)
     this.#renewedAtMs = clock.nowMs()

@@ -1,5 +1,5 @@
 /** Connects the parts of the sync to each other and to the agent. */
-import { realWorld, type CloudWorld } from '../../agent/discovery/ask.ts'
+import { realEnvironment, type CloudWorld } from '../../agent/discovery/ask.ts'
 import { onNewLeader } from '../../agent/membership/user-events.ts'
 import { withToken } from '../../api/with-token.ts'
 import { Cancellation } from '../../base/cancellation.ts'
@@ -37,7 +37,7 @@ export function openKubernetes(agent: AgentBasics): FeatureOnAgent {
         datacenter: agent.config.datacenter,
         isAway: (name) =>
           pool?.members().some((each) => each.name === name && each.status !== 'alive') ?? false,
-        world: realWorld(),
+        world: realEnvironment(),
       })
       const { compareSoon, stop } = sync
       // The leader also announces itself after a restore, which the index of a busy node does not show.

@@ -52,7 +52,7 @@ export function endingOf(name: string, pod: RawPod | undefined): Ending | undefi
 }
 
 /** Undefined if nothing shows that the pod is more than slow. The text stays the same in a restart loop, which so writes nothing. */
-export function troubleOf(pod: RawPod): string | undefined {
+export function notReadyReasonOf(pod: RawPod): string | undefined {
   const readiness = pod.status?.conditions?.find(({ type }) => type === 'Ready')
   const unreadyAtMs = Date.parse(readiness?.lastTransitionTime ?? '')
   // Kubernetes keeps the last exit for ever, also when the container has long recovered.

@@ -7,7 +7,7 @@ import { isRefusal } from './api-server.ts'
 import type { Failure } from './mirror.ts'
 
 /** An election or a broken connection is over sooner, and needs nobody. */
-const patienceMs = 3_000
+const timeoutMs = 3_000
 const shownMax = 3
 const loggedMax = 100
 
@@ -63,7 +63,7 @@ export class Reports {
     ofApiServer: readonly (readonly [resource: string, Failure | undefined])[],
   ): readonly Condition[] {
     const lasts = (failure: Failure | undefined): boolean =>
-      this.#clock.nowMs() - (failure?.sinceMs ?? Infinity) >= patienceMs
+      this.#clock.nowMs() - (failure?.sinceMs ?? Infinity) >= timeoutMs
     const [resource = '', unreachable] = ofApiServer.find(([, failure]) => lasts(failure)) ?? []
     const refused = [...this.#failures.values()].find(lasts)
     const problems = this.problems()

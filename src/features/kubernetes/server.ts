@@ -6,7 +6,7 @@ import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { isFromKubernetes, lockFolderOf, lockKeyOf, locksFolder, type Direction } from './marks.ts'
 
 /** Longer than any handover of the lock. */
-const patienceMs = 30_000
+const timeoutMs = 30_000
 
 export async function open({ registry, tools, conditions }: ServerPorts): Promise<FeatureOnServer> {
   let look: (() => readonly Condition[]) | undefined
@@ -50,7 +50,7 @@ export function missingWriters(state: StateReader, clock: Clock): () => readonly
       .flatMap(({ name }) => complaintsAbout(name))
     sinceMs = new Map(all.map((complaint) => [complaint, sinceMs.get(complaint) ?? nowMs]))
     const lasting = [...sinceMs]
-      .filter(([, atMs]) => nowMs - atMs >= patienceMs)
+      .filter(([, atMs]) => nowMs - atMs >= timeoutMs)
       .map(([complaint]) => complaint)
     return lasting.length === 0 ? [] : [{ code: 'kubernetes-no-writer', message: lasting.join('. ') }]
   }

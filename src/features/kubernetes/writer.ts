@@ -145,7 +145,7 @@ export class Writer {
       node,
       wanted.instances,
       this.#stored,
-      this.#inspector.troubles,
+      this.#inspector.notReadyReasons,
     )
     const removed = unwanted.filter(({ service }) => !wanted.foreign.has(service.ID))
     const departed = removed.flatMap((entry) => unexplainedPods(entry, wanted))

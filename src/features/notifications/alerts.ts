@@ -5,7 +5,7 @@
  */
 import { failureKey, isOfNode, isReturn, serviceOf, subjectKey } from './records.ts'
 import type { Announced, Change, Failure, Outgoing, Queued } from './records.ts'
-import { alarmOf, isOutage, toldBy } from './announced.ts'
+import { alarmOf, isOutage, announcedBy } from './announced.ts'
 
 type Row = Failure & Pick<Announced, 'modifyIndex'>
 type Status = Change['status']
@@ -47,7 +47,7 @@ export function alertEvents(
   const escalates =
     !isOfNode(first) &&
     first.serviceName !== '' &&
-    opened.some((change) => change.status === 'critical' && isOutage(toldBy(change))) &&
+    opened.some((change) => change.status === 'critical' && isOutage(announcedBy(change))) &&
     has(before, 'critical') &&
     !isOutage(alarmOf(own))
 

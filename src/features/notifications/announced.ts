@@ -7,7 +7,7 @@ import { isWhole, type Announced, type Failure } from './records.ts'
 /** `up` means that an instance is healthy. */
 export type AnnouncedHealth = 'gone' | 'down' | 'flapping' | 'up'
 
-export function toldBy(row: Failure | undefined): AnnouncedHealth {
+export function announcedBy(row: Failure | undefined): AnnouncedHealth {
   if (!row) return 'up'
   if (isWhole(row, 'flapping')) return 'flapping'
   // Below format level 5, rows have no health.
@@ -32,4 +32,4 @@ export function newestOf<Row extends Stamped>(rows: readonly Row[]): Row | undef
 
 /** A warning wakes nobody, so it does not announce the outage that it mentions. */
 export const alarmOf = (rows: readonly Stamped[]): AnnouncedHealth =>
-  toldBy(newestOf(rows.filter((row) => row.status === 'critical' || !isOutage(toldBy(row)))))
+  announcedBy(newestOf(rows.filter((row) => row.status === 'critical' || !isOutage(announcedBy(row)))))

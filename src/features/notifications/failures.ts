@@ -24,7 +24,11 @@ export interface UnhealthyTimelines {
 export const isFailing = ({ status }: Pick<Timeline, 'status'>): boolean =>
   status === 'warning' || status === 'critical'
 
-export function* troublesOf(state: StateReader, losses: Losses, nowMs: number): Steps<UnhealthyTimelines> {
+export function* unhealthyTimelinesOf(
+  state: StateReader,
+  losses: Losses,
+  nowMs: number,
+): Steps<UnhealthyTimelines> {
   yield* losses.read(state.store(historyEntries).current().after(losses.lastId), nowMs / 1_000)
   const timelines = state.store(historyTimelines).current()
   const members: Timeline[] = []

@@ -49,7 +49,7 @@ export function compileFilter(text: string | undefined): WatchFilter {
   const reads = (name: string): boolean => comparisons.some(({ selector }) => selector[0] === name)
   return {
     matches: (row) => test?.(row, unlimited) ?? true,
-    mistakes: comparisons.flatMap(mistakeIn),
+    mistakes: comparisons.flatMap(errorIn),
     readsHealth: ['ServiceState', 'Healthy', 'Instances'].some(reads),
     countsHealthy: reads('Healthy'),
     services: comparisons.flatMap(({ selector, operator, value = '' }) =>
@@ -74,7 +74,7 @@ function comparisonsIn(expression: Expression): readonly Comparison[] {
   return expression.kind === 'not' ? comparisonsIn(expression.part) : expression.parts.flatMap(comparisonsIn)
 }
 
-function mistakeIn(comparison: Comparison): readonly string[] {
+function errorIn(comparison: Comparison): readonly string[] {
   const {
     selector: [name = ''],
     operator,

@@ -34,7 +34,7 @@ export interface ServiceLosses {
 }
 
 /** In seconds. It exceeds the longest `recovery_for`. */
-const keptSeconds = 25 * 3_600
+const retentionSeconds = 25 * 3_600
 /** In seconds. A service that stays smaller for longer counts as scaled in. */
 const lostSeconds = 3_600
 const pruneSeconds = 60
@@ -107,7 +107,7 @@ export class Losses {
     this.#prunedAt = time
     for (const [name, { vacancies, generations, next }] of this.#services) {
       for (const [key, { loss }] of vacancies)
-        if (loss && time - loss.time > keptSeconds) vacancies.delete(key)
+        if (loss && time - loss.time > retentionSeconds) vacancies.delete(key)
       if (next && time - next.time < flappingWindow) continue
       generations.clear()
       if (vacancies.size === 0) this.#services.delete(name)

@@ -6,7 +6,7 @@ import { runSteps } from '../../base/steps.ts'
 import type { Repeat } from '../../server/leader/task-loop.ts'
 import { historyLimit, historyTimelines, limitKey } from '../history/tables.ts'
 import { deliver, receiverOf } from './deliver.ts'
-import { troublesOf, type UnhealthyTimelines } from './failures.ts'
+import { unhealthyTimelinesOf, type UnhealthyTimelines } from './failures.ts'
 import { ledgerOf, reinstatementOf, removalOf, type Ledger } from './ledger.ts'
 import { Losses } from './losses.ts'
 import { noticeOf } from './records.ts'
@@ -52,7 +52,7 @@ export class Notifier {
   readonly #startedMs: number
   #watches: readonly HealthWatch[] = []
   #ledger: Ledger
-  #failing: { readonly index: number; readonly troubles: UnhealthyTimelines } | undefined
+  #failing: { readonly index: number; readonly unhealthy: UnhealthyTimelines } | undefined
   #losses = new Losses()
   #removeOrphansAtMs = Infinity
   /** By the wall clock. */
@@ -82,7 +82,7 @@ export class Notifier {
   }
 
   status(): readonly WatchStatus[] {
-    return [...this.#running.values()].map(({ watch, sender, obstacle, warnings }) => ({
+    return [...this.#running.values()].map(({ watch, sender, blocker, warnings }) => ({
       Name: watch.name,
       Format: watch.format,
       Receiver: receiverOf(watch.handler),
@@ -91,7 +91,7 @@ export class Notifier {
       LastDelivery: sender.deliveredAtMs === undefined ? null : new Date(sender.deliveredAtMs).toISOString(),
       FailedAttempts: sender.error?.attempts ?? 0,
       Error: sender.error?.reason ?? '',
-      Blocked: this.#obstacle() ?? obstacle ?? '',
+      Blocked: this.#blocker() ?? blocker ?? '',
       Filter: watch.filter ?? '',
       Warnings: warnings,
       Skipped: sender.skipped?.count ?? 0,
@@ -174,7 +174,7 @@ export class Notifier {
   }
 
   /** What keeps all watches from seeing failures. */
-  #obstacle(): string | undefined {
+  #blocker(): string | undefined {
     const { state } = this.#parts.registry
     if (state.formatLevel < level)
       return 'notifications begin when all servers run release 0.4.0 or newer; update them'
@@ -185,12 +185,12 @@ export class Notifier {
   async #pass(): Promise<void> {
     if (!this.#ledger.isCurrent()) await this.#reinstate()
     if (this.#parts.clock.nowMs() >= this.#removeOrphansAtMs) await this.#removeOrphans()
-    if (this.#running.size === 0 || this.#obstacle() !== undefined) return
-    for (const running of this.#running.values()) await running.update(await this.#troubles())
+    if (this.#running.size === 0 || this.#blocker() !== undefined) return
+    for (const running of this.#running.values()) await running.update(await this.#unhealthy())
   }
 
   /** Reads all timelines only after one of them has changed. */
-  async #troubles(): Promise<UnhealthyTimelines> {
+  async #unhealthy(): Promise<UnhealthyTimelines> {
     const { registry } = this.#parts
     const { state } = registry
     const { index } = state
@@ -200,9 +200,9 @@ export class Notifier {
     if (this.#failing?.index !== index)
       this.#failing = {
         index,
-        troubles: await runSteps(troublesOf(state, this.#losses, registry.nowMs()), 0),
+        unhealthy: await runSteps(unhealthyTimelinesOf(state, this.#losses, registry.nowMs()), 0),
       }
-    return this.#failing.troubles
+    return this.#failing.unhealthy
   }
 
   async #reinstate(): Promise<void> {

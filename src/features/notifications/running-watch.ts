@@ -23,7 +23,7 @@ export interface WatchParts extends SenderParts {
 /** For each watch. */
 export const limits = { announced: 20_000, queuedMessages: 200, queuedChanges: 20_000 }
 
-const sightMs = 5_000
+const visibilityMs = 5_000
 /** The report of a condition outlasts its cause by less. */
 const reportLagMs = 60_000
 /** A token may be late after a start or a restore. */
@@ -33,11 +33,11 @@ export class RunningWatch {
   readonly watch: HealthWatch
   readonly sender: Sender
   /** Why the watch does not announce everything that it should. */
-  obstacle: string | undefined
+  blocker: string | undefined
   readonly #parts: WatchParts
   readonly #filter: WatchFilter
   readonly #planner: Planner
-  #sight = { warnings: [] as readonly string[], untilMs: 0 }
+  #visibility = { warnings: [] as readonly string[], untilMs: 0 }
   #viewer: Authorizer | undefined = denied
   #tellBlockedAtMs: number | undefined
   #failedAtMs = -Infinity
@@ -53,7 +53,7 @@ export class RunningWatch {
 
   /** Why the watch may miss failures. */
   get warnings(): readonly string[] {
-    return [...this.#filter.mistakes, ...this.#sight.warnings]
+    return [...this.#filter.mistakes, ...this.#visibility.warnings]
   }
 
   stop(): void {
@@ -62,41 +62,41 @@ export class RunningWatch {
   }
 
   /** Rejects if a write fails. */
-  async update(troubles: UnhealthyTimelines): Promise<void> {
+  async update(unhealthy: UnhealthyTimelines): Promise<void> {
     const rights = await this.#rights()
     // Without rights, everything would seem to have recovered.
-    if ('obstacle' in rights) {
+    if ('blocker' in rights) {
       this.#viewer = denied
-      this.#sight = { warnings: [], untilMs: 0 }
-      this.obstacle = rights.obstacle
-      return this.#tellBlocked(rights.obstacle)
+      this.#visibility = { warnings: [], untilMs: 0 }
+      this.blocker = rights.blocker
+      return this.#tellBlocked(rights.blocker)
     }
     this.#tellBlockedAtMs = this.sender.notice = undefined
     this.#viewer = rights.viewer
-    this.#checkSight(rights.viewer)
-    this.obstacle = await this.#queue(await runSteps(this.#plan(troubles), 0))
+    this.#checkVisibility(rights.viewer)
+    this.blocker = await this.#queue(await runSteps(this.#plan(unhealthy), 0))
   }
 
   /** The receiver would take the silence for health. */
-  #tellBlocked(obstacle: string): void {
+  #tellBlocked(blocker: string): void {
     const { clock, registry } = this.#parts
     if (clock.nowMs() < (this.#tellBlockedAtMs ??= clock.nowMs() + blockedMs.first)) return
     this.#tellBlockedAtMs = clock.nowMs() + blockedMs.repeat
     const watch = this.watch.name
-    const text = `The watch ${watch} announces and resolves nothing: ${obstacle}.`
+    const text = `The watch ${watch} announces and resolves nothing: ${blocker}.`
     this.sender.notice = noticeOf('blocked', { watch, id: registry.newId(), nowMs: registry.nowMs(), text })
   }
 
-  #checkSight(viewer: Authorizer | undefined): void {
+  #checkVisibility(viewer: Authorizer | undefined): void {
     const { clock, registry } = this.#parts
-    if (clock.nowMs() < this.#sight.untilMs) return
+    if (clock.nowMs() < this.#visibility.untilMs) return
     const warnings = viewer ? [...blindSpots(registry.state, viewer, this.watch)] : []
     if (this.watch.hasConditions && !seesConditions(viewer))
       warnings.push('it sees no conditions; give it a token with operator:read')
-    this.#sight = { warnings, untilMs: clock.nowMs() + sightMs }
+    this.#visibility = { warnings, untilMs: clock.nowMs() + visibilityMs }
   }
 
-  async #rights(): Promise<{ readonly viewer: Authorizer | undefined } | { readonly obstacle: string }> {
+  async #rights(): Promise<{ readonly viewer: Authorizer | undefined } | { readonly blocker: string }> {
     const remedy = 'give it a token with node:read and service:read'
     try {
       const viewer = await this.#parts.authorizerOf(this.watch.token)
@@ -104,17 +104,17 @@ export class RunningWatch {
       const nodes = this.#parts.registry.state.store(historyTimelines).current().nodes()
       return nodes.some(({ node }) => seesNode(viewer, node))
         ? { viewer }
-        : { obstacle: `its token may read no node; ${remedy}` }
+        : { blocker: `its token may read no node; ${remedy}` }
     } catch (error) {
-      return { obstacle: `its token is not valid (${(error as Error).message}); ${remedy}` }
+      return { blocker: `its token is not valid (${(error as Error).message}); ${remedy}` }
     }
   }
 
-  *#plan(troubles: UnhealthyTimelines): Steps<readonly Draft[]> {
+  *#plan(unhealthy: UnhealthyTimelines): Steps<readonly Draft[]> {
     const { registry, ledger, clock } = this.#parts
     if (this.sender.error) this.#failedAtMs = clock.nowMs()
     const announced = ledger.announced.where('watch', this.watch.name)
-    const standpoint = {
+    const context = {
       state: registry.state,
       nowMs: registry.nowMs(),
       filter: this.#filter,
@@ -125,7 +125,7 @@ export class RunningWatch {
       conditions:
         this.watch.hasConditions && seesConditions(this.#viewer) ? registry.reportedConditions : undefined,
     }
-    const situation = yield* new Selection(standpoint).situation(troubles)
+    const situation = yield* new Selection(context).situation(unhealthy)
     return yield* this.#planner.plan(situation, this.watch)
   }
 
@@ -144,13 +144,13 @@ export class RunningWatch {
   async #queue(drafts: readonly Draft[]): Promise<string | undefined> {
     const { registry, ledger } = this.#parts
     const watch = this.watch.name
-    let obstacle: string | undefined
+    let blocker: string | undefined
     for (const { event, changes } of drafts) {
       if (this.#isStopped || !ledger.isCurrent()) break
       if (this.#isQueueFull()) break
       const added = event === 'recovery' ? 0 : changes.filter(({ previous }) => previous === '').length
       if (added > 0 && ledger.announced.where('watch', watch).length + added > limits.announced) {
-        obstacle = `it can announce ${limits.announced} failures at a time; narrow its filter`
+        blocker = `it can announce ${limits.announced} failures at a time; narrow its filter`
         continue
       }
       const sequence = (ledger.queue.where('watch', watch).at(-1)?.sequence ?? 0) + 1
@@ -162,7 +162,7 @@ export class RunningWatch {
     }
     return this.#isQueueFull()
       ? 'its queue is full; it catches up when the receiver accepts messages'
-      : obstacle
+      : blocker
   }
 
   #isQueueFull(): boolean {

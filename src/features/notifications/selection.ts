@@ -36,7 +36,7 @@ import {
 import type { Announced, Failure, WholeKind } from './records.ts'
 import { isSilenced } from './silences/table.ts'
 import { counted } from './text.ts'
-import { alarmOf, isOutage, newestOf, toldBy } from './announced.ts'
+import { alarmOf, isOutage, newestOf, announcedBy } from './announced.ts'
 
 export interface SelectionContext {
   readonly state: StateReader
@@ -87,15 +87,15 @@ export class Selection {
   readonly #fallbacks: Failure[] = []
   readonly #returns: Return[] = []
 
-  constructor(standpoint: SelectionContext) {
-    this.#at = standpoint
+  constructor(context: SelectionContext) {
+    this.#at = context
   }
 
-  *situation(troubles: UnhealthyTimelines): Steps<PlanInput> {
+  *situation(unhealthy: UnhealthyTimelines): Steps<PlanInput> {
     const { state, nowMs, announced, filter } = this.#at
     for (const each of announced) yield this.#index(each)
-    for (const each of troubles.members) yield this.#selectChecks(each)
-    if (state.formatLevel >= factsLevel) yield* this.#selectWholes(troubles)
+    for (const each of unhealthy.members) yield this.#selectChecks(each)
+    if (state.formatLevel >= factsLevel) yield* this.#selectWholes(unhealthy)
     return {
       nowMs,
       announced,
@@ -105,7 +105,7 @@ export class Selection {
       isTimedByMatch: filter.readsHealth,
       isSilenced: (failure) => isUnderSilence(state, failure, nowMs),
       refreshed: (failure) => refreshed(this.#at, failure),
-      endingOf: (failure) => this.#endingOf(failure, troubles.losses),
+      endingOf: (failure) => this.#endingOf(failure, unhealthy.losses),
     }
   }
 
@@ -218,7 +218,8 @@ export class Selection {
   #selectReturn(rows: readonly Announced[], evidenceOf: (service: Timeline) => ServiceEvidence): void {
     const { state, viewer } = this.#at
     const last = newestOf(rows)
-    if (!last?.facts || last.serviceName === '' || !isOutage(toldBy(last)) || !isVisible(viewer, last)) return
+    if (!last?.facts || last.serviceName === '' || !isOutage(announcedBy(last)) || !isVisible(viewer, last))
+      return
     const service = timelineOf(state, last.serviceName)
     if (!service || !isHealthy(service)) return
     const flapping =

@@ -127,9 +127,9 @@ function durationOf(json: Block, name: string): number | undefined {
 }
 
 function repeatOf(json: Block, format: FormatName): number {
-  const usualMs: number = formats[format].repeatMs
-  const ms = durationOf(json, 'repeat') ?? usualMs
-  if (ms >= 1_000 || (ms === 0 && usualMs === 0)) return ms
+  const defaultMs: number = formats[format].repeatMs
+  const ms = durationOf(json, 'repeat') ?? defaultMs
+  if (ms >= 1_000 || (ms === 0 && defaultMs === 0)) return ms
   throw new Error(`repeat: the format ${format} needs at least 1s, got ${formatDurationMs(ms)}`)
 }
 

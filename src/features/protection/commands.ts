@@ -11,7 +11,7 @@ import {
   type Policy,
   type Protection,
 } from './records.ts'
-import { changeCourse, setPolicy } from './rules.ts'
+import { changeRecentHealth, setPolicy } from './rules.ts'
 
 export interface SetProtectionCommand {
   readonly type: 'set-protection'
@@ -99,7 +99,7 @@ export const ageInstances: CommandDeclaration<AgeInstancesCommand> = {
     const aging = state.rows(recentInstances).where('aging', service)
     const aged = aging.filter(({ course }) => course && course[field] > 0 && course[field] <= upTo)
     const change = field === 'newSince' ? { newSince: 0, isSpare: false } : { passedUntil: 0 }
-    changeCourse(protection, aged, change, { state, index })
+    changeRecentHealth(protection, aged, change, { state, index })
     return { done: true }
   },
   growth: () => 0,

@@ -63,9 +63,9 @@ export class ProtectionLeader implements LeaderTask {
       if (protection && protection.phase !== 'paused')
         log.info('protection ended, because enough instances pass', factsOf(protection))
     }
-    const troubled = rows.where('health', 'troubled')
-    for (const { service, phase } of troubled) if (phase === 'active') this.#active.add(service)
-    const warning = troubled.filter((each) => keepsWarnings(each) && !isProtecting(each))
+    const degraded = rows.where('health', 'troubled')
+    for (const { service, phase } of degraded) if (phase === 'active') this.#active.add(service)
+    const warning = degraded.filter((each) => keepsWarnings(each) && !isProtecting(each))
     for (const each of warning.filter(({ service }) => !this.#warning.has(service)))
       log.warn('too few instances pass: those that began to warn stay in ?passing', factsOf(each))
     this.#warning = new Set(warning.map(({ service }) => service))

@@ -90,7 +90,7 @@ function replace(protection: Protection, failed: Recent, entry: Entry): Protecti
   // One entry can fail several instances, and the records of the others follow later.
   const able = spares.filter((each) => isUp(state.catalog.instance(each)))
   const spare = earliest(able, ({ course }) => course?.newSince ?? 0)
-  return spare && forget(changeCourse(protection, [spare], { isSpare: false }, entry), [failed], entry)
+  return spare && forget(changeRecentHealth(protection, [spare], { isSpare: false }, entry), [failed], entry)
 }
 
 /** Rule 5. */
@@ -103,7 +103,7 @@ function endIfRecovered(protection: Protection, entry: Entry): void {
   forget(update(protection, { ...protection, ...ready }, entry), longFailed, entry)
 }
 
-export function changeCourse(
+export function changeRecentHealth(
   protection: Protection,
   instances: readonly Recent[],
   change: Partial<RecentHealth>,

@@ -4,7 +4,7 @@ import { ownerOf, type Call } from '../../api/call.ts'
 import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
 import { seesNode, seesNodes, visibleRecordsBelow, visibleVersionsOf } from '../../api/reading/visibility.ts'
 import { failure } from '../../base/failure.ts'
-import { fewAtATime, runSteps, type Steps } from '../../base/steps.ts'
+import { fairSemaphore, runSteps, type Steps } from '../../base/steps.ts'
 import { encodeRows } from '../../consul-json/encode.ts'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
 import type { Authorizer } from '../../ports/access.ts'
@@ -67,7 +67,7 @@ export function listKeyChanges(context: RegistryContext, call: Call): Promise<Ap
   })
 }
 
-const inTurn = fewAtATime()
+const inTurn = fairSemaphore()
 
 export function readFolder(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { state } = context.registry

@@ -161,8 +161,9 @@ export class Members {
       const { name, status, tags } = member.view
       if (name === this.#parts.selfName || (status !== 'failed' && status !== 'left')) continue
       const ownMs = tags['rc_tm'] === undefined ? undefined : parseDurationMs(tags['rc_tm'])
-      const keptMs = ownMs ?? (status === 'failed' ? timing.reconnectTimeoutMs : timing.tombstoneTimeoutMs)
-      if (timers.nowMs - member.sinceMs > keptMs) this.#forget(member)
+      const retentionMs =
+        ownMs ?? (status === 'failed' ? timing.reconnectTimeoutMs : timing.tombstoneTimeoutMs)
+      if (timers.nowMs - member.sinceMs > retentionMs) this.#forget(member)
     }
   }
 

@@ -150,8 +150,8 @@ export class Election {
    */
   onTakeOver(): void {
     const { id, settings, time } = this.#parts
-    const isUnderWay = this.#takeOver?.term === this.term && time.awakeMs <= this.#takeOver.untilMs
-    if (!this.#isDiskIdle || !this.#canCampaign || isUnderWay) return
+    const isInFlight = this.#takeOver?.term === this.term && time.awakeMs <= this.#takeOver.untilMs
+    if (!this.#isDiskIdle || !this.#canCampaign || isInFlight) return
     this.#takeOver = { votes: new Set([id]), term: this.term, untilMs: time.awakeMs + settings.electionMaxMs }
     this.#requestVotes({ pre: true, transfer: true })
   }

@@ -214,7 +214,7 @@ class Driver implements RaftServer {
   whyNoLeader(): string | undefined {
     const { leader, sinceLeaderMs = this.#parts.clock.nowMs() - this.#startedAtMs } = this.#status
     return leader === undefined && sinceLeaderMs > electionTicks * this.#tickMs
-      ? this.#conditions.obstacle
+      ? this.#conditions.blocker
       : undefined
   }
 
@@ -286,7 +286,7 @@ class Driver implements RaftServer {
 
   readonly #onSnapshot = async (from: ServerId, incoming: IncomingSnapshot): Promise<void> => {
     // Each attempt of the leader would leave a half-built state waiting for the disk.
-    if (this.#conditions.has('disk-stalled')) throw new Error(this.#conditions.obstacle)
+    if (this.#conditions.has('disk-stalled')) throw new Error(this.#conditions.blocker)
     if (this.#stopped || !this.#core.admits(incoming.snapshot, from)) {
       this.#schedule()
       throw new Error('this server has committed other entries')

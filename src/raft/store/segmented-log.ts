@@ -10,7 +10,7 @@ import { Replay, type Checkpoint, type UsedFile } from './log-replay.ts'
 import { blocksOf } from './record.ts'
 
 /** Each file has twice the size of the one before, so that small clusters need little space. */
-const usualFileBytes = 1_048_576
+const defaultFileBytes = 1_048_576
 const fileBytesMax = 16_777_216
 /** On a nearly full disk. */
 const fileBytesMin = 65_536
@@ -46,7 +46,7 @@ export class SegmentedLog implements LogStore {
   /** Writes are made one after another. After one that failed for good, all others fail. */
   #last: Promise<void> = Promise.resolve()
 
-  constructor(folder: string, firstFileBytes = usualFileBytes) {
+  constructor(folder: string, firstFileBytes = defaultFileBytes) {
     this.#folder = folder
     this.#firstFileBytes = firstFileBytes
     this.#files = new LogFiles(folder)

@@ -22,7 +22,7 @@ const prefixBytes = 5
 /** A chunk takes this much memory, however short it is. */
 const chunkBytesMin = 512
 /** Time for a client to read the responses before the status. */
-const partingMs = 2_000
+const drainMs = 2_000
 
 export class Intake {
   /** Called when `heldBytes` has changed, before the library gets anything. It may call `end`. */
@@ -59,7 +59,7 @@ export class Intake {
     const hasResponses = stream.headersSent
     this.#stop()
     this.#call.sendStatus({ code, details, metadata: readable(details) })
-    if (hasResponses) setTimeout(() => stream.destroy(), partingMs).unref()
+    if (hasResponses) setTimeout(() => stream.destroy(), drainMs).unref()
     else setImmediate(() => stream.close())
   }
 

@@ -134,7 +134,7 @@ export class CatalogReconciler implements Job {
     const member = this.#members.get(name.toLowerCase())
     const isMissing = !member || member.status === 'failed'
     if (isMissing && this.#parts.isGossipReliable?.() === false) return this.#postpone(name)
-    const twin = member && this.#twinInCatalog(member)
+    const twin = member && this.#duplicateInCatalog(member)
     const isFresh = this.#fresh.delete(name)
     // Gossip has both names of a renamed agent as alive for a while, and each write of the other name removes the node.
     if (twin && !isFresh) return void this.#displaced.add(name)
@@ -206,7 +206,7 @@ export class CatalogReconciler implements Job {
   }
 
   /** Another live member, under whose name the catalog has the node ID of this one. */
-  #twinInCatalog({ name, status, tags: { id = '' } }: PoolMember): PoolMember | undefined {
+  #duplicateInCatalog({ name, status, tags: { id = '' } }: PoolMember): PoolMember | undefined {
     const holder = this.#parts.registry.state.catalog.nodeById(id)?.name.toLowerCase()
     if (holder === undefined || holder === name.toLowerCase()) return undefined
     const twin = status === 'alive' || status === 'leaving' ? this.#members.get(holder) : undefined

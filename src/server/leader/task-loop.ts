@@ -39,8 +39,8 @@ interface LoopParts {
 }
 
 /** A change may remove the cause of a failure, so it ends the wait for the retry. But a busy topic must not make the task spin. */
-const failurePauseMs = 250
-const retryDelayMs = exponentialBackoff({ min: failurePauseMs, max: 5_000 })
+const failureBackoffMs = 250
+const retryDelayMs = exponentialBackoff({ min: failureBackoffMs, max: 5_000 })
 /** A task that has failed for this long raises a condition. */
 const toleratedMs = 30_000
 
@@ -89,7 +89,7 @@ export class TaskLoop {
         if (!leading.cancelled && !leaderMoved(error))
           this.#report(task, error instanceof Error ? error.message : String(error))
       }
-      const leastMs = failures > 0 ? Math.max(pauseMs, failurePauseMs) : pauseMs
+      const leastMs = failures > 0 ? Math.max(pauseMs, failureBackoffMs) : pauseMs
       await Promise.all([
         leastMs > 0 && pause(clock, leastMs, leading),
         pause(clock, dueMs ?? Infinity, rest),

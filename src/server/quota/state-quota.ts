@@ -15,7 +15,7 @@ import { SharedQuota, type SharedQuotaParts, type TaggedPool } from './shared-qu
 
 const refreshMs = 5_000
 /** While something is wrong, so that the remedy takes effect soon. */
-const troubledRefreshMs = 1_000
+const degradedRefreshMs = 1_000
 /** Shares of the quota: `quota-near` begins with less room than the first, and can be logged again above the second. */
 const nearShare = 0.2
 const calmShare = 0.3
@@ -89,9 +89,9 @@ export class StateQuota {
       this.#refresh()
       this.#logChange()
       this.#logShortage()
-      const isTroubled =
+      const isDegraded =
         this.#logged !== undefined || this.#isShortageLogged || this.#parts.disk?.warning !== undefined
-      this.#cancelTimer = this.#parts.clock.after(isTroubled ? troubledRefreshMs : refreshMs, tick)
+      this.#cancelTimer = this.#parts.clock.after(isDegraded ? degradedRefreshMs : refreshMs, tick)
     }
     tick()
   }
@@ -161,8 +161,8 @@ export class StateQuota {
   /** Returns the growth, or throws if it is not allowed. */
   #judge(command: Command): number {
     const { state, raft } = this.#parts
-    const crowding = state.crowding(command)
-    if (crowding !== undefined) throw failure('api.too-large', { reason: crowding })
+    const nodeLimitError = state.nodeLimitError(command)
+    if (nodeLimitError !== undefined) throw failure('api.too-large', { reason: nodeLimitError })
     const known = this.#quota ?? this.#refresh()
     const room = this.#room(known) - this.#pendingBytes
     const bytes = Math.max(0, state.growth(command, room))

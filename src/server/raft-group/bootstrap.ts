@@ -45,7 +45,7 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
   let looking = false
   const disagrees = disagreementCheck(expect, log)
   const silent = new Set<string>()
-  let toldOf = ''
+  let announcedOf = ''
   let missing: string | undefined
   let known = { ids: '', sinceMs: 0 }
   let cancelTimer = (): void => {}
@@ -62,8 +62,8 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
     const found = servers.alive().toSorted((a, b) => compareText(a.id, b.id))
     const member = found.find(({ cluster }) => cluster !== '')
     if (member) {
-      if (member.cluster !== toldOf) log.info(existingCluster, { server: member.node })
-      toldOf = member.cluster
+      if (member.cluster !== announcedOf) log.info(existingCluster, { server: member.node })
+      announcedOf = member.cluster
       // After a total loss, gossip may only not have noticed yet that this server is gone.
       return isAlone && ((await groupOf(link, member)) ?? []).length > 0
     }

@@ -12,7 +12,7 @@ const toleranceMs = 60_000
 const lookEveryMs = 1_000
 const compareEveryMs = 30_000
 /** While this server has the condition. */
-const troubledEveryMs = 5_000
+const degradedEveryMs = 5_000
 /** A slower answer says too little about the other clock, and a larger step of our own makes a comparison outdated. */
 const precisionMs = 5_000
 /** One lost answer must not decide, but a server that is down must not postpone the result for ever. */
@@ -86,7 +86,7 @@ export class ClockCheck {
     if (this.#last !== comparison && answered.includes(false) && ++this.#attempts < attemptsMax) return
     this.#last = comparison
     this.#attempts = 0
-    this.#dueMs = clock.nowMs() + (this.conditions().length > 0 ? troubledEveryMs : compareEveryMs)
+    this.#dueMs = clock.nowMs() + (this.conditions().length > 0 ? degradedEveryMs : compareEveryMs)
   }
 
   /** Resolves with whether the server has answered in time. */

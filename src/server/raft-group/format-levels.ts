@@ -28,7 +28,7 @@ const warningDelayMs = 5_000
 
 export class FormatLevels {
   readonly #parts: FormatLevelParts
-  readonly #lasting: (obstacle: string | undefined) => string | undefined
+  readonly #lasting: (blocker: string | undefined) => string | undefined
   #logged: string | undefined
 
   constructor(parts: FormatLevelParts) {
@@ -119,8 +119,8 @@ export class FormatLevels {
     return `the format level stays at ${state.formatLevel} until these servers are upgraded: ${this.#below(own)}`
   }
 
-  #report(obstacle: string | undefined): void {
-    const text = this.#lasting(obstacle)
+  #report(blocker: string | undefined): void {
+    const text = this.#lasting(blocker)
     if (text !== undefined && text !== this.#logged) this.#parts.log.warn(text)
     this.#logged = text
   }

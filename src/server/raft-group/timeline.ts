@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { RaftServer, RaftStatus, SnapshotStore } from '../../raft/index.ts'
 import type { RaftEvent, TimelineEntry } from '../../ports/operator.ts'
 
-const keptMs = 3_600_000
+const retentionMs = 3_600_000
 /** Limits memory in an unstable group. */
 const keptMax = 1_000
 
@@ -60,7 +60,7 @@ export class Timeline {
   }
 
   #forget(): void {
-    const sinceMs = this.#clock.nowMs() - keptMs
+    const sinceMs = this.#clock.nowMs() - retentionMs
     const first = this.#kept.findIndex(({ atMs }, at) => atMs >= sinceMs && this.#kept.length - at <= keptMax)
     const forgotten = this.#kept.splice(0, first === -1 ? this.#kept.length : first)
     this.#before = forgotten.findLast(({ event }) => event.kind === 'leadership') ?? this.#before

@@ -58,11 +58,11 @@ export function rowOf({
   service,
   checks,
 }: RegisterCommand): RegistrationRow | undefined {
-  const isUsual =
+  const isOrdinary =
     hasOnly(node, fields.node) &&
     (!service || hasOnly(service, fields.service)) &&
     checks.every((check) => hasOnly(check, fields.check))
-  if (!isUsual) return undefined
+  if (!isOrdinary) return undefined
   return [
     [node.id, node.name, node.address, node.taggedAddresses, node.meta],
     skipNodeUpdate,

@@ -20,7 +20,7 @@ interface Additions {
 }
 
 /** Returns why the command adds too much to a node, or undefined. Changes of existing records always pass. */
-export function crowdingOf(catalog: Catalog, command: Command): string | undefined {
+export function nodeLimitErrorOf(catalog: Catalog, command: Command): string | undefined {
   if (command.type === 'register' || command.type === 'register-as-sent') {
     const { node, service, checks } = command
     return excessOf(catalog, { node: node.name, serviceIds: service ? [service.id] : [], checks })

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { usualRules, type HttpRules } from '../../../src/api/http/http-rules.ts'
+import { defaultRules, type HttpRules } from '../../../src/api/http/http-rules.ts'
 import { auditLog, startListener, type Listener } from '../../../src/api/index.ts'
 import { emptyReply } from '../../../src/api/replies.ts'
 import type { ClassifiedHandler } from '../../../src/ports/route.ts'
@@ -35,7 +35,7 @@ async function audited(handler: ClassifiedHandler = async () => emptyReply, rule
     wallNowMs: () => 0,
     newId: () => 'id',
   })
-  const settings = { host: '127.0.66.9', port: 0, bodyBytesMax: 10, rules: { ...usualRules, ...rules } }
+  const settings = { host: '127.0.66.9', port: 0, bodyBytesMax: 10, rules: { ...defaultRules, ...rules } }
   const listener = await startListener({ routes, handler, audit }, settings)
   listeners.push(listener)
   /** Resolves with the only event, after the response has begun. */

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, test } from 'vitest'
 import type { ApiReply } from '../../../src/ports/request.ts'
 import { ApiClient } from '../../../src/api/client/client.ts'
-import { usualRules, type HttpRules } from '../../../src/api/http/http-rules.ts'
+import { defaultRules, type HttpRules } from '../../../src/api/http/http-rules.ts'
 import { loadUiFiles, startListener, type Listener, type ListenerSettings } from '../../../src/api/index.ts'
 import { routes } from '../../support/routes.ts'
 
@@ -26,7 +26,7 @@ async function serve(settings: ListenerSettings, ui = loadUiFiles()): Promise<Ap
 }
 
 const ruled = (rules: Partial<HttpRules>, ui = loadUiFiles()): Promise<ApiClient> =>
-  serve({ host: '127.0.66.3', port: 0, rules: { ...usualRules, ...rules } }, ui)
+  serve({ host: '127.0.66.3', port: 0, rules: { ...defaultRules, ...rules } }, ui)
 
 test('blocked paths are rejected, with all paths below them', async () => {
   const client = await ruled({ blockedPaths: ['/v1/agent', '/v1/kv/private'] })

@@ -8,7 +8,7 @@ import { buffer } from 'node:stream/consumers'
 import { connect } from 'node:tls'
 import { gunzipSync } from 'node:zlib'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
-import { usualRules } from '../../../src/api/http/http-rules.ts'
+import { defaultRules } from '../../../src/api/http/http-rules.ts'
 import { streamsMax } from '../../../src/api/http/http2.ts'
 import { startListener, type ListenerSettings } from '../../../src/api/index.ts'
 import { tokenHeader } from '../../../src/api/rights.ts'
@@ -139,7 +139,7 @@ test('a restore arrives as a stream, after 100 Continue', async () => {
 
 test('the rules, headers, compression and audit log of the listener apply', async () => {
   const headers = { Vary: 'Origin', Connection: 'close', 'X-Frame-Options': 'DENY' }
-  const rules = { ...usualRules, headers, blockedPaths: ['/v1/agent'], headerBytesMax: 2_000 }
+  const rules = { ...defaultRules, headers, blockedPaths: ['/v1/agent'], headerBytesMax: 2_000 }
   const { client, audited } = await serve(async () => reply('a'.repeat(200_000)), { rules })
   const answer = await client.request('GET', '/v1/kv/a', { headers: { 'accept-encoding': 'gzip' } })
   expect(answer.headers).toMatchObject({ vary: 'Accept-Encoding, Origin', 'x-frame-options': 'DENY' })

@@ -27,7 +27,7 @@ test.each([
 )
 
 test('how long a question waits is bounded by the settings', () => {
-  const defaults = { ...apiConfig.queries, waitMsUsual: 1_000, waitMsMax: 2_000 }
+  const defaults = { ...apiConfig.queries, defaultWaitMs: 1_000, waitMsMax: 2_000 }
   expect(optionsOf('/v1/kv/a?index=5', 0, defaults).waitMs).toBe(1_000)
   expect(optionsOf('/v1/kv/a?index=5&wait=1500ms', 0, defaults).waitMs).toBe(1_500)
   expect(optionsOf('/v1/kv/a?index=5&wait=1h', 0, defaults).waitMs).toBe(2_000)

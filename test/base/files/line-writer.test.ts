@@ -2,7 +2,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { LineWriter, logTroubles } from '../../../src/base/files/line-writer.ts'
+import { LineWriter, logFailures } from '../../../src/base/files/line-writer.ts'
 
 /** A log whose disk stands still until `thaw`. */
 function frozenLog() {
@@ -21,28 +21,28 @@ function frozenLog() {
     prepare: () => disk.promise,
     onFailure: ({ message }) => void failures.push(message),
   })
-  const troubles = () => logTroubles().filter((each) => each.name === name)
+  const lastFailures = () => logFailures().filter((each) => each.name === name)
   return {
     writer,
     failures,
-    troubles,
+    lastFailures,
     thaw: () => disk.resolve(Infinity),
     text: () => readFileSync(name, 'utf8'),
   }
 }
 
 test('lines wait for the disk up to a limit; the loss of later ones is reported once', async () => {
-  const { writer, failures, troubles, thaw, text } = frozenLog()
+  const { writer, failures, lastFailures, thaw, text } = frozenLog()
   const line = `${'x'.repeat(1_048_575)}\n`
   for (let count = 0; count < 20; count++) writer.write(line)
   expect(failures).toEqual(['8388608 bytes are already waiting for the disk'])
-  expect(troubles()).toHaveLength(1)
+  expect(lastFailures()).toHaveLength(1)
   thaw()
   await writer.flushed()
   writer.write('later\n')
   await writer.flushed()
   expect(text() === `${line.repeat(8)}later\n`).toBe(true)
-  expect(troubles()).toEqual([])
+  expect(lastFailures()).toEqual([])
 })
 
 test('a process that crashes still writes its last lines, and only once', async () => {

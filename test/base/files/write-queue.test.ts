@@ -29,11 +29,11 @@ test('while the disk stands still, callers get an error instead of a thread, unt
   const stalled = 'the disk has not finished a write for 0.01 s (/data/a); check the disk'
   await expect(queue.unlessStalled(async () => writes[0])).rejects.toThrow(stalled)
   await expect(queue.run('/data/b', write)).rejects.toThrow(stalled)
-  expect(queue.trouble()).toMatchObject({ kind: 'stalled', path: '/data/a' })
+  expect(queue.lastFailure()).toMatchObject({ kind: 'stalled', path: '/data/a' })
   thaw.resolve()
   expect((await outcomes).filter(({ status }) => status === 'fulfilled')).toHaveLength(begun)
   expect(begun).toBeLessThan(10)
-  expect(queue.trouble()).toBeUndefined()
+  expect(queue.lastFailure()).toBeUndefined()
   expect(await queue.run('/data/b', async () => 'written')).toBe('written')
 })
 
@@ -42,7 +42,7 @@ test('a full disk is reported until the same file is written', async () => {
   const full = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })
   await expect(queue.run('/data/a', () => Promise.reject(full))).rejects.toBe(full)
   await queue.run('/data/b', async () => {})
-  expect(queue.trouble()).toEqual({ kind: 'full', path: '/data/a', reason: 'no space left on device' })
+  expect(queue.lastFailure()).toEqual({ kind: 'full', path: '/data/a', reason: 'no space left on device' })
   await queue.run('/data/a', async () => {})
-  expect(queue.trouble()).toBeUndefined()
+  expect(queue.lastFailure()).toBeUndefined()
 })

@@ -242,7 +242,7 @@ test('a request ends when the host of its agent is gone', async () => {
   onTestFinished(() => silent.closeAllConnections())
   onTestFinished(() => void silent.close())
   const flags = { 'http-addr': `127.0.15.6:${(silent.address() as AddressInfo).port}` }
-  const agent = new AgentApi({ flags, environment: {}, trouble: 'Error' })
+  const agent = new AgentApi({ flags, environment: {}, errorPrefix: 'Error' })
   const asked = longRequest(agent, { method: 'GET', path: '/v1/snapshot' }, { everyMs: 5, questions: 2 })
   await expect(asked).rejects.toThrow(/^The agent at .* no longer answers$/)
 })

@@ -1,6 +1,6 @@
 /** The process of an agent: what `src/cli/main.ts` and the operating system do for the command. */
 import { EventEmitter } from 'node:events'
-import type { CliEnvironment as CommandWorld } from '../../../src/cli/environment.ts'
+import type { CliEnvironment } from '../../../src/cli/environment.ts'
 import { kernel, notSimulated } from './kernel/kernel.ts'
 import { Process } from './kernel/process.ts'
 import type { SimulatedMachine } from './machine.ts'
@@ -57,11 +57,13 @@ class Agent implements AgentProcess {
     const { flags, release } = this.#launch
     const isIsolated = release !== 'current' || this.#machine.host.simulation.isolatesModules === true
     const program = loadProgram(release, bundle, isIsolated)
-    const world: CommandWorld = {
+    const cli: CliEnvironment & { complain(line: string): void } = {
       program: 'proconsul',
       environment: {},
       color: false,
       print: (data) => this.#print(data.toString()),
+      printError: (line) => this.#print(line),
+      // The name of `printError` in 0.5.0.
       complain: (line) => this.#print(line),
       startAgent: program.startAgent,
       readInput: () => notSimulated('the standard input'),
@@ -71,10 +73,10 @@ class Agent implements AgentProcess {
       ...program.signalsOf(this.#signals, program.system),
     }
     try {
-      const outcome = await program.agent.run(flags, world)
+      const outcome = await program.agent.run(flags, cli)
       this.#exit({ code: typeof outcome === 'number' ? outcome : 0, crash: undefined })
     } catch (error) {
-      if (!(error instanceof program.Refusal)) throw error
+      if (!(error instanceof program.CliError)) throw error
       this.#print(error.message)
       this.#exit({ code: error.exitCode, crash: undefined })
     }

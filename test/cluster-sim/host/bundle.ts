@@ -13,9 +13,13 @@ const entry = '\0agent'
 const exported = {
   agent: 'src/cli/commands/agent.ts',
   startAgent: 'src/boot.ts',
-  Refusal: 'src/cli/cli-error.ts',
   signalsOf: 'src/cli/signals.ts',
   system: 'src/base/system/system.ts',
+}
+
+const cliErrors: Readonly<Record<Release, readonly [name: string, file: string]>> = {
+  current: ['CliError', 'src/cli/cli-error.ts'],
+  '0.5.0': ['Refusal as CliError', 'src/cli/refusal.ts'],
 }
 
 /** `modules/require.ts` supplies these. */
@@ -33,8 +37,8 @@ export async function buildBundles(
   const bundles: Partial<Record<Release, string>> = {}
   for (const release of releases) {
     const code = await (release === 'current'
-      ? bundle(join(import.meta.dirname, '../../..'), edit)
-      : bundle(realpathSync(oldSources(release)), undefined))
+      ? bundle(join(import.meta.dirname, '../../..'), release, edit)
+      : bundle(realpathSync(oldSources(release)), release, undefined))
     // A process compiles each file once, so other code needs another name.
     const file = resolve(folder, `agent-${release}-${hash('sha256', code).slice(0, 12)}.cjs`)
     writeFileSync(`${file}.${process.pid}`, code)
@@ -44,8 +48,8 @@ export async function buildBundles(
   return bundles
 }
 
-async function bundle(root: string, edit: SourceEdit | undefined): Promise<string> {
-  const plugins = [...(edit ? [editing(root, edit)] : []), resolving(root)]
+async function bundle(root: string, release: Release, edit: SourceEdit | undefined): Promise<string> {
+  const plugins = [...(edit ? [editing(root, edit)] : []), resolving(root, release)]
   const build = await rolldown({ input: entry, cwd: root, platform: 'node', plugins, logLevel: 'silent' })
   try {
     const { output } = await build.generate({
@@ -61,7 +65,7 @@ async function bundle(root: string, edit: SourceEdit | undefined): Promise<strin
   }
 }
 
-function resolving(root: string): Plugin {
+function resolving(root: string, release: Release): Plugin {
   return {
     name: 'simulated-modules',
     resolveId(id, importer) {
@@ -73,7 +77,7 @@ function resolving(root: string): Plugin {
     },
     load(id) {
       if (id !== entry) return undefined
-      return Object.entries(exported)
+      return [...Object.entries(exported), cliErrors[release]]
         .map(([name, file]) => `export { ${name} } from ${JSON.stringify(join(root, file))}`)
         .join('\n')
     },

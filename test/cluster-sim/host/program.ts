@@ -14,7 +14,7 @@ import type { Release } from './world.ts'
 export interface Program {
   readonly agent: typeof agent
   readonly startAgent: typeof startAgent
-  readonly Refusal: typeof CliError
+  readonly CliError: typeof CliError
   readonly signalsOf: typeof signalsOf
   readonly system: typeof system
 }

@@ -81,9 +81,9 @@ export const machineOperations = {
       if (!agent || agent.machine.lookupMs >= 1_000) return
       tell(`each lookup on ${agent.name} takes ${seconds(lookupMs)}, for ${seconds(forMs)}`, agent)
       const { machine } = agent
-      const usualMs = machine.lookupMs
+      const defaultMs = machine.lookupMs
       machine.lookupMs = lookupMs
-      await sustain(run, [agent], { aftermathMs: startMs }, forMs, () => (machine.lookupMs = usualMs))
+      await sustain(run, [agent], { aftermathMs: startMs }, forMs, () => (machine.lookupMs = defaultMs))
     },
   }),
 }

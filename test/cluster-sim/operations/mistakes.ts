@@ -2,11 +2,11 @@
 import { dataDir, type Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 
-export const patienceMs = 90_000
+export const timeoutMs = 90_000
 
 /** Waits for a leader, and gives back what the earlier state or an empty data directory lacks. */
 export async function repair(run: Run, emptied: readonly Host[]): Promise<boolean> {
-  const hasLeader = await run.until(patienceMs, async () => (await run.cluster.raftServers()) !== undefined)
+  const hasLeader = await run.until(timeoutMs, async () => (await run.cluster.raftServers()) !== undefined)
   if (hasLeader) await run.tokens.provide()
   for (const instance of emptied.flatMap((host) => run.programs.registered(host)))
     run.programs.publish(instance)
@@ -34,7 +34,7 @@ export function startReading(hosts: readonly Host[]): void {
 export async function expectAdvice(run: Run, host: Host, advice: RegExp): Promise<void> {
   const isGiven = async (): Promise<boolean> =>
     [...host.output, ...Object.values((await host.conditions()) ?? {})].some((line) => advice.test(line))
-  if ((await run.until(patienceMs, isGiven)) || !run.isOnlyFault()) return
+  if ((await run.until(timeoutMs, isGiven)) || !run.isOnlyFault()) return
   run.fail(
     'next-step',
     `the log of ${host.name} lacks ${String(advice)}; it ends with ${host.output.at(-1)}`,

@@ -5,7 +5,7 @@ import { restart } from './hosts.ts'
 import {
   expectAdvice,
   isAllCurrent,
-  patienceMs,
+  timeoutMs,
   repair,
   startReading,
   stopAndEmpty,
@@ -57,7 +57,7 @@ export const recoveryOperations = {
             await survivor.stop('SIGTERM')
             await (isForAll ? recoverAll : recoverSurvivor)(run, { survivor, id, lost }, mistake)
             if (await repair(run, lost)) rewind.confirm()
-            await run.until(patienceMs, () => run.cluster.isHealthy())
+            await run.until(timeoutMs, () => run.cluster.isHealthy())
             rewind.end()
           }),
         ),
@@ -195,7 +195,7 @@ async function whileReplaced(run: Run, server: Host, work: () => Promise<void>):
   await work()
   for (const instance of run.programs.registered(server)) run.programs.publish(instance)
   await run.world.sleep(5_000)
-  await run.until(patienceMs, () => run.cluster.isHealthy())
+  await run.until(timeoutMs, () => run.cluster.isHealthy())
   end()
 }
 

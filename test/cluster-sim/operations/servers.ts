@@ -17,7 +17,7 @@ import {
 } from './operation.ts'
 
 const needs = { servers: 3 } as const
-const patienceMs = 90_000
+const timeoutMs = 90_000
 const serversMax = 6
 
 /** The operator makes one change at a time, and only to a healthy cluster. Then they wait until it is healthy again. */
@@ -34,7 +34,7 @@ export async function change(run: Run, work: () => Promise<void>): Promise<void>
 
 async function awaitHealth(run: Run): Promise<boolean> {
   const { cluster } = run
-  const isHealthy = await run.until(patienceMs, () => cluster.isHealthy())
+  const isHealthy = await run.until(timeoutMs, () => cluster.isHealthy())
   for (const host of isHealthy ? cluster.voters('east') : []) if (host.isRetired) cluster.group.delete(host)
   for (const host of isHealthy ? cluster.servers : []) cluster.group.add(host)
   return isHealthy
@@ -53,7 +53,7 @@ async function startServer(run: Run, host: Host): Promise<void> {
       ({ Address, Voter }) => Voter && Address === `${host.address}:8300`,
     ) ?? false
   await run.tokens.provide()
-  await run.until(patienceMs, votes)
+  await run.until(timeoutMs, votes)
   end()
 }
 
@@ -110,7 +110,7 @@ async function replaceEarly(run: Run, old: Host, gapMs: number, tell: Tell): Pro
   const started = control([successor], () => startServer(run, successor))
   const isPeer = async (): Promise<boolean> =>
     (await old.get<string[]>('/v1/status/peers'))?.includes(`${successor.address}:8300`) ?? false
-  if (!(await run.until(patienceMs, isPeer))) return started
+  if (!(await run.until(timeoutMs, isPeer))) return started
   await run.world.sleep(gapMs)
   tell(`${old.name} gets SIGTERM, and its host is removed`)
   const end = disruptions.begin([old], { aftermathMs: startMs, mayShow: ['failing', 'absent'] })

@@ -40,7 +40,7 @@ export class TestServer {
     const overrides: typeof queryHandlers = (core) =>
       bindFeatureRoutes(overrideRoutes, overrideHandlers, core)
     const features = [overrides, queryHandlers, meshCatalogHandlers, cacheHandlers]
-    const all = { ...parts, features, residentAt: () => undefined, defaultPolicy: 'allow' } as const
+    const all = { ...parts, features, addressOwnerAt: () => undefined, defaultPolicy: 'allow' } as const
     this.api = classified(createRegistryApi(all, apiConfig))
   }
 

@@ -63,7 +63,7 @@ const http = (url: string): NetworkAction => ({
 
 function run(
   action: NetworkAction,
-  { isConfirmed = true, open = { count: 0 }, onDoubt = () => {} } = {},
+  { isConfirmed = true, open = { count: 0 }, onProbeFault = () => {} } = {},
 ): Promise<ProbeResult> {
   const contact = { confirm: async () => isConfirmed }
   const parts = {
@@ -71,8 +71,8 @@ function run(
     contact,
     clock: new ManualClock(),
     open,
-    doubts: { note() {} },
-    onDoubt,
+    probeFaults: { note() {} },
+    onProbeFault,
     onGuard: () => false,
   }
   return new Promise((resolve) => sharedProbe(action, 100, parts)(resolve))
@@ -113,12 +113,12 @@ test('a guarded probe ignores proxy variables', async () => {
 
 test('a failure without contact, or a run beyond the limit, has no result and is repeated', async () => {
   const { port } = await listen('127.0.0.2')
-  const onDoubt = vi.fn<() => void>()
+  const onProbeFault = vi.fn<() => void>()
   const open = { count: openProbesMax }
   const tcp = (host: string): NetworkAction => ({ kind: 'tcp', address: `${host}:${port}`, ...timing })
-  expect(await run(tcp('127.0.0.1'), { isConfirmed: false, onDoubt })).toHaveProperty('isInconclusive')
-  expect(await run(tcp('127.0.0.2'), { open, onDoubt })).toHaveProperty('isInconclusive')
-  expect([onDoubt.mock.calls.length, open.count]).toEqual([2, openProbesMax])
+  expect(await run(tcp('127.0.0.1'), { isConfirmed: false, onProbeFault })).toHaveProperty('isInconclusive')
+  expect(await run(tcp('127.0.0.2'), { open, onProbeFault })).toHaveProperty('isInconclusive')
+  expect([onProbeFault.mock.calls.length, open.count]).toEqual([2, openProbesMax])
   expect(await run(tcp('127.0.0.2'), { isConfirmed: false })).toMatchObject({ status: 'passing' })
 })
 
@@ -235,23 +235,23 @@ test('consul-esm is recognized under another name, and external nodes by other m
 
 test('failures are discarded twice in a row at most, and that is reported', async () => {
   const clock = new ManualClock()
-  const doubts = new ProbeFaults(clock, silentMetrics)
+  const probeFaults = new ProbeFaults(clock, silentMetrics)
   const parts = {
     guard: guardOf([]),
     contact: { confirm: async () => false },
     clock,
     open: { count: 0 },
-    doubts,
+    probeFaults,
   }
   const probe = sharedProbe(http('http://127.0.0.1:1/'), 100, {
     ...parts,
-    onDoubt() {},
+    onProbeFault() {},
     onGuard: () => false,
   })
   const seen = []
   for (const _ of [1, 2, 3, 4]) {
     const { isInconclusive = false } = await new Promise<ProbeResult>((resolve) => probe(resolve))
-    seen.push(`${isInconclusive} ${doubts.conditions()[0]?.code}`)
+    seen.push(`${isInconclusive} ${probeFaults.conditions()[0]?.code}`)
   }
   expect(seen).toEqual(['true undefined', 'true undefined', 'false probes-delayed', 'false probes-delayed'])
 })

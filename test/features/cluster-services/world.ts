@@ -11,7 +11,7 @@ import { silentMetrics as metrics } from '../../../src/base/metrics.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import type { AgentConfig } from '../../../src/config/config.ts'
 import { open } from '../../../src/features/cluster-services/on-server.ts'
-import { usualMarker } from '../../../src/features/cluster-services/settings.ts'
+import { defaultMarker } from '../../../src/features/cluster-services/settings.ts'
 import { presencePath } from '../../../src/features/cluster-services/routes.ts'
 import { replyOf, type ApiHandler } from '../../../src/ports/request.ts'
 import type { ClusterPorts } from '../../../src/server/tasks.ts'
@@ -51,7 +51,7 @@ export async function clusterWorld({ level = 4, networks = ['10.1.0.0/16', 'fd00
     checks,
     advertiseHost: self.address,
     advertiseWanHost: self.address,
-    clusterServices: { externalNodeMeta: usualMarker },
+    clusterServices: { externalNodeMeta: defaultMarker },
   } as unknown as AgentConfig
   const feature = open(
     { config, tools, conditions: { add() {} }, registry, tokens: undefined, callerOf: async () => undefined },

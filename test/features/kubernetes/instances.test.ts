@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { differenceOf, inBatches } from '../../../src/features/kubernetes/difference.ts'
 import { planOf, type Plan } from '../../../src/features/kubernetes/instances.ts'
 import { nodes, services, slices } from '../../../src/features/kubernetes/objects.ts'
-import { endingOf, troubleOf } from '../../../src/features/kubernetes/pods.ts'
+import { endingOf, notReadyReasonOf } from '../../../src/features/kubernetes/pods.ts'
 import { afterExit, aNode, anEndpoint, aPod, aService, aSlice, type KubeObject } from './objects.ts'
 import { load, settingsFrom } from './world.ts'
 
@@ -247,7 +247,7 @@ test('an exit explains nothing if the pod was ready after it', () => {
   const unreadySince = (lastTransitionTime: string): string | undefined => {
     const state = { running: { startedAt: '2026-05-01T10:00:00Z' } }
     const containerStatuses = [{ name: 'app', state, lastState: { terminated: { exitCode: 1 } } }]
-    return troubleOf(
+    return notReadyReasonOf(
       aPod('web-1', { conditions: [{ type: 'Ready', lastTransitionTime }], containerStatuses }),
     )
   }
@@ -258,7 +258,7 @@ test('an exit explains nothing if the pod was ready after it', () => {
 
 test('a pod that is only slow has no trouble', () => {
   const waiting = (reason: string): string | undefined =>
-    troubleOf(aPod('web-1', { containerStatuses: [{ name: 'app', state: { waiting: { reason } } }] }))
+    notReadyReasonOf(aPod('web-1', { containerStatuses: [{ name: 'app', state: { waiting: { reason } } }] }))
   expect(waiting('ContainerCreating')).toBeUndefined()
   expect(waiting('ImagePullBackOff')).toBe(waiting('ErrImagePull'))
   expect(waiting('CreateContainerConfigError')).toBe(

@@ -1,7 +1,7 @@
 /** The way from an imitation of Kubernetes into the catalog and the history. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { realWorld } from '../../../src/agent/discovery/ask.ts'
+import { realEnvironment } from '../../../src/agent/discovery/ask.ts'
 import { withToken } from '../../../src/api/with-token.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { failure } from '../../../src/base/failure.ts'
@@ -328,7 +328,7 @@ describe('the API server', () => {
     const contexts = [{ name: 'test', context: { cluster: 'test', user: 'u' } }]
     const users = [{ name: 'u', user: { exec: { command: '/bin/sh', args } } }]
     writeFileSync(kubeconfig, JSON.stringify({ ...config, contexts, users }))
-    const server = new ApiServer(kubeconfig, realWorld({}), world.clock)
+    const server = new ApiServer(kubeconfig, realEnvironment({}), world.clock)
     for (const [afterMs, runs] of [
       [0, '.'],
       [5_000, '.'],

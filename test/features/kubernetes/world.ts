@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
-import { realWorld } from '../../../src/agent/discovery/ask.ts'
+import { realEnvironment } from '../../../src/agent/discovery/ask.ts'
 import type { Condition } from '../../../src/base/condition.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
@@ -104,7 +104,7 @@ export class World {
         agent: name,
         datacenter,
         isAway: (other) => this.away.has(other),
-        world: realWorld({}),
+        world: realEnvironment({}),
       },
     )
     this.#stops.push(sync.stop)

@@ -19,7 +19,7 @@ import {
   type PoolEncryption,
   type PoolSettings,
 } from '../../../src/gossip/index.ts'
-import { eventually, patienceMs } from '../../support/eventually.ts'
+import { eventually, timeoutMs } from '../../support/eventually.ts'
 
 const pools: GossipPool[] = []
 const folders: string[] = []
@@ -221,7 +221,7 @@ test('a pool without encryption says so when asked for its keys', async () => {
 
 test('members with the same label find each other, even on a single machine', async () => {
   // One second is not enough for a join on a busy machine.
-  const timing = { ...localTiming, streamTimeoutMs: patienceMs }
+  const timing = { ...localTiming, streamTimeoutMs: timeoutMs }
   const settings = { label: 'blue', encryption: encrypted(3), timing }
   await start('127.0.54.13', settings)
   const two = await start('127.0.54.14', settings)

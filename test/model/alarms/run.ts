@@ -15,13 +15,8 @@ import { removals, services, type AlarmsPlan } from './plan.ts'
 import { requestOf } from './requests.ts'
 import { forMs, type AlarmsSite } from './site.ts'
 
-export function run(
-  site: AlarmsSite,
-  plan: AlarmsPlan,
-  prefix: string,
-  patienceMs: number,
-): Promise<Outcome> {
-  return new Run(site, prefix, patienceMs).toEnd(plan)
+export function run(site: AlarmsSite, plan: AlarmsPlan, prefix: string, timeoutMs: number): Promise<Outcome> {
+  return new Run(site, prefix, timeoutMs).toEnd(plan)
 }
 
 interface TimelineJson {
@@ -37,7 +32,7 @@ const watchNames = Object.keys(watches) as Watch[]
 class Run {
   readonly #site: AlarmsSite
   readonly #prefix: string
-  readonly #patienceMs: number
+  readonly #timeoutMs: number
   /** Each fleet, and when the servers may have had it, by the clock of the messages. */
   readonly #fleets = [{ fleet: emptyFleet(), fromMs: 0, untilMs: Infinity }]
   readonly #open: Record<Watch, Row[]> = { all: [], critical: [], outages: [] }
@@ -45,10 +40,10 @@ class Run {
   #steps = 0
   #answers = 0
 
-  constructor(site: AlarmsSite, prefix: string, patienceMs: number) {
+  constructor(site: AlarmsSite, prefix: string, timeoutMs: number) {
     this.#site = site
     this.#prefix = prefix
-    this.#patienceMs = patienceMs
+    this.#timeoutMs = timeoutMs
   }
 
   get #fleet(): Fleet {
@@ -98,7 +93,7 @@ class Run {
   }
 
   async #churn({ service, id: lastId }: { service: string; id: string }): Promise<boolean> {
-    const untilMs = performance.now() + this.#patienceMs
+    const untilMs = performance.now() + this.#timeoutMs
     for (let round = 1; ; round++) {
       const isAnnounced = this.#open.critical.some((row) => row.service === service)
       const isLast = isAnnounced || performance.now() > untilMs
@@ -127,7 +122,7 @@ class Run {
   }
 
   async #lasting(differenceNow: () => Promise<string | undefined>): Promise<string | undefined> {
-    const untilMs = performance.now() + this.#patienceMs
+    const untilMs = performance.now() + this.#timeoutMs
     for (let waitMs = 5; ; waitMs = Math.min(2 * waitMs, 200)) {
       const difference = await differenceNow().catch(String)
       if (!difference || performance.now() > untilMs) return difference

@@ -79,7 +79,7 @@ async function compare(site: FederationSite, federation: Federation, caller: Cal
   throw new Error(`ends at ${expected}, but explain says ${JSON.stringify(explanation)}`)
 }
 
-async function run(site: FederationSite, plan: FederationPlan, patienceMs: number): Promise<Outcome> {
+async function run(site: FederationSite, plan: FederationPlan, timeoutMs: number): Promise<Outcome> {
   const asked = new Set(callers.filter((caller) => (plan.reader ?? caller) === caller))
   const differences: Difference[] = []
   let [federation, steps, answers] = [firstFederation, 0, 0]
@@ -89,7 +89,7 @@ async function run(site: FederationSite, plan: FederationPlan, patienceMs: numbe
     await perform(site, operation)
     for (const caller of asked) {
       try {
-        await eventually('it agrees with the model', () => compare(site, federation, caller), patienceMs)
+        await eventually('it agrees with the model', () => compare(site, federation, caller), timeoutMs)
         answers += 2
       } catch (error) {
         // A caller leaves after its first difference.
@@ -106,5 +106,5 @@ export const betweenDatacenters: Topic<FederationPlan, FederationSite> = {
   planOf,
   possible: ({ steps }) => steps,
   site: (options: SiteOptions<RealMachines>) => new FederationSite(options),
-  run: (site, plan, _prefix, patienceMs) => run(site, plan, patienceMs),
+  run: (site, plan, _prefix, timeoutMs) => run(site, plan, timeoutMs),
 }

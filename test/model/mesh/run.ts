@@ -15,12 +15,12 @@ const nameOf = ({ caller, destination, method, isDetour }: Call): string =>
   `${caller} → ${destination}/${isDetour ? '../' : ''}${method}`
 const textOf = (endings: Iterable<string>): string => `{${[...new Set(endings)].toSorted().join(', ')}}`
 
-export async function run(site: MeshSite, plan: MeshPlan, patienceMs: number): Promise<Outcome> {
+export async function run(site: MeshSite, plan: MeshPlan, timeoutMs: number): Promise<Outcome> {
   const body = { Kind: 'proxy-defaults', Name: 'global', Config: { protocol: plan.protocol } }
   await json(site.agents.s.host, 'PUT /v1/config', { body })
   const { host } = site.agents.a
   await json(host, 'PUT /v1/agent/service/register', { body: doorRegistration(host, plan.gateway) })
-  return new Run(site, plan, patienceMs).toEnd()
+  return new Run(site, plan, timeoutMs).toEnd()
 }
 
 /** A gRPC library calls only services of gRPC, and a gRPC server takes no call of the built-in proxy. */
@@ -42,7 +42,7 @@ export function callsOf({ protocol, reader }: MeshPlan): Call[] {
 class Run {
   readonly #site: MeshSite
   readonly #plan: MeshPlan
-  readonly #patienceMs: number
+  readonly #timeoutMs: number
   readonly #dice: Dice
   /** A call leaves after its first difference, and the run goes on with the others. */
   readonly #calls: Set<Call>
@@ -55,10 +55,10 @@ class Run {
   #steps = 0
   #answers = 0
 
-  constructor(site: MeshSite, plan: MeshPlan, patienceMs: number) {
+  constructor(site: MeshSite, plan: MeshPlan, timeoutMs: number) {
     this.#site = site
     this.#plan = plan
-    this.#patienceMs = patienceMs
+    this.#timeoutMs = timeoutMs
     this.#dice = new Dice(plan.seed)
     this.#calls = new Set(callsOf(plan))
     this.#past = [{ mesh: firstMesh(plan), sinceMs: -Infinity }]
@@ -138,7 +138,7 @@ class Run {
   }
 
   async #compare(calls: readonly Call[]): Promise<void> {
-    const untilMs = performance.now() + this.#patienceMs
+    const untilMs = performance.now() + this.#timeoutMs
     const pending = [...calls]
     const work = async (): Promise<void> => {
       for (let call; (call = pending.pop());) {
@@ -172,7 +172,7 @@ class Run {
 
   /** Whether the proxy of this instance has had a third of the patience to learn the deny. */
   #hasLongDenied(call: Call, ending: Ending): boolean {
-    const oldestMs = performance.now() - this.#patienceMs / 3
+    const oldestMs = performance.now() - this.#timeoutMs / 3
     const count = this.#past.findIndex(({ sinceMs }) => sinceMs < oldestMs) + 1
     return (
       ending !== 'failed' &&

@@ -9,5 +9,5 @@ export const mesh: Topic<MeshPlan, MeshSite> = {
   planOf,
   possible,
   site: (options: SiteOptions<RealMachines>) => new MeshSite(options),
-  run: (site, plan, _prefix, patienceMs) => run(site, plan, patienceMs),
+  run: (site, plan, _prefix, timeoutMs) => run(site, plan, timeoutMs),
 }

@@ -22,7 +22,7 @@ const policyDelayMs = 300
 /** Without servers, most readers wait for one. */
 const outageWaitMs = 200
 
-export async function run(site: Site, plan: Plan, prefix: string, patienceMs: number): Promise<Outcome> {
+export async function run(site: Site, plan: Plan, prefix: string, timeoutMs: number): Promise<Outcome> {
   const names = new Names(site, prefix)
   const backends = new Backends(names)
   const end = new AbortController()
@@ -31,7 +31,7 @@ export async function run(site: Site, plan: Plan, prefix: string, patienceMs: nu
     await backends.start()
     const user = new User({ names, backends, window: plan.window })
     await user.prepare(emptyWorld())
-    return await new Run({ plan, names, user, patienceMs }, end.signal).toEnd()
+    return await new Run({ plan, names, user, timeoutMs }, end.signal).toEnd()
   } finally {
     end.abort()
     backends.stop()
@@ -42,7 +42,7 @@ interface RunParts {
   readonly plan: Plan
   readonly names: Names
   readonly user: User
-  readonly patienceMs: number
+  readonly timeoutMs: number
 }
 
 class Run {
@@ -165,7 +165,7 @@ class Run {
   /** Waits until the servers, their protection and these readers agree with the model. */
   async #settle(readers: readonly Reader[]): Promise<boolean> {
     const world = this.#timeline.current
-    const deadlineMs = performance.now() + this.#parts.patienceMs
+    const deadlineMs = performance.now() + this.#parts.timeoutMs
     let pending = readers
     for (let waitMs = 10; ; waitMs = Math.min(2 * waitMs, 250)) {
       const isLast = performance.now() > deadlineMs
@@ -211,7 +211,7 @@ class Run {
   }
 
   async #ask(reader: Reader): Promise<string[] | Error> {
-    const signal = AbortSignal.timeout(this.#mustAnswer(reader) ? this.#parts.patienceMs : outageWaitMs)
+    const signal = AbortSignal.timeout(this.#mustAnswer(reader) ? this.#parts.timeoutMs : outageWaitMs)
     setMaxListeners(0, signal)
     try {
       const rows = await (this.#reads.get(reader) as Read)(signal)

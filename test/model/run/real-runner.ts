@@ -23,10 +23,10 @@ export class RealRunner implements Runner {
     this.#agents = agents
   }
 
-  async run(plan: Plan, patienceMs: number): Promise<Outcome> {
+  async run(plan: Plan, timeoutMs: number): Promise<Outcome> {
     const site = this.#site ?? (await this.#start(plan))
     try {
-      const outcome = await this.#topic.run(site, plan, `r${++this.#runs}-`, patienceMs)
+      const outcome = await this.#topic.run(site, plan, `r${++this.#runs}-`, timeoutMs)
       if (!outcome.isComplete) await this.stop()
       const faults = outcome.isComplete ? await this.memory.faults(site) : []
       const ofMemory = faults.map((text) => ({ step: outcome.steps, subject: 'memory', text }))

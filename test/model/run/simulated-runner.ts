@@ -16,14 +16,14 @@ export class SimulatedRunner implements Runner {
     this.#release = release
   }
 
-  async run(plan: Plan, patienceMs: number): Promise<Outcome> {
+  async run(plan: Plan, timeoutMs: number): Promise<Outcome> {
     const { seed, hasAccessControl } = plan
     let site: Site | undefined
     const { outcome, hash } = await simulate({ seed, bundles: this.#bundles }, async (world) => {
       const machines = new SimulatedMachines(world, this.#release)
       site = this.#topic.site({ machines, hasAccessControl, hasThreads: false })
       await site.start()
-      return this.#topic.run(site, plan, 'r1-', patienceMs)
+      return this.#topic.run(site, plan, 'r1-', timeoutMs)
     })
     this.log = site?.output() ?? ''
     if ('error' in outcome) throw outcome.error

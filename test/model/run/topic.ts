@@ -36,7 +36,7 @@ export interface Outcome {
 export interface Runner {
   /** What the agents logged, up to the end of the last run. */
   readonly log: string
-  run(plan: Plan, patienceMs: number): Promise<Outcome>
+  run(plan: Plan, timeoutMs: number): Promise<Outcome>
 }
 
 export interface SiteOptions<Own extends Machines = Machines> {
@@ -62,6 +62,6 @@ export interface Topic<OwnPlan extends Plan = Plan, OwnSite extends Site = Site>
   /** The steps of a shortened plan, without those that have lost their subject. */
   possible(plan: OwnPlan): OwnPlan['steps']
   site(options: SiteOptions): OwnSite
-  /** Names of the run begin with `prefix`. `patienceMs` is how long readers may take to agree. */
-  run(site: OwnSite, plan: OwnPlan, prefix: string, patienceMs: number): Promise<Outcome>
+  /** Names of the run begin with `prefix`. `timeoutMs` is how long readers may take to agree. */
+  run(site: OwnSite, plan: OwnPlan, prefix: string, timeoutMs: number): Promise<Outcome>
 }

@@ -12,7 +12,7 @@ type Finding = Omit<Difference, 'step'>
 const holdMs = 500
 
 /** A run ends at its first difference, because each step relies on what the catalog and the program had before. */
-async function run(site: TokenSite, plan: TokenPlan, patienceMs: number): Promise<Outcome> {
+async function run(site: TokenSite, plan: TokenPlan, timeoutMs: number): Promise<Outcome> {
   const differences: Difference[] = []
   let [host, steps, answers] = [firstHost, 0, 0]
 
@@ -34,7 +34,7 @@ async function run(site: TokenSite, plan: TokenPlan, patienceMs: number): Promis
 
   const agrees = async (): Promise<boolean> => {
     if (host.revoked.includes('program')) await pause(holdMs)
-    const untilMs = performance.now() + patienceMs
+    const untilMs = performance.now() + timeoutMs
     for (let finding; (finding = await look()); await pause(100)) {
       if (performance.now() < untilMs) continue
       differences.push({ step: steps, ...finding })
@@ -65,5 +65,5 @@ export const tokens: Topic<TokenPlan, TokenSite> = {
   planOf,
   possible,
   site: (options) => new TokenSite(options),
-  run: (site, plan, _prefix, patienceMs) => run(site, plan, patienceMs),
+  run: (site, plan, _prefix, timeoutMs) => run(site, plan, timeoutMs),
 }

@@ -16,13 +16,13 @@ test('after any order of writes, truncations and trims, the disk has the same lo
       const model: Entry[] = []
       const disk: Entry[] = []
       let term = 1
-      let underWay: ReturnType<Log['takeBatch']>
+      let inFlight: ReturnType<Log['takeBatch']>
       const write = (): void => {
-        if (underWay === undefined) return
-        if (underWay.truncateFrom !== undefined) disk.length = underWay.truncateFrom - 1
-        disk.push(...underWay.entries)
+        if (inFlight === undefined) return
+        if (inFlight.truncateFrom !== undefined) disk.length = inFlight.truncateFrom - 1
+        disk.push(...inFlight.entries)
         log.written()
-        underWay = undefined
+        inFlight = undefined
       }
       for (const [act, amount] of steps) {
         if (act === 'append') {
@@ -34,14 +34,14 @@ test('after any order of writes, truncations and trims, the disk has the same lo
           log.truncate(model.length + 1)
           term += 1
         } else if (act === 'commit') log.commitTo(Math.min(log.lastIndex, log.commit + amount))
-        else if (act === 'take') underWay ??= log.takeBatch()
+        else if (act === 'take') inFlight ??= log.takeBatch()
         else if (act === 'written') write()
         else if (act === 'trim') log.trim(amount, 1_000_000)
         expect(log.lastIndex).toBe(model.length)
         expect(disk.slice(0, log.durable)).toEqual(model.slice(0, log.durable))
       }
       write()
-      underWay = log.takeBatch()
+      inFlight = log.takeBatch()
       write()
       expect(disk).toEqual(model)
       expect(log.durable).toBe(model.length)

@@ -31,7 +31,7 @@ async function meet(changes: Partial<typeof usual>) {
   const check = new ClusterCheck({
     raft: { status: () => ({ id: 'self', configuration }) as unknown as RaftStatus },
     state: { metadata: (key) => metadata[key] },
-    peers: { askStranger: async () => world.report as Report | undefined },
+    peers: { askForeignServer: async () => world.report as Report | undefined },
     groupOf: async () => world.group,
     servers,
     clock,

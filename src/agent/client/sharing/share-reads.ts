@@ -8,7 +8,7 @@ import { answerAll, Reader } from './reader.ts'
 import { RecentBodies } from './recent-bodies.ts'
 import { Watch } from './watch.ts'
 
-export type WaitLimits = Pick<ApiConfig['queries'], 'waitMsUsual' | 'waitMsMax'>
+export type WaitLimits = Pick<ApiConfig['queries'], 'defaultWaitMs' | 'waitMsMax'>
 
 /** As many as a server lets wait. Further reads go to the forwarder, which has its own limit. */
 const readersMax = 50_000
@@ -16,7 +16,7 @@ const readersMax = 50_000
 export function shareReads(
   forward: ClassifiedHandler,
   { clock, random, metrics }: Pick<Tools, 'clock' | 'random' | 'metrics'>,
-  { waitMsUsual, waitMsMax }: WaitLimits,
+  { defaultWaitMs, waitMsMax }: WaitLimits,
 ): ClassifiedHandler {
   const bodies = new RecentBodies(forward, metrics)
   const shared = metrics.meter('client.rpc.shared')
@@ -47,7 +47,7 @@ export function shareReads(
         resolve(reply)
       })
       if (read.index === 0) batches.add(reader)
-      else watchFor(reader).add(reader, read.waitMs > 0 ? Math.min(read.waitMs, waitMsMax) : waitMsUsual)
+      else watchFor(reader).add(reader, read.waitMs > 0 ? Math.min(read.waitMs, waitMsMax) : defaultWaitMs)
     })
   }
 }

@@ -114,7 +114,7 @@ export class StateJournal {
     } catch (error) {
       this.#needRewrite()
       this.#retry = setTimeout(() => this.#schedule(), writeRetryMs).unref()
-      this.#complain(error)
+      this.#logFailure(error)
     }
   }
 
@@ -134,7 +134,7 @@ export class StateJournal {
     this.#growthBytesMax = Math.max(growthBytesMin, growthFactor * lines.length)
   }
 
-  #complain(error: unknown): void {
+  #logFailure(error: unknown): void {
     if (this.#failing) return
     this.#failing = true
     this.#log.warn('could not save the results of checks; a restart would restore old ones', {

@@ -25,10 +25,10 @@ async function execute(
   try {
     const engine = engineAddress()
     const post = (path: string, body: object) => ({ method: 'POST', path, body, signal }) as const
-    const wish = { AttachStdout: true, AttachStderr: true, Cmd: args }
+    const execConfig = { AttachStdout: true, AttachStderr: true, Cmd: args }
     const { Id } = await askEngine<{ Id: string }>(
       engine,
-      post(`/containers/${encodeURIComponent(container)}/exec`, wish),
+      post(`/containers/${encodeURIComponent(container)}/exec`, execConfig),
     )
     const output = await sendToEngine(engine, post(`/exec/${Id}/start`, { Detach: false, Tty: false }))
     await readFrames(output, (chunk) => tail.add(chunk))

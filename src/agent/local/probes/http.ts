@@ -7,7 +7,7 @@ import type { CheckAction } from '../../../ports/local-services.ts'
 import { BodySearch } from './body-search.ts'
 import { dialErrorText, lookupFor, tlsOptions } from './dial.ts'
 import { failedWith, foregone, type Probe, type ProbeResult } from './probe.ts'
-import { tidyHead } from './normalize-head.ts'
+import { normalizeHead } from './normalize-head.ts'
 
 type HttpAction = Extract<CheckAction, { kind: 'http' }>
 
@@ -50,7 +50,7 @@ function requestOf(
     body: body || undefined,
     redirects: ({ status }) => followsRedirects && !passingStatuses?.includes(status),
     keepsOwnHeaders: true,
-    repair: tidyHead,
+    repair: normalizeHead,
   }
 }
 

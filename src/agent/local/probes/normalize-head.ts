@@ -9,7 +9,7 @@ const blankLine = /\n\r?\n/
  * header or a space in a header name, even in lenient mode. This is safe from request smuggling because the
  * connection ends with the response. Call before anything was read from the socket.
  */
-export function tidyHead(socket: Duplex): void {
+export function normalizeHead(socket: Duplex): void {
   const pass = socket.push.bind(socket)
   let head = ''
   /** The end of `head`: the newest chunk, and the possible start of a blank line before it. */

@@ -11,11 +11,11 @@ export function osServiceProbe({ name }: Extract<CheckAction, { kind: 'os_servic
   return (done) => {
     let late = false
     const program = runProgram({ args: services.query(name) }, outputBytesMax, ({ code, problem, error }) => {
-      const trouble = late ? `${services.name} did not respond in time` : problem
+      const reason = late ? `${services.name} did not respond in time` : problem
       const { status, text } =
-        trouble === undefined
+        reason === undefined
           ? services.stateIn(program.output().trim(), code)
-          : { status: 'critical' as const, text: trouble }
+          : { status: 'critical' as const, text: reason }
       const output = `OS service ${JSON.stringify(name)}: ${text}`
       done(error ? failedWith(error, output) : { status, output })
     })

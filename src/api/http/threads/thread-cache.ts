@@ -42,10 +42,10 @@ export class ThreadCache {
   readonly handler: ClassifiedHandler = (request) => {
     const key = keyOf(request)
     if (key === undefined) return this.#parts.relay.ask(request)
-    const kept = this.#valid(key)
-    if (!kept) return this.#ask(request, key)
+    const cached = this.#valid(key)
+    if (!cached) return this.#ask(request, key)
     const beganMs = performance.now()
-    if (kept.isStale) return this.#repeat(request, key, beganMs)
+    if (cached.isStale) return this.#repeat(request, key, beganMs)
     return this.#parts.relay
       .barrier()
       .then((hasPassed) => (hasPassed ? this.#repeat(request, key, beganMs) : this.#ask(request, key)))
@@ -55,22 +55,22 @@ export class ThreadCache {
   #repeat(request: ClassifiedRequest, key: string, beganMs: number): Promise<ApiReply> {
     // In this order, because the state may become younger by the very change that ends the lease.
     const lastContactMs = this.#parts.memory.lastContactMs()
-    const kept = this.#valid(key)
-    if (!kept || lastContactMs === undefined) return this.#ask(request, key)
-    kept.isUsed = true
-    const { slot, reply } = kept
+    const cached = this.#valid(key)
+    if (!cached || lastContactMs === undefined) return this.#ask(request, key)
+    cached.isUsed = true
+    const { slot, reply } = cached
     const lastContact = String(lastContactMs)
     if (reply.headers[lastContactHeader] !== lastContact)
-      kept.reply = { ...reply, headers: { ...reply.headers, [lastContactHeader]: lastContact } }
+      cached.reply = { ...reply, headers: { ...reply.headers, [lastContactHeader]: lastContact } }
     const tookMs = performance.now() - beganMs
     this.#parts.main.send({ type: 'repeated', slot, caller: callerOf(request), status: reply.status, tookMs })
-    return Promise.resolve(kept.reply)
+    return Promise.resolve(cached.reply)
   }
 
   #valid(key: string): CachedAnswer | undefined {
-    const kept = this.#byKey.get(key)
-    if (!kept || !this.#parts.memory.holds(kept.slot)) return undefined
-    return kept.expiresAtMs === undefined || Date.now() < kept.expiresAtMs ? kept : undefined
+    const cached = this.#byKey.get(key)
+    if (!cached || !this.#parts.memory.holds(cached.slot)) return undefined
+    return cached.expiresAtMs === undefined || Date.now() < cached.expiresAtMs ? cached : undefined
   }
 
   #ask(request: ClassifiedRequest, key: string): Promise<ApiReply> {
@@ -90,11 +90,11 @@ export class ThreadCache {
   }
 
   #drop(key: string): void {
-    const kept = this.#byKey.get(key)
-    if (!kept) return
+    const cached = this.#byKey.get(key)
+    if (!cached) return
     this.#byKey.delete(key)
-    this.#bytes -= kept.reply.body.length
-    this.#release(kept.slot)
+    this.#bytes -= cached.reply.body.length
+    this.#release(cached.slot)
   }
 
   /** The main thread learns of it before the next request with this slot, because messages keep their order. */
@@ -104,9 +104,9 @@ export class ThreadCache {
   }
 
   readonly #sweep = (): void => {
-    for (const [key, kept] of this.#byKey) {
-      if (!kept.isUsed || !this.#valid(key)) this.#drop(key)
-      kept.isUsed = false
+    for (const [key, cached] of this.#byKey) {
+      if (!cached.isUsed || !this.#valid(key)) this.#drop(key)
+      cached.isUsed = false
     }
     this.#sweeper = this.#byKey.size > 0 ? this.#sweeper?.refresh() : undefined
   }

@@ -33,7 +33,7 @@ export const explain = recordCommand({
       help: 'Token to check (default: the one that this command uses)',
     },
   },
-  trouble: 'Error explaining access',
+  errorPrefix: 'Error explaining access',
   async find({ flags, api }) {
     const { resource, access = 'read' } = flags
     if (!resource) throw new CliError("Missing required '-resource' flag, e.g. -resource=key:shop/a")
@@ -65,7 +65,7 @@ export const denials = recordCommand({
   usage: '[flags]',
   examples: [['For programs', '-format=json']],
   flags: {},
-  trouble: 'Error listing denials',
+  errorPrefix: 'Error listing denials',
   find: ({ api }) => api.get<readonly Denial[]>('/v1/internal/acl/denials'),
   text(found) {
     if (found.length === 0) return 'Nothing would have been denied since the servers started.'
@@ -85,15 +85,15 @@ export const suggest = agentCommand({
     ['For requests without a token', '-accessor-id=anonymous'],
   ],
   flags: { 'accessor-id': { kind: 'text', value: 'ID', help: 'The token' }, ...clusterFlags },
-  trouble: 'Error suggesting a policy',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error suggesting a policy',
+  async run({ flags, args, api, cli }) {
     expectNoArguments({ args })
     const id = await accessorId(api, flags)
     const { Rules } = await api.get<{ readonly Rules: string }>(`/v1/internal/acl/suggest/${id}`)
     if (Rules === '')
-      world.complain(
+      cli.printError(
         'The token was not used since the servers started in trial mode: there is nothing to suggest.',
       )
-    else world.print(Rules)
+    else cli.print(Rules)
   },
 })

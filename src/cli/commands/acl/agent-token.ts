@@ -14,17 +14,17 @@ export const setAgentToken = agentCommand({
     ['Set the token for requests without one, from a file', 'default @token.txt'],
   ],
   flags: { datacenter: clusterFlags.datacenter },
-  trouble: 'Failed to set ACL token',
-  async run({ args, api, world }) {
+  errorPrefix: 'Failed to set ACL token',
+  async run({ args, api, cli }) {
     const [type, token, ...more] = args
     if (type === undefined) throw new CliError('Error! Missing TYPE and TOKEN arguments')
     if (!types.includes(type)) throw new CliError(`Unknown token type: ${type}; choose ${types.join(', ')}`)
     if (token === undefined) throw new CliError('Error! Missing TOKEN argument')
     if (more.length > 0) throw new CliError(`Error! Too many arguments: expected 2 got ${args.length}`)
-    const secret = (await readText(token, world)).trim()
+    const secret = (await readText(token, cli)).trim()
     await api.send('PUT', `/v1/agent/token/${type === 'recovery' ? 'agent_recovery' : type}`, {
       body: JSON.stringify({ Token: secret }),
     })
-    world.print(`ACL token "${type}" set successfully\n`)
+    cli.print(`ACL token "${type}" set successfully\n`)
   },
 })

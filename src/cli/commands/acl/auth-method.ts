@@ -77,11 +77,11 @@ export const authMethodCreate = recordCommand({
     name: { kind: 'text', value: 'NAME', help: 'Name of the new auth method' },
     ...content,
   },
-  trouble: 'Failed to create new auth method',
-  async find({ flags, api, world }) {
+  errorPrefix: 'Failed to create new auth method',
+  async find({ flags, api, cli }) {
     if (!flags.type) throw new CliError("Missing required '-type' flag")
     if (!flags.name) throw new CliError("Missing required '-name' flag")
-    const body = { Name: flags.name, Type: flags.type, ...(await contentOf(flags, {}, world)) }
+    const body = { Name: flags.name, Type: flags.type, ...(await contentOf(flags, {}, cli)) }
     return api.put<AuthMethod>(path, body)
   },
   text: authMethodText,
@@ -96,12 +96,12 @@ export const authMethodUpdate = recordCommand({
     ...content,
     'no-merge': { kind: 'boolean', help: 'Clear omitted fields' },
   },
-  trouble: 'Error updating auth method',
-  async find({ flags, api, world }) {
+  errorPrefix: 'Error updating auth method',
+  async find({ flags, api, cli }) {
     const place = await pathOf(authMethod, api, flags)
     const before = await api.get<AuthMethod>(place)
     const kept = flags['no-merge'] ? {} : before
-    const body = { Name: before.Name, Type: before.Type, ...(await contentOf(flags, kept, world)) }
+    const body = { Name: before.Name, Type: before.Type, ...(await contentOf(flags, kept, cli)) }
     return api.put<AuthMethod>(place, body)
   },
   text: authMethodText,
@@ -110,7 +110,7 @@ export const authMethodUpdate = recordCommand({
 async function contentOf(
   flags: ContentValues,
   kept: Partial<AuthMethod>,
-  world: CliEnvironment,
+  cli: CliEnvironment,
 ): Promise<object> {
   const ttlMs = flags['max-token-ttl']
   return {
@@ -118,19 +118,19 @@ async function contentOf(
     Description: flags.description ?? kept.Description,
     MaxTokenTTL: ttlMs === undefined ? kept.MaxTokenTTL : formatDurationMs(ttlMs),
     TokenLocality: flags['token-locality'] ?? kept.TokenLocality,
-    Config: await configOf(flags, kept.Config, world),
+    Config: await configOf(flags, kept.Config, cli),
   }
 }
 
 async function configOf(
   flags: ContentValues,
   kept: AuthMethod['Config'],
-  world: CliEnvironment,
+  cli: CliEnvironment,
 ): Promise<AuthMethod['Config']> {
   const { config, 'kubernetes-ca-cert': certificate } = flags
   const kubernetes = {
     ...(flags['kubernetes-host'] && { Host: flags['kubernetes-host'] }),
-    ...(certificate && { CACert: await readText(certificate, world) }),
+    ...(certificate && { CACert: await readText(certificate, cli) }),
     ...(flags['kubernetes-service-account-jwt'] && {
       ServiceAccountJWT: flags['kubernetes-service-account-jwt'],
     }),
@@ -141,7 +141,7 @@ async function configOf(
     throw new CliError(
       '-config is the complete configuration; include the values of the -kubernetes-… flags in it',
     )
-  const text = await readText(config, world)
+  const text = await readText(config, cli)
   try {
     return parseMerging(text) as AuthMethod['Config']
   } catch (error) {

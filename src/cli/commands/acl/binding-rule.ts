@@ -47,7 +47,7 @@ export const bindingRuleCreate = recordCommand({
     method: { kind: 'text', value: 'NAME', help: 'Auth method that the rule applies to' },
     ...content,
   },
-  trouble: 'Failed to create new binding rule',
+  errorPrefix: 'Failed to create new binding rule',
   async find({ flags, api }) {
     const { method, 'bind-name': name, 'bind-type': type = 'service' } = flags
     if (!method) throw new CliError("Missing required '-method' flag")
@@ -74,7 +74,7 @@ export const bindingRuleUpdate = recordCommand({
     ...content,
     'no-merge': { kind: 'boolean', help: 'Clear omitted fields' },
   },
-  trouble: 'Error updating binding rule',
+  errorPrefix: 'Error updating binding rule',
   async find({ flags, api }) {
     const before = await api.get<BindingRule>(await pathOf(bindingRule, api, flags))
     const kept: Partial<BindingRule> = flags['no-merge'] ? {} : before
@@ -112,7 +112,7 @@ export const bindingRuleList = recordCommand({
   usage: '[flags]',
   examples: [['Those of one auth method', '-method=k8s']],
   flags: { method: { kind: 'text', value: 'NAME', help: 'Only rules of this auth method' } },
-  trouble: 'Failed to retrieve the binding rule list',
+  errorPrefix: 'Failed to retrieve the binding rule list',
   find: ({ flags, api }) =>
     api.get<readonly BindingRule[]>(bindingRule.listPath, { authmethod: flags.method }),
   text: bindingRulesText,

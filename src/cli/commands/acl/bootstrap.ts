@@ -14,11 +14,11 @@ export const bootstrap = recordCommand({
     ['With your own secret, from standard input', '-'],
   ],
   flags: {},
-  trouble: 'Failed ACL bootstrapping',
+  errorPrefix: 'Failed ACL bootstrapping',
   hasArguments: true,
-  async find({ args, api, world }) {
+  async find({ args, api, cli }) {
     if (args.length > 1) throw new CliError('This command takes up to one argument')
-    const secret = args[0] === undefined ? '' : await readSecret(args[0], world)
+    const secret = args[0] === undefined ? '' : await readSecret(args[0], cli)
     const call = secret === '' ? {} : { body: JSON.stringify({ BootstrapSecret: secret }) }
     const { body } = await api.send('PUT', '/v1/acl/bootstrap', call)
     const { ID: _, ...token } = api.read<Token & { readonly ID: string }>(body)
@@ -27,9 +27,9 @@ export const bootstrap = recordCommand({
   text: tokenText,
 })
 
-async function readSecret(file: string, world: CliEnvironment): Promise<string> {
+async function readSecret(file: string, cli: CliEnvironment): Promise<string> {
   try {
-    const bytes = file === '-' ? await world.readInput() : readFileSync(file)
+    const bytes = file === '-' ? await cli.readInput() : readFileSync(file)
     return decodeText(bytes).trim()
   } catch (error) {
     throw new CliError(`Error reading provided token: ${(error as Error).message}`)

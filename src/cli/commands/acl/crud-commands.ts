@@ -58,7 +58,7 @@ export function readCommand<One>(kind: RecordKind<One>): Command {
     usage: usageOf(kind),
     examples: [example(kind)],
     flags: whichFlags(kind),
-    trouble: `Error reading ${kind.noun}`,
+    errorPrefix: `Error reading ${kind.noun}`,
     find: async ({ flags, api }) => api.get<One>(await pathOf(kind, api, flags as RecordRef)),
     text: kind.text,
   })
@@ -70,7 +70,7 @@ export function listCommand<One>({ plural, listPath, listText }: RecordKind<One>
     usage: '[flags]',
     examples: [['For programs', '-format=json']],
     flags: {},
-    trouble: `Failed to retrieve the list of ${plural}`,
+    errorPrefix: `Failed to retrieve the list of ${plural}`,
     find: ({ api }) => api.get<readonly One[]>(listPath),
     text: listText,
   })
@@ -83,8 +83,8 @@ export function deleteCommand(kind: RecordKind<never>): Command {
     usage: usageOf(kind),
     examples: [example(kind)],
     flags: { ...whichFlags(kind), ...clusterFlags },
-    trouble: `Error deleting ${noun}`,
-    async run({ flags, args, api, world }) {
+    errorPrefix: `Error deleting ${noun}`,
+    async run({ flags, args, api, cli }) {
       expectNoArguments({ args })
       const found = await pathOf(kind, api, flags as RecordRef)
       // Those with an id can be read by their name, but not deleted.
@@ -92,7 +92,7 @@ export function deleteCommand(kind: RecordKind<never>): Command {
       const place = isName ? `${path}/${(await api.get<{ readonly ID: string }>(found)).ID}` : found
       await api.send('DELETE', place)
       const id = decodeURIComponent(place.slice(path.length + 1))
-      world.print(`${noun.charAt(0).toUpperCase()}${noun.slice(1)} "${id}" deleted successfully\n`)
+      cli.print(`${noun.charAt(0).toUpperCase()}${noun.slice(1)} "${id}" deleted successfully\n`)
     },
   })
 }

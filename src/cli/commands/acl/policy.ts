@@ -42,14 +42,14 @@ export const policyCreate = recordCommand({
     ['With the rules on the command line', `-name=metrics -rules='agent_prefix "" { policy = "read" }'`],
   ],
   flags: { name: { kind: 'text', value: 'NAME', help: 'Name of the new policy' }, ...content },
-  trouble: 'Failed to create new policy',
-  async find({ flags, api, world }) {
+  errorPrefix: 'Failed to create new policy',
+  async find({ flags, api, cli }) {
     if (!flags.name) throw new CliError("Missing required '-name' flag")
     const body = {
       Name: flags.name,
       Description: flags.description ?? '',
       Datacenters: flags['valid-datacenter'],
-      Rules: await readText(flags.rules, world),
+      Rules: await readText(flags.rules, cli),
     }
     return api.put<Policy>(path, body)
   },
@@ -69,8 +69,8 @@ export const policyUpdate = recordCommand({
     ...content,
     'no-merge': { kind: 'boolean', help: 'Clear omitted fields' },
   },
-  trouble: 'Error updating policy',
-  async find({ flags, api, world }) {
+  errorPrefix: 'Error updating policy',
+  async find({ flags, api, cli }) {
     const before = await api.get<Policy>(await pathOf(policy, api, flags))
     const { Name, Description, Datacenters, Rules }: Partial<Policy> = flags['no-merge'] ? {} : before
     const body = {
@@ -78,7 +78,7 @@ export const policyUpdate = recordCommand({
       Name: flags.name ?? Name,
       Description: flags.description ?? Description,
       Datacenters: flags['valid-datacenter'] ?? Datacenters,
-      Rules: flags.rules === undefined ? Rules : await readText(flags.rules, world),
+      Rules: flags.rules === undefined ? Rules : await readText(flags.rules, cli),
     }
     return api.put<Policy>(`${path}/${before.ID}`, body)
   },

@@ -33,7 +33,7 @@ export function recordCommand<F extends FlagTable, Found>(definition: RecordComm
       if (!hasArguments) expectNoArguments(call)
       const found = await find(call as unknown as Call<F>)
       const output = format === 'json' ? exactText(found, 4) : text(found, meta)
-      if (output !== '') call.world.print(`${output}\n`)
+      if (output !== '') call.cli.print(`${output}\n`)
     },
   })
 }

@@ -22,7 +22,7 @@ export const replication = recordCommand({
   usage: '[flags]',
   examples: [['Of another datacenter', '-datacenter=west']],
   flags: {},
-  trouble: 'Error reading the replication status',
+  errorPrefix: 'Error reading the replication status',
   find: ({ api }) => api.get<Status>('/v1/acl/replication'),
   text(status) {
     if (!status.Enabled)

@@ -40,7 +40,7 @@ export const roleCreate = recordCommand({
     ...grantFlags,
     ...templateFlags,
   },
-  trouble: 'Failed to create new role',
+  errorPrefix: 'Failed to create new role',
   async find({ flags, api }) {
     if (!flags.name) throw new CliError("Missing required '-name' flag")
     const templates = templatedPolicies({
@@ -76,7 +76,7 @@ export const roleUpdate = recordCommand({
     ...templateChangeFlags,
     'no-merge': { kind: 'boolean', help: 'Clear omitted fields' },
   },
-  trouble: 'Error updating role',
+  errorPrefix: 'Error updating role',
   async find({ flags, api }) {
     if (!flags.id) throw new CliError('Cannot update a role without specifying the -id parameter')
     const id = await wholeId(api, 'role', flags.id)

@@ -12,7 +12,7 @@ export const templatedPolicyList = recordCommand({
   usage: '[flags]',
   examples: [['With their rules, for programs', '-format=json']],
   flags: {},
-  trouble: 'Failed to retrieve the templated policies list',
+  errorPrefix: 'Failed to retrieve the templated policies list',
   find: ({ api }) => api.get<Readonly<Record<string, Template>>>('/v1/acl/templated-policies'),
   text: (found) =>
     Object.values(found)
@@ -33,7 +33,7 @@ export const templatedPolicyRead = recordCommand({
   usage: '-name=NAME',
   examples: [['With its rules', '-name=builtin/service -meta']],
   flags: { name: { kind: 'text', value: 'NAME', help: 'Name of the templated policy' } },
-  trouble: 'Error reading templated policy',
+  errorPrefix: 'Error reading templated policy',
   async find({ flags, api }) {
     if (!flags.name) throw new CliError('Must specify the -name parameter')
     return api.get<Template>(`/v1/acl/templated-policy/name/${flags.name}`)
@@ -64,7 +64,7 @@ export const templatedPolicyPreview = recordCommand({
     var: { kind: 'list', value: 'NAME:VALUE', help: 'Variable of the templated policy' },
     file: { kind: 'text', value: 'FILE', help: 'File with the name and the variables, in HCL or JSON' },
   },
-  trouble: 'Failed to generate the templated policy preview',
+  errorPrefix: 'Failed to generate the templated policy preview',
   async find({ flags, api }) {
     const found = templatedPolicies({ ...flags, variables: flags.var })
     if (!found) throw new CliError('Cannot preview a templated policy without specifying -name or -file')

@@ -54,7 +54,7 @@ export const tokenCreate = recordCommand({
     accessor: { kind: 'text', value: 'UUID', help: 'Accessor ID (default: random)' },
     secret: { kind: 'text', value: 'UUID', help: 'Secret ID (default: random)' },
   },
-  trouble: 'Failed to create new token',
+  errorPrefix: 'Failed to create new token',
   async find({ flags, api }) {
     const templates = templatedPolicies({
       name: flags['templated-policy'],
@@ -124,7 +124,7 @@ export const tokenUpdate = recordCommand({
     ...templateChangeFlags,
     ...mergeFlags,
   },
-  trouble: 'Failed to update token',
+  errorPrefix: 'Failed to update token',
   async find({ flags, api }) {
     const id = await accessorId(api, flags)
     const before = await api.get<Token>(`${path}/${id}`)
@@ -163,7 +163,7 @@ export const tokenClone = recordCommand({
   usage: '-accessor-id=ID [flags]',
   examples: [['For another host', '-accessor-id=4be56c77 -description="web on host 8"']],
   flags: { ...which, description },
-  trouble: 'Error cloning token',
+  errorPrefix: 'Error cloning token',
   find: async ({ flags, api }) =>
     api.put<Token>(`${path}/${await accessorId(api, flags)}/clone`, { Description: flags.description }),
   text: tokenText,
@@ -181,7 +181,7 @@ export const tokenRead = recordCommand({
     self: { kind: 'boolean', help: 'Print the token that this command uses' },
     expanded: { kind: 'boolean', help: 'Also print the rules of its policies and roles' },
   },
-  trouble: 'Error reading token',
+  errorPrefix: 'Error reading token',
   async find({ flags, api }): Promise<Token | ExpandedToken> {
     if (flags.self && flags.expanded) {
       throw new CliError(
@@ -200,7 +200,7 @@ export const tokenList = recordCommand({
   usage: '[flags]',
   examples: [['For programs', '-format=json']],
   flags: {},
-  trouble: 'Failed to retrieve the token list',
+  errorPrefix: 'Failed to retrieve the token list',
   find: ({ api }) => api.get<readonly Token[]>('/v1/acl/tokens'),
   text: tokensText,
 })
@@ -210,12 +210,12 @@ export const tokenDelete = agentCommand({
   usage: '-accessor-id=ID',
   examples: [['By the beginning of its id', '-accessor-id=b6b85']],
   flags: { ...which, ...clusterFlags },
-  trouble: 'Error deleting token',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error deleting token',
+  async run({ flags, args, api, cli }) {
     expectNoArguments({ args })
     const id = await accessorId(api, flags)
     await api.send('DELETE', `${path}/${id}`)
-    world.print(`Token "${id}" deleted successfully\n`)
+    cli.print(`Token "${id}" deleted successfully\n`)
   },
 })
 

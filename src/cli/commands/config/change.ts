@@ -30,10 +30,10 @@ export const write = agentCommand({
     ['Write all entries in a folder, whatever their order', 'mesh/'],
   ],
   flags: commonFlags,
-  trouble: 'Error writing config entry',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error writing config entry',
+  async run({ flags, args, api, cli }) {
     if (args.length === 0) throw new CliError("Must provide a file, a folder, or '-' for standard input")
-    const entries = await readEntryFiles(args, world)
+    const entries = await readEntryFiles(args, cli)
     const cas = casOf(flags, entries)
     const [only, second] = entries as readonly [EntryFile, ...EntryFile[]]
     const response = second
@@ -44,8 +44,8 @@ export const write = agentCommand({
       : await api.send('PUT', '/v1/config', { query: { cas }, body: exactText(only.json) })
     if (api.read(response.body) !== true)
       throw new CliError(`Config entry not updated: ${labelOf(only)}; ${casRemedy(cas)}`)
-    for (const entry of entries) world.print(`Config entry written: ${labelOf(entry)}\n`)
-    printWarnings(world, response)
+    for (const entry of entries) cli.print(`Config entry written: ${labelOf(entry)}\n`)
+    printWarnings(cli, response)
   },
 })
 
@@ -66,8 +66,8 @@ export const remove = agentCommand({
     },
     ...commonFlags,
   },
-  trouble: 'Error deleting config entry',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error deleting config entry',
+  async run({ flags, args, api, cli }) {
     const { kind, name: names = [], filename = [] } = flags
     const places = [...filename, ...args]
     if (places.length > 0 && (kind || names.length > 0))
@@ -77,7 +77,7 @@ export const remove = agentCommand({
       throw new CliError('Must specify the -name parameter')
     const entries: readonly EntryName[] = kind
       ? names.map((name) => ({ kind, name }))
-      : await readEntryFiles(places, world)
+      : await readEntryFiles(places, cli)
     const cas = casOf(flags, entries)
     if (cas === 0) throw new CliError('Must specify a -modify-index greater than 0 with -cas')
     const [only, second] = entries as readonly [EntryName, ...EntryName[]]
@@ -89,8 +89,8 @@ export const remove = agentCommand({
       : await api.send('DELETE', entryPath(only), { query: { cas } })
     if (api.read(response.body) === false)
       throw new CliError(`Config entry not deleted: ${labelOf(only)}; ${casRemedy(cas)}`)
-    for (const entry of entries) world.print(`Config entry deleted: ${labelOf(entry)}\n`)
-    printWarnings(world, response)
+    for (const entry of entries) cli.print(`Config entry deleted: ${labelOf(entry)}\n`)
+    printWarnings(cli, response)
   },
 })
 

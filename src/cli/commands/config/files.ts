@@ -28,11 +28,11 @@ export function entryPath({ kind, name }: EntryName): string {
 /** `-` is standard input. A folder stands for the `.hcl` and `.json` files in it. */
 export async function readEntryFiles(
   places: readonly string[],
-  world: CliEnvironment,
+  cli: CliEnvironment,
 ): Promise<readonly EntryFile[]> {
   const entries: EntryFile[] = []
   for (const file of places.flatMap(filesAt)) {
-    const bytes = file === '-' ? await world.readInput() : loading(() => readFileSync(file))
+    const bytes = file === '-' ? await cli.readInput() : loading(() => readFileSync(file))
     entries.push(entryIn(bytes, file === '-' ? 'standard input' : file))
   }
   return entries

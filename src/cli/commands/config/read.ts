@@ -20,11 +20,11 @@ export const read = agentCommand({
     name: { kind: 'text', value: 'NAME', help: 'The name of the entry; required' },
     ...clusterFlags,
   },
-  trouble: 'Error reading config entry',
-  async run({ flags: { kind, name }, api, world }) {
+  errorPrefix: 'Error reading config entry',
+  async run({ flags: { kind, name }, api, cli }) {
     if (!kind) throw new CliError('Must specify the -kind parameter')
     if (!name) throw new CliError('Must specify the -name parameter')
-    world.print(`${exactText(await api.get(entryPath({ kind, name })), 4)}\n`)
+    cli.print(`${exactText(await api.get(entryPath({ kind, name })), 4)}\n`)
   },
 })
 
@@ -40,13 +40,13 @@ export const list = agentCommand({
     filter: { kind: 'text', value: 'EXPRESSION', help: 'Only the entries that match' },
     ...clusterFlags,
   },
-  trouble: 'Error listing config entries',
-  async run({ flags: { kind, filter }, api, world }) {
+  errorPrefix: 'Error listing config entries',
+  async run({ flags: { kind, filter }, api, cli }) {
     if (!kind) throw new CliError('Must specify the -kind parameter')
     const entries = await api.get<readonly { readonly Name?: string }[]>(
       `/v1/config/${encodeURIComponent(kind)}`,
       { filter },
     )
-    world.print(entries.map(({ Name = kind }) => `${printable(Name)}\n`).join(''))
+    cli.print(entries.map(({ Name = kind }) => `${printable(Name)}\n`).join(''))
   },
 })

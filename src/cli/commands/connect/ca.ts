@@ -15,9 +15,9 @@ export const getConfig = agentCommand({
   usage: '[flags]',
   examples: [['Save it, to change it', '> ca.json']],
   flags: clusterFlags,
-  trouble: 'Error querying CA configuration',
-  async run({ api, world }) {
-    world.print(`${JSON.stringify(await api.get(path), undefined, '\t')}\n`)
+  errorPrefix: 'Error querying CA configuration',
+  async run({ api, cli }) {
+    cli.print(`${JSON.stringify(await api.get(path), undefined, '\t')}\n`)
   },
 })
 
@@ -34,8 +34,8 @@ export const setConfig = agentCommand({
     },
     datacenter: clusterFlags.datacenter,
   },
-  trouble: 'Error setting CA configuration',
-  async run({ flags, api, world }) {
+  errorPrefix: 'Error setting CA configuration',
+  async run({ flags, api, cli }) {
     if (!flags['config-file']) throw new CliError('The -config-file flag is required')
     // A file of get-config may contain it from an earlier rotation, so only the flag counts.
     const fields = Object.entries(readConfiguration(flags['config-file'])).filter(
@@ -45,8 +45,8 @@ export const setConfig = agentCommand({
     const response = await api.send('PUT', path, {
       body: exactText({ ...Object.fromEntries(fields), ForceWithoutCrossSigning }),
     })
-    printWarnings(world, response)
-    world.print('Configuration updated!\n')
+    printWarnings(cli, response)
+    cli.print('Configuration updated!\n')
   },
 })
 

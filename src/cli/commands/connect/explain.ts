@@ -45,8 +45,8 @@ const command = agentCommand({
     ['Ask about one HTTP request', '-method=PUT -path=/cart web shop'],
   ],
   flags: ownFlags,
-  trouble: 'Error explaining the connection',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error explaining the connection',
+  async run({ flags, args, api, cli }) {
     const [source, destination] = args
     if (args.length !== 2 || !source || !destination)
       throw new CliError("Error: give the flags and then two services, such as 'connect explain web db'")
@@ -55,9 +55,9 @@ const command = agentCommand({
     const question = checked(asked)
     if (format !== 'pretty' && format !== 'json')
       throw new CliError(`-format=${format}: expected pretty or json`)
-    const hasToken = Boolean(tokenOf(flags as FlagValues<typeof reachFlags>, world.environment))
+    const hasToken = Boolean(tokenOf(flags as FlagValues<typeof reachFlags>, cli.environment))
     const explanation = (await askAgent(api, asked)) ?? (await explainHere(api, question, hasToken))
-    world.print(format === 'json' ? `${JSON.stringify(explanation, undefined, 2)}\n` : asText(explanation))
+    cli.print(format === 'json' ? `${JSON.stringify(explanation, undefined, 2)}\n` : asText(explanation))
     return exitCodes[explanation.Verdict]
   },
 })
@@ -65,8 +65,8 @@ const command = agentCommand({
 /** The exit code 1 means "no", so no error may have it. */
 export const explain: Command = {
   ...command,
-  run: (argv, world) =>
-    command.run(argv, world).catch((error: unknown) => {
+  run: (argv, cli) =>
+    command.run(argv, cli).catch((error: unknown) => {
       throw error instanceof CliError
         ? new CliError(error.message, exitCodes.unknown, error.errorCode)
         : error

@@ -37,8 +37,8 @@ export const expose = agentCommand({
     },
     datacenter: clusterFlags.datacenter,
   },
-  trouble: 'Error exposing the service',
-  async run({ flags, api, world }) {
+  errorPrefix: 'Error exposing the service',
+  async run({ flags, api, cli }) {
     const { port, host } = flags
     if (!flags.service) throw new CliError('A service name must be given via the -service flag.')
     if (!flags['ingress-gateway'])
@@ -64,19 +64,19 @@ export const expose = agentCommand({
     const services = listener.Services ?? []
     const before = services.find(({ Name }) => Name === service)
     if (before)
-      world.print(`Updating service definition for ${quoted(service)} on listener with port ${port}\n`)
+      cli.print(`Updating service definition for ${quoted(service)} on listener with port ${port}\n`)
     const Services = replaced(services, before, { ...before, Name: service, Hosts: host ?? null })
     const Listeners = replaced(listeners, listener, { ...listener, Services })
     const body = JSON.stringify({ ...entry, Kind: 'ingress-gateway', Name: gateway, Listeners })
     const written = await api.send('PUT', '/v1/config', { query: { cas: entry.ModifyIndex ?? 0 }, body })
     if (!api.read<boolean>(written.body))
       throw new CliError('Ingress config entry was changed while attempting to update, please try again.')
-    world.print(`Successfully updated config entry for ingress service ${quoted(gateway)}\n`)
+    cli.print(`Successfully updated config entry for ingress service ${quoted(gateway)}\n`)
 
     const outcome = (await allow(api, gateway, service))
       ? 'Successfully set up intention'
       : 'Intention already exists'
-    world.print(`${outcome} for ${quoted(gateway)} -> ${quoted(service)}\n`)
+    cli.print(`${outcome} for ${quoted(gateway)} -> ${quoted(service)}\n`)
   },
 })
 

@@ -49,14 +49,14 @@ export const grpcBootstrap = agentCommand({
     ['For the service web, with mutual TLS', '-service=web -cert-dir=certs > xds.json'],
   ],
   flags: bootstrapFlags,
-  trouble: 'Error querying Consul agent',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error querying Consul agent',
+  async run({ flags, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     const identity =
       flags.service === undefined && flags['cert-dir'] === undefined ? undefined : identityOf(flags)
-    const token = tokenOf(flags as BootstrapFlags, world.environment) || undefined
-    const json = grpcBootstrapJson({ ...(await agentPort(flags, api, world)), token, identity })
-    world.print(`${JSON.stringify(json, undefined, 2)}\n`)
+    const token = tokenOf(flags as BootstrapFlags, cli.environment) || undefined
+    const json = grpcBootstrapJson({ ...(await agentPort(flags, api, cli)), token, identity })
+    cli.print(`${JSON.stringify(json, undefined, 2)}\n`)
   },
 })
 
@@ -66,23 +66,23 @@ export const grpcCertificates = agentCommand({
   usage: '-service=NAME -cert-dir=FOLDER [flags]',
   examples: [['Keep the files of web fresh', '-service=web -cert-dir=certs']],
   flags: { ...identityFlags, once: { kind: 'boolean', help: 'Write the files once, and end' } },
-  trouble: 'Error querying Consul agent',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error querying Consul agent',
+  async run({ flags, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     const { service, folder } = identityOf(flags)
     // A script that waits for the files gets an error at once, and not retries.
     if (flags.once) await api.get(`/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`)
-    const write = (line: string): void => world.print(line)
+    const write = (line: string): void => cli.print(line)
     const log = openLog({
       levels: { level: 'info', areaLevels: {} },
       json: false,
-      isColored: world.color,
+      isColored: cli.color,
       write,
       copies: [],
     })
     const watch = createMeshWatch({ handler: api.handler, log })
     const cancellation = new Cancellation()
-    void world.nextStop().then(() => cancellation.cancel())
+    void cli.nextStop().then(() => cancellation.cancel())
     let hasFiles = false
     let reported = ''
     while (!cancellation.cancelled) {
@@ -119,15 +119,15 @@ function identityOf(flags: FlagValues<typeof identityFlags>): { service: string;
 async function agentPort(
   flags: BootstrapFlags,
   api: AgentApi,
-  world: CliEnvironment,
+  cli: CliEnvironment,
 ): Promise<Pick<GrpcBootstrap, 'target' | 'tls'>> {
-  const { environment } = world
+  const { environment } = cli
   const own = flags['grpc-ca-file'] || environment['CONSUL_GRPC_CACERT']
   const caFile = own || flags['ca-file'] || environment['CONSUL_CACERT']
   const url =
     flags['grpc-addr'] ||
     environment['CONSUL_GRPC_ADDR'] ||
-    (await askAgent(api, world, Boolean(caFile), 'gRPC'))
+    (await askAgent(api, cli, Boolean(caFile), 'gRPC'))
   const [, scheme = 'http', rest = url] = /^(https?|unix):\/\/(.*)$/i.exec(url) ?? []
   if (scheme.toLowerCase() === 'unix') return { target: `unix://${resolve(rest)}`, tls: undefined }
   const target = rest.replace(/^:(?=\d+$)/, '127.0.0.1:')

@@ -29,14 +29,14 @@ export const proxy = agentCommand({
     ],
   ],
   flags: proxyFlags,
-  trouble: 'Error querying Consul agent',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error querying Consul agent',
+  async run({ flags, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
-    const { CONNECT_PROXY_ID, CONNECT_SIDECAR_FOR } = world.environment
+    const { CONNECT_PROXY_ID, CONNECT_SIDECAR_FOR } = cli.environment
     const instance = flags['sidecar-for'] || CONNECT_SIDECAR_FOR
     const id = flags['proxy-id'] || CONNECT_PROXY_ID
     checkFlags(flags, Boolean(id || instance))
-    const log = logOf(flags, world)
+    const log = logOf(flags, cli)
     const source =
       id || (instance ? await untilResolved(() => sidecarFor(api, instance), log) : registrationOf(flags))
     if (flags['pprof-addr']) log.warn('-pprof-addr has no effect; use -metrics-addr')
@@ -54,11 +54,11 @@ export const proxy = agentCommand({
         ? running.started.then(() => keepRegistered(source, { api, log, cancellation: serving }))
         : undefined
     try {
-      await Promise.race([states, world.nextStop()])
+      await Promise.race([states, cli.nextStop()])
       serving.cancel()
       log.info('draining open connections')
       const timeout = pause(systemTimers, flags['drain-timeout'] ?? 10_000, following)
-      await Promise.race([running.drain(), timeout, world.nextStop()])
+      await Promise.race([running.drain(), timeout, cli.nextStop()])
     } catch (error) {
       throw error instanceof WatchEnded ? new CliError(`Error running the proxy: ${error.message}`) : error
     } finally {
@@ -87,12 +87,12 @@ async function untilResolved(find: () => Promise<string>, log: Logger): Promise<
 
 function logOf(
   { 'log-level': given = 'info', 'log-json': json = false }: ProxyFlags,
-  world: CliEnvironment,
+  cli: CliEnvironment,
 ): Logger {
   const levels = ['trace', 'debug', 'info', 'warn', 'error'] as const
   const level = levels.find((known) => known === given.toLowerCase().replace(/^err$/, 'error'))
   if (!level) throw new CliError(`-log-level=${given}: expected ${levels.join(', ')}`)
-  const write = (line: string): void => world.print(line)
-  const settings = { levels: { level, areaLevels: {} }, json, isColored: world.color, write, copies: [] }
+  const write = (line: string): void => cli.print(line)
+  const settings = { levels: { level, areaLevels: {} }, json, isColored: cli.color, write, copies: [] }
   return openLog(settings).child({ area: 'proxy' })
 }

@@ -11,12 +11,12 @@ const checkConnection = agentCommand({
   usage: '[flags] SOURCE DESTINATION',
   examples: [['Check whether web may connect to db', 'intention check web db']],
   flags: clusterFlags,
-  trouble: 'Error checking the connection',
-  async run({ args, api, world }) {
+  errorPrefix: 'Error checking the connection',
+  async run({ args, api, cli }) {
     const [source, destination] = args
     if (args.length !== 2) throw new CliError('Error: command requires exactly two arguments: src and dst')
     const { Allowed } = await api.get<{ readonly Allowed: boolean }>(`${root}/check`, { source, destination })
-    world.print(Allowed ? 'Allowed\n' : 'Denied\n')
+    cli.print(Allowed ? 'Allowed\n' : 'Denied\n')
     return Allowed ? 0 : 1
   },
 })
@@ -24,8 +24,8 @@ const checkConnection = agentCommand({
 /** The exit code 1 means "denied", so no error may have it. */
 export const check: Command = {
   ...checkConnection,
-  run: (argv, world) =>
-    checkConnection.run(argv, world).catch((error: unknown) => {
+  run: (argv, cli) =>
+    checkConnection.run(argv, cli).catch((error: unknown) => {
       throw error instanceof CliError ? new CliError(error.message, 2, error.errorCode) : error
     }),
 }
@@ -35,8 +35,8 @@ export const get = agentCommand({
   usage: '[flags] SOURCE DESTINATION | ID',
   examples: [['Print the intention from web to db', 'intention get web db']],
   flags: clusterFlags,
-  trouble: 'Error reading the intention',
-  async run({ args, api, world }) {
+  errorPrefix: 'Error reading the intention',
+  async run({ args, api, cli }) {
     const { path, query } = placeOf(args)
     const { status, body } = await api.send('GET', path, { query, accept: 404 })
     if (status === 404) {
@@ -52,7 +52,7 @@ export const get = agentCommand({
       'ID:': found.ID,
       'Description:': found.Description,
     })
-    world.print(
+    cli.print(
       columns([
         ['Source:', found.SourceName],
         ['Destination:', found.DestinationName],
@@ -61,7 +61,7 @@ export const get = agentCommand({
         ['Created At:', timeText(found.CreatedAt)],
       ]),
     )
-    if (found.Permissions) world.print(`Permissions:\n${JSON.stringify(found.Permissions, undefined, 2)}\n`)
+    if (found.Permissions) cli.print(`Permissions:\n${JSON.stringify(found.Permissions, undefined, 2)}\n`)
   },
 })
 
@@ -70,8 +70,8 @@ export const list = agentCommand({
   usage: '[flags]',
   examples: [['List all intentions', 'intention list']],
   flags: clusterFlags,
-  trouble: 'Failed to retrieve the intentions list',
-  async run({ api, world }) {
+  errorPrefix: 'Failed to retrieve the intentions list',
+  async run({ api, cli }) {
     const all = await api.get<readonly IntentionJson[]>(root)
     if (all.length === 0) throw new CliError('There are no intentions.', 2)
     const rows = all.map(({ ID = '', SourceName, Action = '', DestinationName, Precedence = 0 }) => [
@@ -81,7 +81,7 @@ export const list = agentCommand({
       DestinationName,
       Precedence,
     ])
-    world.print(columns([['ID', 'Source', 'Action', 'Destination', 'Precedence'], ...rows]))
+    cli.print(columns([['ID', 'Source', 'Action', 'Destination', 'Precedence'], ...rows]))
   },
 })
 
@@ -97,8 +97,8 @@ export const match = agentCommand({
     destination: { kind: 'boolean', help: 'The service is called (the default)' },
     ...clusterFlags,
   },
-  trouble: 'Error matching the connection',
-  async run({ flags, args, api, world }) {
+  errorPrefix: 'Error matching the connection',
+  async run({ flags, args, api, cli }) {
     if (args.length !== 1) throw new CliError('Error: command requires exactly one argument: src or dst')
     if (flags.source && flags.destination)
       throw new CliError('Error: only one of -source or -destination may be specified')
@@ -107,6 +107,6 @@ export const match = agentCommand({
       `${root}/match`,
       query,
     )
-    for (const found of Object.values(matches)[0] ?? []) world.print(`${summaryOf(found)}\n`)
+    for (const found of Object.values(matches)[0] ?? []) cli.print(`${summaryOf(found)}\n`)
   },
 })

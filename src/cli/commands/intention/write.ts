@@ -30,16 +30,16 @@ export const create = agentCommand({
     ['Deny all calls that no other intention allows', "intention create -deny '*' '*'"],
   ],
   flags: createFlags,
-  trouble: 'Error creating intention',
+  errorPrefix: 'Error creating intention',
   async run(call) {
-    const { flags, args, api, world } = call
+    const { flags, args, api, cli } = call
     if (flags.allow && flags.deny) throw new CliError('Only one of -allow or -deny may be specified.')
     if (flags.file && args.length === 0) throw new CliError('Error: -file needs at least one file')
     for (const wanted of flags.file ? args.map(fromFile) : [fromArguments(call)]) {
       const replaced = flags.replace ? await replace(api, wanted) : undefined
       const response = replaced ?? (await api.send('POST', root, { body: JSON.stringify(wanted) }))
-      if (!replaced) world.print(`Created: ${summaryOf(wanted)}\n`)
-      printWarnings(world, response)
+      if (!replaced) cli.print(`Created: ${summaryOf(wanted)}\n`)
+      printWarnings(cli, response)
     }
   },
 })
@@ -111,10 +111,10 @@ export const remove = agentCommand({
   usage: '[flags] SOURCE DESTINATION | ID',
   examples: [['Delete the intention from web to db', 'intention delete web db']],
   flags: { datacenter: clusterFlags.datacenter },
-  trouble: 'Error deleting the intention',
-  async run({ args, api, world }) {
+  errorPrefix: 'Error deleting the intention',
+  async run({ args, api, cli }) {
     const { path, query } = placeOf(args)
     await api.send('DELETE', path, { query })
-    world.print('Intention deleted.\n')
+    cli.print('Intention deleted.\n')
   },
 })

@@ -43,7 +43,7 @@ export const caCreate: Command = {
     ],
     flags: { 'Flags of this command': flags },
   },
-  async run(argv, world) {
+  async run(argv, cli) {
     const { values, rest, help, problems } = parseFlags(argv, flags)
     if (help) return 'help'
     if (problems.length > 0) throw new CliError(problems.join('\n'))
@@ -69,7 +69,7 @@ export const caCreate: Command = {
     const [certFile, keyFile] = [`${domain}-agent-ca.pem`, `${domain}-agent-ca-key.pem`]
     const key = privateKey.export({ type: 'sec1', format: 'pem' }) as string
     saveNew({ certFile, certificate, keyFile, key })
-    world.print(`==> Saved ${certFile}\n==> Saved ${keyFile}\n`)
+    cli.print(`==> Saved ${certFile}\n==> Saved ${keyFile}\n`)
     return 0
   },
 }

@@ -59,7 +59,7 @@ export const certCreate: Command = {
     ],
     flags: { 'Flags of this command': flags },
   },
-  async run(argv, world) {
+  async run(argv, cli) {
     const { values, rest, help, problems } = parseFlags(argv, flags)
     if (help) return 'help'
     if (problems.length > 0) throw new CliError(problems.join('\n'))
@@ -88,11 +88,11 @@ export const certCreate: Command = {
       keyFile,
       key: own.privateKey.export({ type: 'sec1', format: 'pem' }) as string,
     })
-    if (role === 'server') world.print(serverWarning)
-    world.print(`==> Using ${ca} and ${key}\n==> Saved ${certFile}\n==> Saved ${keyFile}\n`)
+    if (role === 'server') cli.print(serverWarning)
+    cli.print(`==> Using ${ca} and ${key}\n==> Saved ${certFile}\n==> Saved ${keyFile}\n`)
     const { validTo } = authority.certificate
     if (Date.parse(validTo) < notAfter.getTime()) {
-      world.complain(`==> WARNING: the authority expires before this certificate, on ${validTo}`)
+      cli.printError(`==> WARNING: the authority expires before this certificate, on ${validTo}`)
     }
     return 0
   },

@@ -1,5 +1,5 @@
 /** Validates what a token or role allows, and replaces names by ids. */
-import { isIdentityName, policyTemplate, unfitVariables } from '../../../access/templates.ts'
+import { isIdentityName, policyTemplate, invalidVariables } from '../../../access/templates.ts'
 import type { GrantsBody, LinkBody } from '../json/bodies.ts'
 import type { AccessReader, Grants } from '../../../state/access.ts'
 import { refusal } from './context.ts'
@@ -73,7 +73,7 @@ function templates(bodies: GrantsBody['TemplatedPolicies'], { noun }: Holder): G
     const shown = JSON.stringify(TemplateName)
     const template = policyTemplate(TemplateName)
     if (!template) throw refusal(`no such ACL templated policy with Name ${shown}`)
-    const fault = unfitVariables(template, TemplateVariables.Name)
+    const fault = invalidVariables(template, TemplateVariables.Name)
     if (fault !== undefined) throw refusal(`validation error for templated policy ${shown}: ${fault}`)
     const name = template.schema === '' ? '' : TemplateVariables.Name
     return { templateName: TemplateName, name, datacenters: Datacenters }

@@ -13,7 +13,7 @@ import { askPrimary, hasLocalTokens, isPrimary, refusal, type AclContext } from 
 import { noteOf, requireLocalTokens, rulesFor, saveLogin } from './login.ts'
 
 /** A working day. Without an end, a person who has left the company would keep the token. */
-const usualTtlMs = 8 * 3_600_000
+const defaultTtlMs = 8 * 3_600_000
 /** `Meta` travels in the address of the provider. */
 const noteBytesMax = 1_024
 
@@ -94,7 +94,7 @@ export async function finishOidcLogin(context: AclContext, { request }: Call): P
     throw failure('access.refused', { reason })
   }
   const description = `token created via OIDC login${note}`
-  const ttlMs = record.maxTokenTtlMs || usualTtlMs
+  const ttlMs = record.maxTokenTtlMs || defaultTtlMs
   const reply = await saveLogin(context, record, { accessorId, description, bindings, ttlMs, person })
   log.info('a person has logged in', { method: record.name, person, token: accessorId })
   return reply

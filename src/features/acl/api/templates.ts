@@ -2,7 +2,7 @@
 import {
   policyTemplate,
   policyTemplates,
-  unfitVariables,
+  invalidVariables,
   type PolicyTemplate,
 } from '../../../access/templates.ts'
 import { badRequest } from '../../../base/failure.ts'
@@ -31,7 +31,7 @@ export function readTemplate(_: AclContext, { rest }: Call): ApiReply {
 export function previewTemplate(context: AclContext, { rest, request }: Call): ApiReply {
   const template = templateCalled(rest)
   const { Name } = readVariablesBody(request.body)
-  const fault = unfitVariables(template, Name)
+  const fault = invalidVariables(template, Name)
   if (fault !== undefined) {
     throw badRequest(`validation error for templated policy: ${JSON.stringify(rest)}: ${fault}`)
   }

@@ -63,14 +63,14 @@ function grantsOf(
 
 function newId(field: 'AccessorID' | 'SecretID', chosen: string, registry: Registry): string {
   if (chosen === '') return registry.newId()
-  const trouble = `Invalid Token: ${field}`
+  const errorPrefix = `Invalid Token: ${field}`
   if (chosen.startsWith(reservedIdPrefix)) {
-    throw refusal(`${trouble} - UUIDs with the prefix "${reservedIdPrefix}" are reserved`)
+    throw refusal(`${errorPrefix} - UUIDs with the prefix "${reservedIdPrefix}" are reserved`)
   }
-  if (uuidFault(chosen) !== undefined) throw refusal(`${trouble} - not a valid UUID`)
+  if (uuidFault(chosen) !== undefined) throw refusal(`${errorPrefix} - not a valid UUID`)
   const { access } = registry.state
   const isTaken = access.one('tokens', chosen).run().value ?? access.tokenBySecret(registry.hashOf(chosen))
-  if (isTaken) throw refusal(`${trouble} is already in use`)
+  if (isTaken) throw refusal(`${errorPrefix} is already in use`)
   return chosen
 }
 

@@ -97,16 +97,16 @@ export type GrantsBody = Pick<ReturnType<typeof roleFields>, keyof typeof grants
 export type TokenBody = ReturnType<typeof tokenFields>
 
 /** Each throws `api.bad-request` with a message that begins like Consul's. */
-function bodyReader<T>(fields: Reader<T>, trouble: string, valuesMax?: number): (body: Buffer) => T {
-  return (body) => decodeBody(body, fields, trouble, valuesMax)
+function bodyReader<T>(fields: Reader<T>, errorPrefix: string, valuesMax?: number): (body: Buffer) => T {
+  return (body) => decodeBody(body, fields, errorPrefix, valuesMax)
 }
 
 /** For bodies that anyone may send. */
 function shortBodyReader<T>(
   fields: Reader<T>,
-  trouble = 'Failed to decode request body',
+  errorPrefix = 'Failed to decode request body',
 ): (body: Buffer) => T {
-  return bodyReader(fields, trouble, jsonLimits.fewValues)
+  return bodyReader(fields, errorPrefix, jsonLimits.fewValues)
 }
 
 export const readTokenBody = bodyReader(tokenFields, 'Token decoding failed')

@@ -6,13 +6,10 @@ import { refusal } from '../api/context.ts'
 type Definition = Pick<AuthMethodData, 'name' | 'type' | 'config' | 'salt'>
 
 /** Loaded on demand, because the JWT library takes 10 MB, and that for OIDC 6 MB more. */
-const types = new Map<string, (method: Definition, surroundings: AuthMethodContext) => Promise<AuthMethod>>([
-  ['jwt', async ({ config }, surroundings) => new (await import('./jwt.ts')).JwtAuth(config, surroundings)],
+const types = new Map<string, (method: Definition, context: AuthMethodContext) => Promise<AuthMethod>>([
+  ['jwt', async ({ config }, context) => new (await import('./jwt.ts')).JwtAuth(config, context)],
   ['kubernetes', async ({ config }) => new (await import('./kubernetes.ts')).KubernetesAuth(config)],
-  [
-    'oidc',
-    async (method, surroundings) => new (await import('./oidc/oidc.ts')).OidcAuth(method, surroundings),
-  ],
+  ['oidc', async (method, context) => new (await import('./oidc/oidc.ts')).OidcAuth(method, context)],
 ])
 
 /** The key is the record itself: a changed method has a new one. */
@@ -28,8 +25,8 @@ export async function newAuthMethod(
   throw refusal(`Invalid Auth Method: Type should be one of: [${[...types.keys()].join(' ')}]`)
 }
 
-export function authMethodOf(record: AuthMethodRecord, surroundings: AuthMethodContext): Promise<AuthMethod> {
-  const known = inUse.get(record) ?? newAuthMethod(record, surroundings)
+export function authMethodOf(record: AuthMethodRecord, context: AuthMethodContext): Promise<AuthMethod> {
+  const known = inUse.get(record) ?? newAuthMethod(record, context)
   inUse.set(record, known)
   return known
 }

@@ -1,5 +1,5 @@
 /** Applies the binding rules of an auth method: what a new login may do. */
-import { isIdentityName, policyTemplate, unfitVariables } from '../../../access/templates.ts'
+import { isIdentityName, policyTemplate, invalidVariables } from '../../../access/templates.ts'
 import { Budget } from '../../../base/budget.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { BindingRuleData, Grants } from '../../../state/access.ts'
@@ -25,7 +25,7 @@ export function matchingRules(
   { fields, withheld = [] }: VerifiedIdentity,
   rules: readonly BindingRuleData[],
   method: AuthMethod,
-  surroundings: AuthMethodContext,
+  context: AuthMethodContext,
 ): readonly BindingRuleData[] {
   const budget = new Budget(
     'the selectors of the binding rules take too long for the claims of this token; simplify their regular expressions',
@@ -35,10 +35,10 @@ export function matchingRules(
     selectors.set(rule, selector)
     if ('fault' in selector) {
       const sentence = 'a binding rule matches nobody, because its selector is invalid; correct or delete it'
-      warn(rule, sentence, { error: selector.fault }, surroundings)
+      warn(rule, sentence, { error: selector.fault }, context)
       return false
     }
-    return checkMapped(rule, selector, method, surroundings) && selector.test(rowOf(fields, withheld), budget)
+    return checkMapped(rule, selector, method, context) && selector.test(rowOf(fields, withheld), budget)
   })
 }
 
@@ -47,13 +47,13 @@ function checkMapped(
   rule: BindingRuleData,
   { names }: Selector,
   { fieldNames }: AuthMethod,
-  surroundings: AuthMethodContext,
+  context: AuthMethodContext,
 ): boolean {
   const unmapped = names.filter((name) => !fieldNames.includes(name))
   if (unmapped.length === 0) return true
   const sentence =
     'a binding rule matches nobody, because it compares a claim that its auth method does not map'
-  warn(rule, sentence, { claims: unmapped.join(', ') }, surroundings)
+  warn(rule, sentence, { claims: unmapped.join(', ') }, context)
   return false
 }
 
@@ -126,7 +126,7 @@ export const allowsNothing = (bindings: Bindings): boolean =>
   Object.values(bindings).every((list: readonly unknown[]) => list.length === 0)
 
 /** Throws `api.failed` for a rule that can never apply. */
-export function checkRule(rule: BindingRuleData, method: AuthMethod, surroundings: AuthMethodContext): void {
+export function checkRule(rule: BindingRuleData, method: AuthMethod, context: AuthMethodContext): void {
   const { bindType, bindName, bindVariable } = rule
   const budget = new Budget('the Selector takes too long to compile; divide it among several binding rules')
   const selector = compileSelector(rule.selector, method.fields, budget)
@@ -137,7 +137,7 @@ export function checkRule(rule: BindingRuleData, method: AuthMethod, surrounding
   }
   const example = new Map(method.variableNames.map((name) => [name, 'fake']))
   boundValue(rule, example)
-  checkMapped(rule, selector, method, surroundings)
+  checkMapped(rule, selector, method, context)
 }
 
 const validNames: Readonly<
@@ -159,7 +159,7 @@ function boundVariable({ bindName, bindVariable = '' }: BindingRuleData, variabl
   const template = policyTemplate(bindName)
   if (!template) throw invalid(`there is no templated policy called ${JSON.stringify(bindName)}`)
   const name = template.schema === '' ? '' : filledIn(bindVariable, variables)
-  const fault = unfitVariables(template, name)
+  const fault = invalidVariables(template, name)
   if (fault !== undefined) throw invalid(`templated policy failed validation: ${fault}`)
   return name
 }

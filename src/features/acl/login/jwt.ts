@@ -37,7 +37,7 @@ export class JwtAuth implements AuthMethod {
   #discovered: KeySource | undefined
 
   /** Throws `api.failed`. */
-  constructor(config: Readonly<Record<string, unknown>>, surroundings: AuthMethodContext) {
+  constructor(config: Readonly<Record<string, unknown>>, context: AuthMethodContext) {
     const settings = readConfig(config, readJwtSettings)
     checkSettings(settings)
     this.#settings = settings
@@ -45,7 +45,7 @@ export class JwtAuth implements AuthMethod {
     this.#keys =
       this.#staticKeys.length > 0
         ? { find: finderOf(this.#staticKeys), algorithms: this.#algorithms(allAlgorithms) }
-        : new RemoteKeys(() => this.#fetchKeys(), surroundings)
+        : new RemoteKeys(() => this.#fetchKeys(), context)
     this.variableNames = Object.values(settings.ClaimMappings ?? {}).map((name) => `value.${name}`)
     const lists = Object.values(settings.ListClaimMappings ?? {}).map((name) => `list.${name}`)
     this.fieldNames = [...this.variableNames, ...lists]
@@ -197,18 +197,18 @@ function checkTargets(name: string, mappings: Readonly<Record<string, string>> =
 
 /** PEM: a public key or a certificate. */
 function publicKey(pem: string, at: number): KeyObject {
-  const trouble = `error parsing public key JWTValidationPubKeys[${at}]`
-  if (pem.includes('PRIVATE KEY')) throw authFailure(`${trouble}: this is a private key; keep it secret`)
+  const errorPrefix = `error parsing public key JWTValidationPubKeys[${at}]`
+  if (pem.includes('PRIVATE KEY')) throw authFailure(`${errorPrefix}: this is a private key; keep it secret`)
   let key: KeyObject
   try {
     key = createPublicKey(pem)
   } catch {
-    throw authFailure(`${trouble}: expected a PEM-encoded public key or certificate`)
+    throw authFailure(`${errorPrefix}: expected a PEM-encoded public key or certificate`)
   }
   try {
     key.export({ format: 'jwk' })
   } catch {
-    throw authFailure(`${trouble}: JWTs are not signed with such a key; use RSA, ECDSA or Ed25519`)
+    throw authFailure(`${errorPrefix}: JWTs are not signed with such a key; use RSA, ECDSA or Ed25519`)
   }
   return key
 }

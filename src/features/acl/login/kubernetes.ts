@@ -1,6 +1,6 @@
 /** Service accounts of Kubernetes. Its API server verifies their tokens. */
 import { X509Certificate } from 'node:crypto'
-import { realWorld } from '../../../agent/discovery/ask.ts'
+import { realEnvironment } from '../../../agent/discovery/ask.ts'
 import { readPodAccount, type Account, type Pod } from '../../../agent/discovery/pod-account.ts'
 import { each, list, object, text } from '../../../records/decode.ts'
 import { authFailure, readConfig, type AuthMethod, type VerifiedIdentity } from './auth-method.ts'
@@ -44,7 +44,7 @@ export class KubernetesAuth implements AuthMethod {
   readonly #pod: Pod
 
   /** Throws `api.failed`. */
-  constructor(config: Readonly<Record<string, unknown>>, pod: Pod = realWorld()) {
+  constructor(config: Readonly<Record<string, unknown>>, pod: Pod = realEnvironment()) {
     const { BoundAudiences, ...reviewer } = readConfig(config, readKubernetes)
     // All or none, so that the pod's token reaches no other host than its own API server.
     this.#stored = Object.values(reviewer).some(Boolean) ? accountOf(reviewer) : undefined

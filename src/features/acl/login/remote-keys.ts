@@ -12,7 +12,7 @@ const fetchIntervalMs = 1_000
 
 export class RemoteKeys<Keys> {
   readonly #load: () => Promise<Keys>
-  readonly #surroundings: AuthMethodContext
+  readonly #context: AuthMethodContext
   #known: Keys | undefined
   #refreshAtMs = -Infinity
   #startedAtMs = -Infinity
@@ -20,15 +20,15 @@ export class RemoteKeys<Keys> {
   #running: Promise<Keys> | undefined
   #queued: Promise<Keys> | undefined
 
-  constructor(load: () => Promise<Keys>, surroundings: AuthMethodContext) {
+  constructor(load: () => Promise<Keys>, context: AuthMethodContext) {
     this.#load = load
-    this.#surroundings = surroundings
+    this.#context = context
   }
 
   /** Rejects only if no fetch has ever succeeded. */
   async current(): Promise<Keys> {
     if (this.#known === undefined) return this.#running ?? this.newest()
-    const { clock } = this.#surroundings
+    const { clock } = this.#context
     if (clock.nowMs() >= this.#refreshAtMs) {
       await new Promise<void>((resolve) => {
         const cancel = clock.after(refreshWaitMs, resolve)
@@ -53,7 +53,7 @@ export class RemoteKeys<Keys> {
   }
 
   async #nextTurn(): Promise<void> {
-    const { clock } = this.#surroundings
+    const { clock } = this.#context
     // Those who asked for that fetch get its failure.
     await this.#running?.catch(() => {})
     const waitMs = this.#startedAtMs + fetchIntervalMs - clock.nowMs()
@@ -61,7 +61,7 @@ export class RemoteKeys<Keys> {
   }
 
   async #fetch(): Promise<Keys> {
-    const { clock, log } = this.#surroundings
+    const { clock, log } = this.#context
     this.#startedAtMs = clock.nowMs()
     try {
       this.#known = await this.#load()

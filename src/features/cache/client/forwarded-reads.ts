@@ -20,7 +20,7 @@ import type { OwnNode } from './own/own-node.ts'
 import { isUnknownToken } from './stream.ts'
 
 /** If the cache has an answer, a server gets this long for a better one. */
-export const patienceMs = 1_000
+export const timeoutMs = 1_000
 
 /** `?cached` takes a last reply of this age instead of asking a server. A longer `max-age` would hide changes. */
 const reusedMs = 1_000
@@ -85,7 +85,7 @@ export class ForwardedReads {
       const leftMs = untilMs - clock.nowMs()
       const isNewer = indexIn(fallback) > index
       if (isNewer || leftMs <= 0 || request.cancellation.cancelled) return fallback
-      await pause(clock, Math.min(leftMs, patienceMs), request.cancellation)
+      await pause(clock, Math.min(leftMs, timeoutMs), request.cancellation)
     }
   }
 
@@ -103,7 +103,7 @@ export class ForwardedReads {
       else if (!before || before.rights === head.rights) this.#keep(held, request, last)
       return reply
     })
-    return hasFallback ? withTimeout(clock, patienceMs, asked) : asked
+    return hasFallback ? withTimeout(clock, timeoutMs, asked) : asked
   }
 
   #keep(held: EntryRef, request: ClassifiedRequest, last: Omit<LastReply, 'copy'>): void {

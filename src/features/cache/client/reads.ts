@@ -24,7 +24,7 @@ import {
   ForwardedReads,
   isOutage,
   optionsAt,
-  patienceMs,
+  timeoutMs,
   withWait,
   type ForwardParts,
   type LeaderContact,
@@ -155,7 +155,7 @@ export class CachedReads {
       return this.#answer(held, call, options, isMiss)
 
     const forwarded = this.#forward(request)
-    const reply = options ? await withTimeout(clock, patienceMs, forwarded) : await forwarded
+    const reply = options ? await withTimeout(clock, timeoutMs, forwarded) : await forwarded
     if (reply && !isOutage(reply)) return reply
     const fallback = this.#accepted(held, call, true)
     return fallback ? this.#answer(held, call, fallback, isMiss) : forwarded
@@ -214,7 +214,7 @@ export class CachedReads {
 
   #untilLoaded({ view, entry }: EntryRef, call: Call): Promise<void> {
     const isOver = (): boolean => view.standingOf(entry) !== 'loading'
-    return this.#until(entry, isOver, { waitMs: 2 * patienceMs, cancellation: call.request.cancellation })
+    return this.#until(entry, isOver, { waitMs: 2 * timeoutMs, cancellation: call.request.cancellation })
   }
 
   /** Also ends when the entry may no longer answer, so that the read is forwarded. */
@@ -236,10 +236,14 @@ export class CachedReads {
       // The caller may have a higher index from before a restart of the agent.
       return shown ? shown.index !== firstIndex : content.index > index
     }
-    const isInVain = (): boolean =>
+    const isIndexUnreachable = (): boolean =>
       hasCaughtUp(this.#contactOf(entry, view.isConfirmed(entry))) && this.#indexOf(held) < index
     const { cancellation } = call.request
-    return this.#until(entry, isOver, { waitMs, cancellation, ...(firstIndex < index && { isInVain }) })
+    return this.#until(entry, isOver, {
+      waitMs,
+      cancellation,
+      ...(firstIndex < index && { isIndexUnreachable }),
+    })
   }
 
   async #until(
@@ -248,7 +252,7 @@ export class CachedReads {
     options: {
       readonly waitMs: number
       readonly cancellation: Cancellation
-      readonly isInVain?: () => boolean
+      readonly isIndexUnreachable?: () => boolean
     },
   ): Promise<void> {
     const run = () => ({ index: isOver() ? 1 : 0, value: undefined })

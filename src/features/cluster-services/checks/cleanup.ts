@@ -6,7 +6,7 @@ import type { LeaderTask } from '../../../server/leader/task-loop.ts'
 import { level } from '../tables.ts'
 import type { JobBoard, Leftovers } from './job-board.ts'
 
-interface TidyParts {
+interface CleanupParts {
   readonly registry: Pick<Registry, 'state' | 'write'>
   readonly board: Pick<JobBoard, 'leftovers'>
 }
@@ -15,7 +15,7 @@ const pauseMs = 250
 /** For each list in one log entry. */
 const itemsMax = 256
 
-export function keepTidy({ registry, board }: TidyParts): LeaderTask {
+export function keepClean({ registry, board }: CleanupParts): LeaderTask {
   const { state } = registry
   let tidied: Leftovers | undefined
   const tidy = async (leading: Cancellation): Promise<void> => {

@@ -1,6 +1,6 @@
 /** Derives from the state which checks the servers must run. Every server keeps the whole list, so that it can take over. */
 import type { Clock } from '../../../base/clock.ts'
-import { keptMsMax } from '../../../base/rules/protection-options.ts'
+import { retentionMsMax } from '../../../base/rules/protection-options.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { onChange } from '../../../server/leader/passes.ts'
@@ -16,7 +16,7 @@ import {
   type TidyCommand,
 } from '../tables.ts'
 import { externalTerms, isAbandoned, isEsmRunning, isExternalNode, type Marker } from './external.ts'
-import { usualMarker } from '../settings.ts'
+import { defaultMarker } from '../settings.ts'
 
 export interface Job {
   readonly key: string
@@ -79,7 +79,7 @@ export class JobBoard {
   readonly #healthy = new Map<string, CheckRecord>()
   #restores = 0
 
-  constructor(state: StateReader, clock: Clock, marker: Marker = usualMarker) {
+  constructor(state: StateReader, clock: Clock, marker: Marker = defaultMarker) {
     this.marker = marker
     this.#state = state
     this.#clock = clock
@@ -211,7 +211,8 @@ export class JobBoard {
       earlier.check.status === 'critical' &&
       earlier.check.output !== check.output
     const sinceMs = hasOnlyNewReason ? earlier.sinceMs : nowMs
-    const criticalMsMin = (): number => keptMsMax(this.#state.catalog.service(check.node, check.serviceId))
+    const criticalMsMin = (): number =>
+      retentionMsMax(this.#state.catalog.service(check.node, check.serviceId))
     const registeredAtMs = earlier?.registeredAtMs ?? -Infinity
     return { key, check, terms, source, isExternal, sinceMs, registeredAtMs, startingUntilMs, criticalMsMin }
   }

@@ -26,14 +26,14 @@ export class ProbeFaults {
     this.#discarded = metrics.meter('cluster_services.discarded_probes')
   }
 
-  note(doubt: ProbeFault): void {
-    if (doubt !== 'keeps pausing') this.#discarded.add(1)
-    if (doubt !== 'discarded') this.#lastMs.set(doubt, this.#clock.nowMs())
+  note(probeFault: ProbeFault): void {
+    if (probeFault !== 'keeps pausing') this.#discarded.add(1)
+    if (probeFault !== 'discarded') this.#lastMs.set(probeFault, this.#clock.nowMs())
   }
 
   conditions(): readonly Condition[] {
     const recent = [...this.#lastMs].filter(([, atMs]) => this.#clock.nowMs() - atMs < shownMs)
-    const message = recent.map(([doubt]) => messages[doubt]).join('. Also, ')
+    const message = recent.map(([probeFault]) => messages[probeFault]).join('. Also, ')
     return message === '' ? [] : [{ code: 'probes-delayed', message }]
   }
 }

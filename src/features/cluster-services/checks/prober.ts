@@ -51,7 +51,7 @@ const failingHostsMin = 3
 
 export class Prober {
   readonly #parts: ProberParts
-  readonly #shared: ProbeParts & { readonly doubts: ProbeFaults }
+  readonly #shared: ProbeParts & { readonly probeFaults: ProbeFaults }
   readonly #repeats: Repeats
   readonly #line: LeaderClient
   readonly #running = new Map<string, Running>()
@@ -68,7 +68,7 @@ export class Prober {
     this.#parts = parts
     const { guard, clock, metrics, board, settings } = parts
     const contact = new Contact(clock)
-    this.#shared = { guard, clock, contact, open: { count: 0 }, doubts: new ProbeFaults(clock, metrics) }
+    this.#shared = { guard, clock, contact, open: { count: 0 }, probeFaults: new ProbeFaults(clock, metrics) }
     this.#repeats = new Repeats({
       ...this.#shared,
       board,
@@ -103,7 +103,7 @@ export class Prober {
     return [
       ...this.#refusedConditions(),
       ...this.#unreachableConditions(),
-      ...this.#shared.doubts.conditions(),
+      ...this.#shared.probeFaults.conditions(),
     ]
   }
 
@@ -225,7 +225,7 @@ export class Prober {
     const held = { ...job.terms, data: job.check, deregisterCriticalAfterMs: undefined }
     const probe = sharedProbe(action, outputLimit(settings, held), {
       ...this.#shared,
-      onDoubt: () => void live.runNow(),
+      onProbeFault: () => void live.runNow(),
       // An external node did not ask to be probed, so enabling the feature must not fail it.
       onGuard: (isRefused) => (running.isRefused = isRefused) && job.isExternal,
     })

@@ -41,7 +41,7 @@ export class Repeats {
 
   #run(id: string, job: Job, action: NetworkAction): Stop {
     const { clock, outputBytesMaxOf, report } = this.#parts
-    const events = { onDoubt() {}, onGuard: (isRefused: boolean) => isRefused && job.isExternal }
+    const events = { onProbeFault() {}, onGuard: (isRefused: boolean) => isRefused && job.isExternal }
     const probe = sharedProbe(action, outputBytesMaxOf(job), { ...this.#parts, ...events })
     let isStopped = false
     let stopRun: Stop = () => {}

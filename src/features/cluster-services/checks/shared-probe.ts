@@ -12,14 +12,14 @@ export interface ProbeParts {
   readonly guard: AddressGuard
   readonly contact: Pick<Contact, 'confirm'>
   readonly clock: Pick<Clock, 'nowMs'>
-  readonly doubts: Pick<ProbeFaults, 'note'>
+  readonly probeFaults: Pick<ProbeFaults, 'note'>
   /** Shared by all probes of this server. */
   readonly open: { count: number }
 }
 
 export interface ProbeEvents {
   /** The run says nothing about the target, and should be repeated soon. */
-  onDoubt(): void
+  onProbeFault(): void
   /** After each run, with whether the guard has stopped it. Returns true if the run then has no result. */
   onGuard(isRefused: boolean): boolean
 }
@@ -37,7 +37,7 @@ export function sharedProbe(
   outputBytesMax: number,
   parts: ProbeParts & ProbeEvents,
 ): Probe {
-  const { guard, contact, clock, open, doubts, onDoubt, onGuard } = parts
+  const { guard, contact, clock, open, probeFaults, onProbeFault, onGuard } = parts
   const probe = probeOf({ ...action, guard }, outputBytesMax) as Probe
   let doubtful = 0
   return (done) => {
@@ -49,12 +49,12 @@ export function sharedProbe(
         return done(result)
       }
       if (!result.isInconclusive && ++doubtful >= attemptsMax) {
-        doubts.note('keeps pausing')
+        probeFaults.note('keeps pausing')
         return done(result)
       }
-      doubts.note(isFull ? 'too many open' : 'discarded')
+      probeFaults.note(isFull ? 'too many open' : 'discarded')
       done(inconclusive)
-      onDoubt()
+      onProbeFault()
     }
     const end = (): boolean => {
       if (isOver) return false

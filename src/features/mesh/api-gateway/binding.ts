@@ -139,7 +139,7 @@ export class Bindings {
       const found = new Map(gateway.listeners.map((each): [number, ApiRoute[]] => [each.port, []]))
       for (const route of this.#routesOf(gateway.name).filter((each) => this.#takesRequests(each))) {
         const named = parentsNamed(route, gateway.name).flatMap((parent) => listenersOf(gateway, parent))
-        const fitting = [...new Set(named)].filter((each) => !this.#obstacle(route, gateway, each))
+        const fitting = [...new Set(named)].filter((each) => !this.#blocker(route, gateway, each))
         for (const each of new Set(fitting.map((listener) => listener.port))) found.get(each)?.push(route)
       }
       return found
@@ -159,7 +159,7 @@ export class Bindings {
     const obstacles = (likely.length > 0 ? likely : named).map((listener) => {
       const conflict = 'has more than one tcp-route, and stays closed; leave one'
       const why =
-        this.#obstacle(route, gateway, listener) ??
+        this.#blocker(route, gateway, listener) ??
         (this.hasConflict(gateway, listener) ? conflict : undefined)
       return why && `the listener ${quoted(listener.name)} of ${entryLabel(gateway)} ${why}`
     })
@@ -167,7 +167,7 @@ export class Bindings {
     return obstacles[0] ?? `${entryLabel(gateway)} has no listener ${quoted(parent.sectionName)}`
   }
 
-  #obstacle(route: ApiRoute, gateway: ApiGateway, listener: ApiListener): string | undefined {
+  #blocker(route: ApiRoute, gateway: ApiGateway, listener: ApiListener): string | undefined {
     const { protocol, hostname } = listener
     if (!fitsProtocol(route, protocol)) return `has the protocol ${quoted(protocol)}`
     if (route.kind === 'http-route' && hostsOf(route, listener).length === 0)

@@ -20,8 +20,8 @@ function condition(
   fault: Fault | undefined,
   resource = wholeEntry,
 ): StatusCondition {
-  const usual = fine[type]
-  const said = fault ? { ...fault, status: usual.status === 'True' ? 'False' : 'True' } : usual
+  const healthy = fine[type]
+  const said = fault ? { ...fault, status: healthy.status === 'True' ? 'False' : 'True' } : healthy
   return { type, ...said, resource, lastTransitionTime: undefined }
 }
 

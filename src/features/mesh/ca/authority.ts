@@ -175,12 +175,12 @@ export function withActiveRoot(
 /** Removes the earlier roots that have expired, or whose leaves all have. Returns the same object if there are none. */
 export function withoutOldRoots(authority: Authority, nowMs: number): Authority {
   const { config, earlierLeavesEndMs } = authority.configuration
-  const keptMs = 2 * settingsIn(config).LeafCertTTL
+  const retentionMs = 2 * settingsIn(config).LeafCertTTL
   const roots = authority.roots
     .filter((root) => nowMs < removalMsOf(root))
     .filter(
       ({ active, rotatedOutAtMs = 0 }) =>
-        active || nowMs < Math.max(rotatedOutAtMs + keptMs, earlierLeavesEndMs),
+        active || nowMs < Math.max(rotatedOutAtMs + retentionMs, earlierLeavesEndMs),
     )
   if (roots.length === authority.roots.length) return authority
   if (roots.some(({ active }) => !active)) return { ...authority, roots }

@@ -28,10 +28,10 @@ export function encodingProblem(certificate: X509Certificate): string | undefine
   const firstByte = (bytes: ArrayBuffer | null | undefined): number =>
     (bytes && new Uint8Array(bytes)[0]) ?? 0
   const [objectIdentifier, uncompressed] = [0x06, 0x04]
-  const isUsual =
+  const isOrdinary =
     firstByte(key.algorithm.parameters) === objectIdentifier &&
     firstByte(key.subjectPublicKey) === uncompressed
-  if (certificate.publicKey.asymmetricKeyType === 'ec' && !isUsual)
+  if (certificate.publicKey.asymmetricKeyType === 'ec' && !isOrdinary)
     return (
       'its key has explicit curve parameters or a compressed point; convert the key with ' +
       "'openssl ec -param_enc named_curve -conv_form uncompressed', and have its certificate issued again"

@@ -50,7 +50,7 @@ export interface VaultSettings extends Texts {
 export interface Credential {
   readonly name: string
   readonly fileName: string
-  readonly usualFile?: string
+  readonly defaultFile?: string
   readonly isOptional?: true
 }
 
@@ -64,7 +64,7 @@ export const credentialsByType: ReadonlyMap<string, readonly Credential[]> = new
       { name: 'secret_id', fileName: 'secret_id_file_path', isOptional: true },
     ],
   ],
-  ['kubernetes', [{ name: 'jwt', fileName: 'token_path', usualFile: serviceAccountToken }]],
+  ['kubernetes', [{ name: 'jwt', fileName: 'token_path', defaultFile: serviceAccountToken }]],
   ['jwt', [{ name: 'jwt', fileName: 'path' }]],
 ])
 
@@ -73,8 +73,8 @@ const publicParams = ['role', ...[...credentialsByType.values()].flat().map(({ f
 /** The files that a login reads. */
 export function credentialFilesOf(method: AuthMethod | undefined): string[] {
   if (!method) return []
-  return (credentialsByType.get(method.Type) ?? []).flatMap(({ name, fileName, usualFile }) =>
-    method.Params[name] ? [] : (method.Params[fileName] ?? usualFile ?? []),
+  return (credentialsByType.get(method.Type) ?? []).flatMap(({ name, fileName, defaultFile }) =>
+    method.Params[name] ? [] : (method.Params[fileName] ?? defaultFile ?? []),
   )
 }
 
@@ -153,8 +153,8 @@ function authMethodProblem({ Type, MountPath, Params }: AuthMethod): string | un
     return `AuthMethod.MountPath must be the path of an auth method in Vault, such as "${Type}"`
   if (Type !== 'approle' && !Params['role']) return `AuthMethod.Params needs role for the type ${Type}`
   const missing = credentials.find(
-    ({ name, fileName, usualFile, isOptional }) =>
-      !(Params[name] ?? Params[fileName] ?? usualFile ?? isOptional),
+    ({ name, fileName, defaultFile, isOptional }) =>
+      !(Params[name] ?? Params[fileName] ?? defaultFile ?? isOptional),
   )
   return missing && `AuthMethod.Params needs ${missing.name} or ${missing.fileName} for the type ${Type}`
 }

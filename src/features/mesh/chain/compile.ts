@@ -24,7 +24,7 @@ export const splitterDepthMax = 32
 
 type OnSteps = (count: number) => void
 
-const usualConnectTimeoutMs = 5_000
+const defaultConnectTimeoutMs = 5_000
 
 /** Throws a `ChainError`. `onSteps` learns of the work while it is done. */
 export function compileChain(entries: Entries, request: ChainRequest, onSteps?: OnSteps): Chain {
@@ -225,7 +225,7 @@ class Compiler {
     const target: ChainTarget = {
       connectTimeoutMs: this.#override(
         'connectTimeoutMs',
-        resolver.connectTimeoutMs || usualConnectTimeoutMs,
+        resolver.connectTimeoutMs || defaultConnectTimeoutMs,
       ),
       id,
       service,

@@ -39,7 +39,7 @@ export { listExported } from './exported.ts'
 export { readChanges } from './changes.ts'
 export { acceptPrimary } from './own-entries.ts'
 
-const trouble = 'Request decoding failed'
+const errorPrefix = 'Request decoding failed'
 const batchLimits = { changes: 1_000, bytes: 4 * 1_048_576 }
 const raw: decode.Reader<unknown> = (value) => value
 
@@ -108,7 +108,7 @@ async function readEntry(
 }
 
 export const putEntry = inPrimary<MeshContext>(async (context, call) => {
-  const json = decode.decodeBody(call.request.body, raw, trouble)
+  const json = decode.decodeBody(call.request.body, raw, errorPrefix)
   const put = await runSteps(accept(call, json, { budget: patternsBudget() }), 1)
   return applyChanges(context, call, [{ put, cas: casOf(call) }])
 })
@@ -163,7 +163,8 @@ const readBatch = decode.list(decode.object({ Set: raw, Delete: raw, CAS: decode
 /** Answers `false`, and changes nothing, if one `CAS` does not match. */
 export const applyBatch = inPrimary<MeshContext>(async (context, call) => {
   const { body } = call.request
-  const operations = body.length > batchLimits.bytes ? undefined : decode.decodeBody(body, readBatch, trouble)
+  const operations =
+    body.length > batchLimits.bytes ? undefined : decode.decodeBody(body, readBatch, errorPrefix)
   if (!operations || operations.length > batchLimits.changes) {
     const reason = `a batch may have ${batchLimits.changes} changes and ${batchLimits.bytes} bytes; send several`
     throw failure('api.too-large', { reason })
@@ -178,7 +179,7 @@ function* changesOf(call: Call, operations: ReturnType<typeof readBatch>): Steps
   const changes: EntryChange[] = []
   for (const [at, { Set, Delete, CAS: cas }] of operations.entries()) {
     if (!Set === !Delete)
-      throw failure('api.bad-request', { reason: `${trouble}: [${at}] needs either Set or Delete` })
+      throw failure('api.bad-request', { reason: `${errorPrefix}: [${at}] needs either Set or Delete` })
     const [kind, name] = [memberOf(Set ?? Delete, 'kind'), decode.text(memberOf(Set ?? Delete, 'name'))]
     if (Delete) changes.push({ delete: idToDelete(kind, name), cas })
     else {

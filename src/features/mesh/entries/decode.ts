@@ -10,7 +10,7 @@ import type { Shape } from '../../../records/types.ts'
 import { entryKinds, isEntryKind, recordOf, type ConfigEntry, type EntryKind } from './entry.ts'
 import { unsupportedField, unsupportedKind } from './unsupported.ts'
 
-const trouble = 'Request decoding failed'
+const errorPrefix = 'Request decoding failed'
 const depthMax = 32
 /** Consul and Envoy keep counts in 32 bits. */
 const numberMax = 2 ** 32 - 1
@@ -21,7 +21,7 @@ const scopes = new Set(['namespace', 'partition'])
 
 /** Throws `api.bad-request` with `label`, the field and the value. The entry is neither normalized nor validated. */
 export function decodeEntry(json: unknown, label?: string): ConfigEntry {
-  return refusing(label === undefined ? trouble : `${trouble}: ${label}`, () => {
+  return refusing(label === undefined ? errorPrefix : `${errorPrefix}: ${label}`, () => {
     const record = recordOf(knownKind(memberOf(json, 'kind')))
     return record.fromJson(conform(json, record.shape, ''), '')
   })
@@ -29,7 +29,7 @@ export function decodeEntry(json: unknown, label?: string): ConfigEntry {
 
 /** Throws `api.bad-request` for any other kind. */
 export function kindNamed(kind: unknown): EntryKind {
-  return refusing(trouble, () => knownKind(kind))
+  return refusing(errorPrefix, () => knownKind(kind))
 }
 
 function knownKind(kind: unknown): EntryKind {

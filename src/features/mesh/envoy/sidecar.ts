@@ -136,11 +136,11 @@ const exposedResources = memoized((registration: Registration) => {
     const port = path.localPathPort
     if (port === localServicePort && usesHttp2(path.protocol) === usesHttp2(protocolOf(config)))
       return localApp
-    const hasRival =
+    const hasCompetitor =
       port !== localServicePort &&
       !isPlain(path) &&
       expose.paths.some((other) => other.localPathPort === port && isPlain(other))
-    return `exposed_cluster_${port}${hasRival ? '_http2' : ''}`
+    return `exposed_cluster_${port}${hasCompetitor ? '_http2' : ''}`
   }
   const clusters = distinct(expose.paths, clusterOf)
     .filter((path) => clusterOf(path) !== localApp)

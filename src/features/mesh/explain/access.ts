@@ -29,7 +29,7 @@ export interface Call {
 export interface Guard {
   readonly program: Program
   /** Why it sees only connections, and what to do about that. Undefined if it sees requests. */
-  readonly blindness: { readonly reason: string; readonly remedy: string } | undefined
+  readonly l4Only: { readonly reason: string; readonly remedy: string } | undefined
   readonly fallback: Fallback
 }
 
@@ -63,14 +63,14 @@ const nameOf = ({ sourceName, destinationName }: Intention): string => `${source
 /** Envoy resolves and decodes these in ways that depend on the `mesh` entry and on the permission. */
 const hasSeveralReadings = (requested: string): boolean => /\/\/|[%;\\]|\/\.\.?(?:\/|$)/.test(requested)
 
-function byPermissions(call: Call, { program, blindness, fallback }: Guard, intention: Intention): Finding {
+function byPermissions(call: Call, { program, l4Only, fallback }: Guard, intention: Intention): Finding {
   const { request } = call
   const name = nameOf(intention)
-  if (blindness)
+  if (l4Only)
     return say(
       'failed',
-      `${name} has Permissions, which deny all calls where ${blindness.reason}`,
-      blindness.remedy,
+      `${name} has Permissions, which deny all calls where ${l4Only.reason}`,
+      l4Only.remedy,
     )
   if (!request)
     return say('unknown', `${name} decides for each HTTP request`, 'give -method, -path and -header')

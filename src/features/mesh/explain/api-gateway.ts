@@ -32,12 +32,12 @@ export function routedNames({ bound }: CallerFacts, destination: string): string
 const isSame = (a: string, b: string): boolean => foldCase(a) === foldCase(b)
 
 /** Without an entrance, `reasons` say why. */
-export function entrancesOf(facts: Facts): { entrances: ListenerRoute[]; reasons: Finding[] } {
+export function listenerRoutesOf(facts: Facts): { listenerRoutes: ListenerRoute[]; reasons: Finding[] } {
   const { source, destination } = facts.question
   const { bound: known = { problem: 'not read' } } = facts.caller
   if ('problem' in known)
     return {
-      entrances: [],
+      listenerRoutes: [],
       reasons: [say('unknown', `the routes of the gateway ${source}: ${known.problem}`)],
     }
   const bound = known.value
@@ -47,12 +47,12 @@ export function entrancesOf(facts: Facts): { entrances: ListenerRoute[]; reasons
       'step' in way ? { ...way, findings: [...way.findings, ...explainPort(port, bound, facts)] } : way,
     ),
   )
-  const entrances = found.filter((way) => 'step' in way)
+  const listenerRoutes = found.filter((way) => 'step' in way)
   const misses = found.filter((way): way is Finding => 'status' in way)
   // A port or host that may lead there outweighs those that do not.
   const open = misses.filter(({ status }) => status === 'unknown')
   const reasons = open.length > 0 ? open : misses
-  return { entrances, reasons: reasons.length > 0 ? reasons : [withoutRoute(bound, facts)] }
+  return { listenerRoutes, reasons: reasons.length > 0 ? reasons : [withoutRoute(bound, facts)] }
 }
 
 function withoutRoute({ hasEntry, unbound }: BoundGateway, { question }: Facts): Finding {

@@ -29,9 +29,9 @@ export function sharesOf(all: readonly Instance[], onlyPassing: boolean): Shares
       remedy: 'register it with one',
       isDown: false,
     }))
-  const judge = (each: Instance): Candidate =>
+  const evaluate = (each: Instance): Candidate =>
     candidateOf({ ...each, status: worstStatus(each.checks) }, onlyPassing)
-  const weightOf = trafficWeights(target, judge)
+  const weightOf = trafficWeights(target, evaluate)
   const faults = target.flatMap((each): Fault | readonly Fault[] => {
     const fault = faultOf(each, onlyPassing)
     if (weightOf(each) > 0)

@@ -16,7 +16,7 @@ export interface End {
   readonly protocol: string
 }
 
-export function blindnessOf(instance: Instance, receiver: End): Guard['blindness'] {
+export function l4OnlyReasonOf(instance: Instance, receiver: End): Guard['l4Only'] {
   const place = placeOf(instance)
   const remedy = 'give the intention an Action'
   if (receiver.program === 'native') return { reason: `${place} asks 'authorize'`, remedy }

@@ -18,7 +18,7 @@ export interface ReaderParts {
 type Decode<T> = (json: unknown, reply: ApiReply) => T
 
 /** For one answer; for one that needs a server, once none seems to be there; and for all together. */
-export const patienceMs = { each: 3_000, withoutServers: 500, all: 10_000 } as const
+export const timeoutMs = { each: 3_000, withoutServers: 500, all: 10_000 } as const
 
 export interface ReadSpec<T> {
   readonly target: string
@@ -42,7 +42,7 @@ export class Reader {
   constructor(parts: ReaderParts) {
     this.#parts = parts
     const close = (): void => this.close()
-    this.#stops.push(parts.clock.after(patienceMs.all, close))
+    this.#stops.push(parts.clock.after(timeoutMs.all, close))
     this.#stops.push(parts.cancellation.onCancel(close))
   }
 
@@ -85,11 +85,11 @@ export class Reader {
     const request = apiRequest('GET', target)
     const late = Promise.withResolvers<undefined>()
     const giveUp = (): void => late.resolve(undefined)
-    const timers = [clock.after(patienceMs.each, giveUp)]
+    const timers = [clock.after(timeoutMs.each, giveUp)]
     this.#waiting.add(giveUp)
     if (from !== 'agent')
       void this.#lacksServers.promise.then(
-        () => this.#waiting.has(giveUp) && timers.push(clock.after(patienceMs.withoutServers, giveUp)),
+        () => this.#waiting.has(giveUp) && timers.push(clock.after(timeoutMs.withoutServers, giveUp)),
       )
     const reply = await Promise.race([ask(request), late.promise])
     this.#waiting.delete(giveUp)

@@ -5,7 +5,7 @@ import { foldCase } from '../../../state/topics.ts'
 import { isHttpLike } from '../chain/chain.ts'
 import { numberSetting, protocolOf, usesHttp2 } from '../envoy/settings.ts'
 import {
-  blindnessOf,
+  l4OnlyReasonOf,
   explainInboundLimit,
   explainNormalization,
   explainProtocol,
@@ -89,7 +89,7 @@ export class Receivers {
   }
 
   /** Calls go to the first target that has healthy instances, and its service decides about them. */
-  judge(caller: Caller, { targets, request, description }: Branch): Judgement {
+  evaluate(caller: Caller, { targets, request, description }: Branch): Judgement {
     const all = targets.map((target) =>
       this.#withLoss(this.#behindGateways(caller, target), targets.length > 1),
     )
@@ -199,7 +199,7 @@ export class Receivers {
     if (parties.length > 0) return [sharedBy([open, ...parties.map((party) => this.#atParty(way, party))])]
     const stated = valueOf(known.intentions)?.policy
     const fallback = fallbackAt({ isLocal: true, node: '' }, stated, this.#facts.agent)
-    const access = allOf([this.#access(way, { program: 'envoy', blindness: undefined, fallback })])
+    const access = allOf([this.#access(way, { program: 'envoy', l4Only: undefined, fallback })])
     return [explainInstances(target, known).status === 'failed' ? access : doubted(access)]
   }
 
@@ -256,7 +256,7 @@ export class Receivers {
       return allOf([about('protocol')('unknown', `the protocol of ${target.service}: ${given.problem}`)])
     const receiver = { program, protocol: given?.value ?? protocolOf(instance.proxy.config) }
     const fallback = fallbackAt(instance, valueOf(known.intentions)?.policy, this.#facts.agent)
-    const access = this.#access(way, { program, blindness: blindnessOf(instance, receiver), fallback })
+    const access = this.#access(way, { program, l4Only: l4OnlyReasonOf(instance, receiver), fallback })
     const doubt = access.status === 'failed' && whyDenyIsOpen(this.#facts, party, target.service)
     const normalization =
       program === 'envoy' && isHttpLike(receiver.protocol) ? explainNormalization(this.#facts, request) : []

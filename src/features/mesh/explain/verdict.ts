@@ -4,7 +4,7 @@ import { withoutRouter } from '../api-gateway/chains.ts'
 import { chainPath, type Chain } from '../chain/chain.ts'
 import { withNormalPaths } from '../chain/spelling.ts'
 import type { HeaderModifiers } from '../entries/kinds/shared.ts'
-import { entrancesOf, type ListenerRoute } from './api-gateway.ts'
+import { listenerRoutesOf, type ListenerRoute } from './api-gateway.ts'
 import {
   branchesOf,
   nameOf,
@@ -48,7 +48,7 @@ export function explain(facts: Facts): Explanation {
   const { verdict, findings } = allOf([
     ...explainAuthority(facts),
     ...explainServers(facts),
-    judgeCallers(facts),
+    evaluateCallers(facts),
   ])
   const byMessage = [...Map.groupBy(findings, ({ message }) => message).values()]
   const rank = ({ status }: Finding): number => worstFirst.indexOf(status)
@@ -75,10 +75,10 @@ interface Start {
   /** What an ingress gateway changes after the routes. */
   readonly headers?: HeaderModifiers | undefined
   /** The rule of an API gateway, which takes the place of the router. */
-  readonly entrance?: ListenerRoute
+  readonly listenerRoute?: ListenerRoute
 }
 
-function judgeCallers(facts: Facts): Judgement {
+function evaluateCallers(facts: Facts): Judgement {
   const { source, destination } = facts.question
   const receivers = new Receivers(facts)
   const settings = (each: Instance): unknown => [
@@ -90,7 +90,7 @@ function judgeCallers(facts: Facts): Judgement {
     [queriesOf(each), each.proxy.mode],
   ]
   const known = partiesOf(facts, 'caller', callersOf(facts), settings).map((party) =>
-    judgeParty(facts, receivers, party),
+    evaluateParty(facts, receivers, party),
   )
   const unregistered = 'still runs without its registration, and with its last routes'
   const strays = [
@@ -108,12 +108,12 @@ function judgeCallers(facts: Facts): Judgement {
   if (known.length > 0 && judged[0]?.verdict !== 'no')
     return allOf([{ ...others, status: 'unchecked' }, ...judged])
   const cases = (['envoy', 'native'] as const).map((program) =>
-    judgeChain(facts, receivers, { service: source, program, path: chainPath(destination) }),
+    evaluateChain(facts, receivers, { service: source, program, path: chainPath(destination) }),
   )
   return sharedBy([...judged, allOf([others, whichever(cases, others)])])
 }
 
-function judgeParty(facts: Facts, receivers: Receivers, party: Party): Judgement {
+function evaluateParty(facts: Facts, receivers: Receivers, party: Party): Judgement {
   if (!receivers.countWay()) return tooMany
   const { destination } = facts.question
   const { instance, instances } = party
@@ -124,9 +124,9 @@ function judgeParty(facts: Facts, receivers: Receivers, party: Party): Judgement
   const { service } = instance
   const question = about('elsewhere')('unknown', `it depends on what runs as ${some(instances.map(placeOf))}`)
   const through = (offer: readonly Finding[], start: Omit<Start, 'service' | 'program'>): Judgement => {
-    const cases = programs.map((program) => judgeChain(facts, receivers, { ...start, service, program }))
+    const cases = programs.map((program) => evaluateChain(facts, receivers, { ...start, service, program }))
     const targets = Object.values(valueOf(facts.chains.get(start.path))?.targets ?? {})
-    const others = [...targets.map((target) => target.service), ...(start.entrance?.names ?? [])]
+    const others = [...targets.map((target) => target.service), ...(start.listenerRoute?.names ?? [])]
     const names = [service, destination, ...others]
     const listener = `${start.upstream?.destinationName ?? destination}:`
     return atHost(facts, party, { service, names, listener }, allOf([...offer, whichever(cases, question)]))
@@ -135,9 +135,9 @@ function judgeParty(facts: Facts, receivers: Receivers, party: Party): Judgement
   const withoutWay = (reasons: readonly Finding[]): Judgement =>
     atHost(facts, party, { service, names: [service], listener: `${destination}:` }, allOf(reasons))
   if (instance.kind === 'api-gateway') {
-    const { entrances, reasons } = entrancesOf(facts)
-    const judged = entrances.map((each) =>
-      through(each.findings, { path: chainPath(each.service), entrance: each }),
+    const { listenerRoutes, reasons } = listenerRoutesOf(facts)
+    const judged = listenerRoutes.map((each) =>
+      through(each.findings, { path: chainPath(each.service), listenerRoute: each }),
     )
     return judged.length > 0 ? sharedBy(judged) : withoutWay(reasons)
   }
@@ -157,11 +157,11 @@ function judgeParty(facts: Facts, receivers: Receivers, party: Party): Judgement
   return withoutWay(isGateway ? explainListeners(facts) : [withoutUpstream(instances, destination)])
 }
 
-function judgeChain(facts: Facts, receivers: Receivers, start: Start): Judgement {
+function evaluateChain(facts: Facts, receivers: Receivers, start: Start): Judgement {
   const { destination, request } = facts.question
-  const { service, program, path, upstream, headers, entrance, isIngress = false } = start
+  const { service, program, path, upstream, headers, listenerRoute, isIngress = false } = start
   const direct = (): Judgement =>
-    receivers.judge(
+    receivers.evaluate(
       { service, program, protocol: 'tcp' },
       { targets: [plainTarget(destination)], request, description: undefined },
     )
@@ -173,7 +173,7 @@ function judgeChain(facts: Facts, receivers: Receivers, start: Start): Judgement
       route('unknown', `the discovery chain of ${destination}: ${known.problem}`),
       doubted(direct()),
     ])
-  const routed = entrance ? withoutRouter(known.value) : known.value
+  const routed = listenerRoute ? withoutRouter(known.value) : known.value
   const { chain, findings: ofModes } = explainModes(facts, routed, start)
   const first = chain.nodes[chain.startNode]?.type
   if (program === 'built-in' && first !== 'resolver') {
@@ -183,17 +183,22 @@ function judgeChain(facts: Facts, receivers: Receivers, start: Start): Judgement
   const caller = { service, program, protocol: chain.protocol }
   const isGrpc = program === 'grpc'
   const key = ['branches', path, isGrpc, isIngress, upstream?.meshGateway.mode]
-  const branches = entrance
-    ? splitsOf(chain, { ...entrance.step, next: chain.startNode })
+  const branches = listenerRoute
+    ? splitsOf(chain, { ...listenerRoute.step, next: chain.startNode })
     : receivers.once(key, () => branchesOf(isIngress ? withNormalPaths(chain) : chain, request, isGrpc))
   const ways: Judgement[] = []
   for (const branch of branches) {
     if (!receivers.countWay()) return sharedBy([...ways, tooMany])
     ways.push(
-      receivers.judge(caller, { ...branch, request: branch.request && withHeaders(branch.request, headers) }),
+      receivers.evaluate(caller, {
+        ...branch,
+        request: branch.request && withHeaders(branch.request, headers),
+      }),
     )
   }
-  const doubts = receivers.once(['doubts', path, entrance !== undefined], () => doubtsAbout(facts, chain))
+  const doubts = receivers.once(['doubts', path, listenerRoute !== undefined], () =>
+    doubtsAbout(facts, chain),
+  )
   const judged = allOf([
     ...ofModes,
     ...(upstream ? explainLimits(upstream, caller) : []),

@@ -11,7 +11,7 @@ export type Lookup = (host: string) => Promise<string | undefined>
 
 export const refreshMs = 10_000
 /** How long a new host name may delay the other changes of its service. */
-export const patienceMs = 1_000
+export const timeoutMs = 1_000
 
 export const systemLookup: Lookup = (host) => lookupOne(host).catch(() => undefined)
 
@@ -82,7 +82,7 @@ function followHost(name: string, parts: Parts, wake: () => void): Host {
       await pause(parts.clock, refreshMs, host.cancellation)
     }
   }
-  host.cancellation.onCancel(parts.clock.after(patienceMs, () => settle()))
+  host.cancellation.onCancel(parts.clock.after(timeoutMs, () => settle()))
   void repeat()
   return host
 }

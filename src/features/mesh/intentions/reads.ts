@@ -8,7 +8,7 @@ import { visibleToAll, type Visibility } from '../../../api/reading/visibility.t
 import { errorReply } from '../../../api/replies.ts'
 import { failure } from '../../../base/failure.ts'
 import { isUuid } from '../../../base/rules/uuid.ts'
-import { fewAtATime, forEachInSteps } from '../../../base/steps.ts'
+import { fairSemaphore, forEachInSteps } from '../../../base/steps.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { Authorizer, Permission } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
@@ -68,7 +68,7 @@ const visibleSources: Visibility<readonly ServiceIntentions[]> = {
   },
 }
 
-const inTurn = fewAtATime()
+const inTurn = fairSemaphore()
 
 export function listIntentions(context: RegistryContext, call: Call): Promise<ApiReply> {
   const filter = filterOf(call.query, selectors)

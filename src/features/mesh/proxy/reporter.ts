@@ -11,7 +11,7 @@ import { proxyReport, reportLimits, reportPath } from './report.ts'
 
 const pauseMs = 1_000
 /** Consul's agents lack the endpoint. */
-const unsupportedPauseMs = 30_000
+const unsupportedBackoffMs = 30_000
 
 export class Reporter {
   readonly #handler: ApiHandler
@@ -49,7 +49,11 @@ export class Reporter {
     const cancellation = this.#cancellation
     while (!cancellation.cancelled && this.#newest === report) {
       const { status } = await this.#handler({ ...apiRequest('PUT', reportPath, report), cancellation })
-      await pause(systemTimers, status === 404 || status === 405 ? unsupportedPauseMs : pauseMs, cancellation)
+      await pause(
+        systemTimers,
+        status === 404 || status === 405 ? unsupportedBackoffMs : pauseMs,
+        cancellation,
+      )
     }
   }
 }

@@ -22,7 +22,7 @@ export type Answer<T> =
   | { readonly is: 'late' | 'denied' | 'absent'; readonly problem: string }
 
 /** How long a proxy waits for an upstream before it goes on without it. */
-export const patienceMs = 5_000
+export const timeoutMs = 5_000
 /** Also the longest time until a revoked token is noticed. */
 const waitMs = 60_000
 /** A proxy often starts a moment before it is registered. */
@@ -33,7 +33,7 @@ export function replicaQueryOf<T>(query: Query<T>, token: string | undefined): S
     ...query,
     token: () => token,
     waitMs,
-    timeoutMs: patienceMs,
+    timeoutMs: timeoutMs,
     // Without a failover, the last instances in a lost datacenter are better than none.
     needsDatacenter: true,
     // What a proxy has never had, or may not read, is among its problems.

@@ -37,12 +37,12 @@ export function readApiGateway(
   const leaf = required(reading.read(leafQuery(own)))
   const wanted = required(reading.read(boundQuery(own)))
   if (!leaf || !wanted) return undefined
-  const seeker = { datacenter, instances: 'connect' } as const
+  const discovery = { datacenter, instances: 'connect' } as const
   const stateOf = (bound: BoundGateway): Omit<ApiGatewayState, keyof CommonState> => {
     const upstreams = new Map<string, UpstreamState>()
     for (const name of serviceNamesOn(bound.ports)) {
       const chain = reading.read(routerlessQuery(name))
-      const state = readUpstream(reading, { name, chain, seeker, previous: previous?.upstreams.get(name) })
+      const state = readUpstream(reading, { name, chain, discovery, previous: previous?.upstreams.get(name) })
       if (state) upstreams.set(name, state)
     }
     return {

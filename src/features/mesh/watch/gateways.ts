@@ -40,10 +40,10 @@ export function readIngress(
   if (!entry || !links) return undefined
   const certificate = readGatewayLeaf(reading, own, dnsNamesOf(entry.value, gateway), previous)
   const upstreams = new Map<string, UpstreamState>()
-  const seeker = { datacenter, instances: 'connect' } as const
+  const discovery = { datacenter, instances: 'connect' } as const
   for (const name of new Set(links.value.map(({ service }) => service))) {
     const chain = reading.read(chainQuery(name, {}))
-    const state = readUpstream(reading, { name, chain, seeker, previous: previous?.upstreams.get(name) })
+    const state = readUpstream(reading, { name, chain, discovery, previous: previous?.upstreams.get(name) })
     if (state) upstreams.set(name, state)
   }
   if (!certificate) return undefined

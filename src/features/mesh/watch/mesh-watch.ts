@@ -155,8 +155,8 @@ function readOne(
   const chain = datacenter && datacenter !== own ? read(chainQuery(name, { datacenter })) : local
   required(chain)
   const reading = new Reading(read)
-  const seeker = { datacenter: own, instances, sendsNoSni: true } as const
-  const state = readUpstream(reading, { name, chain, seeker, previous })
+  const discovery = { datacenter: own, instances, sendsNoSni: true } as const
+  const state = readUpstream(reading, { name, chain, discovery, previous })
   if (!state || (reading.heldBack.length === 0 && !state.heldBack)) return state
   return keepIfSame(previous, { ...state, heldBack: keepUnchanged(previous?.heldBack, reading.heldBack) })
 }

@@ -81,13 +81,13 @@ export function intentionsQuery(service: string): Query<Intentions> {
       if (policy !== undefined) return { list, defaultAllow: policy === 'allow' }
       // Behind a wildcard, the default never decides about a connection.
       const isHidden = list.some(({ sourceName, sourcePeer }) => sourceName === wildcard && !sourcePeer)
-      return { list, defaultAllow: !isHidden && (await allowsStranger(service, ask)) }
+      return { list, defaultAllow: !isHidden && (await allowsUnknownSource(service, ask)) }
     },
   }
 }
 
 /** Consul's agents do not state their default, so we ask about a caller that no intention names. */
-async function allowsStranger(Target: string, ask: ApiHandler): Promise<boolean> {
+async function allowsUnknownSource(Target: string, ask: ApiHandler): Promise<boolean> {
   const ClientCertURI = serviceUri({
     trustDomain: 'any.consul',
     datacenter: 'any',
@@ -131,14 +131,17 @@ export interface DiscoveryContext extends Origin {
 
 type Selection = Pick<ChainTarget, 'service' | 'datacenter' | 'subset'>
 
-export function endpointsQuery(selection: Selection, seeker: DiscoveryContext): Query<readonly Endpoint[]> {
+export function endpointsQuery(
+  selection: Selection,
+  discovery: DiscoveryContext,
+): Query<readonly Endpoint[]> {
   const { service, datacenter } = selection
   const { filter, onlyPassing } = selection.subset
-  const isRemote = datacenter !== seeker.datacenter
+  const isRemote = datacenter !== discovery.datacenter
   const query = `${isRemote ? `&dc=${escaped(datacenter)}` : ''}${filter && `&filter=${escaped(filter)}`}`
   return {
     subject: `the instances of ${quoted(service)} in ${datacenter}`,
-    target: `/v1/health/${seeker.instances}/${escaped(service)}?stale${query}`,
+    target: `/v1/health/${discovery.instances}/${escaped(service)}?stale${query}`,
     variant: String(onlyPassing),
     mayMissToken: isRemote,
     decode: (reply) => endpointsOf(decodeJson(reply) as HealthRow[] | null, { onlyPassing, isRemote }),
@@ -152,8 +155,8 @@ export function targetState(target: ChainTarget, endpoints: readonly Endpoint[])
   return { id, sni, identities: [serviceUri({ trustDomain, datacenter, service })], endpoints }
 }
 
-export function targetQuery(target: ChainTarget, seeker: DiscoveryContext): Query<TargetState> {
-  const query = endpointsQuery(target, seeker)
+export function targetQuery(target: ChainTarget, discovery: DiscoveryContext): Query<TargetState> {
+  const query = endpointsQuery(target, discovery)
   return {
     ...query,
     variant: `${query.variant} ${target.name} ${target.sni}`,

@@ -67,8 +67,8 @@ function readDestination(reading: Reading, upstream: Upstream, origin: Origin): 
   const overrides = { ...overridesOf(upstream), ...(datacenter !== own.datacenter && { datacenter }) }
   const chain = reading.read(chainQuery(name, overrides))
   const gatewayMode = upstream.meshGateway.mode
-  const seeker = { datacenter: own.datacenter, instances: 'connect', gatewayMode } as const
-  return readUpstream(reading, { name, chain, seeker, previous })
+  const discovery = { datacenter: own.datacenter, instances: 'connect', gatewayMode } as const
+  return readUpstream(reading, { name, chain, discovery, previous })
 }
 
 function overridesOf({ config }: Upstream): ChainOverrides {

@@ -48,26 +48,26 @@ export function gatewaysQuery(datacenter: string, own: string): Query<Gateways> 
 export function readChainInEffect(
   reading: Reading,
   chain: Answer<Chain>,
-  seeker: DiscoveryContext,
+  discovery: DiscoveryContext,
 ): Answer<Chain> {
-  if (chain.is !== 'known' || seeker.instances !== 'connect' || !hasGatewayModes(chain.value, seeker))
+  if (chain.is !== 'known' || discovery.instances !== 'connect' || !hasGatewayModes(chain.value, discovery))
     return chain
   const areOn = reading.read(modesQuery)
   return areOn.is === 'known'
-    ? { is: 'known', value: chainInEffect(chain.value, seeker, areOn.value) }
+    ? { is: 'known', value: chainInEffect(chain.value, discovery, areOn.value) }
     : areOn
 }
 
 export function readTarget(
   reading: Reading,
   target: ChainTarget,
-  seeker: DiscoveryContext,
+  discovery: DiscoveryContext,
 ): Answer<TargetState> {
-  const own = seeker.datacenter
-  const mode = seeker.instances === 'connect' ? gatewayModeOf(target, own) : undefined
-  if (!mode) return reading.read(targetQuery(target, seeker))
-  if (seeker.sendsNoSni) return { is: 'known', value: outOfReach(target, mode) }
-  const instances = reading.read(targetQuery(target, seeker))
+  const own = discovery.datacenter
+  const mode = discovery.instances === 'connect' ? gatewayModeOf(target, own) : undefined
+  if (!mode) return reading.read(targetQuery(target, discovery))
+  if (discovery.sendsNoSni) return { is: 'known', value: outOfReach(target, mode) }
+  const instances = reading.read(targetQuery(target, discovery))
   const last = reading.read(gatewaysQuery(target.datacenter, own))
   const first = mode === 'local' ? reading.read(gatewaysQuery(own, own)) : last
   if (instances.is !== 'known') return instances

@@ -48,14 +48,14 @@ export class Reading {
 interface UpstreamContext {
   readonly name: string
   readonly chain: Answer<Chain>
-  readonly seeker: DiscoveryContext
+  readonly discovery: DiscoveryContext
   readonly previous: UpstreamState | undefined
 }
 
 /** Until a new chain is usable, the previous one stays, and its endpoints are still followed. */
 export function readUpstream(reading: Reading, wanted: UpstreamContext): UpstreamState | undefined {
   const { previous } = wanted
-  const chain = reading.optional(readChainInEffect(reading, wanted.chain, wanted.seeker))?.value
+  const chain = reading.optional(readChainInEffect(reading, wanted.chain, wanted.discovery))?.value
   if (wanted.chain.is === 'denied') return undefined
   return (
     (chain && withTargets(reading, chain, wanted)) ??
@@ -68,13 +68,13 @@ export function readUpstream(reading: Reading, wanted: UpstreamContext): Upstrea
 const newest = new WeakMap<Chain, UpstreamState>()
 
 function withTargets(reading: Reading, chain: Chain, wanted: UpstreamContext): UpstreamState | undefined {
-  const { name, seeker, previous } = wanted
+  const { name, discovery, previous } = wanted
   const targets = new Map<string, TargetState>()
   const unreachable = new Set<string>()
   let problem = ''
   let isPending = false
   for (const [id, target] of Object.entries(chain.targets)) {
-    const answer = readTarget(reading, target, seeker)
+    const answer = readTarget(reading, target, discovery)
     const known = reading.endpoints(answer)?.value
     if (known?.isHidden) {
       const needs = 'it needs service:read on that service and its proxies, and node:read'
@@ -90,7 +90,7 @@ function withTargets(reading: Reading, chain: Chain, wanted: UpstreamContext): U
     targets.set(id, known ?? (before?.endpoints.length === 0 ? before : empty()))
   }
   if (isPending) return undefined
-  const contested = contestedTargets(chain, targets, seeker)
+  const contested = contestedTargets(chain, targets, discovery)
   for (const [id, state] of targets) {
     const { datacenter = '' } = chain.targets[id] ?? {}
     const isLost = contested.has(id) && reading.read.isLost(datacenter)
@@ -112,9 +112,9 @@ function withTargets(reading: Reading, chain: Chain, wanted: UpstreamContext): U
 function contestedTargets(
   chain: Chain,
   targets: UpstreamState['targets'],
-  seeker: DiscoveryContext,
+  discovery: DiscoveryContext,
 ): ReadonlySet<string> {
-  const isRemote = (id: string): boolean => chain.targets[id]?.datacenter !== seeker.datacenter
+  const isRemote = (id: string): boolean => chain.targets[id]?.datacenter !== discovery.datacenter
   const servesHere = (id: string): boolean =>
     !isRemote(id) && !!targets.get(id)?.endpoints.some(isReallyHealthy)
   const ids = Object.values(chain.nodes).flatMap(({ resolver }) => {

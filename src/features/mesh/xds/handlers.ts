@@ -106,7 +106,7 @@ export async function takeReport({ reports }: XdsContext, { request }: Call): Pr
   return jsonReply(true)
 }
 
-export function streamJson({ status, state, trouble, isConnected }: ProxyRow): StreamJson {
+export function streamJson({ status, state, problem, isConnected }: ProxyRow): StreamJson {
   const { node, rejection } = status
   return {
     ProxyID: node.id,
@@ -128,8 +128,8 @@ export function streamJson({ status, state, trouble, isConnected }: ProxyRow): S
         }
       : null,
     State: state,
-    Reason: trouble?.reason ?? '',
-    Since: trouble ? new Date(trouble.sinceMs).toISOString() : '',
+    Reason: problem?.reason ?? '',
+    Since: problem ? new Date(problem.sinceMs).toISOString() : '',
     Connected: isConnected,
     Closed: status.closed,
     HeldBack: status.heldBack.map(({ service, reason }) => ({ Service: service, Reason: reason })),

@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { MeshWatch, ProxyRequest, ProxyState } from '../watch/proxy-state.ts'
 
-export const keptMs = 60_000
+export const retentionMs = 60_000
 
 interface Parts {
   readonly watch: Pick<MeshWatch, 'watchProxy'>
@@ -106,7 +106,10 @@ export class WatchCache {
     if (this.#isStopped || running.rights === undefined || !running.isComplete)
       return running.cancellation.cancel()
     this.#drop(proxy)
-    this.#kept.set(proxy, { running, stopTimer: this.#parts.clock.after(keptMs, () => this.#drop(proxy)) })
+    this.#kept.set(proxy, {
+      running,
+      stopTimer: this.#parts.clock.after(retentionMs, () => this.#drop(proxy)),
+    })
     running.onChange = () => {
       if (!running.isComplete) this.#drop(proxy)
     }

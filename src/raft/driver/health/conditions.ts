@@ -38,7 +38,7 @@ export class Conditions {
   }
 
   /** The message of a condition that keeps this server from being elected. */
-  get obstacle(): string | undefined {
+  get blocker(): string | undefined {
     return this.#current.find(({ code }) => obstacles.has(code))?.message
   }
 

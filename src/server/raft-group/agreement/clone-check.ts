@@ -53,23 +53,23 @@ export class CloneCheck {
   /** If the twin stops, the data here is no newer for that. So only a leader ends the condition. */
   async #decide(): Promise<void> {
     const hasLeader = (): boolean => this.#parts.raft.status().leader !== undefined
-    if (!hasLeader()) this.#twin ??= await this.#findTwin()
+    if (!hasLeader()) this.#twin ??= await this.#findDuplicate()
     // The copy of a single server leads itself.
     if (hasLeader()) this.#twin = this.#elsewhereSinceMs = undefined
     this.#isUndecided = false
   }
 
-  async #findTwin(): Promise<string | undefined> {
+  async #findDuplicate(): Promise<string | undefined> {
     const { raft, peers, clock, address: own } = this.#parts
     const { id: self, configuration } = raft.status()
     const known = this.#knownAddress ?? own
-    if (known !== own && (await this.#twinAt(known))) return known
+    if (known !== own && (await this.#duplicateAt(known))) return known
     // Servers that are gone must not delay the answers of one that has moved.
     this.#isUndecided = false
     const others = configuration.servers.filter(({ id }) => id !== self)
     const reports = await Promise.all(others.map(({ id, address }) => peers.ask(id, address)))
     for (const address of new Set(reports.map((report) => report?.askerAddress ?? own))) {
-      if (address !== own && (await this.#twinAt(address))?.hasLeader) return address
+      if (address !== own && (await this.#duplicateAt(address))?.hasLeader) return address
     }
     // The twin may be out of reach.
     const elsewhere = reports.find(
@@ -79,7 +79,7 @@ export class CloneCheck {
     return clock.nowMs() >= (this.#elsewhereSinceMs ?? Infinity) + movedMs ? elsewhere : undefined
   }
 
-  async #twinAt(address: string): Promise<Report | undefined> {
+  async #duplicateAt(address: string): Promise<Report | undefined> {
     const { raft, peers } = this.#parts
     const report = await peers.ask(raft.status().id, address)
     return report?.process === peers.process ? undefined : report

@@ -19,12 +19,12 @@ const askEveryMs = 2_000
 const silenceMsMax = 15_000
 /** How long a refused join is reported if nothing else connects the clusters. It may have been a wrong address. */
 const refusedJoinMs = 600_000
-const strangersMax = 16
+const foreignServersMax = 16
 
 export interface ClusterCheckParts {
   readonly raft: Pick<RaftServer, 'status'>
   readonly state: Pick<StateReader, 'metadata'>
-  readonly peers: Pick<Peers, 'askStranger'>
+  readonly peers: Pick<Peers, 'askForeignServer'>
   readonly servers: Pick<ServerDirectory, 'alive' | 'byId' | 'refused'>
   /** The addresses in the Raft group of a server. */
   readonly groupOf: (server: ServerMember) => Promise<readonly string[] | undefined>
@@ -50,7 +50,7 @@ interface ForeignServer {
 
 export class ClusterCheck {
   readonly #parts: ClusterCheckParts
-  readonly #strangers = new Map<string, ForeignServer>()
+  readonly #foreignServers = new Map<string, ForeignServer>()
   readonly #stopListening: Stop
   #yields = false
   #cancelTimer: Stop
@@ -74,7 +74,9 @@ export class ClusterCheck {
   }
 
   conditions(): readonly Condition[] {
-    const confirmed = [...this.#strangers.values()].filter(({ answeredAtMs }) => answeredAtMs !== undefined)
+    const confirmed = [...this.#foreignServers.values()].filter(
+      ({ answeredAtMs }) => answeredAtMs !== undefined,
+    )
     if (confirmed.length === 0) return []
     const names = confirmed.map(({ server }) => `${server.node} at ${server.address}`).toSorted()
     const outcome = this.#yields
@@ -109,47 +111,47 @@ export class ClusterCheck {
     if (!this.#isOther(server.cluster)) return
     const seenAtMs = this.#parts.clock.nowMs()
     const key = `${server.id} ${server.address}`
-    const known = this.#strangers.get(key)
+    const known = this.#foreignServers.get(key)
     if (known) Object.assign(known, { seenAtMs, sharesPool: sharesPool || known.sharesPool })
-    if (known || this.#strangers.size >= strangersMax) return
-    const stranger = { server, seenAtMs, sharesPool }
-    this.#strangers.set(key, stranger)
-    void this.#ask(key, stranger)
+    if (known || this.#foreignServers.size >= foreignServersMax) return
+    const foreign = { server, seenAtMs, sharesPool }
+    this.#foreignServers.set(key, foreign)
+    void this.#ask(key, foreign)
   }
 
   readonly #look = (): void => {
     const { servers, clock } = this.#parts
     this.#cancelTimer = clock.after(askEveryMs, this.#look)
-    for (const [key, stranger] of this.#strangers) void this.#ask(key, stranger)
+    for (const [key, foreign] of this.#foreignServers) void this.#ask(key, foreign)
     for (const server of servers.alive()) this.#note(server, true)
   }
 
-  async #ask(key: string, stranger: ForeignServer): Promise<void> {
+  async #ask(key: string, foreign: ForeignServer): Promise<void> {
     const { raft, state, peers, servers, groupOf, clock, address } = this.#parts
-    const { server } = stranger
-    const report = await peers.askStranger(server.id, server.address)
+    const { server } = foreign
+    const report = await peers.askForeignServer(server.id, server.address)
     const group = (report && (await groupOf(server))) ?? []
     const nowMs = clock.nowMs()
     if (report) {
       const isOurs = raft.status().configuration.servers.some((own) => own.address === server.address)
-      stranger.sharesPool ||= isOurs || group.includes(address)
-      stranger.answeredAtMs = nowMs
+      foreign.sharesPool ||= isOurs || group.includes(address)
+      foreign.answeredAtMs = nowMs
       // Release 0.5.0 does not tell its age. Several servers found no cluster while they see another.
       const isOlder =
         report.founded === undefined ? group.length > 1 : report.founded < (foundedAt(state) ?? 0)
-      if (report.hasLeader && isOlder && stranger.sharesPool) stranger.prevailedAtMs = nowMs
+      if (report.hasLeader && isOlder && foreign.sharesPool) foreign.prevailedAtMs = nowMs
     }
     const hasMoved = !this.#isOther(report?.cluster ?? (servers.byId(server.id)?.cluster || server.cluster))
-    const isSilent = nowMs > (stranger.answeredAtMs ?? stranger.seenAtMs) + silenceMsMax
-    const isOver = !stranger.sharesPool && nowMs > stranger.seenAtMs + refusedJoinMs
-    if (hasMoved || isSilent || isOver) this.#strangers.delete(key)
+    const isSilent = nowMs > (foreign.answeredAtMs ?? foreign.seenAtMs) + silenceMsMax
+    const isOver = !foreign.sharesPool && nowMs > foreign.seenAtMs + refusedJoinMs
+    if (hasMoved || isSilent || isOver) this.#foreignServers.delete(key)
     this.#decide()
   }
 
   #decide(): void {
     const sinceMs = this.#parts.clock.nowMs() - silenceMsMax
     const prevails = ({ prevailedAtMs = -Infinity }: ForeignServer): boolean => prevailedAtMs >= sinceMs
-    const yields = [...this.#strangers.values()].some(prevails) && this.#isFoundedEmpty()
+    const yields = [...this.#foreignServers.values()].some(prevails) && this.#isFoundedEmpty()
     if (yields === this.#yields) return
     this.#yields = yields
     this.#parts.onChange()

@@ -52,7 +52,7 @@ export class Peers {
   }
 
   /** Like `ask`, for a server of another cluster. */
-  askStranger(id: ServerId, address: string): Promise<Report | undefined> {
+  askForeignServer(id: ServerId, address: string): Promise<Report | undefined> {
     const { raft, transport } = this.#parts
     return transport
       .ask(id, address, encode({ from: raft.status().id }), { ofAnyCluster: true })

@@ -40,7 +40,7 @@ async function simulate(seed: number): Promise<Run> {
     const token = ['a', 'a', 'b'][random.below(3)] as string
     const index = [0, world.index - 1, world.index, world.index][random.below(4)] as number
     const wait = [0, 100, 1_000, 7_000, 30_000, 90_000][random.below(6)] as number
-    const waitMs = Math.min(wait || waits.waitMsUsual, waits.waitMsMax)
+    const waitMs = Math.min(wait || waits.defaultWaitMs, waits.waitMsMax)
     const program = world.ask(`/v1/kv/a?index=${index}&wait=${wait}ms`, token)
     run.asked.push({ program, index, waitMs, version: world.version, wasRevoked: world.revoked.has(token) })
   }

@@ -11,7 +11,7 @@ import type { ClassifiedHandler } from '../../../../src/ports/route.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
 import { classify } from '../../../support/routes.ts'
 
-export const waits = { waitMsUsual: 20_000, waitMsMax: 40_000 }
+export const waits = { defaultWaitMs: 20_000, waitMsMax: 40_000 }
 const noBody = Buffer.alloc(0)
 
 export interface Program {
@@ -122,7 +122,7 @@ export class World {
     const token = headers['x-consul-token'] ?? ''
     const parameters = new URLSearchParams(query)
     const waitMs = Math.min(
-      parseDurationMs(parameters.get('wait') ?? '') || waits.waitMsUsual,
+      parseDurationMs(parameters.get('wait') ?? '') || waits.defaultWaitMs,
       waits.waitMsMax,
     )
     const mustWait = !this.revoked.has(token) && Number(parameters.get('index')) >= this.index

@@ -12,14 +12,14 @@ import { resultOf } from './result-of.ts'
 
 const timing = { intervalMs: 10_000, timeoutMs: 1_000 }
 let folder: string
-const usualPath = process.env['PATH'] ?? ''
+const defaultPath = process.env['PATH'] ?? ''
 
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'proconsul-programs-'))
-  process.env['PATH'] = folder + delimiter + usualPath
+  process.env['PATH'] = folder + delimiter + defaultPath
 })
 afterAll(() => {
-  process.env['PATH'] = usualPath
+  process.env['PATH'] = defaultPath
   rmSync(folder, { recursive: true })
 })
 

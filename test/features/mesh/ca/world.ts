@@ -99,7 +99,7 @@ export class CaWorld {
       agentsWithoutProof: () => this.agentsWithoutProof,
     }
     const features = [caHandlers({ ...place, ...asked, isEnabled, domain: 'consul' }, metrics)]
-    const parts = { ...tools, registry, routes, access, features, residentAt: () => undefined }
+    const parts = { ...tools, registry, routes, access, features, addressOwnerAt: () => undefined }
     this.server = classified(createRegistryApi({ ...parts, defaultPolicy: 'deny' }, apiConfig))
     this.certificates = new AgentCertificates(
       { ...tools, ask: this.#forward, wallNowMs: this.nowMs },

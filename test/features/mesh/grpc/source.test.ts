@@ -5,7 +5,7 @@ import { serverListenerPrefix } from '../../../../src/features/mesh/grpc/bootstr
 import { refreshMs } from '../../../../src/features/mesh/grpc/host-names.ts'
 import { grpcSource, listenersMax, retryMs } from '../../../../src/features/mesh/xds/grpc-source.ts'
 import { defaultPolicyHeader } from '../../../../src/features/mesh/intentions/intention.ts'
-import { patienceMs } from '../../../../src/features/mesh/watch/answers.ts'
+import { timeoutMs } from '../../../../src/features/mesh/watch/answers.ts'
 import { createMeshWatch } from '../../../../src/features/mesh/watch/mesh-watch.ts'
 import { encodeResource } from '../../../../src/features/mesh/xds/encode.ts'
 import type { Resource } from '../../../../src/features/mesh/envoy/resource.ts'
@@ -102,7 +102,7 @@ test('endpoints that cannot be read are not sent as none', async () => {
   agent.set('/v1/discovery-chain/shop', chainJson('shop', { service: 'shop' }))
   await ask(['shop'])
   expect(all('listener')).toEqual([])
-  await pass(patienceMs)
+  await pass(timeoutMs)
   const [cluster] = all('cluster')
   expect([
     all('cluster').length,

@@ -4,7 +4,7 @@ import { silentLogger } from '../../../../src/base/logger.ts'
 import { defaultPolicyHeader } from '../../../../src/features/mesh/intentions/intention.ts'
 import { untilTurn } from '../../../../src/features/mesh/watch/derive.ts'
 import { endpointsOf } from '../../../../src/features/mesh/watch/endpoints.ts'
-import { patienceMs } from '../../../../src/features/mesh/watch/answers.ts'
+import { timeoutMs } from '../../../../src/features/mesh/watch/answers.ts'
 import { createMeshWatch, loadGatewayReader } from '../../../../src/features/mesh/watch/mesh-watch.ts'
 import type {
   ApiGatewayState,
@@ -115,7 +115,7 @@ afterEach(async () => {
 test('nothing is yielded before the intentions are known, however long that takes', async () => {
   agent.set(matchOf('web'), 'no leader', { status: 500 })
   const seen = await follow()
-  await pass(2 * patienceMs)
+  await pass(2 * timeoutMs)
   expect(seen.all).toEqual([])
   setIntentions('web', 'thief')
   await pass(3_000)
@@ -181,7 +181,7 @@ test('other work runs while a change reaches many proxies', async () => {
 test('the last state stays through an outage, which is logged once', async () => {
   const seen = await follow()
   agent.setDown(true)
-  await pass(4 * patienceMs)
+  await pass(4 * timeoutMs)
   expect([seen.all.length, seen.error, warnings.length]).toEqual([1, undefined, 1])
   agent.setDown(false)
   setService('db', 2)
@@ -222,7 +222,7 @@ test('a port that gets another destination is never without one', async () => {
 test('a redirect to a datacenter that does not answer leaves the old target, which is still followed', async () => {
   const seen = await follow()
   agent.set('/v1/discovery-chain/db', chainJson('db', { service: 'db', datacenter: 'dc2' }))
-  await pass(patienceMs)
+  await pass(timeoutMs)
   agent.set('/v1/health/connect/db', [rowJson(2)])
   await settle()
   expect(portsOf(seen.last().upstreams[0]?.state)).toEqual([[2]])
@@ -244,7 +244,7 @@ test('a failover datacenter that does not answer delays the first state only for
   )
   const seen = await follow()
   expect(seen.all).toEqual([])
-  await pass(patienceMs)
+  await pass(timeoutMs)
   expect(seen.all.map(({ upstreams }) => portsOf(upstreams[0]?.state))).toEqual([[[1], []]])
 })
 
@@ -252,7 +252,7 @@ test('a state tells whether a whole upstream is late, or only its instances', as
   agent.set('/v1/discovery-chain/db', chainJson('db', { service: 'db', datacenter: 'dc2' }))
   setSidecar('other', 'db', 'unanswered')
   const [one, other] = [await follow(), await follow('other')]
-  await pass(patienceMs)
+  await pass(timeoutMs)
   expect(one.last()).toMatchObject({ isPartial: true, lacksServices: false })
   expect(other.last()).toMatchObject({ isPartial: true, lacksServices: true })
 })
@@ -369,7 +369,7 @@ test('an ingress gateway that gets no certificate for a new host says so, and it
   })
   setHosts('new.example.com')
   await settle()
-  await pass(patienceMs)
+  await pass(timeoutMs)
   agent.set(`/v1/agent/connect/ca/leaf/edge${names}`, { Service: 'edge', CertPEM: 'renewed' })
   await settle()
   expect(seen.last()).toMatchObject({

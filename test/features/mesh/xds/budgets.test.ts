@@ -6,7 +6,7 @@ function world() {
     streamsMax: 5,
     bytesMax: 100,
     tokenBytesMax: 50,
-    strangersBytesMax: 20,
+    unauthenticatedBytesMax: 20,
   })
   const ended: string[] = []
   const open = (name: string, bytes: number, token?: string) => {

@@ -201,7 +201,9 @@ test('a proxy whose token was deleted before the agent started is listed, and ra
   const envoy = open(client, 'unknown', 'delta')
   envoy.send({ node: { id: 'web-proxy' } })
   await envoy.ended
-  expect(roster.rows()).toMatchObject([{ state: 'refused', status: { service: 'web' }, isAlarming: false }])
+  expect(roster.rows()).toMatchObject([
+    { state: 'refused', status: { service: 'web' }, raisesCondition: false },
+  ])
   expect(counts.begun).toBe(0)
 })
 
@@ -285,7 +287,7 @@ test('a proxy whose token was deleted is listed as refused for as long as it tri
   clock.advance(silenceMsMax.envoy - 1)
   await tryAgain('web')
   clock.advance(silenceMsMax.envoy - 1)
-  expect(roster.rows()).toMatchObject([{ state: 'refused', isConnected: false, isAlarming: true }])
+  expect(roster.rows()).toMatchObject([{ state: 'refused', isConnected: false, raisesCondition: true }])
   await tryAgain('unknown')
   clock.advance(1)
   expect(roster.rows()).toMatchObject([{ state: 'disconnected' }])
@@ -298,7 +300,7 @@ test('a proxy that does not acknowledge an update is outdated until it does', as
   const { nonce } = await envoy.next()
   expect(roster.rows()).toMatchObject([{ state: 'following' }])
   clock.advance(answerMsMax)
-  expect(roster.rows()).toMatchObject([{ state: 'outdated', isAlarming: true }])
+  expect(roster.rows()).toMatchObject([{ state: 'outdated', raisesCondition: true }])
   envoy.send({ response_nonce: nonce })
   await eventually('it follows', () => roster.rows()[0]?.state === 'following')
 })

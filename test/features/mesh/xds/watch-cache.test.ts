@@ -5,7 +5,7 @@ import { defaultPolicyHeader } from '../../../../src/features/mesh/intentions/in
 import { untilTurn } from '../../../../src/features/mesh/watch/derive.ts'
 import { createMeshWatch } from '../../../../src/features/mesh/watch/mesh-watch.ts'
 import type { ProxyState } from '../../../../src/features/mesh/watch/proxy-state.ts'
-import { keptMs, WatchCache } from '../../../../src/features/mesh/xds/watch-cache.ts'
+import { retentionMs, WatchCache } from '../../../../src/features/mesh/xds/watch-cache.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
 import { chainJson, FakeAgent, rowJson, trustDomain } from '../watch/fake-agent.ts'
 
@@ -89,10 +89,10 @@ test('its first state has what changed while it was away', async () => {
 
 test('a watch ends a minute after its last stream, and not while one reads it', async () => {
   await stream()
-  clock.advance(keptMs - 1)
+  clock.advance(retentionMs - 1)
   await settle()
-  await stream('secret', () => clock.advance(keptMs))
-  clock.advance(keptMs - 1)
+  await stream('secret', () => clock.advance(retentionMs))
+  clock.advance(retentionMs - 1)
   await settle()
   expect(agent.open).toBeGreaterThan(0)
   clock.advance(1)
@@ -163,7 +163,7 @@ test('a stream that ends after the stop leaves nothing', async () => {
 
 test('nothing is kept for a program that describes itself instead of naming a registered proxy', async () => {
   const [{ registration }] = (await stream()).states as [ProxyState]
-  clock.advance(keptMs)
+  clock.advance(retentionMs)
   const states = kept.watchProxy({ proxy: registration, token: 'secret', cancellation: new Cancellation() })
   expect((await states.next()).value).toMatchObject({ kind: 'connect-proxy' })
   await states.return(undefined)

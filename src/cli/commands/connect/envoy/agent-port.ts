@@ -17,9 +17,9 @@ interface Self {
 export async function findAgentPort(
   flags: EnvoyFlags,
   api: AgentApi,
-  world: CliEnvironment,
+  cli: CliEnvironment,
 ): Promise<AgentPort> {
-  const { environment } = world
+  const { environment } = cli
   const own = {
     file: flags['grpc-ca-file'] || environment['CONSUL_GRPC_CACERT'],
     folder: flags['grpc-ca-path'] || environment['CONSUL_GRPC_CAPATH'],
@@ -35,7 +35,7 @@ export async function findAgentPort(
   const url =
     flags['grpc-addr'] ||
     environment['CONSUL_GRPC_ADDR'] ||
-    (await askAgent(api, world, hasAuthorities, 'Envoy'))
+    (await askAgent(api, cli, hasAuthorities, 'Envoy'))
   const [, scheme = 'http', rest = url] = /^(https?|unix):\/\/(.*)$/i.exec(url) ?? []
   const isSocket = scheme.toLowerCase() === 'unix'
   const place = isSocket ? { path: rest } : await resolveAddress('-grpc-addr', rest)
@@ -80,7 +80,7 @@ export async function resolveAddress(flag: string, text: string): Promise<Addres
 /** Returns the URL of the gRPC port. `client` names the program that will connect, for a warning. */
 export async function askAgent(
   api: AgentApi,
-  world: CliEnvironment,
+  cli: CliEnvironment,
   hasAuthorities: boolean,
   client: string,
 ): Promise<string> {
@@ -94,7 +94,7 @@ export async function askAgent(
     status === 200
       ? 'The agent has no open gRPC port; start it with -grpc-port=8502'
       : 'The token may not ask the agent for its gRPC port; name it with -grpc-addr'
-  world.complain(`${reason}. ${client} will try localhost:8502`)
+  cli.printError(`${reason}. ${client} will try localhost:8502`)
   return 'localhost:8502'
 }
 

@@ -19,7 +19,7 @@ import { readBootstrapConfig } from './proxy-config.ts'
 interface Context {
   readonly flags: EnvoyFlags
   readonly api: AgentApi
-  readonly world: CliEnvironment
+  readonly cli: CliEnvironment
 }
 
 export const envoy = agentCommand({
@@ -31,19 +31,17 @@ export const envoy = agentCommand({
     ['Print the configuration for an Envoy in a container', '-sidecar-for=web -bootstrap'],
   ],
   flags: envoyFlags,
-  trouble: 'Error configuring Envoy',
-  async run({ flags, args, api, world }) {
-    const context: Context = { flags, api, world }
+  errorPrefix: 'Error configuring Envoy',
+  async run({ flags, args, api, cli }) {
+    const context: Context = { flags, api, cli }
     const kind = gatewayKind(flags)
-    const program = flags.bootstrap
-      ? undefined
-      : findEnvoy(flags['envoy-binary'] || 'envoy', world.environment)
+    const program = flags.bootstrap ? undefined : findEnvoy(flags['envoy-binary'] || 'envoy', cli.environment)
     const bootstrap = await describe(kind, context)
-    if (flags['enable-config-gen-logging']) world.complain(summary(bootstrap))
+    if (flags['enable-config-gen-logging']) cli.printError(summary(bootstrap))
     const text = `${JSON.stringify(bootstrapJson(bootstrap), undefined, 2)}\n`
-    if (program === undefined) return world.print(text)
+    if (program === undefined) return cli.print(text)
     const warning = flags['ignore-envoy-compatibility'] ? undefined : checkVersion(program)
-    if (warning) world.complain(warning)
+    if (warning) cli.printError(warning)
     return becomeEnvoy(program, args, text)
   },
 })
@@ -54,25 +52,25 @@ function summary({ proxyId, agent: { place, tls }, admin }: Bootstrap): string {
 }
 
 async function describe(kind: string | undefined, context: Context): Promise<Bootstrap> {
-  const { flags, api, world } = context
+  const { flags, api, cli } = context
   // Bad flags must not leave a registration behind.
   const prometheus = prometheusOf(flags)
   const admin = await resolveAddress('-admin-bind', flags['admin-bind'] ?? 'localhost:19000')
-  const agent = await findAgentPort(flags, api, world)
+  const agent = await findAgentPort(flags, api, cli)
   const proxy = await readProxy(await chooseId(kind, context), api)
   return {
     proxyId: proxy.ID,
     nodeName: flags['node-name'] || undefined,
     service: proxy.Proxy?.DestinationServiceName || proxy.Service,
     datacenter: proxy.Datacenter ?? '',
-    token: tokenOf(flags, world.environment) ?? '',
+    token: tokenOf(flags, cli.environment) ?? '',
     agent,
     admin,
     adminAccessLogs: await adminAccessLogs(context),
     ready: await readyAddress(flags, proxy),
     config: readBootstrapConfig(
       flags['no-central-config'] ? {} : (proxy.Proxy?.Config ?? {}),
-      world.environment,
+      cli.environment,
     ),
     omitsDeprecatedTags: flags['omit-deprecated-tags'] ?? false,
     prometheus,
@@ -80,9 +78,9 @@ async function describe(kind: string | undefined, context: Context): Promise<Boo
 }
 
 /** Registers the gateway if the flags ask for that. */
-async function chooseId(kind: string | undefined, { flags, api, world }: Context): Promise<string> {
-  const id = flags['proxy-id'] || (flags['sidecar-for'] ? '' : world.environment['CONNECT_PROXY_ID'])
-  const serviceId = flags['sidecar-for'] || world.environment['CONNECT_SIDECAR_FOR']
+async function chooseId(kind: string | undefined, { flags, api, cli }: Context): Promise<string> {
+  const id = flags['proxy-id'] || (flags['sidecar-for'] ? '' : cli.environment['CONNECT_PROXY_ID'])
+  const serviceId = flags['sidecar-for'] || cli.environment['CONNECT_SIDECAR_FOR']
   if (flags['node-name'] && (!id || flags.register))
     throw new CliError('-node-name needs -proxy-id, and excludes -register')
   if (flags.register) {
@@ -93,7 +91,7 @@ async function chooseId(kind: string | undefined, { flags, api, world }: Context
     const name = flags.service || kind
     const registration = gatewayRegistration(flags, { kind, id: id || name, name }, thisHost())
     await api.send('PUT', '/v1/agent/service/register', { body: JSON.stringify(registration) })
-    if (!flags.bootstrap) world.print(`Registered service: ${name}\n`)
+    if (!flags.bootstrap) cli.print(`Registered service: ${name}\n`)
     return id || name
   }
   if (id) return id

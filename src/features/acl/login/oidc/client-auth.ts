@@ -49,27 +49,27 @@ function assertionAuth(assertion: NonNullable<OidcSettings['OIDCClientAssertion'
 
 /** Entra ID and AD FS find the client's key only by one of these. */
 function thumbprintsOf(pem: string, key: KeyObject): object {
-  const trouble = `'OIDCClientAssertion.PrivateKey.PemCert' must be the PEM-encoded certificate of PemKey`
+  const errorPrefix = `'OIDCClientAssertion.PrivateKey.PemCert' must be the PEM-encoded certificate of PemKey`
   let certificate: X509Certificate
   try {
     certificate = new X509Certificate(pem)
   } catch {
-    throw authFailure(trouble)
+    throw authFailure(errorPrefix)
   }
-  if (!certificate.checkPrivateKey(key)) throw authFailure(trouble)
+  if (!certificate.checkPrivateKey(key)) throw authFailure(errorPrefix)
   const { raw } = certificate
   return { x5t: hash('sha1', raw, 'base64url'), 'x5t#S256': hash('sha256', raw, 'base64url') }
 }
 
 function rsaKey(pem: string): KeyObject {
-  const trouble = `'OIDCClientAssertion.PrivateKey.PemKey' must be a PEM-encoded private RSA key with at least ${rsaBitsMin} bits`
+  const errorPrefix = `'OIDCClientAssertion.PrivateKey.PemKey' must be a PEM-encoded private RSA key with at least ${rsaBitsMin} bits`
   let key: KeyObject
   try {
     key = createPrivateKey(pem)
   } catch {
-    throw authFailure(trouble)
+    throw authFailure(errorPrefix)
   }
   if (key.asymmetricKeyType === 'rsa' && (key.asymmetricKeyDetails?.modulusLength ?? 0) >= rsaBitsMin)
     return key
-  throw authFailure(trouble)
+  throw authFailure(errorPrefix)
 }

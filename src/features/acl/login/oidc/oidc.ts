@@ -45,21 +45,18 @@ export class OidcAuth implements AuthMethod {
   readonly #log: Logger
 
   /** Throws `api.failed`. */
-  constructor(
-    { config, salt = '' }: Pick<AuthMethodData, 'config' | 'salt'>,
-    surroundings: AuthMethodContext,
-  ) {
+  constructor({ config, salt = '' }: Pick<AuthMethodData, 'config' | 'salt'>, context: AuthMethodContext) {
     const settings = readConfig(config, readOidcSettings)
     const missing = (['OIDCDiscoveryURL', 'OIDCClientID'] as const).find((name) => settings[name] === '')
     if (missing) throw authFailure(`'${missing}' must be set for type "oidc"`)
     checkAllowedRedirects(settings.AllowedRedirectURIs)
     this.#settings = settings
-    this.#jwt = new JwtAuth(idTokenSettings(settings), surroundings)
-    this.#provider = new Provider(settings, surroundings)
+    this.#jwt = new JwtAuth(idTokenSettings(settings), context)
+    this.#provider = new Provider(settings, context)
     this.#secret = [salt, settings.OIDCClientSecret, settings.OIDCClientAssertion?.PrivateKey.PemKey].join(
       '\n',
     )
-    this.#log = surroundings.log
+    this.#log = context.log
     this.fields = this.#jwt.fields
     this.fieldNames = this.#jwt.fieldNames
     this.variableNames = this.#jwt.variableNames

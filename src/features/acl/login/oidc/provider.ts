@@ -41,10 +41,10 @@ export class Provider {
   readonly #metadata: RemoteKeys<openid.ServerMetadata>
 
   /** Throws `api.failed`. */
-  constructor(settings: OidcSettings, surroundings: AuthMethodContext) {
+  constructor(settings: OidcSettings, context: AuthMethodContext) {
     this.#settings = settings
     this.#auths = clientAuthsOf(settings)
-    this.#metadata = new RemoteKeys(() => this.discover(), surroundings)
+    this.#metadata = new RemoteKeys(() => this.discover(), context)
   }
 
   async discover(): Promise<openid.ServerMetadata> {
@@ -175,7 +175,8 @@ const remedies: ReadonlyMap<string, string> = new Map([
   ['invalid_grant', 'the code was used, has expired or is of another login; log in again'],
 ])
 
-const explained = (trouble: string, error: unknown): Error => authFailure(`${trouble}: ${reasonOf(error)}`)
+const explained = (errorPrefix: string, error: unknown): Error =>
+  authFailure(`${errorPrefix}: ${reasonOf(error)}`)
 
 function reasonOf(error: unknown): string {
   if (error instanceof openid.ResponseBodyError) {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../base/clock.ts'
 
 /** By then every stream has reached the write or has ended. In a rebuilt cluster, it would never get there. */
-const keptMs = 60_000
+const retentionMs = 60_000
 
 /** The latest write that went through this agent. A program that reads next must not miss it. */
 export class OwnWrites {
@@ -14,12 +14,12 @@ export class OwnWrites {
   }
 
   note(position: number): void {
-    if (this.areIn(position)) [this.#position, this.#untilMs] = [position, this.#clock.nowMs() + keptMs]
+    if (this.areIn(position)) [this.#position, this.#untilMs] = [position, this.#clock.nowMs() + retentionMs]
   }
 
   /** When the latest one succeeded. */
   get writtenAtMs(): number {
-    return this.#untilMs - keptMs
+    return this.#untilMs - retentionMs
   }
 
   /** Whether the log up to this position includes them. */

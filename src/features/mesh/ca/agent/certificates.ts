@@ -34,7 +34,7 @@ interface Settings {
 /** How long a caller with an index from another cluster waits. It may never accept a lower one, and then asks again. */
 const aheadMsMax = 5_000
 /** How long the first request for a leaf tries again while the leader signs too many. */
-const patienceMs = 30_000
+const timeoutMs = 30_000
 
 export class AgentCertificates {
   readonly leaves: Leaves
@@ -138,7 +138,7 @@ export class AgentCertificates {
 
   async #signPatiently(held: RenewedLeaf, { request: { cancellation } }: Call): Promise<void> {
     const { clock, random } = this.#parts
-    const untilMs = clock.nowMs() + patienceMs
+    const untilMs = clock.nowMs() + timeoutMs
     do {
       await held.sign()
       if (held.refusal?.status !== 429) return

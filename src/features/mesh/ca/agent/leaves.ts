@@ -106,8 +106,8 @@ export class Leaves {
     this.#cancelSweep ??= clock.after(sweepMs, () => {
       this.#cancelSweep = undefined
       for (const [key, held] of this.#all) {
-        const keptMs = held.refusal && held.refusal.status < 429 ? abandonedMs : unusedMs
-        if (held.readers === 0 && clock.nowMs() - held.askedAtMs >= keptMs) this.#drop(key, held)
+        const retentionMs = held.refusal && held.refusal.status < 429 ? abandonedMs : unusedMs
+        if (held.readers === 0 && clock.nowMs() - held.askedAtMs >= retentionMs) this.#drop(key, held)
       }
       this.#sweepLater()
     })

@@ -35,10 +35,10 @@ export interface VaultReply {
 const timeoutMs = 20_000
 const bodyBytesMax = 4 * 1_048_576
 /** The files for TLS are read again after this time, because they are renewed. */
-const filesKeptMs = 60_000
+const fileRetentionMs = 60_000
 /** A performance standby answers so, and does nothing, until it has learnt of a new token. */
 const behind = 412
-const behindPausesMs = [100, 400, 1_000, 1_000]
+const behindBackoffsMs = [100, 400, 1_000, 1_000]
 
 export class VaultClient {
   readonly #settings: VaultSettings
@@ -57,7 +57,7 @@ export class VaultClient {
 
   /** Resolves with any status. */
   async send(request: VaultRequest, token?: string): Promise<VaultReply> {
-    for (const pauseMs of behindPausesMs) {
+    for (const pauseMs of behindBackoffsMs) {
       const reply = await this.#attempt(request, token)
       if (reply.status !== behind) return reply
       await new Promise<void>((resolve) => this.#clock.after(pauseMs, resolve))
@@ -114,7 +114,7 @@ export class VaultClient {
       ...(TLSServerName !== '' && { servername: TLSServerName }),
       rejectUnauthorized: !TLSSkipVerify,
     }
-    this.#http = { client: new HttpClient({ tls }), untilMs: this.#clock.nowMs() + filesKeptMs }
+    this.#http = { client: new HttpClient({ tls }), untilMs: this.#clock.nowMs() + fileRetentionMs }
     return this.#http.client
   }
 }

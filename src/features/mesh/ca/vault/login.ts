@@ -23,8 +23,8 @@ export async function loginWith(
   permitted: Permitted,
 ): Promise<VaultRequest> {
   const credentials: Record<string, string> = {}
-  for (const { name, fileName, usualFile } of credentialsByType.get(Type) ?? []) {
-    const file = Params[fileName] ?? usualFile
+  for (const { name, fileName, defaultFile } of credentialsByType.get(Type) ?? []) {
+    const file = Params[fileName] ?? defaultFile
     const value = Params[name] ?? (file && (await credentialIn(file, permitted)))
     if (value) credentials[name] = value
   }

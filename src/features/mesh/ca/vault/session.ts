@@ -18,7 +18,7 @@ interface Lease {
 const lookup: VaultRequest = { target: 'auth/token/lookup-self' }
 const warningMs = 7 * 24 * 3_600_000
 /** Between two logins that a refusal causes. */
-const loginPauseMs = 5_000
+const loginBackoffMs = 5_000
 
 /** Vault has seconds, and 0 for no end. */
 const lifetimeOf = (seconds: unknown): number => 1_000 * Number(seconds) || Infinity
@@ -76,7 +76,8 @@ export class VaultSession {
 
   /** Status 403 also stands for a path that the policy lacks, and no login helps then. */
   async #isRevoked({ token }: Lease): Promise<boolean> {
-    if (!this.#settings.AuthMethod || this.#parts.clock.nowMs() - this.#loginAtMs < loginPauseMs) return false
+    if (!this.#settings.AuthMethod || this.#parts.clock.nowMs() - this.#loginAtMs < loginBackoffMs)
+      return false
     return (await this.client.send(lookup, token)).status === 403
   }
 

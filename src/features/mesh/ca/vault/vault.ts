@@ -34,7 +34,7 @@ const backdatedMs = 30_000
 const trialMs = 60_000
 const signingMax = 64
 /** Each attempt leaves a certificate in the storage of the root. */
-const unusablePauseMs = 60_000
+const unusableBackoffMs = 60_000
 
 const authorityName = (kind: string): string => `Proconsul Vault ${kind} ${randomBytes(6).toString('hex')}`
 
@@ -124,7 +124,7 @@ export class Vault {
       if (problem === undefined) return certificate
       this.#unusable = {
         error: invalid(`proxies cannot use this root: ${problem}`),
-        untilMs: clock.nowMs() + unusablePauseMs,
+        untilMs: clock.nowMs() + unusableBackoffMs,
       }
       throw this.#unusable.error
     } catch (error) {

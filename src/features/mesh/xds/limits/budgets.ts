@@ -7,7 +7,7 @@ export interface StreamLimits {
   readonly bytesMax: number
   readonly tokenBytesMax: number
   /** Of all other streams together. */
-  readonly strangersBytesMax: number
+  readonly unauthenticatedBytesMax: number
 }
 
 const mebibyte = 1_048_576
@@ -19,13 +19,13 @@ export function streamLimits(memoryBytes: number, hasTokens: boolean): StreamLim
     streamsMax: 16_384,
     bytesMax,
     tokenBytesMax: hasTokens ? Math.floor(bytesMax / 2) : bytesMax,
-    strangersBytesMax: Math.max(16 * mebibyte, Math.floor(bytesMax / 8)),
+    unauthenticatedBytesMax: Math.max(16 * mebibyte, Math.floor(bytesMax / 8)),
   }
 }
 
 /** What one stream uses. After each call, it or another stream may have been ended. */
 export interface Share {
-  readonly isStranger: boolean
+  readonly isUnauthenticated: boolean
   resize(bytes: number): void
   /** From now on, the stream counts for this token. */
   assign(accessorId: string): void
@@ -49,7 +49,7 @@ interface Holder {
 export class StreamBudgets {
   readonly #limits: StreamLimits
   readonly #onChange: ((bytes: number) => void) | undefined
-  readonly #strangers: Account = { accessorId: undefined, bytes: 0, holders: new Set() }
+  readonly #unauthenticated: Account = { accessorId: undefined, bytes: 0, holders: new Set() }
   readonly #tokens = new Map<string, Account>()
   /** Of all tokens. */
   readonly #total = { bytes: 0, streams: 0 }
@@ -63,11 +63,11 @@ export class StreamBudgets {
   /** A stream begins as a stranger, without bytes. */
   open(end: Holder['end']): Share {
     const holder: Holder = { account: undefined, bytes: 0, end }
-    const strangers = this.#strangers
-    this.#enter(holder, strangers)
+    const unauthenticated = this.#unauthenticated
+    this.#enter(holder, unauthenticated)
     return {
-      get isStranger() {
-        return holder.account === strangers
+      get isUnauthenticated() {
+        return holder.account === unauthenticated
       },
       resize: (bytes) => {
         if (holder.account) this.#add(holder.account, bytes - holder.bytes)
@@ -87,14 +87,14 @@ export class StreamBudgets {
   }
 
   #enforce(grown: Holder): void {
-    const { streamsMax, bytesMax, tokenBytesMax, strangersBytesMax } = this.#limits
+    const { streamsMax, bytesMax, tokenBytesMax, unauthenticatedBytesMax } = this.#limits
     const { account } = grown
-    if (account === this.#strangers) {
+    if (account === this.#unauthenticated) {
       // A proxy is authorized within moments, so the oldest are the least likely ever to be.
-      const reason = `streams that are not authorized may take ${strangersBytesMax} bytes together; give the proxy a token`
-      if (grown.bytes > strangersBytesMax) return this.#end(grown, reason)
+      const reason = `streams that are not authorized may take ${unauthenticatedBytesMax} bytes together; give the proxy a token`
+      if (grown.bytes > unauthenticatedBytesMax) return this.#end(grown, reason)
       for (const oldest of account.holders) {
-        if (account.bytes <= strangersBytesMax) return
+        if (account.bytes <= unauthenticatedBytesMax) return
         this.#end(oldest, reason)
       }
     } else if (account && account.bytes > tokenBytesMax) {
@@ -142,7 +142,7 @@ export class StreamBudgets {
   #add(account: Account, bytes: number, streams = 0): void {
     account.bytes += bytes
     this.#onChange?.(bytes)
-    if (account === this.#strangers) return
+    if (account === this.#unauthenticated) return
     this.#total.bytes += bytes
     this.#total.streams += streams
   }

@@ -8,7 +8,7 @@ import type { Stream } from '../stream.ts'
 
 /** After a reconnection, one request lists the name and version of every cluster. */
 export const requestBytesMax = 16 * 1_048_576
-const strangerRequestBytesMax = 4 * 1_048_576
+const unauthenticatedRequestBytesMax = 4 * 1_048_576
 /** What an idle stream takes, with its call. */
 const streamBytes = 16_384
 /** What a request takes while it waits, besides its bytes. */
@@ -30,9 +30,9 @@ export async function readRequests({ call, intake, share, stream, nowMs }: Parts
   let busyMs = 0
   const weigh = (): void => share.resize(streamBytes + stream.heldBytes + unreadBytes + intake.heldBytes)
   intake.onChange = () => {
-    const bytesMax = share.isStranger ? strangerRequestBytesMax : requestBytesMax
+    const bytesMax = share.isUnauthenticated ? unauthenticatedRequestBytesMax : requestBytesMax
     if (intake.announcedBytes <= bytesMax) return weigh()
-    const who = share.isStranger ? 'a stream that is not authorized yet' : 'a stream'
+    const who = share.isUnauthenticated ? 'a stream that is not authorized yet' : 'a stream'
     const reason = `a request of ${who} may have ${bytesMax} bytes, and this one has ${intake.announcedBytes}`
     stream.fail(new StreamError('RESOURCE_EXHAUSTED', reason))
   }

@@ -19,12 +19,12 @@ function codeOf({ state, status }: ProxyRow): Code {
 
 export function proxyConditions(rows: readonly ProxyRow[]): Condition<Code>[] {
   const alarming = rows
-    .filter(({ isAlarming }) => isAlarming)
-    .toSorted((a, b) => (a.trouble?.sinceMs ?? 0) - (b.trouble?.sinceMs ?? 0))
+    .filter(({ raisesCondition }) => raisesCondition)
+    .toSorted((a, b) => (a.problem?.sinceMs ?? 0) - (b.problem?.sinceMs ?? 0))
   return [...Map.groupBy(alarming, codeOf)].map(([code, group]) => {
-    const { status, trouble } = group[0] as ProxyRow
+    const { status, problem } = group[0] as ProxyRow
     const name = `the proxy ${JSON.stringify(status.node.id.slice(0, 256))}`
-    const reason = (trouble?.reason ?? '')
+    const reason = (problem?.reason ?? '')
       .slice(0, 1_024)
       .replace(/[\s\p{Cc}]+/gu, ' ')
       .trim()

@@ -59,9 +59,9 @@ export interface ProxyRow {
   readonly isConnected: boolean
   readonly state: ProxyStateName
   /** Undefined while it follows, or has only begun to wait. */
-  readonly trouble: ProxyProblem | undefined
+  readonly problem: ProxyProblem | undefined
   /** The trouble has lasted long enough, and is not that of a stranger. */
-  readonly isAlarming: boolean
+  readonly raisesCondition: boolean
 }
 
 export const isGrpc = ({ node }: { readonly node: Pick<ClientNode, 'userAgent'> }): boolean =>

@@ -49,12 +49,15 @@ export class Reports {
     const isSame = known?.status.service === report.service && known.status.node.id === report.proxyId
     const tokenHash = known?.status.tokenHash ?? hash('sha256', token, 'base64')
     if (refusal && !isSame) {
-      const stranger = {
+      const unregistered = {
         ...statusOf(report, undefined, tokenHash, this.#parts.wallNowMs()),
         isAuthorized: false,
       }
       if (!isFailure(refusal, 'access.unresolved'))
-        this.#parts.onEnd(stranger, { cause: 'refused', reason: `its token is refused: ${refusal.message}` })
+        this.#parts.onEnd(unregistered, {
+          cause: 'refused',
+          reason: `its token is refused: ${refusal.message}`,
+        })
       throw refusal
     }
     if (!known) this.#requireRoom(tokenHash)

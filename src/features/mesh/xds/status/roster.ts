@@ -31,7 +31,7 @@ export const waitingMsMax = 30_000
 /** A proxy that runs tries again within this time: Envoy pauses for at most 30 s, and gRPC for about two minutes. */
 export const silenceMsMax = { envoy: 60_000, grpc: 180_000 } as const
 export const lostMax = 4_096
-const validMsUsual = 72 * 3_600_000
+const defaultValidMs = 72 * 3_600_000
 
 export class Roster {
   readonly #parts: RosterParts
@@ -66,8 +66,8 @@ export class Roster {
     // A stranger gets a row only in the place of a registered proxy about which nothing is known.
     if (known || cause !== 'refused' || !this.#isRegistered(status) || this.#lost.size >= lostMax) return
     const service = isGrpc(status) ? status.service : (this.#parts.serviceOf(status.node.id) ?? '')
-    const stranger = remembered({ ...status, service })
-    this.#add(key, { status: stranger, cause, reason, sinceMs: nowMs, seenMs: nowMs })
+    const unregistered = remembered({ ...status, service })
+    this.#add(key, { status: unregistered, cause, reason, sinceMs: nowMs, seenMs: nowMs })
   }
 
   /** Also forgets what is over. */
@@ -82,12 +82,12 @@ export class Roster {
     const returned = new Map<ProxyStatus, ProxyRow>()
     const absent: ProxyRow[] = []
     for (const [key, lost] of this.#lost) {
-      const namesakes = byId.get(lost.status.node.id) ?? []
-      const again = namesakes.find((each) => !each.isAuthorized && each.tokenHash === lost.status.tokenHash)
+      const duplicates = byId.get(lost.status.node.id) ?? []
+      const again = duplicates.find((each) => !each.isAuthorized && each.tokenHash === lost.status.tokenHash)
       if (again) lost.seenMs = nowMs
       // A stranger with gRPC chooses its ID, so any server of the service takes its place.
       const isByService = isGrpc(lost.status) && !lost.status.isAuthorized
-      const row = (isByService ? (servers.get(lost.status.service) ?? []) : namesakes)
+      const row = (isByService ? (servers.get(lost.status.service) ?? []) : duplicates)
         .filter((each) => replaces(each, lost))
         .reduce((last, each) => last && besideSuccessor(last, lost, each), this.#lostRow(lost, nowMs))
       if (!row) this.#lost.delete(key)
@@ -121,28 +121,28 @@ export class Roster {
     const isRegistered = this.#isRegistered(status)
     const isRunning = nowMs - seenMs < silenceMsMax[isGrpc(status) ? 'grpc' : 'envoy']
     // Whoever a stranger is, the registered proxy in whose place it keeps trying does not follow.
-    const isAlarming = status.isAuthorized || seenMs - sinceMs >= waitingMsMax
+    const raisesCondition = status.isAuthorized || seenMs - sinceMs >= waitingMsMax
     if (isRunning && cause === 'refused' && (isRegistered || (isGrpc(status) && status.isAuthorized)))
-      return { ...base, state: 'refused', trouble: { reason, sinceMs }, isAlarming }
+      return { ...base, state: 'refused', problem: { reason, sinceMs }, raisesCondition }
     if (!status.isAuthorized) return undefined
     if (isRunning && !isRegistered && (cause === 'refused' || cause === 'deregistered')) {
-      const trouble = { reason: notRegistered, sinceMs }
-      return { ...base, state: 'deregistered', trouble, isAlarming: seenMs - sinceMs >= graceMs }
+      const problem = { reason: notRegistered, sinceMs }
+      return { ...base, state: 'deregistered', problem, raisesCondition: seenMs - sinceMs >= graceMs }
     }
-    const hasExpired = nowMs >= (status.validUntilMs ?? sinceMs + validMsUsual)
+    const hasExpired = nowMs >= (status.validUntilMs ?? sinceMs + defaultValidMs)
     if (!isRegistered || cause === 'deregistered' || hasExpired) return undefined
-    const trouble = { reason, sinceMs }
-    return { ...base, state: 'disconnected', trouble, isAlarming: nowMs - sinceMs >= graceMs }
+    const problem = { reason, sinceMs }
+    return { ...base, state: 'disconnected', problem, raisesCondition: nowMs - sinceMs >= graceMs }
   }
 
   #connectedRow(status: ProxyStatus, nowMs: number): ProxyRow {
     const { refused, outdated, startMs, isIdentified } = status
-    const base = { status, isConnected: true, isAlarming: status.isAuthorized }
-    if (refused) return { ...base, state: 'refused', trouble: refused }
+    const base = { status, isConnected: true, raisesCondition: status.isAuthorized }
+    if (refused) return { ...base, state: 'refused', problem: refused }
     if (status.isConfigured && !outdated)
-      return { ...base, state: 'following', trouble: undefined, isAlarming: false }
-    if (status.isConfigured) return { ...base, state: 'outdated', trouble: outdated }
-    const waiting: ProxyRow = { ...base, state: 'waiting', trouble: undefined, isAlarming: false }
+      return { ...base, state: 'following', problem: undefined, raisesCondition: false }
+    if (status.isConfigured) return { ...base, state: 'outdated', problem: outdated }
+    const waiting: ProxyRow = { ...base, state: 'waiting', problem: undefined, raisesCondition: false }
     if (!isIdentified) return waiting
     const waitedMs = nowMs - startMs
     if (this.#isRegistered(status)) {
@@ -150,14 +150,14 @@ export class Roster {
         status.problem ?? "it has not got a configuration; the agent's log says what cannot be read"
       return waitedMs < waitingMsMax
         ? waiting
-        : { ...waiting, trouble: { reason, sinceMs: startMs }, isAlarming: true }
+        : { ...waiting, problem: { reason, sinceMs: startMs }, raisesCondition: true }
     }
     // After a restart of the agent, only the resources that it holds show that it was registered once.
     if (isGrpc(status) || !status.isResumed) return waiting
-    const trouble = { reason: notRegistered, sinceMs: startMs }
+    const problem = { reason: notRegistered, sinceMs: startMs }
     // The bootstrap of Envoy has its service as the name of its cluster.
     const named = { ...status, service: status.service || (status.node.cluster ?? '').slice(0, 1_024) }
-    return { ...base, status: named, state: 'deregistered', trouble, isAlarming: waitedMs >= graceMs }
+    return { ...base, status: named, state: 'deregistered', problem, raisesCondition: waitedMs >= graceMs }
   }
 }
 
@@ -181,11 +181,11 @@ const mayOutlive = ({ status, cause }: Lost, successor: ProxyStatus): boolean =>
 /** Envoys share their ports, so a refused one that was not stopped still gets some calls. Its next attempt proves that it runs. */
 function besideSuccessor(row: ProxyRow, lost: Lost, successor: ProxyStatus): ProxyRow | undefined {
   if (row.state !== 'refused' || !mayOutlive(lost, successor)) return undefined
-  const isAlarming = row.isAlarming && lost.seenMs > successor.startMs
-  const advice = isAlarming
+  const raisesCondition = row.raisesCondition && lost.seenMs > successor.startMs
+  const advice = raisesCondition
     ? 'it shares its ports with a newer proxy, so stop it'
     : 'a newer proxy has its ID, and if this one was stopped, it is forgotten within a minute'
-  return { ...row, isAlarming, trouble: { reason: `${lost.reason}; ${advice}`, sinceMs: lost.sinceMs } }
+  return { ...row, raisesCondition, problem: { reason: `${lost.reason}; ${advice}`, sinceMs: lost.sinceMs } }
 }
 
 /** Without the lists and texts whose size the client or its configuration decides. */
