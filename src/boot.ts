@@ -15,6 +15,7 @@ import { watchResources } from './agent/telemetry/resources.ts'
 import { startTelemetry } from './agent/telemetry/start.ts'
 import { RouteTable } from './api/index.ts'
 import type { LogFeed, Logger } from './base/logger.ts'
+import { checkNodeInternals } from './base/node-internals/check.ts'
 import { seededRandom } from './base/random.ts'
 import { Shutdown } from './base/shutdown.ts'
 import { catalogApi, startApis } from './boot-api.ts'
@@ -50,6 +51,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const { metrics: telemetry, followMonitor } = tools
   const lifecycle = new Lifecycle(shutdown, tools)
   const { onFatal } = lifecycle
+  for (const warning of checkNodeInternals()) log.warn(warning)
   const resources = watchResources(config, tools, shutdown)
   const network = await openNetwork({ config, nodeId, tools }, shutdown)
   const { certificates, keyrings, servers } = network

@@ -223,6 +223,7 @@ test('pure folders import nothing from node: but types', () => {
     'src/base/dial/',
     'src/base/files/',
     'src/base/http/',
+    'src/base/node-internals/',
     'src/base/steps.ts',
     'src/base/system/',
     'src/base/tls/',
@@ -234,6 +235,13 @@ test('pure folders import nothing from node: but types', () => {
   expect(files.length).toBeGreaterThan(30)
   const wrong = files.filter((file) => /^import (?!type).* from 'node:/m.test(read(file)))
   expect(wrong).toEqual([])
+})
+
+test('only one folder uses private parts of Node.js', () => {
+  const isPrivate =
+    /\b(?:_handle|_parent|_sharedCreds|httpAllowHalfOpen|getOwnPropertySymbols|kOn[A-Z]\w+:|process\.binding)/
+  const folders = sources.filter((file) => isPrivate.test(read(file))).map((file) => dirname(file))
+  expect([...new Set(folders)]).toEqual(['src/base/node-internals'])
 })
 
 test('files have at most 500 lines, and folders have a clear purpose', () => {

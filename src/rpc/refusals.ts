@@ -1,6 +1,6 @@
 /** Logs which clients were refused at a port and why, because only the server knows the reason. */
-import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
+import { rawSocketOf } from '../base/node-internals/sockets.ts'
 import type { Logger } from '../base/logger.ts'
 
 /** Clients that are refused usually retry repeatedly, so identical messages are logged once in this time. */
@@ -61,11 +61,6 @@ export class Refusals extends ConnectionWarnings {
 /** After a failed handshake, the closed socket has no address any more, but the underlying one does. */
 export function clientOf(socket: TLSSocket): string {
   return socket.remoteAddress ?? rawSocketOf(socket).remoteAddress ?? ''
-}
-
-/** The TCP connection below TLS, or the socket itself if it has no TLS. */
-export function rawSocketOf(socket: Socket): Socket {
-  return (socket as { readonly _parent?: Socket })._parent ?? socket
 }
 
 const causes: Readonly<Record<string, string>> = {

@@ -1,20 +1,12 @@
 /**
  * Bounds the memory that the parser of Node.js takes for heads of requests. It collects a head in buffers, which it keeps while
- * the connection is open, and moves it to the heap whenever 32 of its fields have arrived. It tells nobody, so this file has to
- * look into it.
+ * the connection is open, and moves it to the heap whenever 32 of its fields have arrived. It has no events for either, so this file
+ * wraps its callbacks.
  */
 import type { Socket } from 'node:net'
+import { parserOf, wrapCallback, type Parser } from '../../base/node-internals/http-server.ts'
 import { holdRequest } from '../../base/system/held-requests.ts'
 import { processLocal } from '../../base/system/process-local.ts'
-
-type Callback = (this: Parser, ...values: never[]) => void
-
-interface Parser {
-  readonly socket: Socket
-  /** The request whose head was last complete. */
-  readonly incoming: { readonly complete: boolean } | null
-  [slot: number]: Callback | undefined
-}
 
 interface Head {
   bytes: number
@@ -30,43 +22,44 @@ const heads = new WeakMap<Socket, Head>()
 
 /** Call it after the HTTP server has taken the connection. */
 export function watchHeads(socket: Socket): void {
-  const { parser } = socket as { readonly parser?: Parser }
+  const parser = parserOf(socket)
   if (!parser) return
   watched.add(socket)
   countReads(socket, parser)
   if (countingParsers.has(parser)) return
   countingParsers.add(parser)
-  const slot = slotOf(parser, 'kOnHeaders')
-  const keep = parser[slot]
-  if (!keep) return
-  parser[slot] = function (fields: readonly string[], url: string) {
-    if (!watched.has(this.socket) || fits(this.socket, [url, ...fields]))
-      Reflect.apply(keep, this, [fields, url])
-  }
+  wrapCallback(
+    parser,
+    'kOnHeaders',
+    (keep) =>
+      function (fields, url) {
+        if (!watched.has(this.socket) || fits(this.socket, [url, ...fields])) keep.call(this, fields, url)
+      },
+  )
 }
-
-const slotOf = (parser: Parser, name: string): number => Reflect.get(parser.constructor, name) ?? -1
 
 /** A read counts if it lies wholly within a head, so ordinary requests and bodies never do. */
 function countReads(socket: Socket, parser: Parser): void {
-  const slot = slotOf(parser, 'kOnExecute')
-  const afterRead = parser[slot]
-  if (!afterRead) return
   let [bytes, longestBytes, isInBody] = [0, 0, false]
   let release: (() => void) | undefined
-  parser[slot] = function (result: number | Error) {
-    const isWithinHead = !reading.hasEndedHead && !isInBody && typeof result === 'number'
-    reading.hasEndedHead = false
-    isInBody = parser.incoming?.complete === false
-    bytes = isWithinHead ? bytes + result : 0
-    Reflect.apply(afterRead, this, [result])
-    if (bytes <= longestBytes || socket.destroyed) return
-    if (longestBytes === 0) socket.once('close', () => release?.())
-    release?.()
-    const held = holdRequest((longestBytes = bytes), 0, 'incoming')
-    if (held instanceof Error) socket.destroy()
-    else release = held
-  }
+  wrapCallback(
+    parser,
+    'kOnExecute',
+    (afterRead) =>
+      function (result) {
+        const isWithinHead = !reading.hasEndedHead && !isInBody && typeof result === 'number'
+        reading.hasEndedHead = false
+        isInBody = parser.incoming?.complete === false
+        bytes = isWithinHead ? bytes + result : 0
+        afterRead.call(this, result)
+        if (bytes <= longestBytes || socket.destroyed) return
+        if (longestBytes === 0) socket.once('close', () => release?.())
+        release?.()
+        const held = holdRequest((longestBytes = bytes), 0, 'incoming')
+        if (held instanceof Error) socket.destroy()
+        else release = held
+      },
+  )
 }
 
 /** A head is complete. False if some of it was dropped, and its connection closed. */

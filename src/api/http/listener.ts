@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { Server as SocketServer, type AddressInfo, type Socket } from 'node:net'
+import { allowHalfOpen } from '../../base/node-internals/http-server.ts'
 import type { Address } from '../../base/net/address.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
 import { failure } from '../../base/failure.ts'
@@ -122,9 +123,8 @@ class HttpListener implements Listener {
       },
       (incoming, response) => this.#answer(incoming, response),
     )
-    // As in Go, a client that closed its sending side, like `printf … | ncat`, can still read. Node's types lack this
-    // option.
-    Object.assign(this.#server, { httpAllowHalfOpen: true })
+    // As in Go, a client that closed its sending side, like `printf … | ncat`, can still read.
+    allowHalfOpen(this.#server)
     this.#server.on('connection', watchHeads)
     this.#server.on('connection', (socket: Socket) => this.#connections.add(socket))
     // As RFC 9110 allows, unknown expectations are ignored. Node would answer them itself.

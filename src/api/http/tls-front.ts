@@ -5,10 +5,11 @@ import type { Server as TlsServer, TlsOptions, TLSSocket } from 'node:tls'
 import { descriptors } from '../../base/files/descriptors.ts'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
 import type { Logger } from '../../base/logger.ts'
+import { rawSocketOf, readNextTurn } from '../../base/node-internals/sockets.ts'
 import { createTlsServer } from '../../base/tls/sockets.ts'
 import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
 import { HandshakeQueue } from '../../rpc/handshake-queue.ts'
-import { causeOf, clientOf, rawSocketOf, Refusals } from '../../rpc/refusals.ts'
+import { causeOf, clientOf, Refusals } from '../../rpc/refusals.ts'
 import { contextOptions } from '../../rpc/tls-options.ts'
 import { admit, closeWith, type ConnectionRefusal } from './connections.ts'
 import type { Http2Connections } from './http2.ts'
@@ -120,6 +121,8 @@ export class TlsFront {
       const start = (): void => {
         clearTimeout(late)
         if (!this.#tls?.emit('connection', socket)) socket.destroy()
+        // A handshake that starts from the queue completes its first write a turn later, and Node.js drops an alert that arises
+        // before then. A fast client without a certificate would only see its connection close.
         else if (this.#parts.source.current?.verifyIncoming) readNextTurn(socket)
       }
       this.#handshakes.add({ socket, isServer: false, start })
@@ -136,20 +139,6 @@ export class TlsFront {
     // Node.js does not close it after a timeout.
     socket.destroy()
   }
-}
-
-interface SocketInternals {
-  readonly _handle?: { readStart(): void; readStop(): void } | null
-}
-
-/**
- * A handshake that starts from the queue completes its first write a turn later, and Node.js drops an alert that arises before
- * then. A fast client without a certificate would only see its connection close.
- */
-function readNextTurn(socket: Socket): void {
-  const { _handle: handle } = socket as SocketInternals
-  process.nextTick(() => socket.destroyed || handle?.readStop())
-  setImmediate(() => socket.destroyed || handle?.readStart())
 }
 
 function optionsFor(settings: TlsSettings, offersHttp2: boolean): TlsOptions {

@@ -2,6 +2,7 @@
 import { Agent, type AgentOptions, request } from 'node:http'
 import type { RequestOptions } from 'node:https'
 import type { Duplex } from 'node:stream'
+import { expectingBytes } from '../node-internals/sockets.ts'
 import { connectAddress, dial, nameIn, type Destination } from '../dial/connect.ts'
 import type { Lookup } from '../dial/lookup.ts'
 import { type Address, formatAddress } from '../net/address.ts'
@@ -54,19 +55,6 @@ function open(wanted: ConnectOptions, proxy: Proxy | undefined): Promise<Duplex>
   if (!proxy) return dial(wanted as Destination, { signal, lookup })
   const target = { host: wanted.host ?? '', port: Number(wanted.port) }
   return isSocks(proxy) ? openSocks(new URL(proxy.url), target, signal) : openTunnel(proxy, target, signal)
-}
-
-/**
- * Node.js fails a request with "socket hang up" if bytes wait on the connection that it gets, because they could be a forged response.
- * On a new connection, they are the answer of a fast server to the handshake that has just begun. There is no public way to tell it so.
- */
-function expectingBytes(socket: Duplex): Duplex {
-  const { _handle: handle } = socket as { _handle?: { hasPendingRead?: () => boolean } | null }
-  if (!handle) return socket
-  handle.hasPendingRead = () => false
-  // The check protects later requests on a kept connection.
-  setImmediate(() => delete handle.hasPendingRead)
-  return socket
 }
 
 async function openTunnel(proxy: Proxy, address: Address, signal: AbortSignal | undefined): Promise<Duplex> {

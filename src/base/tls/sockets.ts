@@ -12,6 +12,7 @@ import type {
   TlsOptions,
   TLSSocket,
 } from 'node:tls'
+import { allowPartialTrustChain } from '../node-internals/tls-server.ts'
 
 /** Loaded when it is used, because Node.js then reads all certificates of the system. Most commands need none. */
 const tls = () => getBuiltinModule('node:tls')
@@ -39,21 +40,12 @@ export function connectTls(
 
 export const isTlsSocket = (socket: unknown): socket is TLSSocket => socket instanceof tls().TLSSocket
 
-interface ServerInternals {
-  readonly _sharedCreds: { readonly context: { setAllowPartialTrustChain(): void } }
-}
-
-/**
- * A server of Node.js drops `allowPartialTrustChain`, and there is no public way to reach its context. Marking the authorities as
- * `TRUSTED CERTIFICATE` needs none, but OpenSSL then ignores their dates and purposes.
- */
 export function createTlsServer(options: TlsOptions, onSecure: (socket: TLSSocket) => void): Server {
   class PartialChainServer extends tls().Server {
     /** The constructor calls this too. */
     override setSecureContext(context: SecureContextOptions): void {
       super.setSecureContext(context)
-      const { _sharedCreds: shared } = this as unknown as ServerInternals
-      shared.context.setAllowPartialTrustChain()
+      allowPartialTrustChain(this)
     }
   }
   return new PartialChainServer(options, onSecure)

@@ -12,8 +12,11 @@ test('only src/base/dial/ looks up names and opens TCP connections', () => {
   expect(
     using(/import (\w+|\* as \w+|\{[^}]*\b(connect|createConnection)\b[^}]*\}) from '(node:)?net'/),
   ).toEqual([])
-  // It only inspects a socket.
-  expect(using(/new Socket\(/)).toEqual(['src/features/mesh/proxy/shared-reads.ts'])
+  // They only inspect a socket.
+  expect(using(/new Socket\(/)).toEqual([
+    'src/base/node-internals/check.ts',
+    'src/base/node-internals/shared-reads.ts',
+  ])
 })
 
 test('UDP sockets, which would look up a name themselves, are in files that give them IP addresses', () => {

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { processLocal } from '../../../base/system/process-local.ts'
 import { BlockPool, BlockWriter, largeBytesMin } from './block-writer.ts'
-import { readShared } from './shared-reads.ts'
+import { readShared } from '../../../base/node-internals/shared-reads.ts'
 
 /** Keep-alive finds peers whose host has gone. */
 export const socketOptions = {

@@ -68,6 +68,7 @@ const restrictedModules: Readonly<Record<string, readonly [pure: string, simulat
 const loaded = new Map<string, object>([
   ['level', { Level }],
   ['simulated:process-local', { processLocal }],
+  ['simulated:node-internals', { checkNodeInternals: () => [] }],
   // A new root of the mesh is tried in a TLS handshake.
   ['simulated:self-check', { handshakeWithItself: async () => ({}) }],
 ])

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { accessSync, closeSync, constants, openSync, statSync, unlinkSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join, resolve } from 'node:path'
+import { makeBlocking } from '../../../../base/node-internals/sockets.ts'
 import { forPrograms } from '../../../../base/application-variables.ts'
 import { envoyVersions } from '../../../../features/mesh/xds/versions.ts'
 import { CliError } from '../../../cli-error.ts'
@@ -55,8 +56,8 @@ export async function becomeEnvoy(
 ): Promise<never> {
   for (const stream of [process.stdout, process.stderr]) {
     await new Promise((done) => stream.write('', done))
-    // Node.js makes pipes non-blocking, and Envoy would lose lines of its log.
-    ;(stream as { _handle?: { setBlocking?(isOn: boolean): void } })._handle?.setBlocking?.(true)
+    // Envoy would otherwise lose log lines.
+    makeBlocking(stream)
   }
   setStandardInput(bootstrap)
   if (!process.execve)

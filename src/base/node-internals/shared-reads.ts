@@ -3,18 +3,18 @@
  * for sockets that it connects itself. So this sets the same internal fields later.
  */
 import { Socket } from 'node:net'
+import { handleOf } from './sockets.ts'
 
 /** The bytes are valid only during the call. */
 export type TakeBytes = (bytes: Buffer) => void
 
-interface Internals {
-  [field: symbol]: unknown
-  readonly _handle?: { useUserBuffer?(buffer: Buffer): void } | null
-}
+type Internals = Record<symbol, unknown>
 
 /** Node.js fills it and calls back in one step, so no two sockets use it at the same time. */
 const buffer = Buffer.allocUnsafeSlow(65_536)
 const fields = findFields()
+
+export const canShareReads = (socket: Socket): boolean => Boolean(fields && handleOf(socket)?.useUserBuffer)
 
 /** Looks where a socket with `onread` keeps its parts. Undefined if this release of Node.js keeps them in another way. */
 function findFields(): { readonly buffer: symbol; readonly callback: symbol } | undefined {
@@ -34,7 +34,7 @@ export function readShared(socket: Socket, take: TakeBytes): void {
   // What was read already goes first. Each `read` emits `data`.
   while (socket.read() !== null) continue
   const internals = socket as unknown as Internals
-  const { _handle: handle } = internals
+  const handle = handleOf(socket)
   if (!fields || !handle?.useUserBuffer) return
   internals[fields.buffer] = buffer
   internals[fields.callback] = (length: number): void => take(buffer.subarray(0, length))

@@ -1,0 +1,51 @@
+/**
+ * This folder has every use of private parts of Node.js. Any release may change them, and Proconsul can run on a newer one than it
+ * ships with, so each agent checks them at start-up. `tls-server.ts` checks its own when a listener opens.
+ */
+import { createServer } from 'node:http'
+import { Socket } from 'node:net'
+import { allowHalfOpen, parserOf, wrapCallback } from './http-server.ts'
+import { canShareReads } from './shared-reads.ts'
+import { handleOf, rawSocketOf } from './sockets.ts'
+
+/** Warnings for the log; empty if this Node.js has everything. */
+export function checkNodeInternals(): readonly string[] {
+  // It gets a handle, but neither a descriptor nor an address, because the lookup never completes.
+  const socket = new Socket().connect({ host: 'unresolved.invalid', port: 1, lookup: () => {} })
+  const handle = handleOf(socket)
+  const effects: Readonly<Record<string, boolean>> = {
+    'clients that are rejected in a TLS handshake may get no alert': Boolean(
+      handle?.readStart && handle.readStop,
+    ),
+    'Envoy may lose log lines': Boolean(handle?.setBlocking),
+    'the built-in proxy is slower': canShareReads(socket),
+    'clients that close their sending side get no response': allowHalfOpen(createServer()),
+    'request headers do not count towards the memory limit': hasParserCallbacks(),
+    'the limits on TLS handshakes are inexact': hasRawSockets(),
+  }
+  socket.destroy()
+  return Object.entries(effects)
+    .filter(([, isAvoided]) => !isAvoided)
+    .map(([effect]) => `on Node.js ${process.version}, ${effect}; use the Node.js that Proconsul ships with`)
+}
+
+function hasParserCallbacks(): boolean {
+  const socket = new Socket()
+  createServer().emit('connection', socket)
+  const parser = parserOf(socket)
+  const names = ['kOnHeaders', 'kOnExecute'] as const
+  const isComplete =
+    parser?.socket === socket &&
+    'incoming' in parser &&
+    names.every((name) => wrapCallback(parser, name, (same) => same))
+  socket.destroy()
+  return isComplete
+}
+
+function hasRawSockets(): boolean {
+  const raw = new Socket()
+  const secure = new (process.getBuiltinModule('node:tls').TLSSocket)(raw)
+  const isFound = rawSocketOf(secure) === raw
+  secure.destroy()
+  return isFound
+}
