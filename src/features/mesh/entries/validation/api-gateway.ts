@@ -1,17 +1,12 @@
-/** Rules for API gateways and their certificates, each by itself. No message shows a value that may be a key. */
-import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto'
-import { hiddenKey } from '../keys.ts'
+/** Rules for API gateways, each by itself. */
 import {
   certificateKinds,
   tlsOf,
   type ApiGateway,
   type ApiListener,
-  type FileCertificate,
-  type InlineCertificate,
   type ServiceLimits,
 } from '../kinds/api-gateway.ts'
 import { hostName } from './gateways.ts'
-import { hasLineBreak } from './http.ts'
 import {
   between,
   distinct,
@@ -31,7 +26,6 @@ import { listenerHandshakeFault, tlsProblems } from './tls.ts'
 const itemsMax = 256
 /** Envoy's limit. */
 const headersKbMax = 8_192
-const rsaBitsMin = 2_048
 
 export function* notTooMany(field: string, items: readonly unknown[]): Problems {
   if (items.length > itemsMax) yield `${field} has ${items.length} items; the limit is ${itemsMax}`
@@ -97,88 +91,4 @@ function* listenerTlsProblems(listener: ApiListener): Problems {
   yield* within('TLS', tlsProblems(tls))
   const fault = listenerHandshakeFault(tls, certificates.length === 0)
   if (fault !== undefined) yield `TLS would stop all calls to port ${listener.port}: ${fault}`
-}
-
-function parsed<T>(parse: () => T): T | undefined {
-  try {
-    return parse()
-  } catch {
-    return undefined
-  }
-}
-
-/** The first certificate in the text, if all can be read. */
-export function firstCertificate(pem: string): X509Certificate | undefined {
-  const blocks = pem
-    .split(/^(?=-----BEGIN CERTIFICATE-----)/m)
-    .filter((each) => each.startsWith('-----BEGIN C'))
-  const all = blocks.map((block) => parsed(() => new X509Certificate(block)))
-  return all.includes(undefined) ? undefined : all[0]
-}
-
-/** Envoy also reads the blocks that are no certificates. */
-function hasOpenBlock(pem: string): boolean {
-  const [, ...blocks] = pem.split(/^-----BEGIN /m)
-  return blocks.some((block) => !block.includes(`\n-----END ${block.split('-----', 1)[0]}-----`))
-}
-
-function fitsEnvoy({ asymmetricKeyType: type, asymmetricKeyDetails: details }: KeyObject): boolean {
-  if (type === 'rsa') return (details?.modulusLength ?? 0) >= rsaBitsMin
-  return type === 'ec' && ['prime256v1', 'secp384r1', 'secp521r1'].includes(details?.namedCurve ?? '')
-}
-
-export function* inlineCertificateProblems({ certificate, privateKey }: InlineCertificate): Problems {
-  if (privateKey === hiddenKey)
-    yield `PrivateKey is "${hiddenKey}", as in answers that leave the key out; give the key in PEM`
-  const key = parsed(() => createPrivateKey(privateKey))
-  const first = firstCertificate(certificate)
-  if (!key) yield 'PrivateKey is not a private key in PEM without a passphrase'
-  else if (!fitsEnvoy(key))
-    yield `PrivateKey is of no use to Envoy; it must be RSA with at least ${rsaBitsMin} bits, or ECDSA with P-256, P-384 or P-521`
-  // Envoy would skip that certificate without a word, and callers would lack an issuer.
-  else if (/[^\n]-----BEGIN CERTIFICATE-----/.test(certificate))
-    yield 'Certificate has a byte order mark or other text before a -----BEGIN; let each begin its line'
-  else if (!first) yield 'Certificate is not a certificate in PEM, or a chain of them'
-  else if (hasOpenBlock(certificate))
-    yield 'Certificate has a -----BEGIN without its -----END, which Envoy rejects; complete or remove that block'
-  else if (!first.checkPrivateKey(key))
-    yield 'Certificate does not begin with the certificate of PrivateKey; put that before its issuers'
-  else yield* unloadable(first, privateKey)
-}
-
-/** The object identifiers `prime-field` and `id-pe-tlsfeature`, in DER. */
-const explicitCurve = Buffer.from('06072a8648ce3d0101', 'hex')
-const mustStaple = Buffer.from('06082b06010505070118', 'hex')
-
-/** The extension `keyUsage` in DER, up to the byte whose highest bit is `digitalSignature`. */
-const keyUsage = /^(?:..)*?0603551d0f(?:0101ff)?040[45]030[23]0[0-7](..)/
-
-function maySign(raw: Buffer): boolean {
-  const [, bits = '80'] = keyUsage.exec(raw.toString('hex')) ?? []
-  return Number.parseInt(bits, 16) >= 0x80
-}
-
-/** OpenSSL reads these, and Envoy rejects them. It would keep the certificate before, and have none after its restart. */
-function* unloadable(
-  { subject, subjectAltName, raw, publicKey }: X509Certificate,
-  privateKey: string,
-): Problems {
-  if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/m.test(privateKey))
-    yield 'PrivateKey has a byte order mark or other text before -----BEGIN; remove it'
-  if (!subjectAltName && !/(?:^| \+ )CN=/m.test(subject))
-    yield 'Certificate has neither a common name nor alternative names, and Envoy needs one of them'
-  if (raw.includes(explicitCurve))
-    yield 'Certificate has explicit curve parameters, which Envoy cannot read; have it issued for a key with a named curve'
-  if (publicKey.asymmetricKeyType === 'ec' && !maySign(raw))
-    yield 'Certificate has an ECDSA key that may not sign; have it issued with the key usage digitalSignature'
-  if (raw.includes(mustStaple))
-    yield 'Certificate demands OCSP stapling, which the gateway lacks; have it issued without must-staple'
-}
-
-export function* fileCertificateProblems({ certificate, privateKey }: FileCertificate): Problems {
-  for (const [field, path] of Object.entries({ Certificate: certificate, PrivateKey: privateKey })) {
-    yield* required(field, path)
-    if (hasLineBreak(path) || path.includes('-----BEGIN'))
-      yield `${field} must be the path of a file on the gateway's host; for its content, use an inline-certificate`
-  }
 }

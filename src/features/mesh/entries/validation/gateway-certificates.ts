@@ -1,0 +1,99 @@
+/** Rules for the certificates of API gateways. No message shows a value that may be a key. */
+import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto'
+import { AsnConvert } from '@peculiar/asn1-schema'
+import { id_ce_keyUsage, KeyUsage, type TBSCertificate } from '@peculiar/asn1-x509'
+import { contentOf } from '../../../../rpc/certificate.ts'
+import { hiddenKey } from '../keys.ts'
+import type { FileCertificate, InlineCertificate } from '../kinds/api-gateway.ts'
+import { hasLineBreak } from './http.ts'
+import { required, type Problems } from './rules.ts'
+
+const rsaBitsMin = 2_048
+
+function parsed<T>(parse: () => T): T | undefined {
+  try {
+    return parse()
+  } catch {
+    return undefined
+  }
+}
+
+/** The first certificate in the text, if all can be read. */
+function firstCertificate(pem: string): X509Certificate | undefined {
+  const blocks = pem
+    .split(/^(?=-----BEGIN CERTIFICATE-----)/m)
+    .filter((each) => each.startsWith('-----BEGIN C'))
+  const all = blocks.map((block) => parsed(() => new X509Certificate(block)))
+  return all.includes(undefined) ? undefined : all[0]
+}
+
+/** Envoy also reads the blocks that are no certificates. */
+function hasOpenBlock(pem: string): boolean {
+  const [, ...blocks] = pem.split(/^-----BEGIN /m)
+  return blocks.some((block) => !block.includes(`\n-----END ${block.split('-----', 1)[0]}-----`))
+}
+
+function fitsEnvoy({ asymmetricKeyType: type, asymmetricKeyDetails: details }: KeyObject): boolean {
+  if (type === 'rsa') return (details?.modulusLength ?? 0) >= rsaBitsMin
+  return type === 'ec' && ['prime256v1', 'secp384r1', 'secp521r1'].includes(details?.namedCurve ?? '')
+}
+
+export function* inlineCertificateProblems({ certificate, privateKey }: InlineCertificate): Problems {
+  if (privateKey === hiddenKey)
+    yield `PrivateKey is "${hiddenKey}", as in answers that leave the key out; give the key in PEM`
+  const key = parsed(() => createPrivateKey(privateKey))
+  const first = firstCertificate(certificate)
+  if (!key) yield 'PrivateKey is not a private key in PEM without a passphrase'
+  else if (!fitsEnvoy(key))
+    yield `PrivateKey is of no use to Envoy; it must be RSA with at least ${rsaBitsMin} bits, or ECDSA with P-256, P-384 or P-521`
+  // Envoy would skip that certificate without a word, and callers would lack an issuer.
+  else if (/[^\n]-----BEGIN CERTIFICATE-----/.test(certificate))
+    yield 'Certificate has a byte order mark or other text before a -----BEGIN; let each begin its line'
+  else if (!first) yield 'Certificate is not a certificate in PEM, or a chain of them'
+  else if (hasOpenBlock(certificate))
+    yield 'Certificate has a -----BEGIN without its -----END, which Envoy rejects; complete or remove that block'
+  else if (!first.checkPrivateKey(key))
+    yield 'Certificate does not begin with the certificate of PrivateKey; put that before its issuers'
+  else yield* unloadable(first, privateKey)
+}
+
+/** `id-pe-tlsfeature`, with which a certificate demands OCSP stapling. */
+const tlsFeatureId = '1.3.6.1.5.5.7.1.24'
+/** The tag in DER. A named curve is an object identifier instead. */
+const sequenceTag = 0x30
+
+function hasExplicitCurve({ subjectPublicKeyInfo: { algorithm } }: TBSCertificate): boolean {
+  return new Uint8Array(algorithm.parameters ?? new ArrayBuffer(0))[0] === sequenceTag
+}
+
+function maySign({ extensions }: TBSCertificate): boolean {
+  const found = extensions?.find(({ extnID }) => extnID === id_ce_keyUsage)
+  const usage = found && parsed(() => AsnConvert.parse(found.extnValue.buffer, KeyUsage))
+  return usage?.toJSON().includes('digitalSignature') ?? true
+}
+
+/** OpenSSL reads these, and Envoy rejects them. It would keep the certificate before, and have none after its restart. */
+function* unloadable(certificate: X509Certificate, privateKey: string): Problems {
+  const { subject, subjectAltName, publicKey } = certificate
+  const isEc = publicKey.asymmetricKeyType === 'ec'
+  if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/m.test(privateKey))
+    yield 'PrivateKey has a byte order mark or other text before -----BEGIN; remove it'
+  if (!subjectAltName && !/(?:^| \+ )CN=/m.test(subject))
+    yield 'Certificate has neither a common name nor alternative names, and Envoy needs one of them'
+  const content = parsed(() => contentOf(certificate))
+  if (!content) return
+  if (isEc && hasExplicitCurve(content))
+    yield 'Certificate has explicit curve parameters, which Envoy cannot read; have it issued for a key with a named curve'
+  if (isEc && !maySign(content))
+    yield 'Certificate has an ECDSA key that may not sign; have it issued with the key usage digitalSignature'
+  if (content.extensions?.some(({ extnID }) => extnID === tlsFeatureId))
+    yield 'Certificate demands OCSP stapling, which the gateway lacks; have it issued without must-staple'
+}
+
+export function* fileCertificateProblems({ certificate, privateKey }: FileCertificate): Problems {
+  for (const [field, path] of Object.entries({ Certificate: certificate, PrivateKey: privateKey })) {
+    yield* required(field, path)
+    if (hasLineBreak(path) || path.includes('-----BEGIN'))
+      yield `${field} must be the path of a file on the gateway's host; for its content, use an inline-certificate`
+  }
+}
