@@ -8,10 +8,10 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { newestLevel } from '../src/base/format-level.ts'
+import { newestLevel, gates } from '../src/base/format-level.ts'
 import { decodeCommand, encodeCommand, type Command, type StateStore } from '../src/state/index.ts'
 import { encodeFrames, type Frame } from '../src/state/snapshot/frames.ts'
-import { blocksLevel, kinds, type Head } from '../src/state/snapshot/snapshot-format.ts'
+import { kinds, type Head } from '../src/state/snapshot/snapshot-format.ts'
 import { SnapshotReader } from '../src/state/snapshot/snapshot-reader.ts'
 import { aCheck, aNode, aService } from '../test/state/builders.ts'
 import { newStore } from '../test/support/new-store.ts'
@@ -87,7 +87,7 @@ function measure(store: StateStore, fill: () => void): Result {
 function withoutBlocks(store: StateStore): Iterable<Buffer> {
   const frames: Frame[] = []
   const reader = new SnapshotReader(store.schema, (kind, body) => {
-    frames.push([kind, kind === kinds.head ? { ...(body as Head), format: blocksLevel - 1 } : body])
+    frames.push([kind, kind === kinds.head ? { ...(body as Head), format: gates.snapshotBlocks - 1 } : body])
   })
   for (const chunk of store.snapshot()) reader.add(chunk)
   return encodeFrames(frames)

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
+import { gates } from '../src/base/format-level.ts'
 
 const root = join(import.meta.dirname, '..')
 const sources = globSync('src/**/*.ts', { cwd: root }).toSorted()
@@ -235,6 +236,14 @@ test('pure folders import nothing from node: but types', () => {
   expect(files.length).toBeGreaterThan(30)
   const wrong = files.filter((file) => /^import (?!type).* from 'node:/m.test(read(file)))
   expect(wrong).toEqual([])
+})
+
+test('format levels come from the table of gates, and every gate is used', () => {
+  const others = sources.filter((file) => !/base\/format-level|commands\/core-commands/.test(file))
+  const literal = /\b(?:level|\w+Level)(?::| =| [<>]=?| ===) [2-9]\b/
+  expect(others.filter((file) => literal.test(read(file)))).toEqual([])
+  const used = others.flatMap((file) => [...read(file).matchAll(/\bgates\.(\w+)/g)].map(([, name]) => name))
+  expect(new Set(used)).toEqual(new Set(Object.keys(gates)))
 })
 
 test('only one folder uses private parts of Node.js', () => {

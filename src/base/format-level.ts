@@ -5,3 +5,73 @@
  */
 export const firstLevel = 1
 export const newestLevel = 5
+
+/**
+ * Every behaviour that depends on the format level of the cluster, with the level that enables it. Code asks for a gate by its name.
+ * The levels of released gates never change. The core's own commands and snapshot records have their level beside their number, in
+ * `core-commands.ts` and `snapshot-format.ts`.
+ */
+export const gates = {
+  // Level 2
+  /** Tokens, policies, roles and auth methods. */
+  acls: 2,
+
+  // Level 3
+  /** Servers convert their Raft log to format 2. */
+  raftLogFormat2: 3,
+  /** Registrations are written to the log in a compact form. */
+  registrationRows: 3,
+
+  // Level 4
+  /** Every log entry has the time at which it was written. */
+  entryTimes: 4,
+  /** Log entries may name their author. */
+  authors: 4,
+  /** Services keep their named ports, `Proxy` and `Connect`. */
+  serviceFields: 4,
+  /** The set of service names has its own topic. Snapshots list topics, so older levels must not use it. */
+  serviceNamesTopic: 4,
+  /** No server can lead without a quota. */
+  sharedQuota: 4,
+  /** `auto_encrypt` certificates may serve HTTPS, because every server knows that they never belong to a server. */
+  clientHttpsCertificates: 4,
+  clusterServices: 4,
+  overrides: 4,
+  protection: 4,
+  history: 4,
+  notifications: 4,
+  /** The list of past leaders in the web UI. */
+  elections: 4,
+  meshCa: 4,
+  configEntries: 4,
+  virtualIps: 4,
+  /** Prepared queries for mesh instances. */
+  connectQueries: 4,
+
+  // Level 5
+  /** Snapshots pack their records into blocks. */
+  snapshotBlocks: 5,
+  /** The state hash no longer depends on the order of fields, so servers compare it. It starts again at this level. */
+  comparableHash: 5,
+  /** The commands of features name their author even if keys have no versions. */
+  featureAuthors: 5,
+  oidc: 5,
+  /** Cluster services record their callers and former owners. */
+  clusterServiceClaims: 5,
+  /** An override records the ID of its node, and so follows a rename. */
+  overrideNodeIds: 5,
+  /** The current rules of protection replace those in `level-4.ts`. */
+  protectionRules: 5,
+  /** A sidecar is protected together with its service. */
+  sidecarProtection: 5,
+  /** The history records starting, gone and flapping, and why an instance left. */
+  historyStates: 5,
+  trafficHistory: 5,
+  /** Notification records have `facts`, and may concern a whole service. */
+  notificationFacts: 5,
+  silences: 5,
+  vaultCa: 5,
+  apiGateways: 5,
+  /** Mesh gateway modes take effect, and readers of `meshGatewayNames` learn of a change. */
+  meshGateways: 5,
+} as const

@@ -1,6 +1,6 @@
+import { gates } from '../base/format-level.ts'
 import {
   authorOf,
-  authorsLevel,
   decodeCommand,
   encodeCommand,
   timeOf,
@@ -23,21 +23,17 @@ export function stateMachine(state: StateStore): StateMachine {
   }
 }
 
-const alwaysTimedLevel = 4
-/** From this level, the commands of features name their author also while keys have no versions. */
-const featureAuthorsLevel = 5
-
 /** A command as log entry. It has the time from format level 4, and before that if the state keeps versions of keys. */
 export function entryOf(
   command: Command,
   { versionLimits, formatLevel, schema }: Pick<StateReader, 'versionLimits' | 'formatLevel' | 'schema'>,
   author?: Author,
 ): Buffer {
-  const isTimed = formatLevel >= alwaysTimedLevel || versionLimits.perKey > 0
+  const isTimed = formatLevel >= gates.entryTimes || versionLimits.perKey > 0
   const writtenAt = isTimed ? Math.floor(Date.now() / 1_000) : undefined
   const entry = encodeCommand(command, writtenAt, formatLevel, schema)
-  if (author === undefined || formatLevel < authorsLevel) return entry
+  if (author === undefined || formatLevel < gates.authors) return entry
   const isAboutKeys = command.type.startsWith('kv-') || command.type === 'transaction'
-  const keepsAuthor = versionLimits.perKey > 0 || (formatLevel >= featureAuthorsLevel && !isAboutKeys)
+  const keepsAuthor = versionLimits.perKey > 0 || (formatLevel >= gates.featureAuthors && !isAboutKeys)
   return keepsAuthor ? withAuthor(entry, author) : entry
 }

@@ -1,9 +1,6 @@
 /** Who wrote a log entry: the accessor ID of a token, a line break and its description. One string costs least per put. */
 export type Author = string
 
-/** From this format level, entries may name their author. */
-export const authorsLevel = 4
-
 const descriptionLengthMax = 200
 
 /** The description is a copy, so it stays when the token changes or is deleted. */

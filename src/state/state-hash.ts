@@ -2,12 +2,6 @@
 const sampleBytes = 32
 
 /**
- * From this format level on, servers compare their hashes. Before, the hash depended on the order of the fields of a
- * record, which may differ after a restart from a snapshot. So it begins anew at this level.
- */
-export const comparableHashLevel = 5
-
-/**
  * A running hash of every change, in order. It reveals servers whose states diverge. Damaged
  * bytes are detected by the checksums of the log.
  */
@@ -15,7 +9,7 @@ export class StateHash {
   #a = 0x2545f491
   #b = 0x4f6cdd1d
 
-  /** Set from `comparableHashLevel` on. */
+  /** Set from `gates.comparableHash` on. */
   ignoresOrder = false
 
   /** Takes anything that JSON can represent. */

@@ -1,7 +1,8 @@
 /** Older and newer releases read the same logs and snapshots, so these numbers and names never change. */
 import { expect, test } from 'vitest'
+import { gates } from '../../src/base/format-level.ts'
 import { encodeCommand, type Command } from '../../src/state/index.ts'
-import { blockKind, blocksLevel, kinds } from '../../src/state/snapshot/snapshot-format.ts'
+import { blockKind, kinds } from '../../src/state/snapshot/snapshot-format.ts'
 import * as topics from '../../src/state/topics.ts'
 import { recordTopic, tableTopic } from '../../src/state/schema/table-topics.ts'
 import { newStore } from '../support/new-store.ts'
@@ -87,7 +88,7 @@ test('the numbers of snapshot record kinds never change', () => {
     lockDelay: 21,
     coordinate: 40,
   })
-  expect([blockKind, blocksLevel]).toEqual([15, 5])
+  expect([blockKind, gates.snapshotBlocks]).toEqual([15, 5])
   expect(schema.kinds.map(({ kind, table, mark }) => [(mark ?? table).name, kind, table.level])).toEqual([
     ['prepared query', 41, 1],
     ['policy', 60, 2],

@@ -1,6 +1,7 @@
 /** For `auto_encrypt.allow_tls`: servers issue certificates to clients that have none. */
 import { X509Certificate, createHmac, createPrivateKey, createPublicKey, timingSafeEqual } from 'node:crypto'
 import { isIP } from 'node:net'
+import { gates } from '../../base/format-level.ts'
 import { failure } from '../../base/failure.ts'
 import { jsonExcess } from '../../base/syntax/json-limits.ts'
 import { newKeyPair } from '../../base/tls/keys.ts'
@@ -23,8 +24,6 @@ const certificateMs = 72 * 3_600_000
 const toleranceMs = 3_600_000
 /** Of each kind. The certificate must fit into a handshake. */
 const namesMax = 200
-/** From this format level on, every server knows that this authority issues no certificates to servers. */
-const httpsLevel = 4
 
 /** A certificate followed by its key, in PEM, for the state of the cluster. */
 export async function createClientAuthority(): Promise<string> {
@@ -132,7 +131,7 @@ async function issue(
   if (!authority) throw failure('raft.no-leader')
   const nowMs = registry.nowMs()
   // Without verify_server_hostname, older servers take every certificate with the purpose `server` for that of a server.
-  const mayServe = registry.state.formatLevel >= httpsLevel || verifiesServerHostname()
+  const mayServe = registry.state.formatLevel >= gates.clientHttpsCertificates || verifiesServerHostname()
   const names = https && mayServe ? permitted(https, domain) : undefined
   const key = createPrivateKey(authority.privateKey)
   const period = { notBefore: new Date(nowMs - toleranceMs), notAfter: new Date(nowMs + certificateMs) }

@@ -1,8 +1,9 @@
 /** Writes to the catalog, for nodes without an agent. */
+import { gates } from '../../base/format-level.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { exactHeader } from '../../ports/route.ts'
-import { levelOf, serviceFieldsLevel } from '../../state/commands/core-commands.ts'
+import { levelOf } from '../../state/commands/core-commands.ts'
 import type { DeregisterCommand, RegisterCommand } from '../../state/commands/command.ts'
 import type { CheckData, ServiceData } from '../../state/records.ts'
 import type { Call } from '../call.ts'
@@ -85,7 +86,7 @@ const readAgentRegistration = object(
 function readExactRegistration(bytes: Buffer, formatLevel: number): Registration {
   return decodeBody(bytes, (value, at) => ({
     ...readAgentRegistration(value, at),
-    asSent: registrationAsSent(value, formatLevel >= serviceFieldsLevel),
+    asSent: registrationAsSent(value, formatLevel >= gates.serviceFields),
   }))
 }
 
@@ -154,7 +155,7 @@ function entriesOf(command: RegisterCommand | DeregisterCommand): readonly NodeE
  * the format level rises. An agent with named ports repeats the registration, which writes nothing until then.
  */
 function storable(service: ServiceData, isExact: boolean, formatLevel: number): ServiceData {
-  return isExact && formatLevel < serviceFieldsLevel ? withoutLevel4Fields(service) : service
+  return isExact && formatLevel < gates.serviceFields ? withoutLevel4Fields(service) : service
 }
 
 /** Until the cluster has the format level for it, agents of Consul register again what differs. */

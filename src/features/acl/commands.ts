@@ -1,4 +1,5 @@
 /** The effects of the two log commands of access control. They are released, so the order of their steps never changes. */
+import { gates } from '../../base/format-level.ts'
 import type {
   AccessData,
   AccessKind,
@@ -18,7 +19,7 @@ const tableOf = (kind: AccessKind): TableRef => accessTables[kind]
 export const changeAccess: CommandDeclaration<ChangeAccessCommand> = {
   type: 'change-access',
   number: 60,
-  level: 2,
+  level: gates.acls,
   apply({ set, remove }, state, index) {
     for (const kind of ['policies', 'roles', 'tokens'] as const) {
       const refused = conflictOf(state, kind, { set: set[kind] ?? [], remove: remove[kind] ?? [] })
@@ -38,7 +39,7 @@ export const changeAccess: CommandDeclaration<ChangeAccessCommand> = {
 export const bootstrapAccess: CommandDeclaration<BootstrapAccessCommand> = {
   type: 'bootstrap-access',
   number: 61,
-  level: 2,
+  level: gates.acls,
   apply({ token, resetIndex }, state, index) {
     const tokens = state.rows(accessTables.tokens)
     if (resetIndex !== tokens.mark) return { done: false }

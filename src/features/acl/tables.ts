@@ -1,4 +1,5 @@
 /** The five tables of access control. Their two commands change several of them at once. */
+import { gates } from '../../base/format-level.ts'
 import { reservedIdPrefix } from '../../access/built-in.ts'
 import { authMethod, bindingRule, policy, role, token } from '../../records/access.ts'
 import { accessTables } from '../../state/access-reader.ts'
@@ -8,7 +9,7 @@ import { bootstrapAccess, changeAccess } from './commands.ts'
 import { convertToken } from './legacy-tokens.ts'
 
 const common = {
-  level: 2,
+  level: gates.acls,
   keysIgnoreCase: true,
   command: [changeAccess],
   // `snapshot decode` shows these records with our names.

@@ -1,4 +1,5 @@
 /** On the leader: answers the requests about cluster services that servers pass on. */
+import { gates } from '../../base/format-level.ts'
 import type { OwnerContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
 import { countMaxFor } from '../../api/count-limit.ts'
@@ -19,7 +20,7 @@ import { ClusterOwner, OwnerChangedError, type Leading } from './owner.ts'
 import { normalIp } from './placement.ts'
 import { ownerRoutes } from './routes.ts'
 import { checksMax, type Rules } from './registration.ts'
-import { checkTable, level } from './tables.ts'
+import { checkTable } from './tables.ts'
 import { callerOf, targetOf } from './targets.ts'
 
 const ownerApi = { services, checks }
@@ -59,7 +60,7 @@ async function answer(parts: LeaderParts, run: Run<OwnerContext>, call: Call): P
   const host = call.request.headers[hostHeader]
   if (host === undefined)
     throw failure('api.not-found', { reason: 'only servers use this path; send the request to /v1/agent/' })
-  if (registry.state.formatLevel < level) {
+  if (registry.state.formatLevel < gates.clusterServices) {
     if (parts.hasOldServer()) throw failure('api.not-found', { reason: 'not all servers are upgraded' })
     await levelRaised(parts)
   }

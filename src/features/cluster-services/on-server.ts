@@ -1,4 +1,5 @@
 /** Assembles cluster services on a server that has them enabled. */
+import { gates } from '../../base/format-level.ts'
 import { serverOf } from '../../agent/membership/tags.ts'
 import { countConditions } from '../../api/count-limit.ts'
 import type { BoundRoute } from '../../api/routing/route.ts'
@@ -32,7 +33,7 @@ import { checksMax } from './registration.ts'
 import { proberRoutes } from './routes.ts'
 import { sessionHandlers } from './sessions.ts'
 import { clusterServicesSettings } from './settings.ts'
-import { checkTable, instanceTable, level, type View } from './tables.ts'
+import { checkTable, instanceTable, type View } from './tables.ts'
 
 export function open(
   { config, tools, conditions, registry }: ServerPorts,
@@ -60,7 +61,7 @@ export function open(
   const hasOldServer = (): boolean =>
     (cluster?.pool.members() ?? [])
       .map(serverOf)
-      .some((each) => each && each.status !== 'left' && each.formatLevel < level)
+      .some((each) => each && each.status !== 'left' && each.formatLevel < gates.clusterServices)
   const prober = new Prober({ registry, board, ask, guard, nodeName, settings, clock, random, metrics })
   conditions.add(() => [...prober.conditions(), ...(current ? leaderConditions(current, board, view) : [])])
   metrics.gauge('cluster_services.instances', () => view.rows(instanceTable).size)

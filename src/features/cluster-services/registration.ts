@@ -1,4 +1,5 @@
 /** Turns a registration into a log command, or refuses it with the reason. Pure. */
+import { gates } from '../../base/format-level.ts'
 import type { HeldCheck } from '../../agent/local/checks/held-check.ts'
 import { askedId, withOwnIds } from '../../agent/local/checks/own-check-ids.ts'
 import { serviceChecksMax } from '../../api/v1/agent-services.ts'
@@ -12,7 +13,6 @@ import { checkFault } from './guard.ts'
 import { checkOf, checksAskedAs, formatTerms, registeredChecksOf } from './instances.ts'
 import {
   checkTable,
-  claimsLevel,
   clusterNode,
   formerKey,
   formerTable,
@@ -115,13 +115,13 @@ function storedCaller(
   state: View,
   { host, caller, serviceId, service }: RegistrationContext,
 ): string | undefined {
-  if (state.formatLevel < claimsLevel) return undefined
+  if (state.formatLevel < gates.clusterServiceClaims) return undefined
   if (!service) return state.rows(instanceTable).get(serviceId)?.caller
   return caller === host ? undefined : caller
 }
 
 function remembering(state: View, formers: readonly Former[]): Pick<ChangeCommand, 'formers'> {
-  return state.formatLevel >= claimsLevel && formers.length > 0 ? { formers } : {}
+  return state.formatLevel >= gates.clusterServiceClaims && formers.length > 0 ? { formers } : {}
 }
 
 /** Removes an instance whose program has not asked for that. */

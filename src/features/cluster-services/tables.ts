@@ -2,6 +2,7 @@
  * The tables of cluster services, and their log commands. The catalog has the services and the results of their checks.
  * The tables add what it lacks: where an ID lives, and what a check does, which may be secret.
  */
+import { gates } from '../../base/format-level.ts'
 import { askedId } from '../../agent/local/checks/own-check-ids.ts'
 import { parseIp } from '../../base/net/ip.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
@@ -118,7 +119,7 @@ export interface Registration {
   /** Undefined if only checks are added. */
   readonly service: ServiceData | undefined
   readonly checks: readonly { readonly data: CheckData; readonly terms: string }[]
-  /** From `claimsLevel` on. */
+  /** From `gates.clusterServiceClaims` on. */
   readonly caller?: string
 }
 
@@ -129,7 +130,7 @@ export interface ChangeCommand {
   readonly deletedServices: readonly string[]
   readonly deletedChecks: readonly string[]
   readonly registration: Registration | undefined
-  /** Both only from `claimsLevel` on. `forgotten` has keys of former owners. */
+  /** Both only from `gates.clusterServiceClaims` on. `forgotten` has keys of former owners. */
   readonly formers?: readonly Former[]
   readonly forgotten?: readonly string[]
 }
@@ -149,14 +150,10 @@ declare module '../../state/commands/command.ts' {
   }
 }
 
-export const level = 4
-/** From this format level on, the tables have callers and former owners. */
-export const claimsLevel = 5
-
 const change: CommandDeclaration<ChangeCommand> = {
   type: 'change-cluster-services',
   number: 76,
-  level,
+  level: gates.clusterServices,
   meter: 'catalog.register',
   apply(command, state, index) {
     if (isSuperseded(state, command)) return { done: false }
@@ -181,7 +178,7 @@ const change: CommandDeclaration<ChangeCommand> = {
 const tidy: CommandDeclaration<TidyCommand> = {
   type: 'tidy-cluster-services',
   number: 77,
-  level,
+  level: gates.clusterServices,
   apply({ services, checks, nodes, forgotten = [] }, state, index) {
     const rows = state.rows(checkTable)
     for (const id of services) if (!instanceOf(state, id)) deleteService(state, id, index)
@@ -199,8 +196,8 @@ export const instanceTable: Table<InstanceRow, never, never> = table({
   key: ({ id }) => id,
   command: [change, tidy],
   snapshotKind: 76,
-  level,
-  dispensable: { caller: claimsLevel },
+  level: gates.clusterServices,
+  dispensable: { caller: gates.clusterServiceClaims },
   onNodeChange: makeWayForAgent,
   consul: 'none',
   lostAs: 'owners of cluster services',
@@ -218,7 +215,7 @@ export const checkTable: Table<CheckRow, never, 'service' | 'askedId'> = table({
   },
   command: [change, tidy],
   snapshotKind: 77,
-  level,
+  level: gates.clusterServices,
   consul: 'none',
   lostAs: 'check definitions of cluster services',
   decodedAs: 'ClusterCheck',
@@ -231,7 +228,7 @@ export const formerTable: Table<FormerRow, never, 'subject'> = table({
   groups: { subject: subjectOf },
   command: [change, tidy],
   snapshotKind: 78,
-  level: claimsLevel,
+  level: gates.clusterServiceClaims,
   consul: 'none',
   isDerived: true,
   lostAs: 'former owners of cluster services',
@@ -287,7 +284,7 @@ function deleteIfEmpty({ catalog }: StateWriter, node: string, index: number): v
  */
 function makeWayForAgent(name: string, state: StateWriter, index: number): void {
   const [{ catalog }, rows] = [state, state.rows(instanceTable)]
-  if (state.formatLevel < claimsLevel || rows.size === 0) return
+  if (state.formatLevel < gates.clusterServiceClaims || rows.size === 0) return
   const address = name.toLowerCase().replaceAll('-', ':')
   const host = parseIp(address) && catalog.host(name)
   if (!host || (host.record.id === '' && !host.check('serfHealth'))) return

@@ -18,7 +18,7 @@ export interface Observation extends Pick<
 export interface EntryContext {
   readonly index: number
   readonly time: number
-  /** False below `statesLevel`, where nothing is starting, gone or flapping. */
+  /** False below `gates.historyStates`, where nothing is starting, gone or flapping. */
   readonly hasStates: boolean
 }
 

@@ -12,9 +12,6 @@ import {
   type TypeOf,
 } from '../../records/types.ts'
 
-/** The format level from which the history knows starting, gone and flapping, and why an instance left. */
-export const statesLevel = 5
-
 /** From best to worst. The empty status means that the check, instance, node or service does not exist. */
 export const statuses = ['', 'passing', 'warning', 'starting', 'critical', 'maintenance'] as const
 export type Status = (typeof statuses)[number]
@@ -129,7 +126,7 @@ export const limit = record({
   /** The ID of the newest entry when the history was last turned off, so that no ID is used twice. */
   lastId: field('LastID', count),
   ...stamps,
-  /** The timelines may need `statesLevel`. A cluster below it restores no limit, and so begins them anew. */
+  /** The timelines may need `gates.historyStates`. A cluster below it restores no limit, and so begins them anew. */
   hasStates: optional(internal(flag)),
 })
 export type Limit = TypeOf<typeof limit>

@@ -1,7 +1,7 @@
 /** On the leader: writes a log entry when a timeline is due, because no time passes in the state. */
+import { gates } from '../../base/format-level.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
-import { statesLevel } from './records.ts'
 import { historyTimelines } from './tables.ts'
 
 /** Timelines change with most log entries, so the task does not wait for their topic. */
@@ -12,7 +12,7 @@ export function reviewWhenDue(
 ): LeaderTask {
   return {
     purpose: 'update the states of services',
-    level: statesLevel,
+    level: gates.historyStates,
     async run() {
       const now = Math.floor(registry.nowMs() / 1_000)
       if (registry.state.store(historyTimelines).current().due(now).length > 0 && registry.isClockTrusted())

@@ -1,4 +1,5 @@
 /** The replicated history. It follows the catalog inside each log entry, from the entry that sets a limit. */
+import { gates } from '../../base/format-level.ts'
 import {
   customTable,
   table,
@@ -12,22 +13,13 @@ import type { OverrideRecord } from '../overrides/record.ts'
 import { isPresent, overrideTable } from '../overrides/table.ts'
 import { EntryLog } from './entry-log.ts'
 import { record, type Recording } from './recorder.ts'
-import {
-  entry,
-  limit,
-  stateKinds,
-  statesLevel,
-  timeline,
-  type Entry,
-  type Limit,
-  type Timeline,
-} from './records.ts'
+import { entry, limit, stateKinds, timeline, type Entry, type Limit, type Timeline } from './records.ts'
 import { timelinesAfterRestore } from './restore.ts'
 import { dismiss, review } from './review.ts'
 import { Timelines } from './timelines.ts'
 import { ChangeLog, changesMax, merged } from './traffic/change-log.ts'
 import { describeEntry, describeOverride } from './traffic/descriptions.ts'
-import { changeFrom, trafficChange, trafficLevel, type Description } from './traffic/record.ts'
+import { changeFrom, trafficChange, type Description } from './traffic/record.ts'
 
 /** How much history the cluster keeps from now on. 0 removes it. */
 export interface LimitHistoryCommand {
@@ -57,7 +49,7 @@ export const limitKey = 'limit'
 /** The changes of traffic may take this much of the limit, besides the entries. */
 const trafficShare = 1 / 4
 
-const common = { level: 4, consul: 'none', isHistory: true } as const
+const common = { level: gates.history, consul: 'none', isHistory: true } as const
 
 const setLimit: CommandDeclaration<LimitHistoryCommand> = {
   type: 'limit-health-history',
@@ -70,7 +62,7 @@ const setLimit: CommandDeclaration<LimitHistoryCommand> = {
     const beganAt = old?.bytesMax ? old.beganAt : (state.writtenAt ?? 0)
     const lastId = Math.max(log.lastId, old?.lastId ?? 0)
     rows.put(
-      { bytesMax, beganAt, lastId, ...(state.formatLevel >= statesLevel && { hasStates: true }) },
+      { bytesMax, beganAt, lastId, ...(state.formatLevel >= gates.historyStates && { hasStates: true }) },
       index,
     )
     log.shrink(bytesMax, index)
@@ -83,7 +75,7 @@ const setLimit: CommandDeclaration<LimitHistoryCommand> = {
 const reviewHealth: CommandDeclaration<ReviewHealthCommand> = {
   type: 'review-health',
   number: 141,
-  level: statesLevel,
+  level: gates.historyStates,
   growth: () => 0,
   apply(_, state, index) {
     const recording = recordingOf(state, index)
@@ -95,7 +87,7 @@ const reviewHealth: CommandDeclaration<ReviewHealthCommand> = {
 const dismissGone: CommandDeclaration<DismissCommand> = {
   type: 'dismiss-gone-services',
   number: 142,
-  level: statesLevel,
+  level: gates.historyStates,
   growth: () => 0,
   apply({ names }, state, index) {
     const recording = recordingOf(state, index)
@@ -110,7 +102,7 @@ const dismissGone: CommandDeclaration<DismissCommand> = {
 
 const levelOfEntry = ({ kind, cause, from, to, status, statusBefore }: Entry): number =>
   cause || stateKinds.some((each) => each === kind) || [from, to, status, statusBefore].includes('starting')
-    ? statesLevel
+    ? gates.historyStates
     : common.level
 
 const levelOfTimeline = ({ status, checks, failures, loss, flappingInstance }: Timeline): number =>
@@ -119,7 +111,7 @@ const levelOfTimeline = ({ status, checks, failures, loss, flappingInstance }: T
   flappingInstance ||
   status === 'starting' ||
   checks.some((each) => each.until ?? each.isSilent)
-    ? statesLevel
+    ? gates.historyStates
     : common.level
 
 export const historyEntries = customTable({
@@ -141,7 +133,7 @@ export const historyTimelines = customTable({
   levelOf: levelOfTimeline,
   store: (report) => new Timelines(report),
   afterRestore: timelinesAfterRestore,
-  afterRestoreLevel: statesLevel,
+  afterRestoreLevel: gates.historyStates,
 })
 
 export const historyLimit = table<Limit>({
@@ -151,7 +143,7 @@ export const historyLimit = table<Limit>({
   key: () => limitKey,
   snapshotKind: 88,
   decodedAs: 'HealthHistoryLimit',
-  levelOf: ({ hasStates }) => (hasStates ? statesLevel : common.level),
+  levelOf: ({ hasStates }) => (hasStates ? gates.historyStates : common.level),
   command: [setLimit, reviewHealth, dismissGone],
   onNodeChange(node, state, index) {
     const recording = recordingOf(state, index)
@@ -165,7 +157,7 @@ export const historyLimit = table<Limit>({
 
 export const trafficChanges = customTable({
   ...common,
-  level: trafficLevel,
+  level: gates.trafficHistory,
   name: 'traffic change',
   record: trafficChange,
   snapshotKind: 150,
@@ -194,7 +186,7 @@ function recordTraffic(
   describe: (time: number) => readonly Description[],
 ): void {
   const bytesMax = state.rows(historyLimit).get(limitKey)?.bytesMax
-  if (!bytesMax || state.formatLevel < trafficLevel) return
+  if (!bytesMax || state.formatLevel < gates.trafficHistory) return
   const origin = { index, time: state.writtenAt ?? 0, author: state.author }
   for (const each of describe(origin.time))
     state.store(trafficChanges).append(changeFrom(each, origin), bytesMax * trafficShare)
@@ -206,7 +198,7 @@ function recordingOf(state: StateWriter, index: number): Recording | undefined {
   if (!limit?.bytesMax) return undefined
   const [log, timelines] = [state.store(historyEntries), state.store(historyTimelines)]
   const { bytesMax, beganAt, lastId } = limit
-  const hasStates = state.formatLevel >= statesLevel
+  const hasStates = state.formatLevel >= gates.historyStates
   if (hasStates && !limit.hasStates)
     state.rows(historyLimit).put({ bytesMax, beganAt, lastId, hasStates }, index)
   return { catalog: state.catalog, timelines, log, limit, index, hasStates, time: state.writtenAt ?? beganAt }

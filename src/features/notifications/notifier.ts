@@ -1,5 +1,6 @@
 /** Runs the watches while this server leads. */
 import { isDeepStrictEqual } from 'node:util'
+import { gates } from '../../base/format-level.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Condition } from '../../base/condition.ts'
 import { runSteps } from '../../base/steps.ts'
@@ -12,7 +13,6 @@ import { Losses } from './losses.ts'
 import { noticeOf } from './records.ts'
 import { RunningWatch, type WatchParts } from './running-watch.ts'
 import type { HealthWatch } from './settings.ts'
-import { level } from './tables.ts'
 
 export type NotifierParts = Omit<WatchParts, 'ledger' | 'deliver'> & Partial<Pick<WatchParts, 'deliver'>>
 
@@ -176,7 +176,7 @@ export class Notifier {
   /** What keeps all watches from seeing failures. */
   #blocker(): string | undefined {
     const { state } = this.#parts.registry
-    if (state.formatLevel < level)
+    if (state.formatLevel < gates.notifications)
       return 'notifications begin when all servers run release 0.4.0 or newer; update them'
     if (state.table(historyLimit).rows().get(limitKey)?.bytesMax) return undefined
     return 'the cluster keeps no history of health; set limits.health_history_size above 0 on the servers'

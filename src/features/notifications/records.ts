@@ -14,9 +14,6 @@ import {
 import type { Unstamped } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
 
-/** From this format level, records have `facts`, and may concern a whole service. */
-export const factsLevel = 5
-
 const facts = record({
   /** The service itself, or that of a sidecar. Empty for a node, like the state. */
   service: field('Service', text),

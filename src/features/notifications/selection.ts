@@ -1,4 +1,5 @@
 /** Finds what one watch has to announce at one moment: failing checks, and what is wrong with whole services and nodes. */
+import { gates } from '../../base/format-level.ts'
 import { seesNode, seesService } from '../../api/reading/visibility.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
@@ -25,7 +26,6 @@ import { loopOf, lostAmong, suddenCrashes, type Losses, type ServiceLosses } fro
 import type { Ending, Return, PlanInput } from './planner.ts'
 import {
   conditionPrefix,
-  factsLevel,
   failureKey,
   isCondition,
   isWhole,
@@ -73,7 +73,7 @@ export function refreshed(
   { state, viewer }: Pick<SelectionContext, 'state' | 'viewer'>,
   failure: Failure,
 ): Failure {
-  if (state.formatLevel < factsLevel || !isVisible(viewer, failure)) return failure
+  if (state.formatLevel < gates.notificationFacts || !isVisible(viewer, failure)) return failure
   const facts = failure.facts ?? { service: failure.serviceName, notes: '', ...noLabels }
   return { ...failure, facts: { ...facts, ...healthOf(state, failure.serviceName) } }
 }
@@ -95,7 +95,7 @@ export class Selection {
     const { state, nowMs, announced, filter } = this.#at
     for (const each of announced) yield this.#index(each)
     for (const each of unhealthy.members) yield this.#selectChecks(each)
-    if (state.formatLevel >= factsLevel) yield* this.#selectWholes(unhealthy)
+    if (state.formatLevel >= gates.notificationFacts) yield* this.#selectWholes(unhealthy)
     return {
       nowMs,
       announced,
@@ -154,7 +154,7 @@ export class Selection {
     if (known?.status === evidence.status || (known?.status === 'critical' && isHeld(state, known)))
       return known
     const { facts, ...bare } = recordOf(evidence)
-    if (state.formatLevel < factsLevel) return bare
+    if (state.formatLevel < gates.notificationFacts) return bare
     return known
       ? refreshed(this.#at, { ...bare, ...(known.facts && { facts: known.facts }) })
       : { ...bare, facts }

@@ -1,4 +1,5 @@
 /** What each watch has announced, and what it must still deliver. Pure. */
+import { gates } from '../../base/format-level.ts'
 import {
   table,
   type CommandDeclaration,
@@ -6,16 +7,7 @@ import {
   type Table,
   type Unstamped,
 } from '../../state/schema/table.ts'
-import {
-  announced,
-  announcedKey,
-  factsLevel,
-  failureOf,
-  messageKey,
-  ownerKey,
-  queued,
-  wholeChecks,
-} from './records.ts'
+import { announced, announcedKey, failureOf, messageKey, ownerKey, queued, wholeChecks } from './records.ts'
 import type { Announced, Message, Queued } from './records.ts'
 import { silenceTable } from './silences/table.ts'
 
@@ -40,15 +32,13 @@ declare module '../../state/commands/command.ts' {
   }
 }
 
-export const level = 4
-
 // The leader limits the records of each watch, and a full registry must not silence alerts.
 const growth = (): number => 0
 
 const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
   type: 'queue-notification',
   number: 90,
-  level,
+  level: gates.notifications,
   growth,
   apply({ message }, state, index) {
     const rows = state.rows(announcedTable)
@@ -85,7 +75,7 @@ function noteHealth({ watch, changes }: Message, state: StateWriter, index: numb
 const editNotifications: CommandDeclaration<EditNotificationsCommand> = {
   type: 'edit-notifications',
   number: 91,
-  level,
+  level: gates.notifications,
   growth,
   apply({ dequeue = [], forget = [], queue = [], announce = [] }, state, index) {
     for (const key of dequeue) state.rows(queueTable).delete(key, index)
@@ -99,7 +89,7 @@ const editNotifications: CommandDeclaration<EditNotificationsCommand> = {
 const common = {
   command: [queueNotification, editNotifications],
   groups: { watch: ({ watch }: { readonly watch: string }) => watch },
-  level,
+  level: gates.notifications,
   consul: 'none',
   lostAs: 'records of notifications',
   isHistory: true,
@@ -111,8 +101,9 @@ export const announcedTable: Table<Announced, never, 'watch'> = table<Announced,
   record: announced,
   key: announcedKey,
   snapshotKind: 90,
-  levelOf: ({ node, checkId }) => (node === '' || checkId === wholeChecks.flapping.id ? factsLevel : level),
-  dispensable: { facts: factsLevel },
+  levelOf: ({ node, checkId }) =>
+    node === '' || checkId === wholeChecks.flapping.id ? gates.notificationFacts : gates.notifications,
+  dispensable: { facts: gates.notificationFacts },
   decodedAs: 'AnnouncedFailure',
 })
 
@@ -122,7 +113,8 @@ export const queueTable: Table<Queued, never, 'watch'> = table<Queued, never, 'w
   record: queued,
   key: messageKey,
   snapshotKind: 91,
-  levelOf: ({ changes }) => (changes.some(({ facts }) => facts) ? factsLevel : level),
+  levelOf: ({ changes }) =>
+    changes.some(({ facts }) => facts) ? gates.notificationFacts : gates.notifications,
   decodedAs: 'QueuedNotification',
 })
 

@@ -1,13 +1,11 @@
 /** Keeps overrides with their node or instance when that gets another node name. Runs inside log entries. Pure. */
+import { gates } from '../../base/format-level.ts'
 import type { Rows } from '../../state/schema/rows.ts'
 import type { RecordChange, StateWriter } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
 import { keyOf, type OverrideRecord } from './record.ts'
 
 type OverrideRows = Rows<OverrideRecord, never, 'node' | 'service' | 'nodeId'>
-
-/** From this format level on, an override has the ID of its node. */
-export const followingLevel = 5
 
 /** Undefined if the node has none, or is not in the catalog. */
 export function nodeIdOf(
@@ -17,7 +15,7 @@ export function nodeIdOf(
   }: Pick<StateWriter, 'formatLevel'> & { readonly catalog: Pick<StateWriter['catalog'], 'nodeRecord'> },
   node: string,
 ): string | undefined {
-  return (formatLevel >= followingLevel && catalog.nodeRecord(node)?.id.toLowerCase()) || undefined
+  return (formatLevel >= gates.overrideNodeIds && catalog.nodeRecord(node)?.id.toLowerCase()) || undefined
 }
 
 /** An agent that leaves and returns under a new name has only its ID in common with the old node. */
@@ -39,7 +37,8 @@ export function followInstance(
   { before, after, index }: RecordChange<{ readonly id: string; readonly node: string }>,
   { formatLevel }: StateWriter,
 ): void {
-  if (formatLevel < followingLevel || !before || after?.node !== `${foldCase(before.node)}-services`) return
+  if (formatLevel < gates.overrideNodeIds || !before || after?.node !== `${foldCase(before.node)}-services`)
+    return
   for (const { nodeId: _, ...record } of rows.where('node', foldCase(before.node))) {
     if (record.serviceId === before.id) rows.delete(keyOf(record), index)
     if (record.serviceId === before.id || record.serviceId === '')

@@ -1,9 +1,10 @@
 /** The table of overrides and its log command. Pure. */
+import { gates } from '../../base/format-level.ts'
 import type { OverlayTarget } from '../../state/catalog/overlay.ts'
 import type { CatalogLookup } from '../../state/reader.ts'
 import { table, type CommandDeclaration, type StateView, type Table } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
-import { followingLevel, followInstance, followNode, nodeIdOf } from './following.ts'
+import { followInstance, followNode, nodeIdOf } from './following.ts'
 import { overlayOf } from './overlay.ts'
 import { keyOf, override, partNames, parts, targetOf } from './record.ts'
 import type { Origin, OverrideData, OverrideRecord, Part, Parts } from './record.ts'
@@ -53,7 +54,7 @@ export function inPortions(changes: readonly OverrideChange[]): readonly ChangeO
 const command: CommandDeclaration<ChangeOverridesCommand> = {
   type: 'change-overrides',
   number: 73,
-  level: 4,
+  level: gates.overrides,
   meter: 'override.apply',
   apply({ changes, countMax }, state, index) {
     const rows = state.rows(overrideTable)
@@ -92,10 +93,10 @@ export const overrideTable: Table<OverrideRecord, never, 'node' | 'service' | 'n
   },
   command: [command],
   snapshotKind: 73,
-  level: 4,
+  level: gates.overrides,
   consul: 'none',
   decodedAs: 'Override',
-  dispensable: { nodeId: followingLevel },
+  dispensable: { nodeId: gates.overrideNodeIds },
   overlay: overlayOf,
   onNodeChange: (node, state, index) => followNode(state.rows(overrideTable), node, state, index),
   onRecordChange: {

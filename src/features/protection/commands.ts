@@ -1,4 +1,5 @@
 /** What the leader writes to the log. Each command checks that its reason still holds. */
+import { gates } from '../../base/format-level.ts'
 import type { CommandDeclaration } from '../../state/schema/table.ts'
 import { forget, remove, setPhase, type Entry } from './counts.ts'
 import * as level4 from './level-4.ts'
@@ -59,14 +60,10 @@ declare module '../../state/commands/command.ts' {
   }
 }
 
-export const level = 4
-/** The level of today's rules. */
-export const rulesLevel = 5
-
 export const setProtection: CommandDeclaration<SetProtectionCommand> = {
   type: 'set-protection',
   number: 70,
-  level,
+  level: gates.protection,
   apply({ service, policy }, state, index) {
     if (policy && state.rows(protections).get(service)?.tally) setPolicy(service, policy, { state, index })
     else level4.setPolicy(service, policy, { state, index })
@@ -79,7 +76,7 @@ export const setProtection: CommandDeclaration<SetProtectionCommand> = {
 export const protectService: CommandDeclaration<ProtectServiceCommand> = {
   type: 'protect-service',
   number: 72,
-  level: rulesLevel,
+  level: gates.protectionRules,
   apply({ service, policy }, state, index) {
     const known = state.rows(protections).get(service)
     if (policy) setPolicy(service, policy, { state, index })
@@ -92,7 +89,7 @@ export const protectService: CommandDeclaration<ProtectServiceCommand> = {
 export const ageInstances: CommandDeclaration<AgeInstancesCommand> = {
   type: 'age-instances',
   number: 130,
-  level: rulesLevel,
+  level: gates.protectionRules,
   apply({ service, field, upTo }, state, index) {
     const protection = state.rows(protections).get(service)
     if (!protection) return { done: false }
@@ -108,7 +105,7 @@ export const ageInstances: CommandDeclaration<AgeInstancesCommand> = {
 export const advanceProtection: CommandDeclaration<AdvanceProtectionCommand> = {
   type: 'advance-protection',
   number: 71,
-  level,
+  level: gates.protection,
   apply({ service, step }, state, index) {
     const protection = state.rows(protections).get(service)
     if (!protection || !isAllowed(step, protection)) return { done: false }

@@ -1,10 +1,10 @@
 /** On the leader: keeps the replicated policies equal to what the metadata of the services asks for. */
+import { gates } from '../../base/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import { forEachInSteps, runSteps } from '../../base/steps.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { sameContent } from '../../state/tables/same-content.ts'
 import { foldCase } from '../../state/topics.ts'
-import { level, rulesLevel } from './commands.ts'
 import { hasOptions, requestOf } from './policy.ts'
 import { isProtecting, protections } from './records.ts'
 
@@ -63,10 +63,10 @@ export class PolicySync {
     const instances = state.instances(service)
     await runSteps(instances.prepare?.() ?? [])
     const { policy, problems } = requestOf(instances.run().value.map((instance) => instance.service))
-    const isSupported = state.formatLevel >= level
+    const isSupported = state.formatLevel >= gates.protection
     this.#warn(service, policy && !isSupported ? [...problems, upgradeProblem] : problems)
     const known = state.table(protections).rows().get(service)
-    const hasRules = state.formatLevel >= rulesLevel
+    const hasRules = state.formatLevel >= gates.protectionRules
     const isOutdated = hasRules && known !== undefined && !known.tally
     if (isSupported && (isOutdated || !sameContent(known?.policy, policy))) {
       await this.#registry.write({ type: hasRules ? 'protect-service' : 'set-protection', service, policy })

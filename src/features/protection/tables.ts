@@ -1,19 +1,13 @@
 /** The two tables of protection, with their hooks in the catalog. */
+import { gates } from '../../base/format-level.ts'
 import { table, type Table } from '../../state/schema/table.ts'
-import {
-  advanceProtection,
-  ageInstances,
-  level,
-  protectService,
-  rulesLevel,
-  setProtection,
-} from './commands.ts'
+import { advanceProtection, ageInstances, protectService, setProtection } from './commands.ts'
 import { onInstanceChange, showInstance } from './hooks.ts'
 import { isAging, keyOf, protectionRecord, protections, recentInstances, recentRecord } from './records.ts'
 
 const shared = {
   command: [setProtection, advanceProtection, protectService, ageInstances],
-  level,
+  level: gates.protection,
   consul: 'none',
   isDerived: true,
   lostAs: 'records of protection',
@@ -25,7 +19,7 @@ export const tables: readonly Table[] = [
     name: protections.name,
     record: protectionRecord,
     key: ({ service }) => service,
-    levelOf: ({ tally }) => (tally ? rulesLevel : level),
+    levelOf: ({ tally }) => (tally ? gates.protectionRules : gates.protection),
     // Only these need the leader's attention.
     groups: {
       health: ({ phase, failed, tally }) => {
@@ -43,7 +37,7 @@ export const tables: readonly Table[] = [
     name: recentInstances.name,
     record: recentRecord,
     key: keyOf,
-    levelOf: ({ course }) => (course ? rulesLevel : level),
+    levelOf: ({ course }) => (course ? gates.protectionRules : gates.protection),
     groups: {
       service: ({ service }) => service,
       failed: ({ service, failedAt }) => (failedAt > 0 ? service : undefined),

@@ -1,4 +1,5 @@
 /** The table of prepared queries, its log command, and the search by name. */
+import { gates } from '../../base/format-level.ts'
 import type { Query, StateReader } from '../../state/reader.ts'
 import type { RowReader } from '../../state/schema/rows.ts'
 import { table, type CommandDeclaration, type Table } from '../../state/schema/table.ts'
@@ -20,8 +21,6 @@ declare module '../../state/commands/command.ts' {
     readonly queries: SetPreparedQueryCommand
   }
 }
-
-const connectLevel = 4
 
 const setPreparedQuery: CommandDeclaration<SetPreparedQueryCommand> = {
   type: 'set-prepared-query',
@@ -56,11 +55,11 @@ export const preparedQueries: Table<PreparedQueryRecord, 'name', 'session' | 'te
   },
   command: [
     setPreparedQuery,
-    { ...setPreparedQuery, type: 'set-connect-query', number: 122, level: connectLevel },
+    { ...setPreparedQuery, type: 'set-connect-query', number: 122, level: gates.connectQueries },
   ],
   snapshotKind: 41,
   level: 1,
-  levelOf: ({ search }) => (search.connect ? connectLevel : 1),
+  levelOf: ({ search }) => (search.connect ? gates.connectQueries : 1),
   consul: {
     type: 7,
     consequenceOf: (path, { Service }) =>

@@ -1,4 +1,5 @@
 /** The latest leaders. Each one adds itself, so all servers have the same list, also after a restart. */
+import { gates } from '../../base/format-level.ts'
 import { field, record, stamps } from '../../records/record.ts'
 import { count, text, type TypeOf } from '../../records/types.ts'
 import { table, type CommandDeclaration } from '../../state/schema/table.ts'
@@ -30,7 +31,7 @@ export const electionsMax = 256
 const recordLeader: CommandDeclaration<RecordLeaderCommand> = {
   type: 'record-leader',
   number: 87,
-  level: 4,
+  level: gates.elections,
   growth: () => 0,
   apply({ node }, state, index) {
     const rows = state.rows(elections)

@@ -1,4 +1,5 @@
 /** Announces the capacity of this server, and derives the quota of the cluster from those of all voters. */
+import { gates } from '../../base/format-level.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import type { StateReader } from '../../state/index.ts'
@@ -20,9 +21,6 @@ import {
   type Voter,
 } from './capacity.ts'
 import { countedUsage } from './messages.ts'
-
-/** From this level on, no server can lead without a quota. */
-const quotaLevel = 4
 
 export type TaggedPool = Pick<GossipPool, 'self' | 'setTags'>
 
@@ -76,7 +74,7 @@ export class SharedQuota {
   /** The value for the metadata `quota-floor`, if the leader should write it now. */
   floorToRecord(): string | undefined {
     const { state } = this.#parts
-    if (state.formatLevel < quotaLevel || state.metadata('quota-floor') !== undefined) return undefined
+    if (state.formatLevel < gates.sharedQuota || state.metadata('quota-floor') !== undefined) return undefined
     return formatFloor(this.#floor(this.#voters()))
   }
 

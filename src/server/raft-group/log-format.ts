@@ -1,9 +1,8 @@
 /** Format 2 of the Raft log came with format level 3. */
+import { gates } from '../../base/format-level.ts'
 import { formatLevelTopic, type StateReader } from '../../state/index.ts'
 import type { DiskLog } from '../../raft/index.ts'
 import type { Logger } from '../../base/logger.ts'
-
-const levelOfFormat2 = 3
 
 /** Once the cluster cannot go back to an older release, a log of format 1 may be converted. */
 export function convertWhenPossible(
@@ -11,7 +10,7 @@ export function convertWhenPossible(
   state: Pick<StateReader, 'formatLevel' | 'watch'>,
   log: Logger,
 ): void {
-  if (state.formatLevel < levelOfFormat2) {
+  if (state.formatLevel < gates.raftLogFormat2) {
     state.watch([formatLevelTopic], () => convertWhenPossible(disk, state, log))
     return
   }

@@ -7,9 +7,6 @@ import { connectTopic, foldCase } from '../topics.ts'
 import type { Instance } from './host.ts'
 import { slotOf } from './service-group.ts'
 
-/** From this format level, readers of `meshGatewayNames` learn of a change. */
-export const meshGatewaysLevel = 5
-
 /** The service that the mesh reaches through this instance. Undefined if there is none. */
 export function meshNameOf({ kind, name, proxy, connect }: ServiceData): string | undefined {
   if (kind === 'connect-proxy') return proxy?.destinationServiceName || undefined

@@ -1,5 +1,5 @@
 import { Packr, RESERVE_START_SPACE } from 'msgpackr'
-import { firstLevel } from '../../base/format-level.ts'
+import { firstLevel, gates } from '../../base/format-level.ts'
 import type { Author } from '../author.ts'
 import { Schema } from '../schema/schema.ts'
 import type { Command } from './command.ts'
@@ -17,7 +17,6 @@ type KvSetBody = [key: string, value: Buffer, flags: number | bigint, cas: numbe
 
 const timeBytes = 5
 const authorStart = timeBytes + 3
-const registrationRowLevel = 3
 const noTables = new Schema([])
 
 const packr = new Packr({ useRecords: false })
@@ -36,7 +35,7 @@ export function encodeCommand(
     const { key, value, flags, cas } = command
     return encode(kvSet, [key, value, flags, cas] satisfies KvSetBody, writtenAt)
   }
-  if (command.type === 'register' && formatLevel >= registrationRowLevel) {
+  if (command.type === 'register' && formatLevel >= gates.registrationRows) {
     const row = rowOf(command)
     if (row) return encode(registrationRow, row, writtenAt)
   }
@@ -94,7 +93,7 @@ function encode(type: number, body: unknown, writtenAt: number | undefined): Buf
   return bytes
 }
 
-/** Requires `authorsLevel`. Copies the entry, because the packer reserves at most 255 bytes before a body. */
+/** Requires `gates.authors`. Copies the entry, because the packer reserves at most 255 bytes before a body. */
 export function withAuthor(timedEntry: Buffer, author: Author): Buffer {
   const length = Buffer.byteLength(author)
   const bytes = Buffer.allocUnsafe(timedEntry.length + authorStart - timeBytes + length)

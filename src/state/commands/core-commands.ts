@@ -41,8 +41,6 @@ export const otherNumbers = {
   transactionWithPorts: 84,
 } as const
 
-export const serviceFieldsLevel = 4
-
 /** Older servers would not show these fields of a service, so a command with them has a number and a level of its own. */
 export function hasLevel4Service(command: Command): boolean {
   if (command.type === 'register' || command.type === 'register-as-sent')

@@ -1,4 +1,4 @@
-import { firstLevel, newestLevel } from '../../base/format-level.ts'
+import { firstLevel, newestLevel, gates } from '../../base/format-level.ts'
 import { coreConsulTypes } from '../../records/consul-types.ts'
 import type { Command, RegisterCommand, TableCommand } from '../commands/command.ts'
 import {
@@ -6,7 +6,6 @@ import {
   hasLevel4Service,
   isCoreType,
   levelOf,
-  serviceFieldsLevel,
   otherNumbers,
 } from '../commands/core-commands.ts'
 import type { Topic } from '../reader.ts'
@@ -87,7 +86,7 @@ export class Schema {
 
   /** The same for a command with its content, which may need more than its type. */
   levelFor(command: Command): number {
-    return hasLevel4Service(command) ? serviceFieldsLevel : this.levelOf(command.type)
+    return hasLevel4Service(command) ? gates.serviceFields : this.levelOf(command.type)
   }
 }
 

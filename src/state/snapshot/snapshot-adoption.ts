@@ -4,16 +4,15 @@
  * for check-and-set. So they stay, and all later entries are counted from there (`indexOffset`). Clusters with
  * format level 1 do not know such an offset: there, the indexes are lowered.
  */
+import { gates } from '../../base/format-level.ts'
 import { failure } from '../../base/failure.ts'
 import { withoutLevel4Fields, withSentProxy } from '../../records/service.ts'
-import { levelOf, serviceFieldsLevel } from '../commands/core-commands.ts'
-import { authorsLevel } from '../author.ts'
+import { levelOf } from '../commands/core-commands.ts'
 import { BlockWriter } from './blocks.ts'
 import { encodeFrames, type Frame } from './frames.ts'
 import { countLoss, lossOf, lostVersions, type Losses } from './losses.ts'
 import type { AutopilotRecord, LockDelay, ServiceRecord, Stamped } from '../records.ts'
 import {
-  blocksLevel,
   byKind,
   kinds,
   levels,
@@ -92,7 +91,7 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     if (kind === kinds.end) return add(kind, { records: count } satisfies End)
     const topic = kind === kinds.scope ? (body as IndexRow)[0] : ''
     // Below this level the topic never moves, so its first answer would stay forever.
-    if (topic === serviceNamesTopic && owner.formatLevel < serviceFieldsLevel) return
+    if (topic === serviceNamesTopic && owner.formatLevel < gates.serviceFields) return
     if (renewed.has(topic)) return add(kind, [topic, owner.position + offset] satisfies IndexRow)
     if (heldTopics.has(topic)) return
     const declared = schema.kind(kind)
@@ -117,7 +116,7 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     add(kind, adopt(kept as never, lower, owner, lose))
     if (kind === kinds.head && offset > 0) add(kinds.indexOffset, { offset } satisfies IndexOffset)
   })
-  const blocks = owner.formatLevel >= blocksLevel ? new BlockWriter() : undefined
+  const blocks = owner.formatLevel >= gates.snapshotBlocks ? new BlockWriter() : undefined
   return {
     add(chunk) {
       frames = []
@@ -203,7 +202,7 @@ const adopters = byKind<Adopt>({
   ): VersionRow {
     const row = [key, value, flags, lower(index), writtenAt, isDeletion, before] as const
     // Older servers would drop the author, and then count other sizes than we do.
-    if (owner.formatLevel >= authorsLevel) return [...row, ...author]
+    if (owner.formatLevel >= gates.authors) return [...row, ...author]
     if (author[0] !== undefined) lose('authors of keys')
     return [...row]
   },
@@ -215,14 +214,14 @@ const adopters = byKind<Adopt>({
   lockDelay: (delay: LockDelay, lower): LockDelay => ({ ...delay, since: lower(delay.since) }),
   node: stamped,
   service(record: ServiceRecord, lower, { formatLevel }, lose) {
-    if (formatLevel >= serviceFieldsLevel) return stamped(withSentProxy(record), lower)
+    if (formatLevel >= gates.serviceFields) return stamped(withSentProxy(record), lower)
     if (record.ports) lose('named ports of instances')
     const kept: ServiceRecord = withoutLevel4Fields(record)
     // What an agent of Consul has registered below this level is still in `asSent`.
     const { proxy, connect } = withSentProxy(kept)
     if ((record.proxy && !proxy) || (record.connect && !connect)) {
       const remedy = `, or deregister proxies and native services, such as ${record.id} on ${record.node}, and save again`
-      throw tooNew(serviceFieldsLevel, formatLevel, remedy)
+      throw tooNew(gates.serviceFields, formatLevel, remedy)
     }
     return stamped(kept, lower)
   },

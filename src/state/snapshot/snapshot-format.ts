@@ -26,7 +26,6 @@ export const kindsOnNode: ReadonlySet<number> = new Set([kinds.service, kinds.ch
 
 /** A frame of this kind is no record, but contains several: see `blocks.ts`. */
 export const blockKind = 15
-export const blocksLevel = 5
 
 export type KindName = keyof typeof kinds
 

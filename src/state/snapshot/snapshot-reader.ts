@@ -1,17 +1,9 @@
-import { firstLevel, newestLevel } from '../../base/format-level.ts'
+import { firstLevel, newestLevel, gates } from '../../base/format-level.ts'
 import { failure, isFailure, type RegistryError } from '../../base/failure.ts'
 import { BlockReader } from './blocks.ts'
 import { FrameReader, type TakeFrame } from './frames.ts'
 import { isWellFormed } from './record-shapes.ts'
-import {
-  blockKind,
-  blocksLevel,
-  kinds,
-  kindsOnNode,
-  type End,
-  type Head,
-  type MarkRow,
-} from './snapshot-format.ts'
+import { blockKind, kinds, kindsOnNode, type End, type Head, type MarkRow } from './snapshot-format.ts'
 import { count } from '../../records/types.ts'
 import type { Schema, TableKind } from '../schema/schema.ts'
 
@@ -51,7 +43,7 @@ export class SnapshotReader {
   }
 
   #receiveFrame(kind: number, body: unknown, bytes: number): void {
-    if (kind !== blockKind || this.#format < blocksLevel || this.#complete)
+    if (kind !== blockKind || this.#format < gates.snapshotBlocks || this.#complete)
       return this.#receive(kind, body, bytes)
     const records = this.#blocks.unpack(body)
     let [restBytes, restCount] = [bytes, records.length]

@@ -1,9 +1,9 @@
+import { gates } from '../../base/format-level.ts'
 import { BlockWriter } from './blocks.ts'
 import { encodeFrames, type Frame } from './frames.ts'
 import type { HostCopy } from '../catalog/host.ts'
 import type { KvRecord } from '../records.ts'
 import {
-  blocksLevel,
   kinds,
   type End,
   type EveryKind,
@@ -68,7 +68,7 @@ export function writeSnapshot(tables: Tables): Iterable<Buffer> {
   return {
     [Symbol.iterator]() {
       const frames = numbered(Object.values(parts()))
-      return encodeFrames(formatLevel >= blocksLevel ? new BlockWriter().pack(frames) : frames)
+      return encodeFrames(formatLevel >= gates.snapshotBlocks ? new BlockWriter().pack(frames) : frames)
     },
   }
 }

@@ -1,7 +1,7 @@
-import { firstLevel, newestLevel } from '../../base/format-level.ts'
+import { firstLevel, newestLevel, gates } from '../../base/format-level.ts'
 import type { Author } from '../author.ts'
 import { Catalog } from '../catalog/catalog.ts'
-import { meshGatewaysLevel, MeshIndex } from '../catalog/mesh-index.ts'
+import { MeshIndex } from '../catalog/mesh-index.ts'
 import type { Changes } from '../changes.ts'
 import type { SetMetadataCommand } from '../commands/command.ts'
 import { KvTable } from './kv-table.ts'
@@ -14,14 +14,10 @@ import type { RecordChange, StateWriter, Table, TableRef } from '../schema/table
 import type { AutopilotRecord, ServiceInstance, Stamped } from '../records.ts'
 import { Scopes } from './scopes.ts'
 import { SessionTable } from './session-table.ts'
-import { comparableHashLevel, StateHash } from '../state-hash.ts'
+import { StateHash } from '../state-hash.ts'
 import type { Head } from '../snapshot/snapshot-format.ts'
 import { serviceNamesTopic } from '../topics.ts'
 import type { Watchers } from '../watchers.ts'
-
-/** Snapshots contain every topic that has changed, and those of older levels must not contain new ones. */
-const serviceNamesLevel = 4
-const sidecarProtectionLevel = 5
 
 type MetadataKey = SetMetadataCommand['key']
 
@@ -83,12 +79,12 @@ export class Tables implements StateWriter {
         this.scopes.move(topic, this.applied)
         if (isEnded) this.scopes.end(topic, this.applied)
       },
-      followsProtection: () => this.formatLevel >= sidecarProtectionLevel,
+      followsProtection: () => this.formatLevel >= gates.sidecarProtection,
       gatewayNamesChanged: () => {
-        if (this.formatLevel >= meshGatewaysLevel) this.scopes.move(serviceNamesTopic, this.applied)
+        if (this.formatLevel >= gates.meshGateways) this.scopes.move(serviceNamesTopic, this.applied)
       },
       nameChanged: (name) => {
-        if (this.formatLevel < serviceNamesLevel) return
+        if (this.formatLevel < gates.serviceNamesTopic) return
         this.scopes.move(serviceNamesTopic, this.applied)
         for (const { onNameChange } of this.schema.tables) {
           if (onNameChange) this.#due.push(() => onNameChange(name, this, this.applied))
@@ -197,7 +193,7 @@ export class Tables implements StateWriter {
     }
     if (level <= this.#formatLevel) return false
     this.#formatLevel = level
-    this.hash.ignoresOrder = level >= comparableHashLevel
+    this.hash.ignoresOrder = level >= gates.comparableHash
     return true
   }
 
@@ -206,7 +202,7 @@ export class Tables implements StateWriter {
     this.#formatLevel = format
     this.applied = applied
     this.hash.restore(hash)
-    this.hash.ignoresOrder = format >= comparableHashLevel
+    this.hash.ignoresOrder = format >= gates.comparableHash
     for (const [key, value] of Object.entries(metadata)) this.metadata.set(key as MetadataKey, value)
     this.kv.tombstones.restoreReaped(reapedKeys)
     this.scopes.tombstones.restoreReaped(reapedScopes)

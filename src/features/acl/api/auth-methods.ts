@@ -1,4 +1,5 @@
 /** Auth methods, with which programs and people can log in. Each datacenter has its own. */
+import { gates } from '../../../base/format-level.ts'
 import { readAuthMethodBody } from '../json/bodies.ts'
 import { authMethodJson, authMethodStubJson } from '../json/records.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
@@ -7,7 +8,7 @@ import { formatDurationMs } from '../../../base/duration.ts'
 import { badRequest, failure, RegistryError } from '../../../base/failure.ts'
 import { isObject } from '../../../records/types.ts'
 import type { AuthMethodData, AuthMethodRecord } from '../../../state/access.ts'
-import { newAuthMethod, oidcLevel } from '../login/auth-methods.ts'
+import { newAuthMethod } from '../login/auth-methods.ts'
 import { deletes, isPrimary, missing, orNotFound, refusal, save, type AclContext } from './context.ts'
 import { ttlMsMax, ttlMsMin } from './token-data.ts'
 import type { Call } from '../../../api/call.ts'
@@ -100,8 +101,8 @@ function refuseHiddenSecrets(settings: unknown): void {
 /** Older servers would show the client's secret to every reader of auth methods, and cannot finish a login. */
 function requireOidcLevel({ registry }: AclContext): void {
   const current = registry.state.formatLevel
-  if (current < oidcLevel)
-    throw failure('cluster.too-old', { level: oidcLevel, current, servers: 'the older servers' })
+  if (current < gates.oidc)
+    throw failure('cluster.too-old', { level: gates.oidc, current, servers: 'the older servers' })
 }
 
 async function check(context: AclContext, data: AuthMethodData): Promise<void> {

@@ -1,4 +1,5 @@
 /** Auth methods by type. Cached, because they keep the keys that they have fetched. */
+import { gates } from '../../../base/format-level.ts'
 import type { AuthMethodData, AuthMethodRecord } from '../../../state/access.ts'
 import type { AuthMethod, AuthMethodContext } from './auth-method.ts'
 import { refusal } from '../api/context.ts'
@@ -31,16 +32,14 @@ export function authMethodOf(record: AuthMethodRecord, context: AuthMethodContex
   return known
 }
 
-export const oidcLevel = 5
-
 /** Why nobody can log in with a method of the type `oidc`, and the remedy. */
 export function whyOff({ name, type, salt }: Definition, formatLevel: number): string | undefined {
   if (type !== 'oidc') return undefined
   const off = `nobody can log in with the auth method ${name}`
   // A restore can bring one.
-  if (formatLevel < oidcLevel) {
+  if (formatLevel < gates.oidc) {
     return (
-      `${off} below format level ${oidcLevel}, and servers of 0.4.0 show its secret to tokens with acl:read; ` +
+      `${off} below format level ${gates.oidc}, and servers of 0.4.0 show its secret to tokens with acl:read; ` +
       'upgrade all servers and remove format_level, or delete it'
     )
   }

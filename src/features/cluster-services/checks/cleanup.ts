@@ -1,9 +1,9 @@
 /** On the leader: creates the secret of the servers, and removes what direct changes of the catalog have left behind. */
 import { randomBytes } from 'node:crypto'
+import { gates } from '../../../base/format-level.ts'
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
-import { level } from '../tables.ts'
 import type { JobBoard, Leftovers } from './job-board.ts'
 
 interface CleanupParts {
@@ -40,5 +40,9 @@ export function keepClean({ registry, board }: CleanupParts): LeaderTask {
     }
     tidied = leftovers
   }
-  return { purpose: 'tidy cluster services', level, run: (leading) => tidy(leading).then(() => pauseMs) }
+  return {
+    purpose: 'tidy cluster services',
+    level: gates.clusterServices,
+    run: (leading) => tidy(leading).then(() => pauseMs),
+  }
 }

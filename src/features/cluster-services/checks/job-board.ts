@@ -1,4 +1,5 @@
 /** Derives from the state which checks the servers must run. Every server keeps the whole list, so that it can take over. */
+import { gates } from '../../../base/format-level.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { retentionMsMax } from '../../../base/rules/protection-options.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
@@ -11,7 +12,6 @@ import {
   instanceOf,
   instanceTable,
   isClusterNode,
-  level,
   resultOf,
   type TidyCommand,
 } from '../tables.ts'
@@ -146,7 +146,7 @@ export class JobBoard {
     yield
     const state = this.#state
     const view = viewOf(state)
-    if (state.formatLevel < level) return
+    if (state.formatLevel < gates.clusterServices) return
     const known = this.#restores === state.restores ? this.jobs : new Map<string, Job>()
     if (this.#restores !== state.restores) this.#healthy.clear()
     this.#restores = state.restores

@@ -1,4 +1,5 @@
 /** The endpoint for the changes of traffic. */
+import { gates } from '../../../base/format-level.ts'
 import type { Call } from '../../../api/call.ts'
 import { filterOf } from '../../../api/filter/filter.ts'
 import type { QueryString } from '../../../api/query-string.ts'
@@ -15,7 +16,7 @@ import { sees } from '../../overrides/visibility.ts'
 import { pointInTime, selectionOf, wholeNumber } from '../parameters.ts'
 import { historyLimit, limitKey, trafficChanges } from '../tables.ts'
 import { changesMax } from './change-log.ts'
-import { trafficChangeFields, trafficChangeJson, trafficLevel, type TrafficChange } from './record.ts'
+import { trafficChangeFields, trafficChangeJson, type TrafficChange } from './record.ts'
 
 const pageSize = { default: 1_000, min: 1, max: changesMax }
 
@@ -42,7 +43,7 @@ export async function readTrafficChanges(context: RegistryContext, call: Call): 
     },
   })
   // An empty list would claim that nothing has changed.
-  if (state.formatLevel < trafficLevel) {
+  if (state.formatLevel < gates.trafficHistory) {
     const reason = 'changes of traffic are recorded when all servers run release 0.5.0 or newer; update them'
     throw failure('api.not-found', { reason })
   }

@@ -5,8 +5,6 @@ import { field, record, stamps } from '../../../records/record.ts'
 import { choice, count, text, texts, type TypeOf } from '../../../records/types.ts'
 import { authorJson } from '../../../state/author.ts'
 
-export const trafficLevel = 5
-
 export const trafficChange = record({
   time: field('Time', count),
   kind: field('Kind', choice('intention', 'entry', 'override', 'restore')),

@@ -1,5 +1,6 @@
 /** Turns a new configuration into the next authority, with a new root if it needs one. */
 import { X509Certificate } from 'node:crypto'
+import { gates } from '../../../base/format-level.ts'
 import { failure } from '../../../base/failure.ts'
 import {
   activeRootOf,
@@ -21,7 +22,7 @@ import {
 import type { Config } from './configuration.ts'
 import type { Authority } from './tables.ts'
 import type { Path } from './trial.ts'
-import { checkedVaultConfig, vaultLevel, vaultProvider } from './vault-configuration.ts'
+import { checkedVaultConfig, vaultProvider } from './vault-configuration.ts'
 import type { Vaults } from './vaults.ts'
 
 export interface DesiredCa {
@@ -72,8 +73,8 @@ function configurationOf(
   const usesVault = provider === vaultProvider
   if (provider !== builtInProvider && !usesVault)
     throw failure('api.failed', { reason: unsupportedProvider(provider) })
-  if (usesVault && place.formatLevel < vaultLevel) {
-    const reason = `Vault as authority needs format level ${vaultLevel} on all servers, but the cluster has level ${place.formatLevel}; upgrade them`
+  if (usesVault && place.formatLevel < gates.vaultCa) {
+    const reason = `Vault as authority needs format level ${gates.vaultCa} on all servers, but the cluster has level ${place.formatLevel}; upgrade them`
     throw failure('api.failed', { reason })
   }
   const old = before?.configuration

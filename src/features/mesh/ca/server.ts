@@ -1,4 +1,5 @@
 /** What servers need of the authority. See `ServerFeature`. */
+import { gates } from '../../../base/format-level.ts'
 import { formatTag, releaseTag } from '../../../agent/membership/tags.ts'
 import { TokenBucket, type Rate } from '../../../agent/token-bucket.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
@@ -18,7 +19,6 @@ import { CaManager } from './ca-manager.ts'
 import { listMeshRoots } from './api/roots.ts'
 import { agentRootsPath, agentRoutes, serverRoutes } from './routes.ts'
 import { expiryConditions } from './validity.ts'
-import { vaultLevel } from './vault-configuration.ts'
 import { Vaults } from './vaults.ts'
 
 export { consulMethods } from './consul-methods.ts'
@@ -105,7 +105,8 @@ export function agentsWithoutProof(
   const servers = datacenter === primaryDatacenter ? (cluster?.wan?.members() ?? []) : []
   return [...(cluster?.pool.members() ?? []), ...servers.filter(({ tags }) => tags['dc'] !== datacenter)]
     .filter(
-      ({ status, tags }) => status === 'alive' && releaseTag in tags && Number(tags[formatTag]) < vaultLevel,
+      ({ status, tags }) =>
+        status === 'alive' && releaseTag in tags && Number(tags[formatTag]) < gates.vaultCa,
     )
     .map(({ name }) => name)
 }

@@ -1,4 +1,5 @@
 /** The three tables of the authority, as Consul has them, and the command that writes them together. Pure. */
+import { gates } from '../../../base/format-level.ts'
 import { field, internal, optional, record, stamps, type Stamped } from '../../../records/record.ts'
 import { anything, count, flag, labels, text, time, type TypeOf } from '../../../records/types.ts'
 import type { Rows } from '../../../state/schema/rows.ts'
@@ -12,7 +13,7 @@ import {
 import { sameContent } from '../../../state/tables/same-content.ts'
 import { hidden, shownConfig } from './configuration.ts'
 import { rootFields } from './records.ts'
-import { shownVaultConfig, vaultLevel, vaultProvider } from './vault-configuration.ts'
+import { shownVaultConfig, vaultProvider } from './vault-configuration.ts'
 
 const storedRoot = record(
   { ...rootFields, rotatedOutAtMs: field('RotatedOutAt', time, { empty: 'omitted' }), ...stamps },
@@ -78,7 +79,7 @@ export function versionOf(...all: readonly (readonly Stamped[])[]): number {
 const setAuthority: CommandDeclaration<SetAuthorityCommand> = {
   type: 'set-authority',
   number: 110,
-  level: 4,
+  level: gates.meshCa,
   apply(command, state, index) {
     const [roots, keys] = [state.rows(rootTable), state.rows(keyTable)]
     const configurations = state.rows(configurationTable)
@@ -112,7 +113,7 @@ function replace<Row extends Stamped>(
 const countLeaf: CommandDeclaration<CountLeafCommand> = {
   type: 'count-leaf',
   number: 111,
-  level: 4,
+  level: gates.meshCa,
   apply: () => ({ done: true }),
   growth: () => 0,
 }
@@ -120,7 +121,7 @@ const countLeaf: CommandDeclaration<CountLeafCommand> = {
 /** A leader without an authority creates one, so every cluster has these records without any user. */
 const common = {
   command: [setAuthority, countLeaf],
-  level: 4,
+  level: gates.meshCa,
   isDerived: true,
   isNewAfterRestore: true,
 } as const
@@ -163,7 +164,7 @@ export const configurationTable: Table<StoredConfiguration, never, never> = tabl
   record: storedConfiguration,
   key: () => 'authority',
   snapshotKind: 112,
-  dispensable: { usesVault: vaultLevel },
+  dispensable: { usesVault: gates.vaultCa },
   consul: {
     type: 15,
     convert(fields) {

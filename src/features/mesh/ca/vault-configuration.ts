@@ -14,7 +14,6 @@ import {
 } from './configuration.ts'
 
 export const vaultProvider = 'vault'
-export const vaultLevel = 5
 
 const textNames = [
   'Address',

@@ -1,4 +1,5 @@
 /** Assigns and frees virtual IPs inside the log entry that causes it, so all servers decide alike. Pure. */
+import { gates } from '../../../base/format-level.ts'
 import { meshNameOf } from '../../../state/catalog/mesh-index.ts'
 import type { ServiceInstance } from '../../../state/records.ts'
 import {
@@ -87,7 +88,7 @@ function showInstance(instance: ServiceInstance, state: StateView): ServiceInsta
 /** Consul 1.11 and 1.12 have them in another layout. */
 const since = (): { minor: number; what: string } => ({ minor: 13, what: 'virtual IPs' })
 
-const shared = { command: [], level: 4, isDerived: true, lostAs: 'virtual IPs' } as const
+const shared = { command: [], level: gates.virtualIps, isDerived: true, lostAs: 'virtual IPs' } as const
 
 export const tables: readonly Table[] = [
   table({

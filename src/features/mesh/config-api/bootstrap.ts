@@ -1,4 +1,5 @@
 /** Creates the entries of `config_entries.bootstrap`. One that cannot be used is an error in the log, and the server runs on. */
+import { gates } from '../../../base/format-level.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { runSteps } from '../../../base/steps.ts'
@@ -6,7 +7,7 @@ import type { Registry } from '../../../ports/registry.ts'
 import type { Tools } from '../../../ports/tools.ts'
 import { text } from '../../../records/decode.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
-import { changeEntries, entriesLevel, levelOfEntry } from '../writes/apply.ts'
+import { changeEntries, levelOfEntry } from '../writes/apply.ts'
 import { decodeEntry, memberOf } from '../entries/decode.ts'
 import { entryLabel, type ConfigEntry } from '../entries/entry.ts'
 import { areModesOn, gatewayModesIn } from '../entries/gateway-modes.ts'
@@ -51,7 +52,7 @@ export function bootstrapEntries(parts: Parts, all: readonly ConfigEntry[]): Lea
   let doneLevel = 0
   return {
     purpose: 'create the entries of config_entries.bootstrap',
-    level: entriesLevel,
+    level: gates.configEntries,
     async run() {
       const { formatLevel } = state
       const entries = all.filter(

@@ -1,4 +1,5 @@
 /** Reads and writes configuration entries. */
+import { gates } from '../../../base/format-level.ts'
 import type { Call } from '../../../api/call.ts'
 import { selectorsOf, type Fields } from '../../../api/filter/fields.ts'
 import { filterOf } from '../../../api/filter/filter.ts'
@@ -13,7 +14,6 @@ import { runSteps, type Steps } from '../../../base/steps.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import * as decode from '../../../records/decode.ts'
-import { meshGatewaysLevel } from '../../../state/catalog/mesh-index.ts'
 import { changeEntries, entriesMax, type EntryChange } from '../writes/apply.ts'
 import { decodeEntry, kindNamed, memberOf } from '../entries/decode.ts'
 import { entryJson, entryKinds, entryLabel, isEntryKind, recordOf } from '../entries/entry.ts'
@@ -197,7 +197,7 @@ function deniesOnly(entry: Extract<EntryChange, { put: unknown }>['put']): boole
 function refuseGatewayModes(entry: EntryData): void {
   const [mode] = gatewayModesIn(entry)
   if (mode === undefined) return
-  const reason = `MeshGateway.Mode = "${mode}" needs format level ${meshGatewaysLevel}; upgrade all servers, and remove format_level`
+  const reason = `MeshGateway.Mode = "${mode}" needs format level ${gates.meshGateways}; upgrade all servers, and remove format_level`
   throw failure('api.failed', { reason: `${entryLabel(entry).slice(0, 200)}: ${reason}` })
 }
 
@@ -219,7 +219,7 @@ async function applyChanges(
     isUrgent: () => changes.every((change) => !('put' in change) || deniesOnly(change.put)),
   })
   const written = changes.flatMap((change) => ('put' in change ? [change.put] : []))
-  if (context.registry.state.formatLevel < meshGatewaysLevel)
+  if (context.registry.state.formatLevel < gates.meshGateways)
     for (const entry of written) refuseGatewayModes(entry)
   const deleted = changes.flatMap((change) => ('delete' in change ? [change.delete] : []))
   const reply = await warnedWrite(context, { rights, written, deleted }, () =>

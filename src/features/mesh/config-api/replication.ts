@@ -1,4 +1,5 @@
 /** The entries, as a table that is copied from the primary datacenter. */
+import { gates } from '../../../base/format-level.ts'
 import { ReplyError } from '../../../base/reply-error.ts'
 import { decodeJson } from '../../../follow/follow.ts'
 import { inPieces } from '../../../follow/replication.ts'
@@ -9,7 +10,7 @@ import { entryFromJson, entryJson, entryLabel, isEntryKind, type ConfigEntry } f
 import { lacksKey } from '../entries/keys.ts'
 import { isApiGatewayKind } from '../entries/kinds/api-gateway.ts'
 import { entryTable } from '../entries/table.ts'
-import { changeEntries, gatewayEntriesLevel } from '../writes/apply.ts'
+import { changeEntries } from '../writes/apply.ts'
 import { keyOf, pageBytes, type EntryPage } from './changes.ts'
 import { giveUpOwnEntries } from './own-entries.ts'
 import { changesPath } from './routes.ts'
@@ -59,8 +60,8 @@ function pageOf(reply: ApiReply): Page<ConfigEntry> {
 
 /** Such an entry keeps its copy, and holds up no other. */
 function whyNotCopied(entry: ConfigEntry, formatLevel: number): string | undefined {
-  if (isApiGatewayKind(entry.kind) && formatLevel < gatewayEntriesLevel)
-    return `${entryLabel(entry)} needs format level ${gatewayEntriesLevel}; upgrade the servers of this datacenter`
+  if (isApiGatewayKind(entry.kind) && formatLevel < gates.apiGateways)
+    return `${entryLabel(entry)} needs format level ${gates.apiGateways}; upgrade the servers of this datacenter`
   if (!lacksKey(entry)) return undefined
   return `${entryLabel(entry)} came without its key; give acl.tokens.replication mesh = "write" or acl = "write"`
 }

@@ -1,15 +1,9 @@
 /** Declares the table of entries, with the commands that change it. */
+import { gates } from '../../../base/format-level.ts'
 import { table, type CommandDeclaration, type Table } from '../../../state/schema/table.ts'
 import { referencesOf } from '../entries/references.ts'
 import { changeIntention, mayDeny } from '../intentions/change.ts'
-import {
-  applyEntryChanges,
-  entriesLevel,
-  entryGrowth,
-  gatewayEntriesLevel,
-  levelOfEntry,
-  type ChangeEntriesCommand,
-} from '../writes/apply.ts'
+import { applyEntryChanges, entryGrowth, levelOfEntry, type ChangeEntriesCommand } from '../writes/apply.ts'
 import { consulForm } from './consul/snapshot.ts'
 import { configEntry, entryJson, entryLabel, type EntryData } from '../entries/entry.ts'
 import { withoutKey } from '../entries/keys.ts'
@@ -18,7 +12,7 @@ import { entryTable } from '../entries/table.ts'
 const changeEntries: CommandDeclaration<ChangeEntriesCommand> = {
   type: 'change-entries',
   number: 100,
-  level: entriesLevel,
+  level: gates.configEntries,
   meter: 'config_entry.apply',
   apply: applyEntryChanges,
   growth: ({ changes }, state) => entryGrowth(changes, state),
@@ -33,7 +27,7 @@ const changeGatewayEntries: CommandDeclaration<ChangeEntriesCommand> = {
   ...changeEntries,
   type: 'change-gateway-entries',
   number: 170,
-  level: gatewayEntriesLevel,
+  level: gates.apiGateways,
 }
 
 export const tables: readonly Table[] = [
@@ -45,7 +39,7 @@ export const tables: readonly Table[] = [
     groups: { kind: ({ kind }) => kind, reference: (entry) => referencesOf(entry as EntryData) },
     command: [changeEntries, changeIntention, changeGatewayEntries],
     snapshotKind: 100,
-    level: entriesLevel,
+    level: gates.configEntries,
     levelOf: levelOfEntry,
     consul: consulForm,
     decodedAs: 'ConfigEntry',

@@ -1,6 +1,6 @@
 /** Whether the modes `local` and `remote` of `MeshGateway` have their effect in this datacenter. Pure. */
+import { gates } from '../../../base/format-level.ts'
 import type { MeshGateway } from '../../../records/proxy.ts'
-import { meshGatewaysLevel } from '../../../state/catalog/mesh-index.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import type { Stamped } from '../../../state/records.ts'
 import type { TableRef } from '../../../state/schema/table.ts'
@@ -19,7 +19,7 @@ export const pauseTable: TableRef<Pause, never, never> = { name: 'pause of mesh 
 export const pauseKey = 'modes'
 
 export function areModesOn(state: Pick<StateReader, 'table' | 'formatLevel'>): boolean {
-  return state.formatLevel >= meshGatewaysLevel && state.table(pauseTable).rows().size === 0
+  return state.formatLevel >= gates.meshGateways && state.table(pauseTable).rows().size === 0
 }
 
 /** Those that ask for a gateway. */

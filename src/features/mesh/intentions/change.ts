@@ -1,6 +1,7 @@
 /** The log command that changes one source of an entry, so that writers of different sources never overwrite each other. Pure. */
+import { gates } from '../../../base/format-level.ts'
 import type { CommandDeclaration } from '../../../state/schema/table.ts'
-import { applyEntryChanges, entriesLevel, entryGrowth, type EntryChange } from '../writes/apply.ts'
+import { applyEntryChanges, entryGrowth, type EntryChange } from '../writes/apply.ts'
 import {
   serviceIntentions,
   type IntentionSource,
@@ -35,7 +36,7 @@ declare module '../../../state/commands/command.ts' {
 export const changeIntention: CommandDeclaration<ChangeIntentionCommand> = {
   type: 'change-intention',
   number: 105,
-  level: entriesLevel,
+  level: gates.configEntries,
   meter: 'config_entry.apply',
   apply(command, state, index) {
     const change = entryChangeOf(command, entriesOf(state).get('service-intentions', command.destination))

@@ -1,4 +1,5 @@
 /** Lists, matches and checks intentions. */
+import { gates } from '../../../base/format-level.ts'
 import { ownerOf, type Call } from '../../../api/call.ts'
 import type { Fields } from '../../../api/filter/fields.ts'
 import { filterOf } from '../../../api/filter/filter.ts'
@@ -14,7 +15,6 @@ import type { Authorizer, Permission } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { gatewayLinks } from '../catalog/queries.ts'
 import { trustDomainQuery } from '../chain/trust-domain.ts'
-import { entriesLevel } from '../writes/apply.ts'
 import type { Entries } from '../entries/entry.ts'
 import type { IntentionSource, ServiceIntentions } from '../entries/kinds/service-intentions.ts'
 import { entriesOf, entryListQuery, selectEntries } from '../entries/table.ts'
@@ -116,7 +116,7 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
   const names = given.map((name) => localName('name', name))
   const { state } = context.registry
   // The answers of release 0.3.0 stay while a server may still run it.
-  const none = state.formatLevel < entriesLevel ? [] : null
+  const none = state.formatLevel < gates.configEntries ? [] : null
   const find = by === 'source' ? entriesNaming : entriesGuarding
   const listOf = (entries: readonly ServiceIntentions[], name: string): unknown => {
     const isFrom = (source: IntentionSource): boolean =>
@@ -176,7 +176,7 @@ export function getByNames(context: RegistryContext, call: Call): Promise<ApiRep
 
 export function getById(context: RegistryContext, call: Call): Promise<ApiReply> {
   const id = call.rest
-  if (id !== '' && !isUuid(id) && context.registry.state.formatLevel >= entriesLevel) {
+  if (id !== '' && !isUuid(id) && context.registry.state.formatLevel >= gates.configEntries) {
     const reason = `UUID must be 36 characters, got ${JSON.stringify(id)}; to give names, use /v1/connect/intentions/exact`
     throw failure('api.bad-request', { reason })
   }

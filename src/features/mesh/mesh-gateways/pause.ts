@@ -1,9 +1,9 @@
 /** Ends the pause of the modes where that changes no call, and otherwise tells operators how to. */
+import { gates } from '../../../base/format-level.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { forEachInSteps, runSteps } from '../../../base/steps.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { LeaderTask } from '../../../server/leader/task-loop.ts'
-import { meshGatewaysLevel } from '../../../state/catalog/mesh-index.ts'
 import { changeTable, type Command, type StateReader } from '../../../state/index.ts'
 import type { ConfigEntry } from '../entries/entry.ts'
 import { gatewayModesIn, gatewayModesOf, pauseKey, pauseTable } from '../entries/gateway-modes.ts'
@@ -24,7 +24,7 @@ export function endUnneededPause(
   const { state } = registry
   return {
     purpose: 'switch on the modes of mesh gateways',
-    level: meshGatewaysLevel,
+    level: gates.meshGateways,
     topics: state.table(pauseTable).all().topics,
     async run() {
       if (!isPaused(state)) return Infinity

@@ -1,13 +1,13 @@
 /** Keeps the modes off for what release 0.4.0 has stored, in an upgraded cluster and in a restored backup. Pure. */
+import { gates } from '../../../base/format-level.ts'
 import { field, record, stamps } from '../../../records/record.ts'
 import { text } from '../../../records/types.ts'
-import { meshGatewaysLevel } from '../../../state/catalog/mesh-index.ts'
 import { table, type Table } from '../../../state/schema/table.ts'
 import { pauseKey, pauseTable } from '../entries/gateway-modes.ts'
 import { entryTable } from '../entries/table.ts'
 
 /** Before it, there was no mesh. A new cluster skips it. */
-const levelWithoutEffect = 4
+const levelWithoutEffect = gates.configEntries
 
 export const tables: readonly Table[] = [
   table({
@@ -17,7 +17,7 @@ export const tables: readonly Table[] = [
     command: 175,
     check: () => undefined,
     snapshotKind: 175,
-    level: meshGatewaysLevel,
+    level: gates.meshGateways,
     consul: 'none',
     isDerived: true,
     lostAs: 'pauses of mesh gateways',

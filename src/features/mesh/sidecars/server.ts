@@ -1,8 +1,8 @@
 /** Gives `proxy` and `connect` to the services that Consul's agents registered below format level 4. */
+import { gates } from '../../../base/format-level.ts'
 import { TimeSlice } from '../../../base/steps.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { withSentProxy } from '../../../records/service.ts'
-import { serviceFieldsLevel } from '../../../state/commands/core-commands.ts'
 import { type Command, type ServiceRecord } from '../../../state/index.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 
@@ -11,7 +11,7 @@ export const open = async ({ registry }: ServerPorts): Promise<FeatureOnServer> 
   whileLeader: (repeat) =>
     repeat({
       purpose: "add the proxies of Consul's agents to the mesh",
-      level: serviceFieldsLevel,
+      level: gates.serviceFields,
       run: (leading) => upgradeProxies(registry, () => leading.cancelled),
     }),
 })

@@ -1,4 +1,5 @@
 /** Changes several entries in one step: all of them or none. Pure. */
+import { gates } from '../../../base/format-level.ts'
 import type { CommandResult } from '../../../state/commands/command.ts'
 import type { StateView, StateWriter } from '../../../state/schema/table.ts'
 import { sameContent } from '../../../state/tables/same-content.ts'
@@ -31,12 +32,10 @@ declare module '../../../state/commands/command.ts' {
   }
 }
 
-export const entriesLevel = 4
-export const gatewayEntriesLevel = 5
 export const entriesMax = 100_000
 
 export const levelOfEntry = ({ kind }: EntryId): number =>
-  isApiGatewayKind(kind) ? gatewayEntriesLevel : entriesLevel
+  isApiGatewayKind(kind) ? gates.apiGateways : gates.configEntries
 
 export function changeEntries(changes: readonly EntryChange[], countMax = entriesMax): ChangeEntriesCommand {
   const isNewer = changes.some((change) => 'put' in change && isApiGatewayKind(change.put.kind))

@@ -1,4 +1,5 @@
 /** The replicated silences: at most one for each service or node. Pure. */
+import { gates } from '../../../base/format-level.ts'
 import { field, record, stamps } from '../../../records/record.ts'
 import { text, time, type TypeOf } from '../../../records/types.ts'
 import type { StateReader } from '../../../state/index.ts'
@@ -32,7 +33,7 @@ export const silenceTable: Table<Silence, never, never> = table<Silence>({
   key: silenceKey,
   command: 92,
   snapshotKind: 92,
-  level: 5,
+  level: gates.silences,
   consul: 'none',
   lostAs: 'silences of notifications',
   decodedAs: 'Silence',

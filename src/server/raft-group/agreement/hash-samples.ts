@@ -1,6 +1,7 @@
 /** Remembers the hash of the state at some recent indexes, since busy servers are never at the same one. */
+import { gates } from '../../../base/format-level.ts'
 import type { LogIndex, StateMachine } from '../../../raft/index.ts'
-import { comparableHashLevel, type StateStore } from '../../../state/index.ts'
+import { type StateStore } from '../../../state/index.ts'
 import type { Sample } from './peers.ts'
 
 /** All servers sample the first command in each block of so many entries. */
@@ -50,6 +51,6 @@ export class HashSamples {
   }
 
   get #isComparable(): boolean {
-    return this.#state.formatLevel >= comparableHashLevel
+    return this.#state.formatLevel >= gates.comparableHash
   }
 }
