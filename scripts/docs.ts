@@ -22,7 +22,6 @@ import { settingSections } from './settings-table.ts'
 
 /** Pages with generated parts. */
 export const pages = [
-  'backups',
   'cli',
   'conditions',
   'configuration',
@@ -31,6 +30,7 @@ export const pages = [
   'filters',
   'mesh/proxy',
   'metrics',
+  'reference/backups',
 ].map((name) => join(import.meta.dirname, `../docs/${name}.md`))
 
 const filtered: readonly (readonly [endpoints: string, fields: rows.Fields])[] = [
