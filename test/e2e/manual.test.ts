@@ -128,7 +128,14 @@ for name in shop web; do
   curl -X PUT http://127.0.0.1:8500/v1/agent/service/register -d '{"Name": "'$name'", "Port": 8080}'
 done`
 /** These pages need other clusters, and have their own tests. `cli.md` is a reference. */
-const elsewherePages = ['access-control.md', 'cli.md', 'datacenters.md', 'kubernetes.md', 'mesh.md']
+const elsewherePages = [
+  'access-control.md',
+  'cli.md',
+  'datacenters.md',
+  'deploying.md',
+  'kubernetes.md',
+  'mesh.md',
+]
 const pages = readdirSync(join(root, 'docs'))
   .filter((name) => name.endsWith('.md') && !elsewherePages.includes(name))
   .map((name) => `docs/${name}`)
