@@ -28,9 +28,9 @@ export const pages = [
   'endpoints',
   'errors',
   'filters',
-  'mesh/proxy',
   'metrics',
   'reference/backups',
+  'reference/mesh-proxy',
 ].map((name) => join(import.meta.dirname, `../docs/${name}.md`))
 
 const filtered: readonly (readonly [endpoints: string, fields: rows.Fields])[] = [

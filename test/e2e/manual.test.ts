@@ -134,6 +134,7 @@ const elsewherePages = [
   'datacenters.md',
   'deploying.md',
   'kubernetes.md',
+  'logins.md',
   'mesh.md',
 ]
 const pages = readdirSync(join(root, 'docs'))
@@ -152,7 +153,9 @@ test.skipIf(!isReady).each(pages)('%s', async (_, examples) => {
 
 test.skipIf(!isReady)('docs/mesh.md', async () => {
   onTestFailed(() => console.log(output))
-  const examples = examplesOf('docs/mesh.md').map((example) => {
+  // The cluster of README.md stands in for the page's own agent.
+  const typed = examplesOf('docs/mesh.md').filter(({ command }) => command !== 'proconsul agent -dev')
+  const examples = typed.map((example) => {
     return { ...example, command: example.command.replaceAll('127.0.0.1', '127.0.0.5') }
   })
   // Its proxies need the registrations before them, and the calls after them need the proxies.

@@ -306,7 +306,7 @@ export function testChart(apiServer: () => ApiServer): void {
       subjects: [{ kind: 'Group', name: 'system:unauthenticated' }],
     })
     const given = JSON.parse(
-      /-type=jwt .*?\n(.*?)\nEND/s.exec(read('docs/kubernetes.md'))?.[1] ?? '',
+      /-type=jwt .*?\n(.*?)\nEND/s.exec(read('docs/reference/logins.md'))?.[1] ?? '',
     ) as object
     const Config = { ...given, OIDCDiscoveryURL: apiServer().url, OIDCDiscoveryCACert: apiServer().ca }
     const world = aclWorld()
