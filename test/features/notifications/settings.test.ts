@@ -87,7 +87,9 @@ test('a client agent warns of the watch, and runs only the others', () => {
 })
 
 test('the manual has the template of each format, and its examples are valid', () => {
-  const manual = readFileSync(join(import.meta.dirname, '../../../docs/notifications.md'), 'utf8')
+  const manual = ['notifications.md', 'reference/notifications.md']
+    .map((page) => readFileSync(join(import.meta.dirname, '../../../docs', page), 'utf8'))
+    .join('\n')
   for (const { template = '' } of Object.values(formats)) expect(manual).toContain(template)
   const examples = [...manual.matchAll(/```hcl\n(.*?)```/gs)]
   expect(

@@ -104,7 +104,7 @@ export interface Mode {
   readonly outlastsServers?: boolean
 }
 
-/** "Consistency" in docs/http-api.md, and "How old an answer is" in docs/without-servers.md. */
+/** "Staleness limits" in docs/reference/http-api.md, and "Maximum age" in docs/reference/without-servers.md. */
 export const modes: readonly Mode[] = [
   { query: '', ageMaxMs: 0 },
   { query: 'consistent', ageMaxMs: 0 },
