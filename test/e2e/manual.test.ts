@@ -4,7 +4,7 @@
  * fails the page.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
@@ -139,7 +139,8 @@ const elsewherePages = [
 ]
 const pages = readdirSync(join(root, 'docs'))
   .filter((name) => name.endsWith('.md') && !elsewherePages.includes(name))
-  .map((name) => `docs/${name}`)
+  .flatMap((name) => [`docs/${name}`, `docs/reference/${name}`])
+  .filter((name) => existsSync(join(root, name)))
   .map((name) => [name, examplesOf(name).filter((example) => canRun(example) && !staysOn(example))] as const)
   .filter(([, examples]) => examples.length > 0)
 
