@@ -69,7 +69,9 @@ async function giveToken(number: number): Promise<void> {
 async function hasVoters(names: readonly string[]): Promise<void> {
   await eventually(`the voters are ${names.join(', ')}`, async () => {
     const rows = (await type(/list-peers/, 20)).trim().split('\n').slice(1)
-    expect(rows.map((row) => row.includes(' true ') && row.split(' ')[0]).toSorted()).toEqual(names)
+    expect(rows.map((row) => (row.includes(' true ') ? row.replace(/ .*/, '') : row)).toSorted()).toEqual(
+      names,
+    )
     return true
   })
 }
