@@ -35,6 +35,7 @@ export class GossipRepair {
   #agreedAtMs: number
   #disagreedAtMs = Number.NEGATIVE_INFINITY
   #hasHandedOver = false
+  #leaderSeenAtMs: number | undefined
 
   constructor(parts: RepairParts, joining: Joining) {
     this.#parts = parts
@@ -47,6 +48,7 @@ export class GossipRepair {
       cancel = this.#parts.clock.after(lookEveryMs, look)
       this.#joinMissing()
       this.#compare()
+      this.#syncAfterIsolation()
     }
     let cancel = this.#parts.clock.after(lookEveryMs, look)
     return () => {
@@ -118,6 +120,26 @@ export class GossipRepair {
       { pool, isJoined: () => lacking().length === 0, clock, log, giveUp: () => {} },
       { ...this.#joining, retryJoin: [...addresses, ...this.#joining.retryJoin], retryMax: 0 },
     )
+  }
+
+  /**
+   * A server that was cut off suspects members that were up all along, and the others have it as failed, so its suspicions may
+   * expire unrefuted. An exchange of state with the leader ends both.
+   */
+  #syncAfterIsolation(): void {
+    const { raft, servers, pool, clock } = this.#parts
+    const { id, leader } = raft.status()
+    if (leader === undefined) return
+    const nowMs = clock.nowMs()
+    const wasIsolated = nowMs - (this.#leaderSeenAtMs ?? nowMs) >= graceMs
+    this.#leaderSeenAtMs = nowMs
+    if (!wasIsolated || leader === id) return
+    const name = servers.nameOf(leader)
+    const member = pool.members().find((each) => each.name === name)
+    if (!member) return
+    this.#disagreedAtMs = nowMs
+    // If it fails, gossip reconnects by itself, only later.
+    pool.join([formatAddress(member)]).catch(() => {})
   }
 
   #compare(): void {

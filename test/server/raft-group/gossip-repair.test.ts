@@ -12,15 +12,22 @@ let repair: GossipRepair
 let statuses: Record<string, string>
 let joined: (readonly string[])[]
 let transfers: number
+let leader: string | undefined
 
 beforeEach(() => {
   clock = new ManualClock()
   statuses = { a: 'alive', b: 'alive', c: 'alive' }
   joined = []
   transfers = 0
+  leader = 'a'
   const servers = ['a', 'b', 'c'].map((id, at) => ({ id, address: `10.0.0.${at + 1}:8300`, voter: true }))
   const raft = {
-    status: () => ({ id: 'a', role: 'leader', leader: 'a', configuration: { servers } }),
+    status: () => ({
+      id: 'a',
+      role: leader === 'a' ? 'leader' : 'follower',
+      leader,
+      configuration: { servers },
+    }),
   } as unknown as RaftServer
   const directory = {
     byId: (id: string) => (statuses[id] ? { status: statuses[id] } : undefined),
@@ -28,7 +35,7 @@ beforeEach(() => {
   } as unknown as ServerDirectory
   const pool = {
     self: () => ({ port: 8301 }),
-    members: () => [],
+    members: () => [{ name: 'b', host: '10.0.0.2', port: 8301 }],
     join: async (addresses: readonly string[]) => joined.push(addresses),
   } as unknown as GossipPool
   const joining = { retryJoin: ['servers.example'], retryIntervalMs: 30_000, retryMax: 1 }
@@ -74,4 +81,20 @@ test('a leader whose gossip lacks a majority says so, and hands over once', asyn
   expect([repair.conditions(), repair.isGossipReliable()]).toEqual([[], false])
   await advance(5)
   expect(repair.isGossipReliable()).toBe(true)
+})
+
+test('a server that finds a leader after a long time without one exchanges its gossip state with it, once', async () => {
+  const lead = async (name: string | undefined, seconds: number): Promise<void> => {
+    leader = name
+    await advance(seconds)
+  }
+  await lead('b', 5)
+  await lead(undefined, 5)
+  await lead('b', 5)
+  expect(joined).toEqual([])
+  await lead(undefined, 30)
+  await lead('b', 1)
+  expect(repair.isGossipReliable()).toBe(false)
+  await lead('b', 30)
+  expect([joined, repair.isGossipReliable()]).toEqual([[['10.0.0.2:8301']], true])
 })
