@@ -7,7 +7,7 @@ import { BlockingQueries, hasCaughtUp } from '../../../api/reading/blocking-quer
 import type { ReadOptions } from '../../../api/reading/read-options.ts'
 import { errorReply } from '../../../api/replies.ts'
 import { Rights, tokenOf } from '../../../api/rights.ts'
-import type { Cancellation } from '../../../base/cancellation.ts'
+import { Cancellation } from '../../../base/cancellation.ts'
 import { failure, RegistryError } from '../../../base/failure.ts'
 import { InvariantViolation } from '../../../base/invariant.ts'
 import type { Meter } from '../../../base/metrics.ts'
@@ -33,6 +33,8 @@ import { OwnWrites } from './own/writes.ts'
 import { isRevocation } from './stream.ts'
 
 export interface ReadParts extends ForwardParts, Tools {}
+
+type Wait = Pick<ReadOptions, 'index' | 'waitMs'>
 
 const current: LeaderContact = { knownLeader: true, lastContactMs: 0 }
 
@@ -138,14 +140,15 @@ export class CachedReads {
     }
   }
 
-  async #readEntry(held: EntryRef, call: Call, { index, waitMs }: ReadOptions): Promise<ApiReply> {
+  async #readEntry(held: EntryRef, call: Call, { index, waitMs }: Wait): Promise<ApiReply> {
     const { clock } = this.#parts
     const { view, entry } = held
     const isMiss = !entry.contact
     let { request } = call
+    let untilMs = clock.nowMs() + waitMs
     if (view.standingOf(entry) === 'loading') await this.#untilLoaded(held, call)
     if (index > 0 && this.#accepted(held, call) && this.#indexOf(held) <= index) {
-      const untilMs = clock.nowMs() + waitMs
+      untilMs = clock.nowMs() + waitMs
       await this.#untilChanged(held, call, { index, waitMs })
       if (view.standingOf(entry) === 'loading') await this.#untilLoaded(held, call)
       request = withWait(request, untilMs - clock.nowMs())
@@ -154,11 +157,41 @@ export class CachedReads {
     if (options && (index > 0 || !this.#lacksOwnWrites(held)))
       return this.#answer(held, call, options, isMiss)
 
-    const forwarded = this.#forward(request)
+    const isInterim = index > 0 && !options && view.standingOf(entry) !== 'refused'
+    const forwarded = isInterim
+      ? this.#forwardUntilAccepted(held, call, { index, untilMs })
+      : this.#forward(request)
     const reply = options ? await withTimeout(clock, timeoutMs, forwarded) : await forwarded
     if (reply && !isOutage(reply)) return reply
     const fallback = this.#accepted(held, call, true)
     return fallback ? this.#answer(held, call, fallback, isMiss) : forwarded
+  }
+
+  /**
+   * Forwards a blocking query that its entry may not answer, and takes it back once it may. The server that gets it could be cut off
+   * from the leader, now or later, and a stale query would miss every change there until its time is up.
+   */
+  async #forwardUntilAccepted(
+    held: EntryRef,
+    call: Call,
+    { index, untilMs }: { readonly index: number; readonly untilMs: number },
+  ): Promise<ApiReply> {
+    const { view, entry } = held
+    const leftMs = (): number => Math.max(1, untilMs - this.#parts.clock.nowMs())
+    const request = withWait(call.request, leftMs())
+    const cancellation = new Cancellation()
+    const forget = request.cancellation.onCancel(() => cancellation.cancel())
+    const forwarded = this.#forward({ ...request, cancellation })
+    const isBack = (): boolean => view.isConfirmed(entry) && this.#accepted(held, call) !== undefined
+    const back = this.#until(entry, isBack, { waitMs: leftMs(), cancellation })
+    try {
+      const reply = await Promise.race([forwarded, back.catch(() => {})])
+      if (reply || !isBack()) return await forwarded
+    } finally {
+      forget()
+      cancellation.cancel()
+    }
+    return this.#readEntry(held, call, { index, waitMs: leftMs() })
   }
 
   /** Undefined if the entry must not answer this read now. `hasFailed`: no server has answered it. */
@@ -218,11 +251,7 @@ export class CachedReads {
   }
 
   /** Also ends when the entry may no longer answer, so that the read is forwarded. */
-  #untilChanged(
-    held: EntryRef,
-    call: Call,
-    { index, waitMs }: Pick<ReadOptions, 'index' | 'waitMs'>,
-  ): Promise<void> {
+  #untilChanged(held: EntryRef, call: Call, { index, waitMs }: Wait): Promise<void> {
     const { view, entry } = held
     const { generation } = entry.content as Content
     const { ownNode } = this.#parts
