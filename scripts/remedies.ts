@@ -70,7 +70,7 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Check the secret that was sent: no token has it, or it was deleted or has expired.',
   'api.busy': 'Close connections that you no longer need. Nothing was changed.',
   'mesh.sign-rate':
-    'Agents retry by themselves. If it lasts, raise `CSRMaxPerSecond` in the [configuration of the authority](mesh/certificates.md#configuration).',
+    'Agents retry by themselves. If it lasts, raise `CSRMaxPerSecond` in the [configuration of the authority](reference/mesh-certificates.md#configuration).',
   'mesh.needs-proof':
     'Agents of 0.5.0 answer it by themselves. Older ones get no certificates from [Vault](mesh/vault.md).',
   'service.id-ambiguous':

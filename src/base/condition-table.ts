@@ -111,7 +111,7 @@ export const conditionTable = {
     'The disk of the Raft log stalls. The server gives up leadership, answers DNS and stale reads, and resumes with its disk',
     'Repair the storage',
   ),
-  'disk-low': action('The disk is [nearly full](operating.md#disk)', 'Free some space'),
+  'disk-low': action('The disk is [nearly full](reference/operating.md#disk)', 'Free some space'),
   'disk-short': action(
     'The disk has too little room for the state. The server counts as unhealthy and hands over leadership. [The quota](operating.md#the-quota) falls only if a majority needs it',
     'Free some space',
@@ -129,7 +129,7 @@ export const conditionTable = {
     'Give it more memory, or stop it and run `proconsul force-leave`',
   ),
   'clock-differs': action(
-    "The server's [clock](operating.md#clocks) is over a minute away from those of others. If they are an agreeing majority, it hands over leadership and postpones deleting what has expired",
+    "The server's [clock](reference/operating.md#clocks) is over a minute away from those of others. If they are an agreeing majority, it hands over leadership and postpones deleting what has expired",
     'Correct the clock, and run NTP',
   ),
   'quota-near': action(
@@ -162,11 +162,11 @@ export const conditionTable = {
   ),
   'gossip-lacks-voters': action(
     'The leader reaches a majority of the voters with Raft, but not with gossip. It keeps trying to join them, hands over once, and marks no node as failed meanwhile',
-    '[Check the gossip port and key](recovery.md#gossip-lacks-a-server)',
+    '[Check the gossip port and key](reference/recovery.md#servers-missing-from-gossip)',
   ),
   cloned: action(
     "A copy of a server's machine runs beside the original. The one that the leader does not serve answers nothing from its old data",
-    '[Stop it](recovery.md#a-cloned-server), or move its data directory aside and give it another name',
+    '[Stop it](reference/recovery.md#cloned-servers), or move its data directory aside and give it another name',
   ),
   'no-leader': action(
     'The server has had no leader for ten seconds or more, so its stale answers are old. Most servers are down, or this one is cut off, as a clone may be',
@@ -183,14 +183,14 @@ export const conditionTable = {
   ),
   'replication-needs-consent': action(
     'The datacenter was its own primary, and copying from another would remove or replace its entries or intentions. It copies no entries meanwhile',
-    '[Move the entries, or give them up](datacenters.md#give-a-datacenter-a-primary-later)',
+    '[Move the entries, or give them up](reference/datacenters.md#adding-a-primary-later)',
   ),
   'many-overrides': action(
     'Overrides are at 90 % of their limit, at which only [urgent writes](limits.md#reserves-for-incidents) add more',
     'Remove those that are no longer needed',
   ),
   'auth-method-off': action(
-    'Nobody can log in with an [auth method `oidc`](access-control.md#log-in-with-your-identity-provider): a release without OIDC has stored it, or the cluster is [below format level 5](upgrading.md#level-5)',
+    'Nobody can log in with an [auth method `oidc`](logins.md#log-in-with-your-identity-provider): a release without OIDC has stored it, or the cluster is [below format level 5](reference/upgrading-older-releases.md#level-5)',
     'Raise the level. Otherwise check its binding rules, then run `proconsul acl auth-method update -name=NAME`, or delete it',
   ),
 
@@ -231,8 +231,8 @@ export const conditionTable = {
     'Start Docker, or correct `DOCKER_HOST` or the access to its socket',
   ),
   'kubernetes-unreachable': action(
-    '[Kubernetes](kubernetes.md#what-happens-when-) does not answer. The pods stay as they are, and another agent may write',
-    'Check the API server, the kubeconfig and [the rights](kubernetes.md#rights)',
+    '[Kubernetes](reference/kubernetes.md#failures-and-configuration-changes) does not answer. The pods stay as they are, and another agent may write',
+    'Check the API server, the kubeconfig and [the rights](kubernetes.md#permissions)',
   ),
   'kubernetes-cannot-write': action(
     'The registry has no leader, or refuses the sync. The pods stay as they are',
@@ -277,15 +277,15 @@ export const conditionTable = {
     'Remove those that are no longer needed',
   ),
   'unusable-config-entries': action(
-    'A stored [configuration entry](mesh/entries.md#checks-at-the-write) would be refused today',
+    'A stored [configuration entry](reference/mesh-entries.md#validation) would be refused today',
     'Correct or delete the named entry',
   ),
   'mesh-gateway-modes-off': action(
-    'Release 0.4.0 has stored a [mode of mesh gateways](mesh/mesh-gateways.md#after-an-upgrade-from-040). Calls to other datacenters still go directly',
+    'Release 0.4.0 has stored a [mode of mesh gateways](reference/mesh-gateways.md#after-an-upgrade-from-040). Calls to other datacenters still go directly',
     'Start the gateways and send `PUT /v1/connect/mesh-gateway-modes`, or remove the modes',
   ),
   'mesh-authority': action(
-    'The leader cannot create the CA, follow the primary datacenter or [use Vault](mesh/vault.md#while-vault-is-sealed-or-away), or the key is missing. Calls go on with the leaves that agents hold',
+    'The leader cannot create the CA, follow the primary datacenter or [use Vault](mesh/vault.md#when-vault-is-sealed-or-unreachable), or the key is missing. Calls go on with the leaves that agents hold',
     'Remove the cause that it names',
   ),
   'mesh-leaf-expiring': action(
@@ -306,7 +306,7 @@ export const conditionTable = {
     '[Rotate the root](mesh/certificates.md#rotate-the-root); that never happens by itself',
   ),
   'mesh-certificate-expiring': action(
-    '[A certificate that you supply](mesh/certificates.md#before-something-expires), such as that of a gateway, expires in 30 days, or in a fifth of a shorter life',
+    '[A certificate that you supply](mesh/certificates.md#expiry-warnings), such as that of a gateway, expires in 30 days, or in a fifth of a shorter life',
     'Renew the entry or the file that it names',
   ),
   'mesh-root-not-valid': action(
@@ -326,7 +326,7 @@ export const conditionTable = {
     '[Switch to Vault](mesh/vault.md#set-it-up), or correct the file',
   ),
   'mesh-route-unserved': action(
-    'An API gateway does not serve a route that names it, or [a rule of that route](mesh/api-gateway.md#status)',
+    'An API gateway does not serve a route that names it, or [a rule of that route](reference/mesh-api-gateway.md#status)',
     'Remove the cause that it names, such as the protocol of a service, or delete the route',
   ),
   'proxy-rejected': action(
