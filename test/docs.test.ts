@@ -45,10 +45,27 @@ function anchorsOf(page: string): string[] {
 test('the index of the manual has every English page', () => {
   const folder = join(import.meta.dirname, '../docs')
   const index = readFileSync(join(folder, 'README.md'), 'utf8')
-  const unlisted = globSync(['*.md', 'mesh/*.md'], { cwd: folder }).filter(
+  const unlisted = globSync(['*.md', 'mesh/*.md', 'reference/*.md'], { cwd: folder }).filter(
     (page) => !index.includes(`](${page})`),
   )
   expect(unlisted).toEqual(['README.md'])
+})
+
+test('a guide has at most 1,500 words', () => {
+  const [guides = ''] = readFileSync(join(root, 'docs/README.md'), 'utf8').split('\n## Reference')
+  const listed = [...guides.matchAll(/\]\(([\w/-]+\.md)\)/g)].map(([, page = '']) => page)
+  expect(listed.length).toBeGreaterThan(50)
+  const wordsOf = (page: string): number => readFileSync(join(root, 'docs', page), 'utf8').split(/\s+/).length
+  expect(listed.filter((page) => wordsOf(page) > 1_500)).toEqual([])
+})
+
+test('the pages that the sources name exist, as do those that release 0.5.0 names', () => {
+  const released =
+    'backups configuration container-services containers datacenters errors history metrics operating'
+  const search = ['grep', '-ohE', 'docs/[a-z/-]+[.]md', '--', 'src', 'ui', 'sdk', 'chart', 'examples']
+  const current = execFileSync('git', search, { cwd: root, encoding: 'utf8' }).trim().split('\n')
+  const named = [...current, ...released.split(' ').map((name) => `docs/${name}.md`)]
+  expect(named.filter((page) => !existsSync(join(root, page)))).toEqual([])
 })
 
 test('every link between the documents leads somewhere', () => {
