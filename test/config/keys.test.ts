@@ -370,7 +370,7 @@ test('settings of the service mesh are known', () => {
 
 test('an unknown default for intentions is a warning, because release 0.3.0 started with it', () => {
   const { problems, warnings } = load('default_intention_policy = "Deny"')
-  expect([problems, warnings]).toEqual([[], [expect.stringContaining('it counts as "deny"')]])
+  expect([problems, warnings]).toEqual([[], [expect.stringContaining('it is treated as "deny"')]])
 })
 
 describe('when it is read again', () => {

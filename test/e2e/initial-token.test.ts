@@ -38,11 +38,11 @@ test('a deleted initial token does not return after a reload, a restore and a re
   const { body } = await admin.request('GET', '/v1/snapshot')
   expect((await admin.request('PUT', '/v1/snapshot', { body })).status).toBe(200)
   await server.kill()
-  const before = server.output.split('is not created again').length
+  const before = server.output.split('will not be recreated').length
   await server.start()
   await eventually(
     'the leader has decided',
-    () => server.output.split('is not created again').length > before,
+    () => server.output.split('will not be recreated').length > before,
   )
   expect((await own(initial)).status).toBe(403)
 })

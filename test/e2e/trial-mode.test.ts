@@ -100,6 +100,6 @@ test('trial mode collects from all servers what a token needs, and suggests a po
     Rule: 'key "shop/colour" { policy = "write" }',
   })
   await eventually('the log says so too', () =>
-    /without trial mode, a token would be denied this: .*key:write/.test(cluster.output()),
+    /this request would be denied without trial mode: .*key:write/.test(cluster.output()),
   )
 })

@@ -62,8 +62,8 @@ function initialTokenKeeper(parts: KeeperParts, secret: string | undefined): () 
     isWarned = true
     log.warn(
       token
-        ? 'the token that acl.tokens.initial_management names was deleted and exists again; delete it if a restore brought it back'
-        : 'the token that acl.tokens.initial_management names was deleted and is not created again; remove the setting',
+        ? 'the token in acl.tokens.initial_management was deleted but exists again; delete it if a restore brought it back'
+        : 'the token in acl.tokens.initial_management was deleted and will not be recreated; remove the setting',
       { ...(token && { token: token.accessorId }) },
     )
   }
@@ -80,7 +80,7 @@ async function createInitialToken({ registry, log }: KeeperParts, secretId: stri
       : await registry.write({ type: 'change-access', set: { tokens: [token] }, remove: {} })
   // If a bootstrap created the first token at the same moment, the next attempt creates this one.
   if ('refused' in result || !result.done) return
-  log.info('created the token that acl.tokens.initial_management names', { token: token.accessorId })
+  log.info('created the token in acl.tokens.initial_management', { token: token.accessorId })
 }
 
 /** Other datacenters remove global tokens after the primary one has done so. */

@@ -29,7 +29,7 @@ export const findings: Findings = (recordsOf) => {
         type === 'oidc' && maxTokenTtlMs === 0 ? name : [],
       ),
       'different',
-      'New tokens of these auth methods end after 8 hours, unless you set MaxTokenTTL',
+      'New tokens from these auth methods expire after 8 hours, unless you set MaxTokenTTL',
     ),
     ...about(
       rules.flatMap(({ name, selector }) => ('fault' in selector ? `${name}: ${selector.fault}` : [])),
@@ -41,7 +41,7 @@ export const findings: Findings = (recordsOf) => {
         !('fault' in selector) && selector.isStricterThanConsul ? name : [],
       ),
       'different',
-      'These binding rules no longer select tokens that lack a claim, because they refuse an empty one',
+      'These binding rules no longer select tokens that lack a claim, because they reject an empty claim',
     ),
     ...about(
       recordsOf(policies).flatMap(({ name, rules: text }) =>

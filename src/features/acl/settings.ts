@@ -14,13 +14,13 @@ const cacheTtl = '30s'
 
 const trial = setting('acl.trial', {
   kind: 'boolean',
-  help: 'Only record requests that would be denied; tokens, snapshots and secrets stay protected',
+  help: 'Record requests that would be denied instead of denying them; tokens, snapshots and secrets stay protected',
 })
 
 const defaultPolicy = setting('acl.default_policy', {
   kind: 'text',
   default: 'allow',
-  help: 'Default for everything that no rule of a token covers: allow or deny',
+  help: "Default policy for requests that match none of a token's rules: allow or deny",
   example: '"deny"',
   olderNames: ['acl_default_policy'],
   convert: policy('default', ['allow', 'deny']),
@@ -29,7 +29,7 @@ const defaultPolicy = setting('acl.default_policy', {
 
 const olderReplicationToken = setting('acl_replication_token', {
   kind: 'text',
-  help: 'Older name of acl.tokens.replication, which also enables acl.enable_token_replication',
+  help: 'Legacy name for acl.tokens.replication, which also enables acl.enable_token_replication',
   example: exampleToken,
   convert: secret,
 })
@@ -63,7 +63,7 @@ const tokens = {
   }),
   replication: setting('acl.tokens.replication', {
     kind: 'text',
-    help: 'Token that servers use to copy policies, roles and tokens from the primary datacenter',
+    help: 'Token that servers use to replicate policies, roles and tokens from the primary datacenter',
     example: exampleToken,
     reloads: true,
     convert: (text, resolver) => secret(text) ?? resolver.get(olderReplicationToken),
@@ -71,7 +71,7 @@ const tokens = {
   config_file_service_registration: setting('acl.tokens.config_file_service_registration', {
     kind: 'text',
     defaultMeans: 'acl.tokens.default',
-    help: 'Token to register services and checks in configuration files',
+    help: 'Token used to register services and checks from configuration files',
     example: exampleToken,
     reloads: true,
     convert: secret,
@@ -93,7 +93,7 @@ export const aclSettings = featureSettings({
     enabled: setting('acl.enabled', {
       kind: 'boolean',
       default: (resolver: Resolver) => resolver.get(aclDatacenter) !== undefined,
-      help: 'Check the permissions of each request by its token',
+      help: 'Enable ACLs, so that each request is authorized by its token',
       convert: warnOfNoEffect,
       debug: (isOn) => ({ ACLsEnabled: isOn, 'ACLResolverSettings.ACLsEnabled': isOn }),
     }),
@@ -115,7 +115,7 @@ export const aclSettings = featureSettings({
           kind: 'duration',
           default: cacheTtl,
           min: 0,
-          help: 'How long client agents cache the permissions of a token',
+          help: "How long client agents cache a token's permissions",
           example: '"10s"',
           olderNames: ['acl_ttl'],
         }),
@@ -123,14 +123,14 @@ export const aclSettings = featureSettings({
           kind: 'duration',
           default: cacheTtl,
           min: 0,
-          help: 'As acl.token_ttl, for policies; the shortest of the three applies',
+          help: 'Like acl.token_ttl, for policies; the shortest of the three applies',
           example: '"10s"',
         }),
         roleMs: setting('acl.role_ttl', {
           kind: 'duration',
           default: cacheTtl,
           min: 0,
-          help: 'As acl.token_ttl, for roles; the shortest of the three applies',
+          help: 'Like acl.token_ttl, for roles; the shortest of the three applies',
           example: '"10s"',
         }),
       },
@@ -152,13 +152,13 @@ export const aclSettings = featureSettings({
     replicatesTokens: setting('acl.enable_token_replication', {
       kind: 'boolean',
       default: (resolver: Resolver) => resolver.get(olderReplicationToken) !== undefined,
-      help: 'Copy global tokens from the primary datacenter; also required for local tokens and auth methods',
+      help: 'Replicate global tokens from the primary datacenter; also required for local tokens and auth methods',
       olderNames: ['enable_acl_replication'],
       debug: 'ACLTokenReplication',
     }),
     persistsTokens: setting('acl.enable_token_persistence', {
       kind: 'boolean',
-      help: 'Save tokens that are set with acl set-agent-token; they override acl.tokens',
+      help: 'Persist tokens set with acl set-agent-token; they override acl.tokens',
       debug: 'ACLTokens.EnablePersistence',
     }),
     initialManagement: setting('acl.tokens.initial_management', {

@@ -35,7 +35,7 @@ export function* exposition(families: readonly Family[], seriesMax: number): Ste
     } else omitted++
   }
   const name = 'consul_catalog_metrics_omitted'
-  const help = 'Number of metrics that are missing because of telemetry.catalog_metrics_max_series'
+  const help = 'Number of metrics omitted because of telemetry.catalog_metrics_max_series'
   return [...pieces, Buffer.from(promHeading(name, 'gauge', help) + promSample(name, [], omitted))]
 }
 

@@ -14,7 +14,7 @@ function family(name: string, labels: readonly string[], help: string, samples: 
 export function serverFamilies({ leaderAddress, servers }: RaftView): readonly Family[] {
   const voters = servers.filter(({ voter }) => voter).length
   return [
-    family('up', [], '1, because this server has answered', () => [[1]]),
+    family('up', [], 'Always 1, because this server responded', () => [[1]]),
     family('raft_leader', [], '1 if this server knows a leader', () => [[Number(leaderAddress !== '')]]),
     family('raft_peers', [], 'Number of voters in the Raft group', () => [[voters]]),
   ]
@@ -30,25 +30,19 @@ export function catalogFamilies(nodes: Nodes, members: readonly Member[]): reado
     family(
       'catalog_service_node_healthy',
       ['node', 'service_id', 'service_name'],
-      '1 if all checks of the instance and of its node pass',
+      "1 if all of the instance's service and node checks are passing",
       () => instanceHealth(nodes),
     ),
-    family(
-      'health_node_status',
-      ['check', 'node', 'status'],
-      '1 if the check of a node has this status',
-      () => ofChecks(nodes, (check) => (check.serviceId === '' ? byStatus(check, check.id, check.node) : [])),
+    family('health_node_status', ['check', 'node', 'status'], '1 if the node check has this status', () =>
+      ofChecks(nodes, (check) => (check.serviceId === '' ? byStatus(check, check.id, check.node) : [])),
     ),
-    family(
-      'serf_lan_member_status',
-      ['member'],
-      'Status in gossip: 1 alive, 2 leaving, 3 left, 4 failed',
-      () => members.map(({ name, status }) => [memberStatuses.indexOf(status), name]),
+    family('serf_lan_member_status', ['member'], 'Gossip status: 1 alive, 2 leaving, 3 left, 4 failed', () =>
+      members.map(({ name, status }) => [memberStatuses.indexOf(status), name]),
     ),
     family(
       'health_service_status',
       ['check', 'node', 'service_id', 'service_name', 'status'],
-      '1 if the check of an instance has this status',
+      '1 if the service check has this status',
       () =>
         ofChecks(nodes, (check) =>
           check.serviceId === ''
@@ -59,7 +53,7 @@ export function catalogFamilies(nodes: Nodes, members: readonly Member[]): reado
     family(
       'service_checks',
       ['check_id', 'check_name', 'node', 'service_id', 'service_name'],
-      'Gives the check of an instance its name',
+      'Maps a service check to its name',
       () =>
         ofChecks(nodes, ({ id, name, node, serviceId, serviceName }) =>
           serviceId === '' ? [] : [[1, id, name, node, serviceId, serviceName]],

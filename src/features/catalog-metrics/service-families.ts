@@ -23,7 +23,7 @@ export function serviceFamilies(
   })
   const states: Family = {
     name: 'consul_service_state',
-    help: '1 for the state of the service, and also for flapping if it flaps',
+    help: "1 for the service's current state, and also for flapping if it is flapping",
     labels: ['service_name', 'state'],
     *samples() {
       for (const { name, timeline } of services) {
@@ -35,6 +35,6 @@ export function serviceFamilies(
   return [
     states,
     family('instances', 'Number of instances', 'total'),
-    family('healthy_instances', 'Number of instances that pass or have a warning', 'healthy'),
+    family('healthy_instances', 'Number of passing or warning instances', 'healthy'),
   ]
 }

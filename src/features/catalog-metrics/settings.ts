@@ -7,14 +7,14 @@ export const catalogMetricsSettings = featureSettings({
   fields: {
     enabled: setting('telemetry.catalog_metrics', {
       kind: 'boolean',
-      help: 'Servers give Prometheus the health of services and nodes, as consul_exporter does',
+      help: 'Servers export service and node health to Prometheus, as consul_exporter does',
     }),
     seriesMax: setting('telemetry.catalog_metrics_max_series', {
       kind: 'number',
       default: 200_000,
       min: 100,
       max: 1_000_000,
-      help: 'Maximum number of these series in one scrape',
+      help: 'Maximum number of catalog series per scrape',
       example: '500000',
     }),
   },

@@ -61,7 +61,7 @@ function destinationOf(
   const node = id === '' && call.request.route === checkRegistration && callersNode(parts, call.request)
   if (node)
     parts.log.warn(
-      'a check without a ServiceID belongs to this server, and says nothing about the services of its caller',
+      "a check without a ServiceID belongs to this server, and does not affect the caller's services",
       { caller: node },
     )
   const hasIt = kind === 'check' ? core.local.checksForUpdate(id).length > 0 : core.local.services().has(id)
@@ -94,10 +94,7 @@ async function hostOf(parts: WriteParts, { local, clock }: AgentContext, call: C
   }
   if (addresses.length === 0) {
     const fields = { service: id, address }
-    log.warn(
-      'the address of a service cannot be resolved, so the service belongs to this server alone',
-      fields,
-    )
+    log.warn("a service's address cannot be resolved, so the service belongs to this server alone", fields)
   }
   return undefined
 }
@@ -112,7 +109,7 @@ function refuseHostsMaintenance(
   if (node === undefined || !parseFlag(query.first('enable') ?? '')) return
   rights.require('node', 'write', self.nodeName)
   const reason =
-    `this would put the server ${self.nodeName} into maintenance, and not the services of ${node}, where the request comes from; ` +
+    `this would put the server ${self.nodeName} into maintenance, not the services on ${node}, where the request came from; ` +
     `for those, run 'proconsul maint -enable -node=${node}', and for the server, use -node=${self.nodeName}`
   throw failure('service.id-ambiguous', { reason })
 }
@@ -137,9 +134,9 @@ async function askLeader(
   const { [ownerHeader]: owner, ...others } = reply.headers
   if (reply.status !== 404 || owner) return { ...reply, headers: others }
   const reason =
-    'the leader takes no cluster services; upgrade all servers, and set cluster_services.enabled on them'
+    'the leader does not accept cluster services; upgrade all servers, and set cluster_services.enabled on them'
   if (view.rows(instanceTable).size > 0) throw failure('api.failed', { reason })
   if (host !== '-')
-    log.warn(`a service of another host belongs to this server alone, because ${reason}`, { host })
+    log.warn(`a service on another host belongs to this server alone, because ${reason}`, { host })
   return undefined
 }

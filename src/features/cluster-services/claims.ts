@@ -115,7 +115,7 @@ export function refusalOf({ kind, id }: Subject, outcome: Exclude<Outcome, { is:
   }
   const renamed = present.flatMap(({ check }) => (check && check.id !== id ? JSON.stringify(check.id) : []))
   const reason =
-    `${what} was registered more than once, for ${listed(hostsOf([...found, ...present]))}, and the caller's address does not tell which is meant; ` +
+    `${what} was registered more than once, for ${listed(hostsOf([...found, ...present]))}, and the caller's address does not identify one of them; ` +
     `name the host with a header such as "X-Forwarded-For: ${holders[0]}"` +
     (renamed.length > 0 ? `, or use the ID in the catalog: ${listed(renamed)}` : '')
   return failure('service.id-ambiguous', { reason })

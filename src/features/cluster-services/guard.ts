@@ -34,7 +34,7 @@ export function checkFault(action: CheckAction, guard: AddressGuard): string | u
   const host = hostOf(action)
   const addresses = host === 'localhost' ? ['127.0.0.1', '::1'] : [host].filter((each) => isIP(each))
   if (addresses.length === 0 || addresses.some((address) => guard(address))) return undefined
-  return `it aims at ${host}, which is outside cluster_services.allowed_cidrs; servers run this check, so give it the address of the service`
+  return `it targets ${host}, which is outside cluster_services.allowed_cidrs; servers run this check, so give it the address of the service`
 }
 
 /** Empty if the address is invalid, which each run reports. */

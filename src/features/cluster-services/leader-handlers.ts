@@ -122,7 +122,7 @@ async function runAsOwner(
       if (!(error instanceof OwnerChangedError)) throw error
     }
   }
-  throw failure('api.busy', { reason: 'other requests keep registering and removing the same ID' })
+  throw failure('api.busy', { reason: 'other requests keep registering and deregistering the same ID' })
 }
 
 /** The host that the request reaches, and the ID that its check has there. Undefined for the registration of a service. */

@@ -118,7 +118,7 @@ export class ClusterOwner implements ServiceOwner {
     await this.#write(command)
     for (const holder of command.holders.filter(({ id }) => command.deletedServices.includes(id))) {
       const fields = { service, node: node.name, replaced: holder.id, from: holder.node }
-      this.#parts.log.warn('an instance has taken an ID from another address', fields)
+      this.#parts.log.warn('an instance took over an ID from another address', fields)
     }
   }
 

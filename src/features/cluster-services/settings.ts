@@ -4,13 +4,13 @@ import { rule, setting } from '../../config/setting.ts'
 
 const enabled = setting('cluster_services.enabled', {
   kind: 'boolean',
-  help: 'Servers own the services that other hosts register with them, and check those and external nodes',
+  help: 'Servers own the services that other hosts register with them, and run the health checks for those services and for external nodes',
   example: 'true, allowed_cidrs = ["10.1.0.0/16"]',
 })
 
 const allowedCidrs = setting('cluster_services.allowed_cidrs', {
   kind: 'list',
-  help: 'The networks of these hosts; servers probe no other address for them',
+  help: 'The networks that hosts without an agent are in; servers probe only these addresses for them',
   example: '["10.1.0.0/16"]',
   convert: networks,
 })

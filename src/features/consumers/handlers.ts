@@ -105,7 +105,7 @@ async function graphReply(context: ConsumersContext, call: Call, readers: Collec
 /** While this server cannot ask the agents, the graph still has the mesh. */
 async function readersOfAll(context: ConsumersContext, call: Call): Promise<Collection> {
   if (call.query.has('filter'))
-    throw failure('api.bad-request', { reason: 'the graph takes no filter; use ?service=NAME' })
+    throw failure('api.bad-request', { reason: 'the graph does not support a filter; use ?service=NAME' })
   const rights = call.rights.authorizer?.id ?? ''
   const known = context.recent.get(rights)
   if (known) return known
@@ -221,7 +221,7 @@ async function partOf(context: ConsumersContext, call: Call, { id, asked }: Cons
 
 /** An agent may only speak for a node that it may write. */
 export function takeReport({ inbox }: ConsumersContext, { rest, request, rights }: Call): ApiReply {
-  if (!isUuid(rest)) throw failure('api.bad-request', { reason: 'the path must end with the ID of a round' })
+  if (!isUuid(rest)) throw failure('api.bad-request', { reason: 'the path must end with a round ID' })
   const report = decodeReport(request.body)
   rights.require('node', 'write', report.node)
   inbox.add(rest, report)

@@ -77,7 +77,7 @@ export function decodeReport(body: Buffer): Report {
   const { node, rows } = parse(body)
   if (isText(node) && Array.isArray(rows) && rows.length <= reportRowsMax && rows.every(isRow))
     return { node, rows: rows.map(withoutOtherFields) }
-  const reason = `the body is not a report of an agent with at most ${reportRowsMax} readers`
+  const reason = `the body is not an agent report with at most ${reportRowsMax} readers`
   throw failure('api.bad-request', { reason })
 }
 

@@ -10,7 +10,7 @@ export const consumerSettings = featureSettings({
       default: 10_000,
       min: 0,
       max: 100_000,
-      help: 'Pairs of a reader and a service or key that this agent remembers; 0 records none',
+      help: 'Maximum number of reader-service and reader-key pairs that this agent tracks; 0 disables tracking',
       example: '50000',
     }),
   },

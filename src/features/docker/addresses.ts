@@ -58,7 +58,7 @@ export function addressOf(
   else if (!internal) problems.add('it has no address; connect it to a network')
   else if (binding) {
     problems.add(
-      `port ${port.number} is only published on ${binding.host}, so the service has the address of the container; ` +
+      `port ${port.number} is only published on ${binding.host}, so the service uses the container's address; ` +
         `publish the port on ${site.hostAddress} for callers on other hosts`,
     )
   }
@@ -69,10 +69,10 @@ export function addressOf(
 function routingMeshProblem({ number }: Port, other: Network | undefined): string {
   const publish = `publish port ${number} with "mode: host"`
   return other
-    ? `Swarm's routing mesh leads to no single task, so the service has its address on the network ${other.name}; ` +
-        `${publish} for other callers, or set docker.network to the network of the callers`
-    : `it is only on Swarm's network ingress, where callers cannot reach it; ${publish}, ` +
-        'or add it to the network of its callers and set docker.network'
+    ? `Swarm's routing mesh cannot address a single task, so the service uses its address on the network ${other.name}; ` +
+        `${publish} for other callers, or set docker.network to the callers' network`
+    : `it is only on Swarm's ingress network, where callers cannot reach it; ${publish}, ` +
+        "or add it to its callers' network and set docker.network"
 }
 
 function publishedAddress({ bindings }: Port, hostAddress: string): Address | undefined {

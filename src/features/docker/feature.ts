@@ -24,7 +24,7 @@ function removeLeftovers({ config, tools }: AgentBasics): FeatureOnAgent {
           continue
         local
           .deregisterService(service.id)
-          .catch((error: unknown) => tools.log.error('could not save the removal of a container', { error }))
+          .catch((error: unknown) => tools.log.error("could not persist a container's removal", { error }))
       }
       return () => {}
     },

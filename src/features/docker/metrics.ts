@@ -5,7 +5,7 @@ export const dockerMetrics = {
   'docker.containers': { kind: 'gauge', help: 'Running containers whose labels name a service' },
   'docker.problems': {
     kind: 'gauge',
-    help: 'Wrong labels and conflicts of these containers, which the log names',
+    help: 'Invalid container labels and conflicts; the log has details',
   },
 } as const satisfies MetricTable
 

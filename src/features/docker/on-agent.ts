@@ -49,7 +49,7 @@ export function openDocker(
     const onError = (error: Error, id?: string): void => {
       if (id === undefined) condition = unreachable(engine, error)
       else if (!isShuttingDown(error))
-        log.warn('could not inspect a container; its services stay as they are', { container: id, error })
+        log.warn('could not inspect a container; its services are left unchanged', { container: id, error })
     }
     const watcher = new ContainerWatcher(
       {
@@ -103,11 +103,11 @@ function definedIdsOf({ definitions }: AgentConfig): ReadonlySet<string> {
 function unreachable({ text }: EngineAddress, error: Error): Condition {
   const remedy =
     (error as NodeJS.ErrnoException).code === 'EACCES'
-      ? "Add the agent's user to the group of the socket; in the image, set CONSUL_GID to that group"
+      ? "Add the agent's user to the socket's group; in the image, set CONSUL_GID to that group"
       : 'Start Docker, or correct DOCKER_HOST; an agent in a container needs the socket as a volume'
   const reason = dialErrorText(error, text)
   return {
     code: 'docker-unreachable',
-    message: `The agent cannot follow the container engine at ${text} (${reason}), so the services of containers stay as they are. ${remedy}`,
+    message: `The agent cannot watch the container engine at ${text} (${reason}), so container services are left unchanged. ${remedy}`,
   }
 }

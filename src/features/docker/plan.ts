@@ -45,7 +45,7 @@ export function planOf(container: Container, site: Site): Plan {
     if (!planned) continue
     const { id } = planned.service
     if (services.size === servicesMax) {
-      problems.add(`it has more than ${servicesMax} services; name single ports, as in SERVICE_80_NAME`)
+      problems.add(`it has more than ${servicesMax} services; name individual ports, as in SERVICE_80_NAME`)
       break
     }
     if (!services.has(id)) services.set(id, planned)
@@ -103,7 +103,7 @@ function reportUnusedLabels(container: Container, choices: readonly Choice[], pr
 function hostPortRemedy({ ports }: Container, number: number): string | undefined {
   if (ports.some((port) => port.number === number)) return undefined
   const meant = ports.find(({ bindings }) => bindings.some(({ port }) => port === number))
-  return meant && `${number} is the port of the host, so use the container's port ${meant.number} instead`
+  return meant && `${number} is the host port, so use the container's port ${meant.number} instead`
 }
 
 function planService(
@@ -157,7 +157,7 @@ function metadataOf(labels: Labels, problems: Problems): Record<string, string> 
       problems.add(`${label.name} is unknown; use a label such as SERVICE_CHECK_HTTP or SERVICE_CHECK_TCP`)
     else if (fault) problems.add(`${label.name} cannot be metadata: ${fault}; change or remove the label`)
     else if (pairs.length < metadataPairsMax - 1) pairs.push([key, label.value])
-    else problems.add(`it has more than ${metadataPairsMax - 1} labels for metadata; remove some`)
+    else problems.add(`it has more than ${metadataPairsMax - 1} metadata labels; remove some`)
   }
   return Object.fromEntries(pairs)
 }

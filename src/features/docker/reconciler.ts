@@ -241,9 +241,7 @@ export class Reconciler {
 
   /** The change applies to memory at once, and the agent repeats a failed write by itself. */
   #inBackground(change: Promise<unknown>): void {
-    change.catch((error: unknown) =>
-      this.#parts.log.error('could not save the service of a container', { error }),
-    )
+    change.catch((error: unknown) => this.#parts.log.error("could not save a container's service", { error }))
   }
 }
 

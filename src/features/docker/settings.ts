@@ -14,7 +14,7 @@ export const dockerSettings = featureSettings({
     }),
     hostAddress: setting('docker.host_address', {
       kind: 'text',
-      defaultMeans: 'the address that the agent advertises',
+      defaultMeans: "the agent's advertise address",
       help: 'The IP address at which callers reach published ports and the host network',
       example: '"10.0.0.4"',
       reloads: true,
@@ -33,7 +33,7 @@ export const dockerSettings = featureSettings({
     token: setting('docker.token', {
       kind: 'text',
       defaultMeans: 'acl.tokens.config_file_service_registration',
-      help: 'Token to register the services of containers',
+      help: 'Token used to register container services',
       example: '"3b1f0c52-7d0e-4c57-9a41-6f2d8e5b7c90"',
       reloads: true,
       convert: secret,

@@ -146,7 +146,7 @@ export class ContainerWatcher {
     try {
       return await send(AbortSignal.any([this.#connection.signal, timeout.signal]))
     } catch (error) {
-      throw timeout.signal.aborted ? new Error(`no answer within ${requestTimeoutMs / 1_000} s`) : error
+      throw timeout.signal.aborted ? new Error(`no response within ${requestTimeoutMs / 1_000} s`) : error
     } finally {
       cancel()
     }

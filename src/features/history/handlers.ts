@@ -226,7 +226,7 @@ function ifKept(reply: ApiReply, state: StateReader): ApiReply {
   if (beganAt(state) !== undefined) return reply
   const reason =
     state.formatLevel < historyLimit.level
-      ? 'the history of health begins when all servers run release 0.4.0 or newer; update them'
-      : 'the cluster keeps no history of health; set limits.health_history_size above 0 on the servers'
+      ? 'health history starts when all servers run release 0.4.0 or newer; upgrade them'
+      : 'the cluster keeps no health history; set limits.health_history_size above 0 on the servers'
   throw failure('api.not-found', { reason })
 }

@@ -11,7 +11,7 @@ export function reviewWhenDue(
   registry: Pick<Registry, 'state' | 'write' | 'nowMs' | 'isClockTrusted'>,
 ): LeaderTask {
   return {
-    purpose: 'update the states of services',
+    purpose: 'update service states',
     level: gates.historyStates,
     async run() {
       const now = Math.floor(registry.nowMs() / 1_000)

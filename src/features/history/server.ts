@@ -24,7 +24,7 @@ function publishLimit({ registry, config }: ServerPorts): LeaderTask {
   const { bytesMax } = settingsOf(config, historySettings)
   const stored = registry.state.table(historyLimit).get(limitKey)
   return {
-    purpose: 'set the limit of the history of health',
+    purpose: 'set the health history limit',
     level: historyLimit.level,
     topics: stored.topics,
     async run() {

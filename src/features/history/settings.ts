@@ -12,7 +12,7 @@ export const historySettings = featureSettings({
       default: 16 * mebibyte,
       min: 0,
       max: 128 * mebibyte,
-      help: 'Memory for the history of health, in bytes; 0 for no history',
+      help: 'Memory for health history, in bytes; 0 disables history',
       example: '67108864',
     }),
   },

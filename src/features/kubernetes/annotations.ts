@@ -123,7 +123,7 @@ function metaOf({ namespace, annotations, ports }: Service, read: Read): Templat
     const fault = /^external-(?:source$|k8s-)/.test(key)
       ? 'the agent sets this key; choose another'
       : meta.size >= metaPairsMax
-        ? `an instance has room for ${metaPairsMax - 2} such pairs`
+        ? `an instance can have at most ${metaPairsMax - 2} such pairs`
         : metadataFault(key, value)
     if (fault === undefined) meta.set(key, value)
     else read(annotation, () => undefined, fault)

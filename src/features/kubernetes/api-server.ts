@@ -110,7 +110,7 @@ export class ApiServer {
       onOpen()
       let bytes = 0
       for await (const chunk of body as AsyncIterable<Buffer>) {
-        if ((bytes += chunk.length) > limit) throw new Error(`an answer has more than ${limit} bytes`)
+        if ((bytes += chunk.length) > limit) throw new Error(`a response has more than ${limit} bytes`)
         yield chunk
       }
     } catch (error) {

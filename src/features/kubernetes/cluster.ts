@@ -158,5 +158,5 @@ export class Cluster {
 const namespaceOf = ({ service }: Entry): string => service.Meta?.['external-k8s-ns'] ?? ''
 
 const foreignProblem = (namespace: string): string =>
-  `The instances from the namespace ${namespace} no longer follow health, because this agent's settings leave it out; ` +
+  `The instances from the namespace ${namespace} no longer receive health updates, because this agent's settings exclude it; ` +
   'give all agents of this kubernetes.node the same namespaces, or deregister those instances'

@@ -198,4 +198,4 @@ export class Exporter {
 }
 
 const hidden = (what: string): string =>
-  `kubernetes.token does not see ${what}; for exports it needs service:read, and node:read on their nodes`
+  `kubernetes.token cannot read ${what}; for exports it needs service:read, and node:read on their nodes`

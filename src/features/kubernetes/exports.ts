@@ -62,7 +62,7 @@ export function leftBehind(all: Iterable<Service>, site: Site): readonly string[
   )
   return [...new Set(old.map(({ namespace }) => namespace))].map(
     (namespace) =>
-      `The exported Services in the namespace ${namespace} no longer follow health, because kubernetes.export_namespace is ${site.namespace}; ` +
+      `The exported Services in the namespace ${namespace} no longer receive health updates, because kubernetes.export_namespace is ${site.namespace}; ` +
       `when no pod calls them, run: kubectl delete service -n ${namespace} -l app.kubernetes.io/managed-by=proconsul`,
   )
 }

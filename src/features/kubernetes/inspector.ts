@@ -127,7 +127,7 @@ export class Inspector {
     } catch (error) {
       if (isRefusal(error, 404)) this.problem = undefined
       if (isRefusal(error, 403))
-        this.problem ??= `Pod ${namespace}/${name}: the agent may not read it, and so cannot tell a crash from a stop; add get on pods to its ClusterRole`
+        this.problem ??= `Pod ${namespace}/${name}: the agent is not allowed to read it, and so cannot tell a crash from a stop; add get on pods to its ClusterRole`
       return undefined
     } finally {
       this.#requests -= 1

@@ -101,7 +101,8 @@ export class Lock {
 
   async #keep(): Promise<void> {
     const { ask, cluster, clock } = this.#parts
-    if (clock.nowMs() - cluster.failingSinceMs >= timeoutMs) return this.release('the API server is away')
+    if (clock.nowMs() - cluster.failingSinceMs >= timeoutMs)
+      return this.release('the API server is unreachable')
     if (!(await this.#confirm()) || clock.nowMs() - this.#renewedAtMs < renewEveryMs) return
     await ask(`PUT /v1/session/renew/${this.#held?.session}`)
     this.#renewedAtMs = clock.nowMs()

@@ -2,11 +2,11 @@
 import type { MetricTable } from '../../base/metrics.ts'
 
 export const kubernetesMetrics = {
-  'kubernetes.locks': { kind: 'gauge', help: 'Directions of the sync for which this agent is the writer' },
+  'kubernetes.locks': { kind: 'gauge', help: 'Sync directions for which this agent is the writer' },
   'kubernetes.instances': { kind: 'gauge', help: 'Instances from Kubernetes; on the writer' },
   'kubernetes.problems': {
     kind: 'gauge',
-    help: 'Wrong annotations and refused objects, which the log names; on the writer',
+    help: 'Invalid annotations and rejected objects (details are in the log); on the writer',
   },
 } as const satisfies MetricTable
 

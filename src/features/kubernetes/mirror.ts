@@ -94,7 +94,7 @@ export class Mirror<Kept> {
       const query = new URLSearchParams({ limit: String(pageSize), ...(next && { continue: next }) })
       page = await this.#parts.server.ask<Page>(`${this.#path}?${query}`, { cancellation })
       if (page.items === undefined || !page.metadata?.resourceVersion)
-        throw new Error('the answer is no list')
+        throw new Error('the response is not a list')
       for (const raw of page.items ?? []) listed.set(keyOf(raw.metadata), this.kind.read(raw))
       if (listed.size > objectsMax) throw new Error(`there are more than ${objectsMax}`)
     } while (page.metadata.continue)

@@ -12,7 +12,7 @@ export async function ensureNode(ask: AskRegistry, name: string): Promise<void> 
   if (isFromKubernetes(found?.Meta)) return
   if (found && !(await isClusterNode(ask, name)))
     throw new Error(
-      'a node with that name exists and is no Kubernetes cluster. Choose another kubernetes.node',
+      'a node with that name exists and is not a Kubernetes cluster. Choose another kubernetes.node',
     )
   const Node = {
     Node: name,

@@ -135,7 +135,7 @@ export function startSync(settings: KubernetesSettings, parts: SyncParts): Sync 
     compareSoon: () => writer?.compareSoon(),
     async stop() {
       running.cancel()
-      await Promise.all(locks.map((lock) => lock.release('the agent stops')))
+      await Promise.all(locks.map((lock) => lock.release('the agent is stopping')))
     },
   }
 }

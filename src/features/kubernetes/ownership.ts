@@ -53,9 +53,9 @@ export function withoutMarks(metadata: Metadata): Metadata {
 export function conflictWith(service: Service, site: Site): string {
   const { namespace, name, datacenter, hasOwnTarget } = service
   const reason = hasOwnTarget
-    ? `the Service ${namespace}/${name} has a selector or an external name, so it belongs to somebody else; remove the tag from the instances, or rename one of them`
+    ? `the Service ${namespace}/${name} has a selector or an external name, so it has another owner; remove the tag from the instances, or rename one of them`
     : isOfNode(service, site)
       ? `the datacenter ${datacenter} exports the Service ${namespace}/${name}; give each datacenter its own kubernetes.export_namespace, or delete that Service if the other is gone`
-      : `somebody else has made the Service ${namespace}/${name}; delete that, or rename one of them`
+      : `someone else created the Service ${namespace}/${name}; delete that, or rename one of them`
   return `The service ${name} is not exported: ${reason}`
 }

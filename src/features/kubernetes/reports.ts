@@ -46,7 +46,7 @@ export class Reports {
     this.#problems.set(part, all)
     const added = [...all].filter((problem) => !known?.has(problem))
     for (const problem of added.slice(0, loggedMax))
-      this.#log.warn('cannot sync an object as asked', { problem })
+      this.#log.warn('cannot sync an object as configured', { problem })
   }
 
   forget(part: string): void {
@@ -71,7 +71,7 @@ export class Reports {
       unreachable && unreachableCondition(address, resource, unreachable.error),
       refused && {
         code: 'kubernetes-cannot-write',
-        message: `The agent cannot keep the node ${this.#node} current: ${refused.error.message}${tokenAdvice(refused.error)}`,
+        message: `The agent cannot keep the node ${this.#node} in sync: ${refused.error.message}${tokenAdvice(refused.error)}`,
       },
       problems.length > 0 && { code: 'kubernetes-problems', message: summaryOf(problems) },
     ]
@@ -95,6 +95,6 @@ function unreachableCondition(address: string, resource: string, error: Error): 
       : 'Check the API server, and kubernetes.kubeconfig'
   return {
     code: 'kubernetes-unreachable',
-    message: `The agent cannot follow the ${resource} of Kubernetes${address && ` at ${address}`} (${error.message}), so it changes nothing. ${remedy}`,
+    message: `The agent cannot watch Kubernetes ${resource}${address && ` at ${address}`} (${error.message}), so it makes no changes. ${remedy}`,
   }
 }

@@ -32,11 +32,11 @@ export function missingWriters(state: StateReader, clock: Clock): () => readonly
             .run()
             .value?.services.some(({ meta }) => isFromKubernetes(meta)),
         ) &&
-        `No agent keeps the Kubernetes node ${node} current, so its dead pods stay healthy. ` +
+        `No agent keeps the Kubernetes node ${node} in sync, so its dead pods stay healthy. ` +
           'Start an agent with this kubernetes.node and read its log, or deregister the node',
       exports !== undefined &&
         !exports.session &&
-        `No agent keeps the exported Services in ${node} current, so pods call dead instances. ` +
+        `No agent keeps the exported Services in ${node} in sync, so pods call dead instances. ` +
           `Start an agent with kubernetes.export_namespace and read its log, or run: proconsul kv delete ${lockKeyOf(node, 'export')}`,
     ].filter((complaint) => complaint !== false)
   }

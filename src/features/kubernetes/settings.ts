@@ -10,7 +10,7 @@ function namespaceNames<Names extends readonly string[]>(
 ): Names {
   for (const name of names) {
     if (!/^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/.test(name))
-      problems.push(`${key}: "${name}": expected the name of a namespace, such as "default"`)
+      problems.push(`${key}: "${name}": expected a namespace name, such as "default"`)
   }
   return names
 }
@@ -22,14 +22,14 @@ const register = setting('kubernetes.register', {
 
 const exportNamespace = setting('kubernetes.export_namespace', {
   kind: 'text',
-  help: 'Make a Service in this namespace for each service with `kubernetes.export_tag`',
+  help: 'Create a Service in this namespace for each service with `kubernetes.export_tag`',
   example: '"default"',
   convert: (name, resolver, key) => namespaceNames(name ? [name] : [], resolver, key)[0],
 })
 
 const node = setting('kubernetes.node', {
   kind: 'text',
-  help: 'The node that stands for the cluster in the catalog; give each cluster its own',
+  help: 'The node that represents the cluster in the catalog; give each cluster its own',
   example: '"k8s-prod"',
 })
 
@@ -51,13 +51,13 @@ const fields = {
   kubeconfig: setting('kubernetes.kubeconfig', {
     kind: 'text',
     defaultMeans: "as for `kubectl`, or else the pod's service account",
-    help: 'The file with the address of the API server and the credentials for it',
+    help: "The kubeconfig file with the API server's address and credentials",
     example: '"/etc/proconsul/kubeconfig"',
   }),
   token: setting('kubernetes.token', {
     kind: 'text',
     defaultMeans: 'acl.tokens.default',
-    help: 'Token to hold the lock and to write the instances',
+    help: 'Token used to hold the lock and register instances',
     example: '"3b1f0c52-7d0e-4c57-9a41-6f2d8e5b7c90"',
     reloads: true,
     convert: secret,
@@ -65,47 +65,47 @@ const fields = {
   namespaces: setting('kubernetes.namespaces', {
     kind: 'list',
     defaultMeans: 'all',
-    help: 'Register only the Services of these namespaces',
+    help: 'Register only Services in these namespaces',
     example: '["shop"]',
     convert: (names, resolver, key) => (names.includes('*') ? [] : namespaceNames(names, resolver, key)),
   }),
   excludeNamespaces: setting('kubernetes.exclude_namespaces', {
     kind: 'list',
     default: ['kube-system', 'kube-public'],
-    help: 'Never register the Services of these namespaces',
+    help: 'Never register Services in these namespaces',
     example: '["kube-system", "test"]',
     convert: (names, resolver, key) => namespaceNames(names, resolver, key),
   }),
   registerByDefault: setting('kubernetes.register_by_default', {
     kind: 'boolean',
     default: true,
-    help: 'Register Services without the annotation `service-sync`',
+    help: 'Register Services without the `service-sync` annotation',
   }),
   registerClusterIp: setting('kubernetes.register_cluster_ip', {
     kind: 'boolean',
     default: true,
-    help: 'Register Services of the type `ClusterIP`',
+    help: 'Register Services of type `ClusterIP`',
   }),
   servicePrefix: setting('kubernetes.service_prefix', {
     kind: 'text',
-    help: 'Put this before the name of each Service',
+    help: 'Prefix for the name of each registered Service',
     example: '"k8s-"',
   }),
   namespaceSuffix: setting('kubernetes.namespace_suffix', {
     kind: 'boolean',
     default: true,
-    help: 'Put a dash and the namespace after the name of each Service',
+    help: 'Append a dash and the namespace to the name of each Service',
   }),
   tag: setting('kubernetes.tag', {
     kind: 'text',
     default: 'k8s',
-    help: 'The tag of every instance from the cluster',
+    help: 'The tag added to every instance from the cluster',
     example: '"prod"',
   }),
   nodePortAddress: setting('kubernetes.node_port_address', {
     kind: 'text',
     default: 'external-first',
-    help: 'The address of a node for node ports: `external`, `internal`, or `external-first`',
+    help: 'Which node address to use for node ports: `external`, `internal`, or `external-first`',
     example: '"internal"',
     convert: oneOf(['external-first', 'external', 'internal']),
   }),
@@ -117,7 +117,7 @@ const fields = {
   exportTag: setting('kubernetes.export_tag', {
     kind: 'text',
     default: 'k8s-export',
-    help: 'The tag with which an instance asks for a Service in `kubernetes.export_namespace`',
+    help: 'The tag that marks an instance for export as a Service in `kubernetes.export_namespace`',
     example: '"for-pods"',
   }),
 }

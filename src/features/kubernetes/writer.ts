@@ -258,7 +258,7 @@ export class Writer {
     if (byAge.size > 1) return [...byAge.values()]
     for (const { entry, operations } of batch) {
       const { ID, Service, Meta } = entry.service
-      const problem = `The servers refuse ${Service} from the namespace ${Meta?.['external-k8s-ns']}: ${error.message}${tokenAdvice(error)}`
+      const problem = `The servers rejected ${Service} from the namespace ${Meta?.['external-k8s-ns']}: ${error.message}${tokenAdvice(error)}`
       this.#refused.set(ID, { content: JSON.stringify(operations), problem, isDue: false })
     }
     return []
@@ -266,7 +266,7 @@ export class Writer {
 }
 
 const hiddenProblem = (node: string): string =>
-  `kubernetes.token does not see all instances on the node ${node}, so their dead pods stay healthy; ` +
+  `kubernetes.token cannot read all instances on the node ${node}, so their dead pods stay healthy; ` +
   `give it service:write on their names until the agent has removed them, or deregister them`
 
 /** Those that have left a Service without being asked to stop. */

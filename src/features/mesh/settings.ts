@@ -13,28 +13,30 @@ export const meshSettings = featureSettings({
     enabled: setting('connect.enabled', {
       kind: 'any',
       default: true,
-      help: 'Whether the service mesh is on: `true` or `false`. If not, certificates and intentions answer with an error',
+      help: 'Whether the service mesh is enabled: `true` or `false`. If not, the certificate and intention endpoints return an error',
       example: 'false',
       debug: 'ConnectEnabled',
       convert(value, { warnings }, key): boolean {
         const isOn = typeof value === 'object' ? undefined : parseFlag(String(value as string))
         if (isOn === undefined)
-          warnings.push(`${key} = ${JSON.stringify(value)}: expected true or false; the service mesh is on`)
+          warnings.push(
+            `${key} = ${JSON.stringify(value)}: expected true or false; the service mesh stays enabled`,
+          )
         return isOn ?? true
       },
     }),
     caProvider: setting('connect.ca_provider', {
       kind: 'any',
       default: 'consul',
-      help: 'Who signs the certificates of services: `consul`, the built-in authority, or `vault`. It counts only for a new cluster',
+      help: 'The CA provider that signs service certificates: `consul`, the built-in CA, or `vault`. Applies only to a new cluster',
       example: '"consul"',
       debug: 'ConnectCAProvider',
       convert(value, { warnings }, key): string {
         const provider = typeof value === 'string' ? value : JSON.stringify(value)
         if (provider !== 'consul' && provider !== 'vault')
           warnings.push(
-            `${key} = ${JSON.stringify(value)} is not supported: this server will NOT create an authority, and ` +
-              'services get NO certificates until there is one. To use the built-in authority, remove the setting',
+            `${key} = ${JSON.stringify(value)} is not supported: this server will NOT create a CA, and ` +
+              'services get NO certificates until there is one. To use the built-in CA, remove the setting',
           )
         return provider
       },
@@ -42,7 +44,7 @@ export const meshSettings = featureSettings({
     /** JSON, in a `Secret` because it may contain a private key. */
     caConfig: setting('connect.ca_config', {
       kind: 'any',
-      help: 'The first configuration of the authority, such as `leaf_cert_ttl`. Change it later with `connect ca set-config`',
+      help: 'The initial CA configuration, such as `leaf_cert_ttl`. Change it later with `connect ca set-config`',
       example: '{ leaf_cert_ttl = "24h" }',
       convert: (value): Secret =>
         new Secret(
@@ -52,7 +54,7 @@ export const meshSettings = featureSettings({
     credentialDirs: setting('connect.ca_credential_dirs', {
       kind: 'list',
       default: ['/run/secrets/vault', '/var/run/secrets/vault', '/var/run/secrets/kubernetes.io'],
-      help: 'Folders from which the login to Vault may read its credentials, besides the files that `ca_config` names',
+      help: 'Directories from which the Vault login may read credentials, in addition to the files named in `ca_config`',
       example: '["/etc/proconsul/vault"]',
     }),
   },

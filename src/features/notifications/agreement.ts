@@ -31,6 +31,6 @@ export function differences(pool: Pool): readonly Condition[] {
     .members()
     .filter(({ status, tags }) => status === 'alive' && tags['role'] === role && tags[tag] !== own)
     .map(({ name }) => name)
-  const message = `the watches of the type health_changes differ on ${names.join(', ')}, and only those of the leader run; give all servers the same`
+  const message = `the watches of type health_changes differ on ${names.join(', ')}, and only the leader's watches run; configure the same watches on all servers`
   return names.length === 0 ? [] : [{ code: 'notifications-differ', message }]
 }

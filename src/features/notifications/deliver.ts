@@ -80,12 +80,12 @@ export const deliver: Deliver = async (watch, message, attempt) => {
   } catch (error) {
     // A failed connection to a name with several addresses has only a code.
     const { message: text, code = 'failed' } = error as NodeJS.ErrnoException
-    const reason = shown(timeout.aborted ? `no answer within ${formatDurationMs(timeoutMs)}` : text || code)
+    const reason = shown(timeout.aborted ? `no response within ${formatDurationMs(timeoutMs)}` : text || code)
     throw new Undelivered(reason, verdictOn(error, nowMs, errorIn))
   }
   const problem = watch.handler.kind === 'http' ? errorIn?.(answer) : undefined
   if (!problem) return shown(answer)
-  const reason = shown(`the receiver did not accept the message: ${answer || 'its answer is empty'}`)
+  const reason = shown(`the receiver did not accept the message: ${answer || 'its response is empty'}`)
   throw new Undelivered(reason, { isRefusal: problem === 'refused' })
 }
 

@@ -4,19 +4,19 @@ import type { MetricTable } from '../../base/metrics.ts'
 export const notificationMetrics = {
   'notifications.delivered': {
     kind: 'counter',
-    help: 'Notifications that the receiver accepted, by `watch`',
+    help: 'Notifications accepted by the receiver, by `watch`',
   },
   'notifications.failed': {
     kind: 'counter',
-    help: 'Attempts to deliver a notification that failed, by `watch`',
+    help: 'Failed notification delivery attempts, by `watch`',
   },
   'notifications.skipped': {
     kind: 'counter',
-    help: 'Notifications that the receiver refused although it accepted a later one, by `watch`',
+    help: 'Notifications that the receiver rejected although it accepted a later one, by `watch`',
   },
   'notifications.queued': {
     kind: 'gauge',
-    help: 'Notifications that wait for their receiver; on the leader',
+    help: 'Notifications queued for delivery; on the leader',
   },
   'notifications.announced': {
     kind: 'gauge',

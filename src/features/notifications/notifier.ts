@@ -141,7 +141,7 @@ export class Notifier {
       )
     const blocked = all
       .filter((each) => each.Blocked !== '' && !isStarting)
-      .map(({ Name, Blocked }) => `the watch ${Name} holds notifications back: ${Blocked}`)
+      .map(({ Name, Blocked }) => `the watch ${Name} is holding back notifications: ${Blocked}`)
     const limited = all.flatMap(({ Name, Warnings }) => Warnings.map((each) => `the watch ${Name}: ${each}`))
     const skipped = [...this.#running.values()].flatMap(({ watch, sender: { skipped } }) =>
       skipped && this.#parts.clock.nowMs() < skipped.atMs + skippedMs
@@ -177,9 +177,9 @@ export class Notifier {
   #blocker(): string | undefined {
     const { state } = this.#parts.registry
     if (state.formatLevel < gates.notifications)
-      return 'notifications begin when all servers run release 0.4.0 or newer; update them'
+      return 'notifications begin when all servers run release 0.4.0 or newer; upgrade them'
     if (state.table(historyLimit).rows().get(limitKey)?.bytesMax) return undefined
-    return 'the cluster keeps no history of health; set limits.health_history_size above 0 on the servers'
+    return 'the cluster keeps no health history; set limits.health_history_size above 0 on the servers'
   }
 
   async #pass(): Promise<void> {

@@ -165,7 +165,7 @@ export class Sender {
     if ((await this.#attemptBoth(notice, true)) === 'unavailable') return false
     this.skipped = { count: (this.skipped?.count ?? 0) + 1, last: `${what}: ${reason}`, atMs: clock.nowMs() }
     this.#meters.skipped.add(1)
-    log.error('skipped a notification that the receiver refuses', { watch, id, message: what, reason })
+    log.error('skipped a notification that the receiver rejects', { watch, id, message: what, reason })
     return true
   }
 

@@ -31,7 +31,7 @@ export function notificationHandlers(
       reason:
         names.length > 0
           ? `the leader has no watch ${JSON.stringify(name)}; it has ${names.join(', ')}`
-          : 'the leader has no watch of the type health_changes; add one on all servers, and reload each of them',
+          : 'the leader has no watch of type health_changes; add one on all servers, and reload each of them',
     })
   }
   const api = { ...silences, readStatus: (): ApiReply => jsonReply(status()), test }

@@ -154,7 +154,7 @@ function inField<T>(name: string, read: () => T): T {
 
 const uiUrl = setting('ui_config.external_url', {
   kind: 'text',
-  help: 'Where people open the web UI, for the links in notifications',
+  help: 'The URL at which users open the web UI, used for links in notifications',
   example: '"https://registry.example.com/ui/"',
   reloads: true,
   convert(given, { problems }) {
@@ -163,7 +163,7 @@ const uiUrl = setting('ui_config.external_url', {
     if (url && /^https?:$/.test(url.protocol) && !url.search && !url.hash && !url.username && !url.password)
       return url.origin + (url.pathname === '/' ? '/ui/' : url.pathname.replace(/\/?$/, '/'))
     problems.push(
-      'ui_config.external_url: expected an http or https URL without login, query and fragment, such as "https://registry.example.com/ui/"',
+      'ui_config.external_url: expected an http or https URL without credentials, query or fragment, such as "https://registry.example.com/ui/"',
     )
     return ''
   },
@@ -187,11 +187,9 @@ function readHealthWatches(resolver: Resolver): readonly HealthWatch[] {
     }
   }
   if (blocks.length > watchesMax)
-    problems.push(
-      `there are ${blocks.length} watches of the type ${type}, and at most ${watchesMax} are allowed`,
-    )
+    problems.push(`there are ${blocks.length} watches of type ${type}, and at most ${watchesMax} are allowed`)
   if (blocks.length > 0 && !resolver.get(server))
-    warnings.push(`a watch of the type ${type} has no effect on a client agent; configure it on all servers`)
+    warnings.push(`a watch of type ${type} has no effect on a client agent; configure it on all servers`)
   return [...byName.values()]
 }
 

@@ -56,8 +56,8 @@ export function parseTemplate(source: string, example: View): Template {
   }
   for (const token of source.match(/\{\{(?!\{)[^{}]*\}\}|\{\{(?!\{)|\\[^{]?|"|\{|[^"\\{]+/g) ?? []) {
     const section = open.at(-1) ?? root
-    if (token === '{{') fail('this tag has no end; write it as {{Name}}')
-    if (token === '\\') fail('a backslash cannot stand before a tag')
+    if (token === '{{') fail('this tag is not closed; write it as {{Name}}')
+    if (token === '\\') fail('a backslash cannot precede a tag')
     if (token === '"') isInString = !isInString
     if (token.startsWith('{{')) takeTag(token, { open, section, at, isInString, fail })
     else section.parts.push(token)
@@ -89,7 +89,7 @@ function takeTag(tag: string, { open, section, at, isInString, fail }: Position)
   if (value === undefined) {
     const meant = nearest(name, Object.keys(scope))
     fail(
-      `unknown variable ${tag}; ${meant ? `did you mean ${meant}?` : `known here are ${Object.keys(scope).join(', ')}`}`,
+      `unknown variable ${tag}; ${meant ? `did you mean ${meant}?` : `the available variables are ${Object.keys(scope).join(', ')}`}`,
     )
   }
   if (typeof value === 'object' && !isList(value)) fail(`${name} has keys; write one as {{${name}.team}}`)
@@ -97,13 +97,13 @@ function takeTag(tag: string, { open, section, at, isInString, fail }: Position)
     if (open.length > depthMax) fail(`sections can be nested ${depthMax} deep`)
     const row = kind === '#' && isList(value) ? (value[0] as View) : undefined
     // The size of the body would grow with a power of the number of rows.
-    if (row && open.some((outer) => outer.name === name)) fail(`${tag} cannot stand inside itself`)
+    if (row && open.some((outer) => outer.name === name)) fail(`${tag} cannot be nested inside itself`)
     const parts: Part[] = []
     section.parts.push({ kind, name, parts })
     return void open.push({ name, at, parts, scope: { ...scope, ...row }, isInString })
   }
   if (typeof value === 'object') fail(`${name} is a list; write {{#${name}}}…{{/${name}}}`)
-  if (typeof value === 'string' && !isInString) fail(`${name} is a text; put it in quotes, as "${tag}"`)
+  if (typeof value === 'string' && !isInString) fail(`${name} is a string; put it in quotes, as "${tag}"`)
   section.parts.push({ kind: 'value', name })
 }
 

@@ -81,7 +81,7 @@ function requestOf(body: Body): OverrideRequest {
 
 function partsFault(body: Body): string | undefined {
   const given = parts.map((part) => partNames[part]).filter((name) => body[name] !== undefined)
-  if (given.length === 0) return 'it changes nothing; give Maintenance, Weights, Tags or Meta'
+  if (given.length === 0) return 'it changes nothing; specify Maintenance, Weights, Tags or Meta'
   if (body.Weights && body.Weights.Passing === undefined) return 'Weights needs Passing, from 0 to 65535'
   const empty = given.find((name) => Object.keys(body[name] ?? {}).length === 0)
   if (empty) {
@@ -125,5 +125,5 @@ function metaFault(meta: Readonly<Record<string, string>>): string | undefined {
 
 function ttlFault(ms: number): string | undefined {
   if (ms === 0 || (ms >= ttlMs.min && ms <= ttlMs.max)) return undefined
-  return `TTL is ${formatDurationMs(ms)}; give a duration from "1s" to "8760h", or leave it out`
+  return `TTL is ${formatDurationMs(ms)}; use a duration from "1s" to "8760h", or leave it out`
 }

@@ -89,7 +89,7 @@ function writableTarget(state: StateReader, rights: Rights, request: OverrideReq
   refuseUnwritable(rights, node, exists ? [target] : [])
   const orHidden = rights.authorizer && serviceId !== '' ? ', or the token may not read it' : ''
   throw failure('api.not-found', {
-    reason: `the catalog has no ${describe(request)}${orHidden}; /v1/catalog/${serviceId === '' ? 'nodes' : 'node/NAME'} lists what there is`,
+    reason: `the catalog has no ${describe(request)}${orHidden}; /v1/catalog/${serviceId === '' ? 'nodes' : 'node/NAME'} lists what is available`,
   })
 }
 

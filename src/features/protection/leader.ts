@@ -96,7 +96,7 @@ export class ProtectionLeader implements LeaderTask {
       log.warn('protection started: failed instances stay in DNS and ?passing', { ...facts, limit: duration })
     } else if (step.kind === 'expire') {
       this.#expired.add(1)
-      log.warn('protection ran out: failed instances leave DNS and ?passing', { ...facts, pause: duration })
+      log.warn('protection expired: failed instances leave DNS and ?passing', { ...facts, pause: duration })
     }
   }
 }

@@ -4,7 +4,7 @@ import type { MetricTable } from '../../base/metrics.ts'
 export const protectionMetrics = {
   'protection.services': {
     kind: 'gauge',
-    help: 'Services that are protected against a mass failure now; on all servers',
+    help: 'Services currently protected against a mass failure; on all servers',
   },
   'protection.instances': {
     kind: 'gauge',
@@ -17,7 +17,7 @@ export const protectionMetrics = {
   },
   'protection.misconfigured': {
     kind: 'gauge',
-    help: 'Services with a problem in their `protect-` metadata, which the log names; on the leader',
+    help: 'Services with a problem in their `protect-` metadata (details are in the log); on the leader',
   },
 } as const satisfies MetricTable
 

@@ -71,7 +71,7 @@ export class PolicySync {
     if (isSupported && (isOutdated || !sameContent(known?.policy, policy))) {
       await this.#registry.write({ type: hasRules ? 'protect-service' : 'set-protection', service, policy })
       if (!policy && known && isProtecting(known)) {
-        this.#log.info('protection ended, because the service no longer asks for it', { service })
+        this.#log.info('protection ended, because the service no longer requests it', { service })
       }
     }
     this.#pending.delete(service)
@@ -82,7 +82,7 @@ export class PolicySync {
     if (problem === '') this.#problems.delete(service)
     else if (problem !== this.#problems.get(service)) {
       this.#problems.set(service, problem)
-      this.#log.warn('there is a problem with the protection of a service', { service, problem })
+      this.#log.warn("there is a problem with a service's protection", { service, problem })
     }
   }
 }

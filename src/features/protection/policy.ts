@@ -36,7 +36,7 @@ export function requestOf(instances: readonly ServiceRecord[]): Request {
     const winner = instances.find((each) => valueOf(option, each) === max)?.meta?.[option.key]
     if (lower !== undefined) {
       problems.push(
-        `instances disagree about ${option.key}, so the highest applies: ${winner}; give all the same`,
+        `instances disagree about ${option.key}, so the highest applies: ${winner}; set the same value on all of them`,
       )
     }
     return max

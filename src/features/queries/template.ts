@@ -9,7 +9,7 @@ const patterns = new WeakMap<object, Pattern>()
 
 const units = { variable: 1, character: 0.05 } as const
 const tooCostly =
-  'the template of the query takes too long to fill in; use a shorter name, fewer variables or a simpler Regexp'
+  'the query template takes too long to render; use a shorter name, fewer variables or a simpler Regexp'
 
 /**
  * The query for this name. Queries that are not templates are the same for all names. Throws `api.failed` for an

@@ -186,7 +186,7 @@ test.each([
     { Upstreams: [{ DestinationName: 'db', DestinationPeer: 'stage' }] },
     'solve: Upstreams in a peer',
   ],
-  ['mesh-gateway', {}, 'different: Mesh gateways lead to no peers'],
+  ['mesh-gateway', {}, 'different: Mesh gateways do not route to peers'],
   ['connect-proxy', { EnvoyExtensions: [{ Name: 'builtin/ext-authz' }] }, 'an extension rejects get through'],
   ['connect-proxy', { Config: { envoy_public_listener_json: '{}' } }, 'instead of their raw Envoy JSON'],
   ['connect-proxy', { MutualTLSMode: 'permissive' }, 'reject callers without mutual TLS'],

@@ -69,6 +69,6 @@ export async function expectEnd({ successor, follower }: Election): Promise<void
   await expectInUse(follower, [], null)
   await eventually(
     'the leader logs the end',
-    () => successor.output.includes('protection ran out') || undefined,
+    () => successor.output.includes('protection expired') || undefined,
   )
 }

@@ -77,7 +77,7 @@ beforeAll(async () => {
     Connect: { SidecarService: { Checks, Proxy: { Upstreams } } },
   })
   await Promise.all([sidecar('db'), sidecar('shop'), onOtherHost({ Service: 'bare' })])
-  await eventually('web is in the catalog', async () => (await explain('web db')).includes('offers db'))
+  await eventually('web is in the catalog', async () => (await explain('web db')).includes('exposes db'))
 })
 
 afterAll(async () => {
@@ -91,7 +91,7 @@ test('it names the default and its origin, and signs no leaf', async () => {
   expect(text).toContain(
     'none matches web => db, so the default denies it (acl.default_policy of this agent), but it is unknown whether db-proxy on other has that rule',
   )
-  expect(text).toContain('UNKNOWN certificates this agent holds no leaf of web')
+  expect(text).toContain('UNKNOWN certificates this agent holds no leaf certificate for web')
   expect(await here.get(signed('/v1/agent/connect/ca/leaves'))).toEqual([])
 })
 
@@ -104,8 +104,8 @@ test('its remedy works, and it says what only another host knows', async () => {
   expect(await proconsul(remedy)).toMatchObject({ code: 0 })
   const text = await explain('web db')
   expect(text).toMatch(/^0 Yes: web can reach db, as far as this agent knows\./)
-  expect(text).toContain('the leaf of web is valid for 71 hours')
-  expect(text).toContain('unchecked elsewhere db on other: nothing is known of what runs there')
+  expect(text).toContain('the leaf certificate of web is valid for 71 hours')
+  expect(text).toContain('unchecked elsewhere db on other: nothing is known about what runs there')
   const json = JSON.parse((await proconsul('connect explain -format=json web db')).stdout) as Record<
     string,
     unknown
@@ -172,7 +172,7 @@ test('an intention with permissions needs a request', async () => {
       { Action: 'allow', HTTP: { PathPrefix: '/cart', Header: [{ Name: 'X-User', Present: true }] } },
     ],
   })
-  expect(await explain('web shop')).toMatch(/^2 [^]*web => shop decides for each HTTP request/)
+  expect(await explain('web shop')).toMatch(/^2 [^]*web => shop is evaluated per HTTP request/)
   const allowed = await explain('-path=/cart/1?a=b -header=x-user:ann web shop')
   expect(allowed).toMatch(
     /^2 [^]*15s for a request \(Envoy's default\)[^]*permission 1 of web => shop allows GET \/cart\/1/,
@@ -201,7 +201,7 @@ test('expose adds a listener and an intention, and keeps what is there', async (
   expect((await expose('-service=db -port=8888')).stdout).toBe(
     'Successfully updated config entry for ingress service "edge"\nSuccessfully set up intention for "edge" -> "db"\n',
   )
-  expect(await explain('edge db')).toMatch(/^0 [^]*the ingress gateway edge offers db on port 8888/)
+  expect(await explain('edge db')).toMatch(/^0 [^]*the ingress gateway edge exposes db on port 8888/)
   expect(await expose('-service=shop -port=8888 -protocol=http')).toMatchObject({
     code: 1,
     stderr: 'Listener on port 8888 already configured with conflicting protocol "tcp"\n',
@@ -231,7 +231,7 @@ test('what a token may not read is unknown', async () => {
   const services = 'service_prefix "" { policy = "read" }'
   expect(
     await explain('web db', await tokenWith('reader', `${services} node_prefix "" { policy = "read" }`)),
-  ).toMatch(/^0 [^]*leaf of web is valid/)
+  ).toMatch(/^0 [^]*leaf certificate of web is valid/)
   const narrow = [
     await tokenWith('no-nodes', services),
     await tokenWith('web', 'service_prefix "web" { policy = "read" } node_prefix "" { policy = "read" }'),
@@ -266,7 +266,7 @@ test('the remedy for maintenance ends an override', async () => {
 
 test.each([
   ['source=web', 'destination=: expected the name of a service'],
-  ['source=*&destination=db', '* is no service'],
+  ['source=*&destination=db', '* is not a service'],
   [`source=web&destination=db&path=/${'a'.repeat(5_000)}`, 'may have 4096 characters'],
 ])('the endpoint refuses a bad question: %#', async (query, text) => {
   const { status, body } = await here.api.request('GET', '/v1/agent/connect/explain', { query })
@@ -279,7 +279,7 @@ test('without servers the answer is unknown, and without the agent an error', as
     const answer = await explain('web db')
     return answer.includes('WARNING servers') && answer
   })
-  expect(text).toMatch(/^2 Unknown[^]*the leaf of web is valid[^]*runs as web-sidecar-proxy/)
+  expect(text).toMatch(/^2 Unknown[^]*the leaf certificate of web is valid[^]*runs as web-sidecar-proxy/)
   expect(text).not.toContain('FAILED')
   await here.kill()
   expect(await explain('web db')).toMatch(/^2 Error explaining the connection: no answer from an agent/)

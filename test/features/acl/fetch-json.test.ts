@@ -55,7 +55,7 @@ describe.each<[string, (identity: Identity) => Promise<void>]>([
     ['an authority with its name', new Authority('intermediate', root).issue()],
     ['its certificate for another host', intermediate.issue('127.0.17.2')],
   ])('does not make %s trusted', async (_name, identity) => {
-    await expect(logInWith(identity)).rejects.toThrow(/no answer from .*(certificate|signature)/)
+    await expect(logInWith(identity)).rejects.toThrow(/no response from .*(certificate|signature)/)
   })
 })
 
@@ -118,6 +118,6 @@ test('an error shows neither the answer nor secrets in the address', async () =>
   issuer.intercept = () => [500, 'secret']
   const url = `${issuer.url.replace('//', '//user:secret@')}/keys?key=secret`
   await expect(fetchJson({ url })).rejects.toMatchObject({
-    message: `${issuer.url}/keys answered with status 500`,
+    message: `${issuer.url}/keys returned status 500`,
   })
 })

@@ -148,7 +148,7 @@ describe('with a JWT', () => {
     const claims = { sub: 'web', iss: issuer.url }
     expect((await login(await issuer.issue(claims))).status).toBe(200)
     expect((await login(await issuer.issue({ ...claims, iss: 'http://other' }))).text).toContain(
-      'another issuer',
+      'a different issuer',
     )
   })
 
@@ -170,7 +170,7 @@ describe('with a JWT', () => {
     ['for somebody else', { BoundAudiences: ['a'] }, { aud: 'b' }, { exp: 60 }, /aud claim does not match/],
     ['for somebody, where nobody is expected', {}, { aud: 'b' }, { exp: 60 }, /no audiences are bound/],
     ['for one of the expected', { BoundAudiences: ['a', 'b'] }, { aud: ['b', 'c'] }, { exp: 60 }, /^\{/],
-    ['of another issuer', { BoundIssuer: 'me' }, { iss: 'you' }, { exp: 60 }, /another issuer/],
+    ['of another issuer', { BoundIssuer: 'me' }, { iss: 'you' }, { exp: 60 }, /different issuer/],
     [
       'with an algorithm that is not allowed',
       { JWTSupportedAlgs: ['RS256'] },
@@ -211,9 +211,9 @@ describe('with a JWT', () => {
     [{}, /^Invalid Auth Method: exactly one of 'JWTValidationPubKeys'/],
     [{ JWTValidationPubKeys: ['x'] }, /error parsing public key JWTValidationPubKeys\[0\]/],
     [{ JWTValidationPubKeys: ['-----BEGIN PRIVATE KEY-----'] }, /this is a private key/],
-    [{ JWKSURL: 'file:///etc/passwd' }, /is not an address of a web server/],
+    [{ JWKSURL: 'file:///etc/passwd' }, /is not an HTTP or HTTPS URL/],
     [{ JWKSURL: 'x', Bogus: 1 }, /error decoding config: json: unknown field "Bogus"/],
-    [{ JWKSURL: 'http://127.0.17.1:1/keys' }, /error checking JWKSURL: no answer from http/],
+    [{ JWKSURL: 'http://127.0.17.1:1/keys' }, /error checking JWKSURL: no response from http/],
   ])('the configuration %j is rejected', async (Config, text) => {
     const reply = await world.ask('PUT /v1/acl/auth-method', { Name: 'm', Type: 'jwt', Config })
     expect({ status: reply.status, text: reply.text }).toEqual({

@@ -38,7 +38,7 @@ test('one caller can neither keep others out nor end their logins', async () => 
     callbacks.once(`${at}`, flooder, wait).catch(String),
   )
   const late = callbacks.once('late', from('10.0.0.2'), wait)
-  expect(await flood[10]).toContain('no address has more of them than yours')
+  expect(await flood[10]).toContain('your address has the most')
   answer.resolve('done')
   expect([await slow, await late, (await Promise.all(flood)).indexOf('done')]).toEqual(['done', 'done', 11])
 })

@@ -240,7 +240,7 @@ describe('a pending login', () => {
     const { access } = world.registry.state
     // As if a snapshot had replaced the state.
     provider.intercept = () => (access.removedAfter = () => undefined)
-    expect((await callback(body)).text).toContain('older than what this leader remembers')
+    expect((await callback(body)).text).toContain('too old for this leader to verify')
     expect(await tokensOfLogins()).toEqual([])
   })
 
@@ -331,13 +331,13 @@ describe('a login is refused', () => {
 
   test('with an ID token as bearer token', async () => {
     const reply = await world.ask('POST /v1/acl/login', { AuthMethod: 'sso', BearerToken: 'a.b.c' }, '')
-    expect(reply.text).toContain('takes no bearer token')
+    expect(reply.text).toContain('does not accept a bearer token')
   })
 
   test.each<[object, RegExp]>([
     [{ RedirectURI: 'http://127.0.17.3/oidc/callback' }, /unauthorized redirect_uri.*AllowedRedirectURIs/],
     [{ RedirectURI: '' }, /Missing RedirectURI/],
-    [{ AuthMethod: 'none' }, /dc1 has no auth method "none" of the type oidc/],
+    [{ AuthMethod: 'none' }, /dc1 has no auth method "none" of type oidc/],
     [{ Meta: { a: 'a'.repeat(2_000) } }, /at most 1024/],
   ])('at its beginning: %#', async (change, reason) => {
     expect(await askForUrl(change)).toMatchObject({ status: 400, text: expect.stringMatching(reason) })
@@ -350,18 +350,18 @@ describe('a person without rights learns', () => {
       status: 403,
       text:
         'Permission denied: no binding rule matches guest@example.com. The rules saw list.groups = ["sales"]. ' +
-        'These claims arrived: aud, email, exp, groups, iat, iss, nonce, sub',
+        'Claims received: aud, email, exp, groups, iat, iss, nonce, sub',
     })
   })
 
   test('that a mapped claim is missing', async () => {
     await putMethod({ OIDCScopes: [] })
-    expect((await logIn()).text).toContain('the claim "groups" did not arrive (see OIDCScopes)')
+    expect((await logIn()).text).toContain('the claim "groups" was not received (see OIDCScopes)')
   })
 
   test('that a matching rule names a policy that does not exist', async () => {
     await putRule('sales in list.groups', 'salse')
-    expect((await logIn('guest')).text).toContain('name what does not exist: policy salse')
+    expect((await logIn('guest')).text).toContain('refer to objects that do not exist: policy salse')
   })
 
   test('that the provider left the groups out, and no rule takes them for empty', async () => {
@@ -395,7 +395,7 @@ describe('a provider that does not answer', () => {
     provider.intercept = ({ path, body }) =>
       path.startsWith('/.well-known') && Object.assign(body as object, { token_endpoint })
     expect((await logIn()).text).toMatch(
-      /^error exchanging the code: no answer from http:\/\/127.0.17.2:1\/token: .*ECONNREFUSED/,
+      /^error exchanging the code: no response from http:\/\/127.0.17.2:1\/token: .*ECONNREFUSED/,
     )
   })
 })
@@ -440,9 +440,9 @@ describe('the auth method', () => {
     [{ OIDCClientSecret: '' }, /exactly one of 'OIDCClientSecret' or 'OIDCClientAssertion'/],
     [{ OIDCClientSecret: '', OIDCClientAssertion: { PrivateKey: { PemKey: 'a' } } }, /private RSA key/],
     [{ AllowedRedirectURIs: [] }, /'AllowedRedirectURIs' must be set/],
-    [{ AllowedRedirectURIs: ['/ui/oidc/callback'] }, /use whole addresses/],
+    [{ AllowedRedirectURIs: ['/ui/oidc/callback'] }, /use absolute URLs/],
     [{ JWKSURL: 'http://127.0.17.2:1' }, /'JWKSURL' must not be set for type "oidc"/],
-    [{ OIDCDiscoveryURL: 'http://127.0.17.2:1' }, /error checking OIDCDiscoveryURL: no answer/],
+    [{ OIDCDiscoveryURL: 'http://127.0.17.2:1' }, /error checking OIDCDiscoveryURL: no response/],
   ])('is refused with %j', async (config, reason) => {
     expect(await putMethod(config)).toMatchObject({ status: 500, text: expect.stringMatching(reason) })
   })

@@ -57,5 +57,5 @@ test('a question about a long key fits into gossip, and still finds its readers'
 })
 
 test.each(['', 'null', '{"node":"a"}', '{"node":"a","rows":[null]}'])('the report %j is refused', (body) => {
-  expect(() => decodeReport(Buffer.from(body))).toThrow('not a report')
+  expect(() => decodeReport(Buffer.from(body))).toThrow('not an agent report')
 })

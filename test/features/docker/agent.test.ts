@@ -172,7 +172,7 @@ describe('restarts', () => {
     await agent.until(() => engine.held.length === 1)
     agent.clock.advance(requestTimeoutMs)
     await agent.until(() => agent.conditions().length > 0)
-    expect(agent.conditions()[0]?.message).toContain('no answer within 10 s')
+    expect(agent.conditions()[0]?.message).toContain('no response within 10 s')
     expect(agent.local.checks().get('docker:a')?.status).toBe('passing')
     engine.holds = undefined
     engine.remove('a')

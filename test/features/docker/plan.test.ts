@@ -244,13 +244,13 @@ describe('a wrong label is named with its remedy', () => {
     ['SERVICE_70000_NAME names no port', named({ SERVICE_70000_NAME: 'x' }), 1],
     ['it exposes no port; set SERVICE_PORT', { ports: {}, mode: 'host' }, 0],
     [
-      "SERVICE_PORT is wrong; 8080 is the port of the host, so use the container's port 80",
+      "SERVICE_PORT is wrong; 8080 is the host port, so use the container's port 80",
       { ...named({ SERVICE_PORT: '8080' }), ports: two },
       0,
     ],
     ['SERVICE_8443_NAME is wrong; 8443 is the port', { labels: { SERVICE_8443_NAME: 'a' }, ports: two }, 0],
     [
-      'SERVICE_8080_CHECK_TCP has no effect, because port 8080 has no service; 8080 is the port of the host',
+      'SERVICE_8080_CHECK_TCP has no effect, because port 8080 has no service; 8080 is the host port',
       { ...named({ SERVICE_8080_CHECK_TCP: '1' }), ports: two },
       2,
     ],
@@ -284,7 +284,7 @@ describe('a wrong label is named with its remedy', () => {
     ['SERVICE_CHECK_HTPP is unknown', named({ SERVICE_CHECK_HTPP: '/' }), 1],
     ["labels never run commands; use Docker's HEALTHCHECK", named({ SERVICE_CHECK_SCRIPT: 'true' }), 1],
     ['SERVICE_A.B cannot be metadata', named({ 'SERVICE_A.B': 'x' }), 1],
-    ['more than 63 labels for metadata', named(many(70, (at) => [`SERVICE_K${at}`, 'x'])), 1],
+    ['more than 63 metadata labels', named(many(70, (at) => [`SERVICE_K${at}`, 'x'])), 1],
     [`more than ${servicesMax} services`, { ports: many(300, (at) => [`${at}/tcp`, []]) }, servicesMax],
   ])('%s', (problem, wishes, serviceCount) => {
     const { problems, services } = plan(wishes)

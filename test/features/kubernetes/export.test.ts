@@ -111,7 +111,7 @@ test('objects of others are never changed, and pods are not copied back', async 
   await world.pass(2_000)
   expect(agent.warnings.toSorted()).toEqual([
     expect.stringContaining('a_b is not exported: give it a name'),
-    expect.stringContaining('somebody else has made the Service default/orders'),
+    expect.stringContaining('someone else created the Service default/orders'),
   ])
   expect(kube.writes).toEqual([])
   kube.refuse = (what) => (what.startsWith('POST') ? 403 : undefined)

@@ -270,7 +270,7 @@ test.each([
   ['register = true', 'kubernetes.node is missing'],
   ['export_namespace = "default"', 'kubernetes.node is missing'],
   ['register = true\nnode = "a b"', 'kubernetes.node: "a b"'],
-  ['namespaces = ["Shop"]', 'expected the name of a namespace'],
+  ['namespaces = ["Shop"]', 'expected a namespace name'],
   ['node_port_address = "public"', 'external-first'],
 ])('the settings %j are refused', (hcl, problem) => {
   expect(load(hcl).problems).toEqual([expect.stringContaining(problem)])

@@ -363,7 +363,7 @@ test("the manual's policy is enough, a refused name holds up no other, and a del
   setPods(world, { 'web-1': 'ready' })
   const agent = world.agent({ api: withToken(acl.api, () => token['SecretID'] ?? '') })
   await world.atOnce(() =>
-    /refuse bank-shop .*Permission denied.*kubernetes.token/.test(agent.says('kubernetes-problems')),
+    /rejected bank-shop .*Permission denied.*kubernetes.token/.test(agent.says('kubernetes-problems')),
   )
   setPods(world, { 'web-1': 'terminating', 'web-2': 'ready' })
   await world.atOnce(() => world.pods() === 'web-2 passing')
@@ -392,7 +392,7 @@ test('instances that the token can no longer read are reported, and removed when
 
   await acl.ask(`PUT /v1/acl/policy/${ID}`, policy('k8s-'))
   const second = world.agent({ api, servicePrefix: 'k8s-' })
-  await world.inTime(() => second.says('kubernetes-problems').includes('does not see all instances'))
+  await world.inTime(() => second.says('kubernetes-problems').includes('cannot read all instances'))
   expect([world.pods(), world.pods('k8s-web-shop')]).toEqual(['web-1 passing', 'web-1 passing'])
   await acl.ask(`PUT /v1/acl/policy/${ID}`, policy(''))
   second.compareSoon()

@@ -311,7 +311,7 @@ test('the error of a refusal without a text ends with its status', async () => {
 test('a receiver that does not answer runs into the timeout', async () => {
   receiver.answer = () => undefined
   await expect(send({ http_handler_config: { path: receiver.origin, timeout: '50ms' } })).rejects.toThrow(
-    'no answer within 50ms',
+    'no response within 50ms',
   )
 })
 

@@ -11,11 +11,11 @@ const loaded = (watches: readonly object[], flags = '-dev') =>
 
 test.each([
   [{ template: '{"a": "{{Titles}}"}' }, 'template: At 1:8: unknown variable {{Titles}}; did you mean Title?'],
-  [{ template: '{"a": "{{Output}}"}' }, 'unknown variable {{Output}}; known here are ID, Watch'],
+  [{ template: '{"a": "{{Output}}"}' }, 'unknown variable {{Output}}; the available variables are ID, Watch'],
   [{ template: '{"a": "{{constructor}}"}' }, 'unknown variable {{constructor}}'],
-  [{ template: '{"a":\n {{Title}}}' }, 'At 2:2: Title is a text; put it in quotes'],
-  [{ template: '{"a": "\\{{Title}}"}' }, 'a backslash cannot stand before a tag'],
-  [{ template: '{"a": "{{Title"}' }, 'At 1:8: this tag has no end'],
+  [{ template: '{"a":\n {{Title}}}' }, 'At 2:2: Title is a string; put it in quotes'],
+  [{ template: '{"a": "\\{{Title}}"}' }, 'a backslash cannot precede a tag'],
+  [{ template: '{"a": "{{Title"}' }, 'At 1:8: this tag is not closed'],
   [{ template: '{"a": "{{Checks}}"}' }, 'Checks is a list'],
   [{ template: '[{{#Checks}}1]' }, 'At 1:2: the section Checks has no {{/Checks}}'],
   [{ template: '[{{/Checks}}]' }, '{{/Checks}} closes no open section'],
@@ -23,7 +23,7 @@ test.each([
     { template: '[{{#IsRecovery}}"{{/IsRecovery}}{{Title}}"]' },
     'the section IsRecovery has an odd number of quotes',
   ],
-  [{ template: '"{{#Checks}}{{#Checks}}{{/Checks}}{{/Checks}}"' }, 'cannot stand inside itself'],
+  [{ template: '"{{#Checks}}{{#Checks}}{{/Checks}}{{/Checks}}"' }, 'cannot be nested inside itself'],
   [
     { template: '[{{#Checks}}{"id": {{Count}}}{{/Checks}}]' },
     'unexpected "{" in JSON, at the end of: [{"id": 2}{',

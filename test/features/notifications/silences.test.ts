@@ -32,7 +32,7 @@ test('a silence replaces the earlier one of its target, and can be removed once'
 test.each([
   [{ Service: '' }, 'give either Service or Node'],
   [{ Node: 'host-1' }, 'give either Service or Node'],
-  [{ Service: '*' }, 'no wildcard'],
+  [{ Service: '*' }, 'do not support wildcards'],
   [{ Service: 'a'.repeat(513) }, 'may have 512'],
   [{ Reason: ' ' }, 'needs a Reason'],
   [{ Reason: 'a'.repeat(1_025) }, 'shorten it to 1024'],

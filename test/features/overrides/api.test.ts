@@ -146,7 +146,7 @@ test.each([
   [{ ...web, Tags: ['!'] }, 'has 0 characters'],
   [{ ...web, Meta: { 'a b': 'c' } }, 'invalid characters'],
   [{ ...web, Maintenance: 'x'.repeat(1_025) }, 'shorten it to 1024'],
-  [{ ...web, Maintenance: 'x', TTL: 60 }, 'give a duration'],
+  [{ ...web, Maintenance: 'x', TTL: 60 }, 'use a duration'],
   [{ Node: 'host-1', Tags: ['a'] }, 'give a ServiceID'],
   [
     [

@@ -207,7 +207,7 @@ test('it runs out whoever leads, and none starts for as long again', async () =>
   expect(await world.passing()).toBe('abc')
   await world.pass(minute)
   expect(await world.passing()).toBe('c')
-  expect(world.logged.at(-1)?.sentence).toContain('ran out')
+  expect(world.logged.at(-1)?.sentence).toContain('expired')
   await world.pass(14 * minute)
   world.set('c', 'critical')
   expect(await world.passing()).toBe('')

@@ -171,7 +171,7 @@ test('after a restart of the agent, every host knows of the lost token and of a 
   await here.kill()
   await here.start()
   for (const [source, text] of [
-    ['job', 'db on here: its agent reports that Envoy has stopped following'],
+    ['job', 'db on here: its agent reports that Envoy is out of sync'],
     ['web', 'an Envoy on here still runs without its registration'],
   ])
     await eventually(`the server says ${text}`, async () => {
@@ -191,7 +191,7 @@ test('without servers, it still speaks of leaves and proxies', async () => {
   await server.kill()
   for (const text of [
     'no leader has confirmed',
-    'the leaf of db is valid',
+    'the leaf certificate of db is valid',
     'db-sidecar-proxy with its last rules',
   ])
     await agree({ passes: true, verdict: 'unknown', text })

@@ -92,7 +92,7 @@ function refuseHiddenSecrets(settings: unknown): void {
   for (const [name, value] of Object.entries(settings)) {
     if (value === hidden && secretSettings.has(name.toLowerCase()))
       throw refusal(
-        `Invalid Auth Method: ${name} is "${hidden}"; give the secret, which a token with acl:write can read`,
+        `Invalid Auth Method: ${name} is "${hidden}"; provide the actual secret, which a token with acl:write can read`,
       )
     refuseHiddenSecrets(value)
   }

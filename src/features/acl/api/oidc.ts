@@ -90,20 +90,20 @@ export async function finishOidcLogin(context: AclContext, { request }: Call): P
   const bindings = bindingsFor(identity, rules, context)
   if (allowsNothing(bindings)) {
     const reason = `${whyNothing(rules, person)}. ${summary}`
-    log.warn('refused the login of a person', { method: record.name, reason })
+    log.warn('rejected a user login', { method: record.name, reason })
     throw failure('access.refused', { reason })
   }
   const description = `token created via OIDC login${note}`
   const ttlMs = record.maxTokenTtlMs || defaultTtlMs
   const reply = await saveLogin(context, record, { accessorId, description, bindings, ttlMs, person })
-  log.info('a person has logged in', { method: record.name, person, token: accessorId })
+  log.info('a user logged in', { method: record.name, person, token: accessorId })
   return reply
 }
 
 function whyNothing(matching: readonly BindingRuleData[], person: string): string {
   if (matching.length === 0) return `no binding rule matches ${person}`
   const missing = matching.map(({ bindType, bindName }) => `${bindType} ${bindName}`).join(', ')
-  return `the binding rules that match ${person} name what does not exist: ${missing}`
+  return `the binding rules that match ${person} refer to objects that do not exist: ${missing}`
 }
 
 async function oidcMethod(
@@ -117,7 +117,7 @@ async function oidcMethod(
   const record = registry.state.access.one('authMethods', name).run().value
   if (record?.type !== 'oidc') {
     const shown = JSON.stringify(name.slice(0, 128))
-    throw badRequest(`the datacenter ${registry.datacenter} has no auth method ${shown} of the type oidc`)
+    throw badRequest(`the datacenter ${registry.datacenter} has no auth method ${shown} of type oidc`)
   }
   const off = whyOff(record, registry.state.formatLevel)
   if (off) throw refusal(off)

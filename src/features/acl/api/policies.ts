@@ -110,7 +110,8 @@ function refuseLarge(rules: string): void {
   const text = Buffer.from(rules)
   const isJson = rules.trimStart().startsWith('{')
   const tooLong =
-    text.length > rulesBytesMax && `they take ${text.length} bytes, but at most ${rulesBytesMax} are allowed`
+    text.length > rulesBytesMax &&
+    `the rules are ${text.length} bytes, but at most ${rulesBytesMax} are allowed`
   const excess = tooLong || (isJson && jsonExcess(text))
   if (excess) throw badRequest(`Invalid ACL rules: ${excess}; split them into several policies`)
 }

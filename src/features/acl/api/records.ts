@@ -20,7 +20,7 @@ const pageBytes = 4 * 1_048_576
  */
 export function readAclRecords(context: RegistryContext, call: Call): Promise<ApiReply> {
   const kind = kinds.find((each) => each === call.rest)
-  if (!kind) throw failure('api.not-found', { reason: `there are no records of the kind ${call.rest}` })
+  if (!kind) throw failure('api.not-found', { reason: `there are no records of kind ${call.rest}` })
   const { access } = context.registry.state
   const [since, after] = ['since', 'after'].map((name) => Number(call.query.first(name) ?? 0)) as [
     number,

@@ -72,6 +72,6 @@ async function seenEverywhere(context: AclContext, { rest, request }: Call): Pro
 function usageOf(context: AclContext): UsageRecord {
   const { usage } = context.acl
   if (usage) return usage
-  const reason = 'what tokens do is recorded in trial mode only: set acl.trial = true on the servers'
+  const reason = 'token usage is recorded only in trial mode: set acl.trial = true on the servers'
   throw failure('api.failed', { reason })
 }

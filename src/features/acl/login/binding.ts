@@ -28,7 +28,7 @@ export function matchingRules(
   context: AuthMethodContext,
 ): readonly BindingRuleData[] {
   const budget = new Budget(
-    'the selectors of the binding rules take too long for the claims of this token; simplify their regular expressions',
+    "the binding rule selectors take too long to evaluate for this token's claims; simplify their regular expressions",
   )
   return rules.filter((rule) => {
     const selector = selectors.get(rule) ?? compileSelector(rule.selector, method.fields)
@@ -81,7 +81,12 @@ export function bindingsFor(
       return true
     } catch (error) {
       fault ??= error as Error
-      warn(rule, 'a binding rule grants nothing to a login', { error: (error as Error).message }, context)
+      warn(
+        rule,
+        'a binding rule grants no permissions to a login',
+        { error: (error as Error).message },
+        context,
+      )
       return false
     }
   })

@@ -20,7 +20,7 @@ export async function discover(
     const plain = shownUrl(address).replace(/\/$/, '')
     const name = [plain, `${plain}/`].find((each) => each === found['issuer'])
     const remedy = name ?? 'the "issuer" in its .well-known/openid-configuration'
-    throw authFailure(`${issuer} has another name; use ${remedy} as OIDCDiscoveryURL`)
+    throw authFailure(`${issuer} reports a different name; use ${remedy} as OIDCDiscoveryURL`)
   }
   const missing = endpoints.find((name) => !isWebUrl(found[name]))
   if (missing !== undefined) throw authFailure(`${issuer} has no ${missing}`)

@@ -37,11 +37,11 @@ export async function fetchJson(question: Question): Promise<unknown> {
   try {
     return JSON.parse(String(await readBody(await successOf(question, url), bytesMax)))
   } catch (error) {
-    if (error instanceof SyntaxError) throw authFailure(`${url} did not answer with JSON`)
+    if (error instanceof SyntaxError) throw authFailure(`${url} did not return JSON`)
     const { message, code, cause } = error as NodeJS.ErrnoException
-    if (code === 'ETOOLARGE') throw authFailure(`${url} answered with more than ${bytesMax} bytes`)
+    if (code === 'ETOOLARGE') throw authFailure(`${url} returned more than ${bytesMax} bytes`)
     if (cause instanceof RegistryError) throw cause
-    throw error instanceof RegistryError ? error : authFailure(`no answer from ${url}: ${message || code}`)
+    throw error instanceof RegistryError ? error : authFailure(`no response from ${url}: ${message || code}`)
   }
 }
 
@@ -64,7 +64,7 @@ async function successOf(question: Question, shown: string): Promise<AsyncIterab
     if (status >= 200 && status <= 299) return body
     body.destroy()
     const remedy = question.remedies?.[status]
-    const refused = `${shown} answered with status ${status}${remedy ? `: ${remedy}` : ''}`
+    const refused = `${shown} returned status ${status}${remedy ? `: ${remedy}` : ''}`
     if (requests === requestsMax) throw authFailure(`${refused} after ${requestsMax} requests`)
     const pauseMs = status === 429 || status >= 500 ? retryAfterMs(headers['retry-after']) : Infinity
     if (performance.now() + pauseMs >= deadlineMs) throw authFailure(refused)
@@ -76,7 +76,7 @@ function keepingHttps(shown: string): RedirectRule {
   return ({ from, to }) => {
     if (to.protocol === 'https:' || from.protocol === 'http:') return true
     throw authFailure(
-      `${shown} redirects to an address without HTTPS, where anybody could replace the answer`,
+      `${shown} redirects to an address without HTTPS, where anyone could tamper with the response`,
     )
   }
 }

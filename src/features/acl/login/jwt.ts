@@ -95,7 +95,7 @@ export class JwtAuth implements AuthMethod {
     const claims = await this.#signedClaims(token)
     const expected = OIDCDiscoveryURL || BoundIssuer
     if (expected !== '' && !isIssuer(claims['iss'], expected, OIDCDiscoveryURL !== '')) {
-      throw authFailure('error validating claims: the token has another issuer')
+      throw authFailure('error validating claims: the token has a different issuer')
     }
     if (OIDCDiscoveryURL === '') checkTimes(claims, this.#leeways(), Date.now())
     else checkOidcTimes(claims, Date.now())
@@ -130,7 +130,7 @@ export class JwtAuth implements AuthMethod {
     const find = readKeySet(
       await fetchJson({ url, ca: JWKSCACert || OIDCDiscoveryCACert, accept: keySetTypes }),
     )
-    if (!find) throw authFailure(`${shownUrl(url)} did not answer with a JSON Web Key Set`)
+    if (!find) throw authFailure(`${shownUrl(url)} did not return a JSON Web Key Set`)
     return { find, algorithms: this.#algorithms(algorithms) }
   }
 
@@ -178,7 +178,7 @@ function checkSettings(settings: JwtSettings): void {
   }
   for (const url of [JWKSURL, OIDCDiscoveryURL]) {
     if (url !== '' && !isWebUrl(url)) {
-      throw authFailure(`${url} is not an address of a web server; use one such as https://issuer.example`)
+      throw authFailure(`${url} is not an HTTP or HTTPS URL; use a URL such as https://issuer.example`)
     }
   }
   const unknown = settings.JWTSupportedAlgs.find((name) => !knownAlgorithms.includes(name))
@@ -208,7 +208,7 @@ function publicKey(pem: string, at: number): KeyObject {
   try {
     key.export({ format: 'jwk' })
   } catch {
-    throw authFailure(`${errorPrefix}: JWTs are not signed with such a key; use RSA, ECDSA or Ed25519`)
+    throw authFailure(`${errorPrefix}: this key type cannot sign JWTs; use RSA, ECDSA or Ed25519`)
   }
   return key
 }

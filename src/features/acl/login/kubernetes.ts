@@ -18,7 +18,7 @@ const nameAnnotation = 'consul.hashicorp.com/service-name'
 const isJwt = (token: string): boolean => /^[\w-]+\.[\w-]+\.[\w-]*$/.test(token)
 
 const missingRights =
-  'the reviewing account needs the rights to create tokenreviews and to get serviceaccounts'
+  'the reviewing account needs permission to create tokenreviews and to get serviceaccounts'
 const endedToken = 'Config.ServiceAccountJWT has expired or was revoked; update the auth method'
 
 interface Review {
@@ -69,7 +69,7 @@ export class KubernetesAuth implements AuthMethod {
     if (status.authenticated !== true) throw authFailure('lookup failed: service account jwt not valid')
     // An authenticator that knows no audiences ignores the request for them.
     if (audiences.length > 0 && !audiences.some((each) => status.audiences?.includes(each))) {
-      throw authFailure('lookup failed: the token is for none of the BoundAudiences')
+      throw authFailure('lookup failed: the token matches none of the BoundAudiences')
     }
     const { username = '', uid = '' } = status.user ?? {}
     const [, namespace, account] = /^system:serviceaccount:([^:]+):([^:]+)$/.exec(username) ?? []
@@ -103,7 +103,7 @@ export class KubernetesAuth implements AuthMethod {
     if (this.#stored) return this.#stored
     const account = await readPodAccount(this.#pod).catch(({ code }: NodeJS.ErrnoException) => {
       throw authFailure(
-        `this server cannot read the service account of its pod (${code}): set automountServiceAccountToken, or logins in the Helm chart`,
+        `this server cannot read its pod's service account (${code}): set automountServiceAccountToken, or logins in the Helm chart`,
       )
     })
     if (account) return account

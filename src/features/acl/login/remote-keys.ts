@@ -66,13 +66,13 @@ export class RemoteKeys<Keys> {
     try {
       this.#known = await this.#load()
       this.#refreshAtMs = clock.nowMs() + freshMs
-      if (this.#isFailing) log.info('fetched the keys of an auth method again')
+      if (this.#isFailing) log.info("fetched an auth method's keys again")
       this.#isFailing = false
       return this.#known
     } catch (error) {
       this.#refreshAtMs = Math.max(this.#refreshAtMs, clock.nowMs() + retryMs)
       if (!this.#isFailing) {
-        log.warn('cannot fetch the keys of an auth method; only known keys work until its issuer answers', {
+        log.warn("cannot fetch an auth method's keys; only cached keys work until the issuer responds", {
           error: (error as Error).message,
         })
       }

@@ -57,7 +57,7 @@ function inTrial(callers: Callers, usage: Usage): Callers {
 export function observeTokens({ acl }: Pick<ConfigWithAcl, 'acl'>, log: Logger): Usage | undefined {
   if (!acl.enabled || !acl.trial) return undefined
   return new Usage(({ accessorId, resource, access, name }) =>
-    log.warn('without trial mode, a token would be denied this', {
+    log.warn('this request would be denied without trial mode', {
       token: accessorId,
       permission: `${resource}:${access}`,
       name,

@@ -74,7 +74,7 @@ export class OwnTokens implements AgentTokens {
     // Written one after the other, so that the file contains the latest.
     const saved = fileWrites.unlessStalled(() => (this.#written = this.#written.then(write, write)))
     await saved.catch(({ message }: Error) => {
-      const reason = `the token is in use, but could not be saved and would be lost at a restart: ${message}`
+      const reason = `the token is in use, but could not be saved and will be lost on restart: ${message}`
       throw failure('api.failed', { reason })
     })
   }
@@ -105,7 +105,7 @@ export class OwnTokens implements AgentTokens {
   #warnAboutBoth(): void {
     for (const purpose of tokenPurposes) {
       if (!this.#set[purpose] || !this.#configured[purpose]) continue
-      this.#log.warn('a token that was set over HTTP is used in place of the configured one', { purpose })
+      this.#log.warn('a token set through the HTTP API overrides the configured token', { purpose })
     }
   }
 }
@@ -122,7 +122,7 @@ async function readTokens(file: string): Promise<Secrets> {
     )
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {}
-    const reason = `${file} cannot be read: ${(error as Error).message}; mend it, or remove it and set the tokens again`
+    const reason = `${file} cannot be read: ${(error as Error).message}; repair it, or remove it and set the tokens again`
     throw failure('agent.cannot-start', { reason })
   }
 }

@@ -35,7 +35,7 @@ export class PolicyCompiler {
       return readPolicy(rules, 'state')
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error
-      const reason = `${error.message}; its tokens may do nothing until it is corrected`
+      const reason = `${error.message}; its tokens are denied all access until it is corrected`
       this.#log.error('a policy cannot be read', { policy: name, reason })
       return undefined
     }

@@ -132,7 +132,7 @@ export class RemoteCallers implements Callers {
   #tell(error: unknown): void {
     const { log } = this.#parts
     if (!this.#isTold) {
-      log.warn('cannot get the permissions of tokens from a server; acl.down_policy applies', {
+      log.warn('cannot fetch token permissions from a server; acl.down_policy applies', {
         policy: this.#settings.acl.downPolicy,
         error: error instanceof Error ? error.message : String(error),
       })

@@ -63,7 +63,7 @@ export class UsageReporter {
       if (secret === undefined) continue
       const error = await this.#send(seen, secret)
       if (error === undefined) continue
-      log.debug('cannot report the use of a token to the servers, trying again', {
+      log.debug('cannot report token usage to the servers; retrying', {
         token: accessorId,
         error,
       })

@@ -41,7 +41,7 @@ export function keepClean({ registry, board }: CleanupParts): LeaderTask {
     tidied = leftovers
   }
   return {
-    purpose: 'tidy cluster services',
+    purpose: 'clean up cluster services',
     level: gates.clusterServices,
     run: (leading) => tidy(leading).then(() => pauseMs),
   }

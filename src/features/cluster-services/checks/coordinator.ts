@@ -124,7 +124,7 @@ export class Coordinator {
   requestRun(check: CheckRecord): Promise<RunResult | undefined> {
     const { registry, clock } = this.#parts
     if (this.#runs.size >= runsMax)
-      throw failure('api.busy', { reason: `${runsMax} requested runs of checks are waiting` })
+      throw failure('api.busy', { reason: `${runsMax} requested check runs are already queued` })
     const id = registry.newId()
     return new Promise((resolve) => {
       const finish = (result: RunResult | undefined): void => {

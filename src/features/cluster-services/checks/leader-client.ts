@@ -78,7 +78,7 @@ export class LeaderClient {
       const body = isCurrent && isNeeded() && (await this.#put(presencePath, presence, presenceTimeoutMs))
       if (body && !this.#stopping.cancelled) {
         contact.noteAnswer(askedMs)
-        onRoster(decodeTrusted(body, readRoster, 'the answer of the leader is invalid'))
+        onRoster(decodeTrusted(body, readRoster, "the leader's response is invalid"))
       }
       await pause(clock, Math.max(0, askedMs + presenceEveryMs - clock.nowMs()), this.#stopping)
     }

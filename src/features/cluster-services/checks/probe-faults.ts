@@ -10,10 +10,10 @@ const shownMs = 5 * 60_000
 
 const messages = {
   'keeps pausing':
-    'this server keeps losing contact with the leader for more than a second, so it notices failures of cluster services late, and may ' +
-    'report false ones; check it and the leader for swapping, limits on processor time and lost packets',
+    'this server keeps losing contact with the leader for more than a second, so it detects cluster service failures late, and may ' +
+    'report false ones; check it and the leader for swapping, CPU limits and packet loss',
   'too many open':
-    'this server skips probes of cluster services, because too many wait for their targets; shorten their Timeout, or add servers',
+    'this server skips probes of cluster services, because too many are waiting for their targets; shorten their Timeout, or add servers',
 } as const
 
 export class ProbeFaults {

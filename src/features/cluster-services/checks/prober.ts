@@ -125,7 +125,7 @@ export class Prober {
     const check = refused[0]?.job.check
     if (!check) return []
     const message =
-      `checks of external nodes keep their status, because they aim outside cluster_services.allowed_cidrs: ` +
+      `checks of external nodes keep their status, because their targets are outside cluster_services.allowed_cidrs: ` +
       `${refused.length} on this server, such as ${JSON.stringify(check.id)} of ${JSON.stringify(check.node)}; add their networks`
     return [{ code: 'external-checks-refused', message }]
   }

@@ -92,8 +92,7 @@ export class StatusWriter {
 
   /** For writes that no caller waits for. Their cause lasts, so they are tried again. */
   readonly logFailure = (error: unknown): void => {
-    if (!leaderMoved(error))
-      this.#parts.log.warn('could not write the result of a check', { error: String(error) })
+    if (!leaderMoved(error)) this.#parts.log.warn('could not write a check result', { error: String(error) })
   }
 
   async #inTurn(key: string, run: () => Promise<void>): Promise<void> {

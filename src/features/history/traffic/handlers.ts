@@ -44,7 +44,7 @@ export async function readTrafficChanges(context: RegistryContext, call: Call): 
   })
   // An empty list would claim that nothing has changed.
   if (state.formatLevel < gates.trafficHistory) {
-    const reason = 'changes of traffic are recorded when all servers run release 0.5.0 or newer; update them'
+    const reason = 'traffic changes are recorded when all servers run release 0.5.0 or newer; upgrade them'
     throw failure('api.not-found', { reason })
   }
   if (state.table(historyLimit).rows().get(limitKey)?.bytesMax) return reply

@@ -48,7 +48,7 @@ export interface CaManagerParts extends Omit<Tools, 'metrics'> {
 const passMs = 60_000
 /** With Vault, a pass is due when its token is, but within these bounds. */
 const vaultPassMs = { min: 250, max: 30_000 }
-const switchToVault = 'to switch it on, give its settings to proconsul connect ca set-config'
+const switchToVault = 'to enable it, pass its settings to proconsul connect ca set-config'
 const retryDelayMs = exponentialBackoff({ min: 500, max: 15_000 })
 const answerMsMax = 30_000
 const topics = [metadataTopic, ...tables.map(tableTopic)]
@@ -81,20 +81,20 @@ export class CaManager {
     const stored = authorityIn(registry.state)?.configuration.provider ?? vaultProvider
     if (initial.provider !== vaultProvider || stored === vaultProvider)
       return this.#vault ? [...this.#vault.session.conditions(), ...this.#lostRootConditions()] : []
-    const message = `connect.ca_provider = "vault" has no effect, because a file never replaces the authority that exists; ${switchToVault}, or else remove it`
+    const message = `connect.ca_provider = "vault" has no effect, because a configuration file never replaces an existing CA; ${switchToVault}, or else remove it`
     return [{ code: 'mesh-vault-unused', message }]
   }
 
   #lostRootConditions(): Condition[] {
     if (this.#lostRoot === undefined || this.problem !== undefined) return []
-    const message = `leaves are still signed, but the intermediate of the service mesh cannot be renewed: ${this.#lostRoot}. If the root is lost for good, run proconsul connect ca set-config -force-without-cross-signing`
+    const message = `leaf certificates are still signed, but the mesh's intermediate certificate cannot be renewed: ${this.#lostRoot}. If the root is permanently lost, run proconsul connect ca set-config -force-without-cross-signing`
     return [{ code: 'mesh-authority', message }]
   }
 
   task(): LeaderTask {
     const { registry, vaults } = this.#parts
     return {
-      purpose: 'keep the authority of the mesh',
+      purpose: 'maintain the mesh CA',
       level: rootTable.level,
       topics,
       start: (wake) => {
@@ -132,7 +132,7 @@ export class CaManager {
       Promise.reject(failure('api.failed', { reason: error.message })),
     )
     if (renewed !== next) return renewed
-    throw failure('api.busy', { reason: 'the leader does not know the roots of the primary datacenter yet' })
+    throw failure('api.busy', { reason: "the leader does not know the primary datacenter's roots yet" })
   }
 
   async #pass(leading: Cancellation): Promise<void> {
@@ -189,7 +189,7 @@ export class CaManager {
     const key = 'founded-with-vault'
     if (registry.state.metadata(key) !== undefined) return
     if (!this.#isFounder)
-      throw new Error(`connect.ca_provider = "vault" counts only for a new cluster; ${switchToVault}`)
+      throw new Error(`connect.ca_provider = "vault" applies only to a new cluster; ${switchToVault}`)
     await registry.write({ type: 'set-metadata', key, value: 'yes' })
   }
 
@@ -221,7 +221,7 @@ export class CaManager {
       const primary = { roots: known, sign: (key: ProvenKey) => this.#sign(key) }
       return await withIntermediate(before, primary, () => this.#parts.registry.nowMs(), vault)
     } catch (cause) {
-      const reason = `cannot follow the authority of the primary datacenter ${this.#parts.primaryDatacenter}`
+      const reason = `cannot sync with the CA of the primary datacenter ${this.#parts.primaryDatacenter}`
       throw new Error(`${reason}: ${(cause as Error).message}`, { cause })
     }
   }
@@ -255,7 +255,7 @@ export class CaManager {
       handler: (request) => registry.inDatacenter(primaryDatacenter, request),
     })
     const request = {
-      subject: 'the roots of the primary datacenter',
+      subject: "the primary datacenter's roots",
       target: () => agentRootsPath,
       // The next pass reports it.
       retry: { delayMs: retryDelayMs, onFailure: take, isReported: () => false },
@@ -269,10 +269,10 @@ export function logChange(log: Logger, before: Authority | undefined, after: Aut
   const [old, active] = [activeRootOf(before), activeRootOf(after)]
   if (active && active.id !== old?.id) {
     const details = { root: active.id, expires: new Date(active.notAfterMs).toISOString() }
-    log.info(old ? 'rotated the root of the service mesh' : 'the service mesh has its root', details)
+    log.info(old ? "rotated the mesh's root certificate" : "initialized the mesh's root certificate", details)
   } else if (active?.signingKeyId !== old?.signingKeyId)
-    log.info('renewed the intermediate of the service mesh')
+    log.info("renewed the mesh's intermediate certificate")
   for (const { id } of before?.roots ?? [])
     if (!after.roots.some((root) => root.id === id))
-      log.info('removed an old root of the service mesh', { root: id })
+      log.info('removed an old mesh root certificate', { root: id })
 }

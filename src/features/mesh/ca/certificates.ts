@@ -103,11 +103,11 @@ function givenKey(pem: string): KeyObject {
 
 function usableRoot(pem: string, key: KeyObject, nowMs: number): X509Certificate {
   const [certificate, ...others] = certificatesIn(pem)
-  if (!certificate) throw invalid('RootCert is not a certificate in PEM')
+  if (!certificate) throw invalid('RootCert is not a PEM-encoded certificate')
   if (others.includes(undefined))
     throw invalid(`certificate ${others.indexOf(undefined) + 2} in RootCert cannot be read; remove it`)
   const { validFromDate: from, validToDate: to } = certificate
-  if (!certificate.checkPrivateKey(key)) throw invalid('RootCert is not the certificate of PrivateKey')
+  if (!certificate.checkPrivateKey(key)) throw invalid('RootCert does not match PrivateKey')
   if (!certificate.ca)
     throw invalid('RootCert may not sign certificates; it needs CA:TRUE and the key usage keyCertSign')
   if (!ownIdOf(certificate)) throw invalid('RootCert needs a subject key identifier')

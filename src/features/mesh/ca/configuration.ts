@@ -43,7 +43,7 @@ const amount = (zero: number): Option<number> => ({
 
 const text = (zero = ''): Option<string> => ({
   zero,
-  expected: `a text of at most ${textBytesMax} bytes`,
+  expected: `a string of at most ${textBytesMax} bytes`,
   read: (value) => (typeof value === 'string' && value.length <= textBytesMax ? value : undefined),
 })
 
@@ -55,7 +55,7 @@ const flag: Option<boolean> = {
 
 const labels: Option<Readonly<Record<string, string>> | null> = {
   zero: null,
-  expected: 'an object of texts',
+  expected: 'an object of strings',
   read: (value) =>
     isObject(value) &&
     Object.values(value).every((each) => typeof each === 'string') &&
@@ -117,7 +117,7 @@ export function invalid(reason: string): Error {
 }
 
 export function unsupportedProvider(provider: string): string {
-  return `the CA provider ${JSON.stringify(provider.slice(0, 100))} is not supported; use "vault", or "consul", the built-in authority, which also takes your own PrivateKey and RootCert`
+  return `the CA provider ${JSON.stringify(provider.slice(0, 100))} is not supported; use "vault", or "consul", the built-in CA, which also accepts your own PrivateKey and RootCert`
 }
 
 /** Returns what to store for a request or a file. Throws if a value is invalid. `more` are the other fields of the provider. */
@@ -178,7 +178,7 @@ function keyProblem({
     return `PrivateKeyBits is ${bits}; for ${type} it must be one of ${allowed.join(', ')}`
   if (RootCert !== '' && PrivateKey === '') return 'RootCert needs its PrivateKey'
   if (RootCert.includes('PRIVATE KEY'))
-    return 'RootCert contains a private key, and everyone may read it; move the key to PrivateKey'
+    return 'RootCert contains a private key, and anyone can read it; move the key to PrivateKey'
   return undefined
 }
 

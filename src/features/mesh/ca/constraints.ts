@@ -31,12 +31,12 @@ export function rootWarnings(rootCert: string, others: readonly string[]): strin
   const [root] = certificatesIn(rootCert)
   if (others.length > 0 && root && pathLengthOf(root) === 0)
     warnings.push(
-      'the root has the path length 0, so it signs no intermediate for other datacenters. Those with this primary_datacenter ' +
+      'the root has a path length of 0, so it cannot sign intermediates for other datacenters. Datacenters with this primary_datacenter ' +
         'LOSE THEIR CALLS to and from this one, at the latest when the old root is removed. Rotate to a root with a path length of 1 or more',
     )
   if (hostFilterOf(rootCert))
     warnings.push(
-      'the root has name constraints for DNS names. The certificates of ingress gateways leave out the hosts that they forbid, ' +
+      'the root has name constraints for DNS names. Ingress gateway certificates omit the hosts that these constraints forbid, ' +
         'and callers that verify such a name fail',
     )
   return warnings

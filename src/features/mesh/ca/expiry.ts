@@ -17,22 +17,23 @@ import {
 } from './validity.ts'
 import { vaultProvider, vaultSettingsIn } from './vault-configuration.ts'
 
-const whileVaultFails = '. Calls go on until leaves expire, but without Vault none is signed or renewed'
+const whileVaultFails =
+  '. Calls keep working until leaf certificates expire, but without Vault none can be signed or renewed'
 
 export function lacksKey({ configuration: { provider, usesVault } }: Authority): string {
   if (usesVault)
-    return 'no leaf can be signed until the leader has an intermediate in Vault; run proconsul info there'
+    return 'no leaf certificate can be signed until the leader has an intermediate in Vault; run proconsul info there'
   if (provider === vaultProvider)
     return (
-      'no leaf can be signed or renewed, because the provider "vault" was stored without effect, by release 0.4.0 or below format level 5; ' +
-      'to switch it on, give the output of proconsul connect ca get-config to set-config'
+      'no leaf certificate can be signed or renewed, because the provider "vault" was stored without effect, by release 0.4.0 or below format level 5; ' +
+      'to enable it, pass the output of proconsul connect ca get-config to set-config'
     )
   const why =
     provider === builtInProvider
       ? 'it is missing'
       : `it is in the provider ${JSON.stringify(provider)}, which is not supported`
   return (
-    `no leaf can be signed or renewed without the key of the active root, and ${why}; ` +
+    `no leaf certificate can be signed or renewed without the active root's key, and ${why}; ` +
     'run proconsul connect ca set-config -force-without-cross-signing with the provider "consul"'
   )
 }
@@ -43,8 +44,8 @@ function notValidYet(root: Authority['roots'][number], nowMs: number): Condition
   const startMs = Math.max(root.notBeforeMs, ...crossStarts)
   if (startMs <= nowMs) return []
   const message =
-    `the root of the service mesh is not valid until ${new Date(startMs).toISOString()}, so proxies refuse all calls; if the ` +
-    'clock of this server is right, rotate it in the primary datacenter: give proconsul connect ca set-config another key or type of key'
+    `the mesh's root certificate is not valid until ${new Date(startMs).toISOString()}, so proxies refuse all calls; if the ` +
+    'clock on this server is correct, rotate it in the primary datacenter: give proconsul connect ca set-config another key or key type'
   return [{ code: 'mesh-root-not-valid', message }]
 }
 
@@ -57,36 +58,34 @@ export function conditionsOf(
   const [root, signer] = [activeRootOf(authority), issuerOf(authority)]
   const found = keeper.vaultConditions()
   if (problem !== undefined) {
-    const effect = signer
-      ? 'the authority of the service mesh is not kept up to date'
-      : 'services get no certificates'
+    const effect = signer ? 'the mesh CA is not being kept up to date' : 'services get no certificates'
     const more = signer && authority?.configuration.usesVault ? whileVaultFails : ''
     found.push({ code: 'mesh-authority', message: `${effect}: ${problem}${more}` })
   } else if (authority && root && !signer)
     found.push({ code: 'mesh-authority', message: lacksKey(authority) })
   if (!authority || !root) return found
   if (rootProblem !== undefined) {
-    const message = `some proxies cannot use the root of the service mesh: ${rootProblem}. Rotate it with proconsul connect ca set-config`
+    const message = `some proxies cannot use the mesh's root certificate: ${rootProblem}. Rotate it with proconsul connect ca set-config`
     found.push({ code: 'mesh-root-unusable', message })
   }
   found.push(...notValidYet(root, nowMs))
   if (isRootExpiring(root, nowMs, settingsIn(authority.configuration.config).LeafCertTTL)) {
-    const change = root.name === vaultRootName ? 'RootPKIPath' : 'key or type of key'
+    const change = root.name === vaultRootName ? 'RootPKIPath' : 'key or key type'
     const remedy = `rotate it in the primary datacenter: give proconsul connect ca set-config another ${change}`
     found.push({
       code: 'mesh-root-expiring',
-      message: `the root of the service mesh ${endText(root.notAfterMs, nowMs)}; ${remedy}`,
+      message: `the mesh's root certificate ${endText(root.notAfterMs, nowMs)}; ${remedy}`,
     })
   }
   if (!signer || signer.isRoot) return found
   const intermediate = validityOf(signer.certificate)
   if (isIntermediateOverdue(intermediate, root, nowMs)) {
     const remedy = authority.configuration.usesVault
-      ? 'the condition mesh-authority on the leader says why'
+      ? 'the mesh-authority condition on the leader gives the reason'
       : 'check that the leader reaches the primary datacenter, and that its replication token has operator = "write"'
     found.push({
       code: 'mesh-intermediate-expiring',
-      message: `the intermediate of the service mesh was not renewed and ${endText(intermediate.notAfterMs, nowMs)}; ${remedy}`,
+      message: `the mesh's intermediate certificate was not renewed and ${endText(intermediate.notAfterMs, nowMs)}; ${remedy}`,
     })
   }
   return found
@@ -101,7 +100,7 @@ export function suppliedTo(authority: Authority | undefined, files: CertificateF
   const remedy = 'renew the file on every server'
   const forVault = [
     { path: CertFile, subject: 'the client certificate for Vault', remedy },
-    { path: CAFile, subject: 'the authority that verifies Vault', remedy, isBundle: true },
+    { path: CAFile, subject: 'the CA certificate that verifies Vault', remedy, isBundle: true },
   ]
   return [...appended, ...files.datesOf(forVault.filter(({ path }) => path !== ''))]
 }

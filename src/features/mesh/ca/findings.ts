@@ -22,7 +22,7 @@ export const findings: Findings = (recordsOf) => {
         .map(({ provider }) => provider)
         .filter((name) => name !== builtInProvider && name !== vaultProvider),
       'solve',
-      'The key of the service mesh is in a CA provider that Proconsul does not support, so no certificate could be renewed. ' +
+      "The service mesh's signing key is in a CA provider that Proconsul does not support, so no certificate could be renewed. " +
         'Change to the provider "consul" or "vault" first, with consul connect ca set-config',
     ),
     ...about(
@@ -33,8 +33,8 @@ export const findings: Findings = (recordsOf) => {
     ...about(
       needs,
       'different',
-      'The authority of the service mesh stays in Vault, which must be release 1.11 or newer. Every new server needs this address and ' +
-        'these files, those for the login within connect.ca_credential_dirs',
+      'The mesh CA stays in Vault, which must be release 1.11 or newer. Every new server needs this address and ' +
+        'these files, with the login credentials inside connect.ca_credential_dirs',
     ),
   ]
 }

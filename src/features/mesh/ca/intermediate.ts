@@ -76,7 +76,7 @@ export async function withIntermediate(
       !fresh.publicKey.equals(own.publicKey) ||
       !fresh.verify(new X509Certificate(active.rootCert).publicKey)
     )
-      throw new Error('its root changed while it signed')
+      throw new Error('its root changed during signing')
     refuseIfNoBetter(authority, fresh, active, wallNowMs())
     return fresh
   }

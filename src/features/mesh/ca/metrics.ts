@@ -4,26 +4,26 @@ import type { MetricTable } from '../../../base/metrics.ts'
 export const caMetrics = {
   'mesh.active-root-ca.expiry': {
     kind: 'gauge',
-    help: 'Seconds until the active root of the service mesh expires; on servers',
+    help: "Seconds until the mesh's active root certificate expires; on servers",
   },
   'mesh.active-signing-ca.expiry': {
     kind: 'gauge',
-    help: 'The same for the root or intermediate that signs leaves in this datacenter',
+    help: "Seconds until this datacenter's signing certificate (root or intermediate) expires",
   },
-  'mesh.ca.signed': { kind: 'counter', help: 'Leaves that the leader signed' },
+  'mesh.ca.signed': { kind: 'counter', help: 'Leaf certificates signed by the leader' },
   'mesh.ca.rate_limited': {
     kind: 'counter',
-    help: 'Requests for leaves that it refused because of `CSRMaxPerSecond`',
+    help: 'Leaf certificate requests that the leader rejected because of `CSRMaxPerSecond`',
   },
   'mesh.leaf.expiry': {
     kind: 'gauge',
-    help: 'Seconds until the first leaf on this agent expires; negative afterwards',
+    help: 'Seconds until the first leaf certificate on this agent expires; negative afterwards',
   },
   'mesh.leaf.failures': {
     kind: 'counter',
-    help: 'Attempts of this agent to get or renew a leaf that failed',
+    help: 'Failed attempts by this agent to obtain or renew a leaf certificate',
   },
-  'leaf-certs.entries_count': { kind: 'gauge', help: 'Leaves that this agent keeps and renews' },
+  'leaf-certs.entries_count': { kind: 'gauge', help: 'Leaf certificates that this agent caches and renews' },
 } as const satisfies MetricTable
 
 declare module '../../../base/metrics.ts' {

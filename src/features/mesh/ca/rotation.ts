@@ -74,7 +74,7 @@ function configurationOf(
   if (provider !== builtInProvider && !usesVault)
     throw failure('api.failed', { reason: unsupportedProvider(provider) })
   if (usesVault && place.formatLevel < gates.vaultCa) {
-    const reason = `Vault as authority needs format level ${gates.vaultCa} on all servers, but the cluster has level ${place.formatLevel}; upgrade them`
+    const reason = `the Vault CA provider needs format level ${gates.vaultCa} on all servers, but the cluster has level ${place.formatLevel}; upgrade them`
     throw failure('api.failed', { reason })
   }
   const old = before?.configuration
@@ -85,7 +85,7 @@ function configurationOf(
   const isKept = given['PrivateKey'] === hidden
   if (isKept && earlier.PrivateKey === '')
     throw invalid(
-      `PrivateKey is "${hidden}", which keeps the configured key, but there is none; give the key in PEM`,
+      `PrivateKey is "${hidden}", which keeps the configured key, but there is none; provide the PEM-encoded key`,
     )
   const config = isKept ? { ...given, PrivateKey: earlier.PrivateKey } : given
   const { LeafCertTTL, test_state: state } = settingsIn(config)

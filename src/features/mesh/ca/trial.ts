@@ -85,7 +85,8 @@ export async function handshakeProblem(
   )
   const code = roles[0] && verdict[roles[0]]
   return (
-    code && `a trial leaf was refused as ${roles.join(' and as ')} (${code}); ${remedyFor(code, trustDomain)}`
+    code &&
+    `a test leaf certificate was rejected as ${roles.join(' and as ')} (${code}); ${remedyFor(code, trustDomain)}`
   )
 }
 

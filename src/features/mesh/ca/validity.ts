@@ -75,7 +75,7 @@ export function expiryConditions(all: readonly Supplied[], nowMs: number): Condi
     .filter((each) => isExpiring(each, nowMs))
     .toSorted((a, b) => a.notAfterMs - b.notAfterMs)
   if (!first) return []
-  const more = others.length > 0 ? `, and ${others.length} more are close to their end` : ''
+  const more = others.length > 0 ? `, and ${others.length} more expire soon` : ''
   const message = `${first.subject} ${endText(first.notAfterMs, nowMs)}${more}; ${first.remedy}`
   return [{ code: 'mesh-certificate-expiring', message }]
 }

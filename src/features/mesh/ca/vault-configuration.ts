@@ -140,7 +140,7 @@ export function vaultProblem(settings: VaultSettings): string | undefined {
   const url = URL.parse(Address)
   if (!url || !/^https?:$/.test(url.protocol) || /[@?#]/.test(Address))
     return 'Address must be the URL of Vault, such as "https://vault.example.com:8200"'
-  if ((CertFile === '') !== (KeyFile === '')) return 'CertFile and KeyFile need each other'
+  if ((CertFile === '') !== (KeyFile === '')) return 'CertFile and KeyFile must be set together'
   return AuthMethod && authMethodProblem(AuthMethod)
 }
 
@@ -160,7 +160,7 @@ function authMethodProblem({ Type, MountPath, Params }: AuthMethod): string | un
 
 function typeProblem(own: Config): string | undefined {
   const wrong = textNames.find((name) => name in own && typeof own[name] !== 'string')
-  if (wrong) return `${wrong}: expected a text`
+  if (wrong) return `${wrong}: expected a string`
   if ('TLSSkipVerify' in own && flagOf(own['TLSSkipVerify']) === undefined)
     return 'TLSSkipVerify: expected true or false'
   if ('AuthMethod' in own && !merged(own['AuthMethod']))
@@ -190,7 +190,7 @@ function withKeptSecrets(settings: VaultSettings, earlier: VaultSettings): Vault
     if (given !== hidden) return given
     if (stored && settings.Address === earlier.Address) return stored
     throw invalid(
-      `${name} is "${hidden}", which keeps the stored value, but there is none for this Address; give it`,
+      `${name} is "${hidden}", which keeps the stored value, but there is none for this Address; provide the value`,
     )
   }
   const { Token, AuthMethod: method } = settings

@@ -23,7 +23,7 @@ interface Parts {
 }
 
 function warnOf(log: Logger, entry: string, reason: string): void {
-  log.warn('an entry of config_entries.bootstrap is NOT created, and has NO effect; correct or remove it', {
+  log.warn('an entry in config_entries.bootstrap was NOT created and has NO effect; correct or remove it', {
     entry,
     reason,
   })
@@ -62,7 +62,7 @@ export function bootstrapEntries(parts: Parts, all: readonly ConfigEntry[]): Lea
       // Release 0.4.0 did not create these, and an upgrade must not change where calls go.
       const early = areModesOn(state) ? [] : missing.filter((entry) => gatewayModesIn(entry).length > 0)
       for (const entry of early)
-        warnOf(tools.log, entryLabel(entry), 'it has a MeshGateway.Mode, and the modes are not switched on')
+        warnOf(tools.log, entryLabel(entry), 'it has a MeshGateway.Mode, and the modes are not enabled')
       await createMissing(
         parts,
         entries.filter((entry) => !early.includes(entry)),

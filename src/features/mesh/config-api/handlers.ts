@@ -154,7 +154,7 @@ function casOf({ query }: Call): number | undefined {
   if (!text) return undefined
   if (/^\d+$/.test(text)) return Number(text)
   throw failure('api.failed', {
-    reason: `?cas=${JSON.stringify(text)} is invalid; give the ModifyIndex of the entry, or 0`,
+    reason: `?cas=${JSON.stringify(text)} is invalid; use the entry's ModifyIndex, or 0`,
   })
 }
 
@@ -166,7 +166,7 @@ export const applyBatch = inPrimary<MeshContext>(async (context, call) => {
   const operations =
     body.length > batchLimits.bytes ? undefined : decode.decodeBody(body, readBatch, errorPrefix)
   if (!operations || operations.length > batchLimits.changes) {
-    const reason = `a batch may have ${batchLimits.changes} changes and ${batchLimits.bytes} bytes; send several`
+    const reason = `a batch may have ${batchLimits.changes} changes and ${batchLimits.bytes} bytes; split it into several batches`
     throw failure('api.too-large', { reason })
   }
   if (operations.length === 0)

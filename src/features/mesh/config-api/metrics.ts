@@ -2,8 +2,8 @@
 import type { MetricTable } from '../../../base/metrics.ts'
 
 export const entryMetrics = {
-  'config_entry.apply': { kind: 'sample', help: 'Time to write or delete configuration entries' },
-  'state.config_entries': { kind: 'gauge', help: 'Configuration entries of all kinds' },
+  'config_entry.apply': { kind: 'sample', help: 'Time to write or delete config entries' },
+  'state.config_entries': { kind: 'gauge', help: 'Config entries of all kinds' },
 } as const satisfies MetricTable
 
 declare module '../../../base/metrics.ts' {

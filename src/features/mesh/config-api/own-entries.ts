@@ -51,8 +51,8 @@ export async function giveUpOwnEntries(
   const losses = [...listOf('remove', removed), ...listOf('replace', changed)]
   if (losses.length === 0) return switchTo(registry, 'copied')
   throw new NeedsConsent(
-    `this datacenter has entries of its own, so it copies none from the primary one. That would ${losses.join(', and ')}. ` +
-      `Write those that you need to the primary datacenter, and send PUT ${consentPath} here to give up the others`,
+    `this datacenter has its own config entries, so it does not replicate from the primary datacenter. That would ${losses.join(', and ')}. ` +
+      `Write the entries that you need to the primary datacenter, and send PUT ${consentPath} here to discard the rest`,
   )
 }
 
@@ -70,7 +70,7 @@ export async function acceptPrimary(
   refuseForeign(request, registry.datacenter)
   if (primaryDatacenter === registry.datacenter)
     throw badRequest(
-      `${primaryDatacenter} is the primary datacenter; send this to the one whose entries are to be replaced`,
+      `${primaryDatacenter} is the primary datacenter; send this request to the datacenter whose entries are to be replaced`,
     )
   await switchTo(registry, 'copied')
   return jsonReply(true)

@@ -63,5 +63,5 @@ function whyNotCopied(entry: ConfigEntry, formatLevel: number): string | undefin
   if (isApiGatewayKind(entry.kind) && formatLevel < gates.apiGateways)
     return `${entryLabel(entry)} needs format level ${gates.apiGateways}; upgrade the servers of this datacenter`
   if (!lacksKey(entry)) return undefined
-  return `${entryLabel(entry)} came without its key; give acl.tokens.replication mesh = "write" or acl = "write"`
+  return `${entryLabel(entry)} was replicated without its key; give acl.tokens.replication mesh = "write" or acl = "write"`
 }

@@ -9,7 +9,7 @@ export const entrySettings = featureSettings({
     bootstrap: setting('config_entries.bootstrap', {
       kind: 'items',
       only: 'servers',
-      help: 'Configuration entries that each new leader of the primary datacenter creates if they are missing',
+      help: 'Config entries that each new leader of the primary datacenter creates if they are missing',
       convert: (value): readonly unknown[] => [value ?? []].flat(),
       example: '[{ kind = "proxy-defaults", name = "global", config { protocol = "http" } }]',
     }),

@@ -5,26 +5,26 @@ import type { RequestFilters } from './kinds/api-routes.ts'
 import type { UpstreamConfig } from './kinds/service-defaults.ts'
 
 const noPeering =
-  'there is no peering; connect datacenters with retry_join_wan, and name them with Datacenter'
-const noTransparency = 'there are no transparent proxies; list the upstreams of each sidecar'
-const noRawJson = 'raw JSON for the listeners and clusters of Envoy is not applied; remove it'
+  'peering is not supported; connect datacenters with retry_join_wan, and name them with Datacenter'
+const noTransparency = 'transparent proxies are not supported; list the upstreams of each sidecar'
+const noRawJson = 'raw JSON for Envoy listeners and clusters is not applied; remove it'
 const noJwt = 'proxies do not verify JWTs; verify them in the application, and remove the field'
 const noSds = 'API gateways take certificates only from entries; name them in TLS.Certificates of a listener'
-const enterprise = 'it is a feature of Consul Enterprise; remove it'
+const enterprise = 'it is a Consul Enterprise feature; remove it'
 
 const kindReasons: ReadonlyMap<string, string> = new Map([
-  ['bound-api-gateway', 'servers bind routes by themselves; read the Status of the gateway and its routes'],
+  ['bound-api-gateway', 'servers bind routes automatically; read the Status of the gateway and its routes'],
   ['jwt-provider', 'proxies do not verify JWTs; verify them in the application'],
   ['sameness-group', enterprise],
   ['control-plane-request-limit', enterprise],
-  ['rate-limit', 'limit requests with limits.request_limits in the configuration of servers'],
+  ['rate-limit', 'limit requests with limits.request_limits in the server configuration'],
 ])
 
 const olderCheck = 'use MaxFailures and EnforcingConsecutive5xx, which count all failures'
 
 /** Fields of Consul's newer releases that our records lack. */
 const newerFields: readonly (readonly [path: RegExp, reason: string])[] = [
-  [/^MaxRequestHeadersKB$/i, "Envoy's limit of 60 kB holds; remove it"],
+  [/^MaxRequestHeadersKB$/i, "Envoy's limit of 60 kB applies; remove it"],
   [/\.PassiveHealthCheck\.Consecutive5xx$/i, 'use MaxFailures'],
   [/\.PassiveHealthCheck\.(?:Enforcing)?ConsecutiveGatewayFailure$/i, olderCheck],
 ]
@@ -143,12 +143,12 @@ function* inDefaults(entry: EntryOf<'service-defaults' | 'proxy-defaults'>): Can
   yield [
     'MutualTLSMode',
     only(entry.mutualTlsMode, 'permissive'),
-    'it needs transparent proxies, and there are none; remove it',
+    'it needs transparent proxies, which are not supported; remove it',
   ]
   yield [
     'EnvoyExtensions',
     entry.envoyExtensions?.map(({ name }) => name || 'without a name'),
-    'extensions of Envoy are not applied; remove them',
+    'Envoy extensions are not applied; remove them',
   ]
 }
 
@@ -158,7 +158,7 @@ function* inServiceDefaults(entry: EntryOf<'service-defaults'>): Candidates {
   yield [
     'Destination',
     destination && { Addresses: destination.addresses, Port: destination.port },
-    'it needs transparent proxies, and there are none; register the service in the catalog, behind a terminating-gateway',
+    'it needs transparent proxies, which are not supported; register the service in the catalog, behind a terminating-gateway',
   ]
   yield ['RateLimits', entry.rateLimits, enterprise]
   if (upstreamConfig?.defaults) yield* inUpstream('UpstreamConfig.Defaults', upstreamConfig.defaults)

@@ -73,7 +73,7 @@ function byPermissions(call: Call, { program, l4Only, fallback }: Guard, intenti
       l4Only.remedy,
     )
   if (!request)
-    return say('unknown', `${name} decides for each HTTP request`, 'give -method, -path and -header')
+    return say('unknown', `${name} is evaluated per HTTP request`, 'specify -method, -path and -header')
   const matches = intention.permissions.flatMap(({ http }) => http ?? [])
   if (
     matches.some((http) => http.pathExact || http.pathPrefix || http.pathRegex) &&
@@ -81,19 +81,19 @@ function byPermissions(call: Call, { program, l4Only, fallback }: Guard, intenti
   )
     return say(
       'unknown',
-      `${name} has rules for paths, and ${request.path} has several readings`,
-      'give a plain path',
+      `${name} has rules for paths, and ${request.path} is ambiguous`,
+      'specify a plain path',
     )
   const headers = matches.flatMap(({ header }) => header.map((each) => each.name))
   const hidden = program === 'grpc' && headers.find(isHiddenByGrpc)
   if (hidden)
-    return say('unknown', `${name} looks at the header ${hidden}, which a gRPC server hides from it`)
+    return say('unknown', `${name} matches on the header ${hidden}, which a gRPC server hides from it`)
   const unstated = unstatedHeader(headers, request)
   if (unstated)
     return say(
       'unknown',
-      `${name} looks at the header ${unstated}, which is added on the way`,
-      'give it with -header',
+      `${name} matches on the header ${unstated}, which is added in transit`,
+      'specify it with -header',
     )
   const { permission, isAllowed } = decideRequest(
     { ...call, ...request },
@@ -110,7 +110,7 @@ function byPermissions(call: Call, { program, l4Only, fallback }: Guard, intenti
 function byDefault(reason: string, { policy, origin, isAssumed }: Fallback, remedy: string): Finding {
   if (!policy) return say('unknown', `${reason}, and ${origin}`)
   if (policy === 'deny') return say('failed', `${reason}, so the default denies it (${origin})`, remedy)
-  const unless = isAssumed ? ', unless the agent of the called host has its own' : ''
+  const unless = isAssumed ? ", unless the destination host's agent has its own default" : ''
   return say(isAssumed ? 'unchecked' : 'ok', `${reason}, so the default allows it (${origin})${unless}`)
 }
 
@@ -121,12 +121,12 @@ export function fallbackAt(
   agent: Fact<AgentFacts>,
 ): Fallback {
   if (report?.ownPolicy) return { policy: report.ownPolicy, origin: `a setting of the agent on ${node}` }
-  if (!stated) return { policy: undefined, origin: 'this agent does not state its default' }
+  if (!stated) return { policy: undefined, origin: 'this agent does not report its default' }
   const own = valueOf(agent)
   if (report && own?.policySetting && !own.isServer)
     return {
       policy: undefined,
-      origin: `${node} takes the default of the servers, which that of this agent hides`,
+      origin: `${node} uses the servers' default, which is hidden by this agent's own default`,
     }
   return { policy: stated, origin: originOf(agent, stated), isAssumed: !isLocal && !report }
 }

@@ -57,7 +57,8 @@ export function listenerRoutesOf(facts: Facts): { listenerRoutes: ListenerRoute[
 
 function withoutRoute({ hasEntry, unbound }: BoundGateway, { question }: Facts): Finding {
   const { source, destination } = question
-  if (!hasEntry) return say('failed', `the API gateway ${source} has no entry`, `write api-gateway/${source}`)
+  if (!hasEntry)
+    return say('failed', `the API gateway ${source} has no config entry`, `write api-gateway/${source}`)
   const wanted = unbound.find(({ services }) => services.some((name) => isSame(name, destination)))
   if (wanted) return say('failed', `${wanted.label} is not bound: ${wanted.reason}`)
   const remedy = 'write an http-route or a tcp-route with the gateway in its Parents, and a match of its own'
@@ -67,7 +68,7 @@ function withoutRoute({ hasEntry, unbound }: BoundGateway, { question }: Facts):
 function waysOn(port: OpenPort, facts: Facts): (ListenerRoute | Finding)[] {
   const { question } = facts
   const { source, destination, request } = question
-  const offer = `the API gateway ${source} offers ${destination} on port ${port.listener.port}`
+  const offer = `the API gateway ${source} exposes ${destination} on port ${port.listener.port}`
   const [tcp] = port.tcpRoutes
   if (tcp) {
     const step = { steps: [entryLabel(tcp)], request }
@@ -99,7 +100,7 @@ function waysOn(port: OpenPort, facts: Facts): (ListenerRoute | Finding)[] {
     const taken = rules[at]
     if (taken?.shares.some(leadsThere)) return enter(taken)
     const instead = taken
-      ? `takes a rule of http-route/${taken.route} that does not lead there`
+      ? `matches a rule of http-route/${taken.route} that does not lead there`
       : 'matches no rule'
     return [say('failed', `${place}, but this request ${instead}`)]
   })
@@ -118,14 +119,18 @@ function doubtAbout(facts: Facts, rules: readonly Rule[], request: Request): Fin
     return route(
       'unknown',
       'the gateway normalizes this path before it chooses a rule',
-      'give the normal form',
+      'specify the normalized path',
     )
   const header = unstatedHeader(
     rules.flatMap(({ match }) => match.header.map(({ name }) => name)),
     request,
   )
   if (header === undefined) return undefined
-  return route('unknown', `a rule looks at the header ${header}, which clients add`, 'give it with -header')
+  return route(
+    'unknown',
+    `a rule matches on the header ${header}, which clients add`,
+    'specify it with -header',
+  )
 }
 
 interface RouteContext {
@@ -157,6 +162,6 @@ function explainPort({ listener }: OpenPort, { certificates }: BoundGateway, { n
   if (!tlsOf(listener)) return []
   const labels = new Set(listener.tls.certificates.map(entryLabel))
   const own = certificates.filter((each) => labels.has(entryLabel(each))).flatMap(inlineDates)
-  const assumed = `assumed is that callers on port ${listener.port} get the gateway's certificate and accept its TLS`
+  const assumed = `assuming that callers on port ${listener.port} get the gateway's certificate and accept its TLS`
   return [...explainSupplied(own, nowMs), about('tls')('unchecked', assumed)]
 }

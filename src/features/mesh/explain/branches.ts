@@ -108,7 +108,7 @@ export function splitsOf(chain: Chain, step: Step): Branch[] {
     if (!resolver || !first) return []
     const isRedirected = steps.length === 0 && first.service !== chain.serviceName
     const way = [chain.protocol, ...steps, ...(isRedirected ? ['redirected'] : [])].join(', ')
-    const others = failover.map((target) => `, else to ${nameOf(target)}`).join('')
+    const others = failover.map((target) => `, with failover to ${nameOf(target)}`).join('')
     const connect = `${formatDurationMs(resolver.connectTimeoutMs || 5_000)} to connect`
     return {
       targets: [first, ...failover],

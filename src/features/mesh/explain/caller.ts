@@ -112,8 +112,8 @@ export function explainUpstream(sidecar: Instance, upstream: Upstream): Finding[
     localBindSocketPath || formatAddress({ host: localBindAddress || '127.0.0.1', port: localBindPort })
   const queries = queriesOf(sidecar)
   return [
-    say('ok', `${placeOf(sidecar)} offers ${destinationName} at ${address}`),
-    ...(queries ? [say('unchecked', `calls through the prepared query ${queries} are not judged`)] : []),
+    say('ok', `${placeOf(sidecar)} exposes ${destinationName} at ${address}`),
+    ...(queries ? [say('unchecked', `calls through the prepared query ${queries} are not evaluated`)] : []),
   ]
 }
 

@@ -29,7 +29,7 @@ export function explainAuthority(facts: Facts): Finding[] {
 
 function explainRoot({ roots, nowMs }: Facts): Finding {
   if ('problem' in roots) {
-    if (roots.code !== 'mesh.disabled') return certificates('unknown', `the authority: ${roots.problem}`)
+    if (roots.code !== 'mesh.disabled') return certificates('unknown', `the CA: ${roots.problem}`)
     return certificates(
       'failed',
       'the mesh is disabled',
@@ -41,8 +41,8 @@ function explainRoot({ roots, nowMs }: Facts): Finding {
   if (!root || root.createIndex <= 1)
     return certificates(
       'failed',
-      'there is no authority yet',
-      "it needs format level 4; 'proconsul info' on the leader names other reasons",
+      'there is no CA yet',
+      "it needs format level 4; 'proconsul info' on the leader reports other reasons",
     )
   const leftMs = root.notAfterMs - nowMs
   const remedy = "rotate it with 'proconsul connect ca set-config'"
@@ -61,7 +61,7 @@ function explainIntermediate(root: Root, nowMs: number, place: string): Finding[
   const own = validityOf(last)
   if (!isIntermediateOverdue(own, root, nowMs)) return []
   const message = `the intermediate of ${place} was not renewed and ${endText(own.notAfterMs, nowMs)}`
-  const remedy = "'proconsul info' on its leader says why"
+  const remedy = "'proconsul info' on its leader gives the reason"
   return [certificates(own.notAfterMs <= nowMs ? 'failed' : 'warning', message, remedy)]
 }
 
@@ -80,7 +80,7 @@ export function explainSupplied(all: readonly Supplied[], nowMs: number): Findin
 
 /** Only for a service on this host. */
 export function explainLeaf({ leaves, roots, nowMs }: Facts, service: string, isNative: boolean): Finding[] {
-  const name = `the leaf of ${service}`
+  const name = `the leaf certificate of ${service}`
   if ('problem' in leaves) return [certificates('unknown', `${name}: ${leaves.problem}`)]
   const [leaf] = leaves.value
     .filter((each) => each.service === service)
@@ -89,18 +89,18 @@ export function explainLeaf({ leaves, roots, nowMs }: Facts, service: string, is
     return [
       certificates(
         'unknown',
-        `the token sees no leaf of ${service}`,
+        `the token sees no leaf certificate for ${service}`,
         `use a token with service:read on ${service}`,
       ),
     ]
   if (!leaf) {
     const reader = isNative
-      ? "the program or 'connect grpc-certificates' keeps asking for it"
-      : 'its proxy runs'
+      ? "the application or 'connect grpc-certificates' keeps requesting it"
+      : 'its proxy is running'
     const isInVault = valueOf(roots)?.roots.some((root) => root.active && root.name === vaultRootName)
-    const vault = isInVault ? "; 'proconsul info' on the leader says whether Vault signs" : ''
-    const remedy = `see that ${reader}, with a token that has service:write on ${service}${vault}`
-    return [certificates('unknown', `this agent holds no leaf of ${service}`, remedy)]
+    const vault = isInVault ? "; 'proconsul info' on the leader reports whether Vault is signing" : ''
+    const remedy = `make sure that ${reader}, with a token that has service:write on ${service}${vault}`
+    return [certificates('unknown', `this agent holds no leaf certificate for ${service}`, remedy)]
   }
   const leftMs = leaf.validBeforeMs - nowMs
   const renewal = leaf.problem && `, and its renewal fails: ${oneLine(leaf.problem)}`
@@ -116,11 +116,10 @@ export function explainTrust(
 ): Finding[] {
   const own = valueOf(roots)
   if (!own || !theirs) return []
-  if ('problem' in theirs)
-    return [certificates('unknown', `the authority of ${datacenter}: ${theirs.problem}`)]
+  if ('problem' in theirs) return [certificates('unknown', `the CA of ${datacenter}: ${theirs.problem}`)]
   const other = theirs.value
   if (other.trustDomain.toLowerCase() !== own.trustDomain.toLowerCase()) {
-    const message = `${datacenter} has a mesh of its own: its trust domain is ${other.trustDomain || 'not set'}, and not ${own.trustDomain}`
+    const message = `${datacenter} has a separate mesh: its trust domain is ${other.trustDomain || 'not set'}, and not ${own.trustDomain}`
     return [
       certificates('failed', message, 'give the servers of all datacenters the same primary_datacenter'),
     ]
@@ -129,7 +128,7 @@ export function explainTrust(
     one.roots.some(({ id }) => id === activeRootId)
   if (knows(own, other) && knows(other, own))
     return other.roots.flatMap((root) => (root.active ? explainIntermediate(root, nowMs, datacenter) : []))
-  const remedy = "'proconsul info' on the leaders says why one does not follow the primary datacenter"
+  const remedy = "'proconsul info' on the leaders reports why a CA is out of sync with the primary datacenter"
   return [certificates('unknown', `${datacenter} and this datacenter have different roots`, remedy)]
 }
 

@@ -42,7 +42,7 @@ export async function explainConnection(
   })
   const token = tokenOf(request)
   if (running.length >= runningMax || running.filter((each) => each === token).length >= runningPerTokenMax) {
-    const reason = `an agent explains ${runningMax} calls at a time, and ${runningPerTokenMax} for one token`
+    const reason = `an agent explains at most ${runningMax} calls at a time, and ${runningPerTokenMax} for one token`
     throw failure('api.busy', { reason })
   }
   const headers = { ...tokenHeaders(request), [observerHeader]: '1' }

@@ -37,7 +37,7 @@ export function sharesOf(all: readonly Instance[], onlyPassing: boolean): Shares
     if (weightOf(each) > 0)
       return fault ? { ...fault, message: `${fault.message}, but protection keeps it in use` } : []
     const remedy = 'raise its weight, or remove its override'
-    return fault ?? { message: `${placeOf(each)} has the weight 0`, remedy, isDown: false }
+    return fault ?? { message: `${placeOf(each)} has a weight of 0`, remedy, isDown: false }
   })
   return {
     called: target.filter((each) => weightOf(each) > 0),
@@ -74,14 +74,14 @@ export function faultOf(instance: Instance, onlyPassing = false): Fault | undefi
   if (maintenance) return fault('is in maintenance', endOf(maintenance, instance), maintenance)
   const [check] = failing
   if (check?.name.startsWith('Connect Sidecar Aliasing'))
-    return fault('stands for an unhealthy instance', 'repair the service behind the proxy', check)
+    return fault('represents an unhealthy instance', 'repair the service behind the proxy', check)
   if (check?.status === 'warning')
     return fault(
       `has a warning from the check "${check.name}"`,
       'repair it, or remove OnlyPassing from the subset',
       check,
     )
-  return check && fault(`fails the check "${check.name}"`, 'repair what the check reports', check)
+  return check && fault(`fails the check "${check.name}"`, 'fix the problem that the check reports', check)
 }
 
 /** The check of an override looks like that of the agent, and both may be set. */

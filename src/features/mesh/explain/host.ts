@@ -67,7 +67,7 @@ function explainLocal({ streams, nowMs }: Facts, { instance }: Party, use: Use):
 function withoutStream({ id, kind }: Instance, isPartial: boolean): Finding {
   if (isPartial)
     return envoy('unknown', `the token sees no proxy that runs as ${id}`, 'use a token with agent:read')
-  const message = `no proxy is connected as ${id}; one may run with older rules, or be of a release that does not report`
+  const message = `no proxy is connected as ${id}; one may be running with older rules, or on a release that does not report its status`
   const command = `proconsul connect ${kind === 'connect-proxy' ? 'proxy' : 'envoy'} -proxy-id=${shellWord(id)}`
   return envoy('unknown', message, `start or restart it: ${command}`)
 }
@@ -87,7 +87,8 @@ function ofStream(stream: Stream, { service, names, listener }: Use): Finding {
   const reason = why && `: ${why}`
   if (state === 'following') {
     const earlier =
-      LastRejection && `; at ${LastRejection.At} it rejected what has since been replaced: ${rejected}`
+      LastRejection &&
+      `; at ${LastRejection.At} it rejected an update that has since been replaced: ${rejected}`
     return envoy('ok', name + (earlier ?? ''))
   }
   const isOurs = (held: string): boolean => names.some((each) => foldCase(each) === foldCase(held))
@@ -100,7 +101,7 @@ function ofStream(stream: Stream, { service, names, listener }: Use): Finding {
   if (state === 'refused')
     return envoy('unknown', `${name} with its last rules${reason}`, 'restart it with a valid token')
   if (state === 'disconnected')
-    return envoy('unknown', `${name} no more, or with its last rules${reason}`, 'restart it')
+    return envoy('unknown', `${name}, but has stopped or is using its last rules${reason}`, 'restart it')
   if (listener === '' && Closed.includes(service))
     return envoy('failed', `${name}, and has closed ${service}${reason}`, 'correct what it rejected')
   if (isPortInUse(stream, listener))
@@ -147,7 +148,7 @@ function explainRemote({ unconfirmedMs }: Facts, { role, instance, instances, ru
   const name = `${instance.service} on ${some(instances.map(({ node }) => node))}`
   const client = clientNames[running.client]
   const open = (problem: string): Finding[] => [elsewhere('unknown', `${name}: ${problem}`, runThere)]
-  if (unconfirmedMs !== undefined) return open('its agent may know more than the cache of this one')
+  if (unconfirmedMs !== undefined) return open("its agent may know more than this agent's cache")
   if (lacksAgent(instance)) {
     const remedy = "start that agent, or remove its node with 'proconsul force-leave'"
     return [
@@ -159,15 +160,17 @@ function explainRemote({ unconfirmedMs }: Facts, { role, instance, instances, ru
     ]
   }
   if (running.state === 'behind')
-    return open(`its agent reports that ${client} has stopped following, or lacks a server or a valid leaf`)
+    return open(
+      `its agent reports that ${client} is out of sync, or lacks a server or a valid leaf certificate`,
+    )
   if (running.state === 'unseen' && instance.report && instance.kind !== '')
-    return open('its agent reports no proxy that is connected for it; one may run with older rules')
+    return open('its agent reports no proxy connected for it; one may be running with older rules')
   if (running.state === 'lacking' && (role === 'caller' || instance.kind === 'terminating-gateway'))
     return open(`its agent reports that ${client} lacks part of its configuration`)
   const message =
     running.state === 'unseen'
-      ? `${name}: nothing is known of what runs there; assumed are a valid leaf and the current entries`
-      : `${name}: its agent reports that ${client} follows it; assumed are a valid leaf and contact with a server`
+      ? `${name}: nothing is known about what runs there; assuming a valid leaf certificate and the current entries`
+      : `${name}: its agent reports that ${client} is in sync; assuming a valid leaf certificate and contact with a server`
   return [elsewhere('unchecked', message, runThere)]
 }
 

@@ -46,15 +46,17 @@ export function explainListeners(facts: Facts): Finding[] {
   const ports = found.map((link) =>
     link.protocol === 'tcp' ? `${link.port}` : `${link.port} for the host ${some(hostsOf(link))}`,
   )
-  const offer = `the ingress gateway ${source} offers ${destination} on port ${some(ports)}`
+  const offer = `the ingress gateway ${source} exposes ${destination} on port ${some(ports)}`
   const host = request?.headers['host'] ?? request?.headers[':authority']
   if (host !== undefined && !found.some((link) => serves(link, host)))
-    return [say('failed', `${offer}, and not for ${host}`, 'add it to the Hosts in the entry of the gateway')]
+    return [
+      say('failed', `${offer}, and not for ${host}`, "add it to the Hosts in the gateway's config entry"),
+    ]
   if ('problem' in entry)
     return [say('ok', offer), say('unknown', `the entry of ${source}: ${entry.problem}`)]
   if (request && isNormalizedFirst(facts, request) && found.some(({ protocol }) => protocol !== 'tcp')) {
     const doubt = 'the gateway normalizes this path before it chooses a route'
-    return [say('ok', offer), about('route')('unknown', doubt, 'give the normal form')]
+    return [say('ok', offer), about('route')('unknown', doubt, 'specify the normalized path')]
   }
   const domain = valueOf(agent)?.domain ?? 'consul'
   return [say('ok', offer), ...found.flatMap((link) => explainListener(caller, link, domain))]
@@ -70,19 +72,19 @@ function explainListener(caller: CallerFacts, link: GatewayService, domain: stri
   )
   const refused = (hasLeaf ? link.hosts : []).flatMap((host) => {
     const why = host === '*' ? undefined : whyNotInLeaf(host, domain)
-    const message = `the leaf of ${link.gateway} cannot name ${host}, so callers that verify it fail: ${why}`
+    const message = `the leaf certificate of ${link.gateway} cannot include ${host}, so callers that verify it fail: ${why}`
     return why
       ? about('certificates')('unknown', message, 'choose another host, or a certificate from SDS')
       : []
   })
   const external = `only Envoy knows whether your SDS server has given it the certificate for port ${link.port}`
-  const assumed = `assumed is that callers on port ${link.port} get the gateway's certificate and accept its TLS`
+  const assumed = `assuming that callers on port ${link.port} get the gateway's certificate and accept its TLS`
   return [
     ...refused,
     ...(hasLeaf ? [about('tls')('unchecked', assumed)] : []),
-    ...(hasOwnCertificate ? [about('certificates')('unknown', external, "read Envoy's page /certs")] : []),
+    ...(hasOwnCertificate ? [about('certificates')('unknown', external, "check Envoy's /certs page")] : []),
     ...(isLimited
-      ? [about('limits')('unchecked', `assumed is that calls stay within the limits of ${link.gateway}`)]
+      ? [about('limits')('unchecked', `assuming that calls stay within the limits of ${link.gateway}`)]
       : []),
   ]
 }

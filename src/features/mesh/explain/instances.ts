@@ -33,9 +33,9 @@ type Loss = Readonly<Record<'isLost' | 'isSilent', boolean>>
 export function explainLoss(target: Target, finding: Finding, { isLost, isSilent }: Loss): Finding {
   const time = `${lossMs / 1_000} s`
   const isOpen = finding.status === 'unknown'
-  const now = isSilent && !isOpen ? `${nameOf(target)}: no server there answers` : finding.message
+  const now = isSilent && !isOpen ? `${nameOf(target)}: no server there responds` : finding.message
   const rule = isLost
-    ? `its datacenter counts as lost, so a healthy failover goes first until it has answered for ${time}`
+    ? `its datacenter is considered lost, so a healthy failover target is preferred until it has responded for ${time}`
     : `proxies keep its last instances, and prefer a healthy failover after ${time}`
   return say(isSilent || isOpen ? 'unknown' : 'warning', `${now}; ${rule}`, "see 'proconsul members -wan'")
 }
@@ -70,7 +70,10 @@ const byNode = memoized((all: readonly Instance[]) => Map.groupBy(all, ({ node }
 export function explainAnswering(instance: Instance, { applications }: TargetFacts): Finding[] {
   if (isFailing(instance))
     return [
-      say('unknown', `${placeOf(instance)} gets calls although it fails a check, and may not answer them`),
+      say(
+        'unknown',
+        `${placeOf(instance)} gets calls although it fails a check, and may not respond to them`,
+      ),
     ]
   if (!applications || !lacksAlias(instance)) return []
   const { node, service, proxy } = instance
@@ -80,7 +83,7 @@ export function explainAnswering(instance: Instance, { applications }: TargetFac
       proxy.destinationServiceId ? id === proxy.destinationServiceId : port === proxy.localServicePort,
     )
   if (!application && ('problem' in applications || applications.isPartial))
-    return [say('unchecked', `assumed is that ${service} is healthy, which its sidecars do not check`)]
+    return [say('unchecked', `assuming that ${service} is healthy, which its sidecars do not check`)]
   const fault = application && faultOf(application)
   if (!fault) return []
   const message = `${fault.message}, but still gets calls, because ${instance.id} has no alias check`
@@ -114,5 +117,5 @@ export function bypassedSidecars(target: Target, { plain, selected }: TargetFact
   const both = called.filter(({ node, id }) => inMesh.has(key(node, id)))
   if (both.length === 0) return []
   const message = `a terminating gateway also takes calls for ${some(both.map(placeOf))}, and passes them to the registered address, outside the mesh`
-  return [say('unknown', message, `remove ${target.service} or * from the entry of the gateway`)]
+  return [say('unknown', message, `remove ${target.service} or * from the gateway's config entry`)]
 }

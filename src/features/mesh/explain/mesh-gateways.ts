@@ -27,12 +27,12 @@ export function explainModes(
   const origin = { datacenter, gatewayMode: upstream?.meshGateway.mode }
   if (!hasGatewayModes(chain, origin)) return { chain, findings: [] }
   if ('problem' in areModesOn) {
-    const finding = route('unknown', `whether calls pass mesh gateways: ${areModesOn.problem}`)
+    const finding = route('unknown', `whether calls pass through mesh gateways: ${areModesOn.problem}`)
     return { chain: chainInEffect(chain, origin, false), findings: [finding] }
   }
   const inEffect = chainInEffect(chain, origin, areModesOn.value)
   if (areModesOn.value) return { chain: inEffect, findings: [] }
-  const off = 'the modes of mesh gateways are not switched on'
+  const off = 'mesh gateway modes are not enabled'
   const remedy = `start the gateways, and send PUT ${modesPath}`
   const isRefused =
     program === 'built-in' &&
@@ -51,7 +51,7 @@ export function explainPassage(facts: Facts, target: Target, program: Program): 
   const mode = meshGateways && gatewayModeOf(target, meshGateways.datacenter)
   if (!meshGateways || !mode) return []
   if (program === 'grpc') {
-    const message = `${nameOf(target)} is behind mesh gateways, which gRPC without a proxy cannot pass`
+    const message = `${nameOf(target)} is behind mesh gateways, which gRPC without a proxy cannot use`
     return [route('failed', message, 'call it through a sidecar, or set MeshGateway.Mode to "none"')]
   }
   const datacenters = [...(mode === 'local' ? [meshGateways.datacenter] : []), target.datacenter]
@@ -64,7 +64,7 @@ function doubtAbout(facts: Facts, gateway: Instance): string[] {
   if (state !== 'behind' && state !== 'lacking') return []
   const streams = gateway.isLocal ? streamsOf(gateway, valueOf(facts.streams) ?? []) : []
   const reasons = streams.flatMap(({ Reason, Missing = [] }) => Reason || Missing).map(oneLine)
-  const problem = state === 'behind' ? 'does not follow its agent' : 'lacks part of its configuration'
+  const problem = state === 'behind' ? 'is out of sync with its agent' : 'lacks part of its configuration'
   return [`${placeOf(gateway)} ${problem}${reasons.length > 0 ? `: ${some(reasons)}` : ''}`]
 }
 
@@ -77,7 +77,7 @@ function explainGateways(
   if ('problem' in instances) return route('unknown', `${name}: ${instances.problem}`)
   const { called, healthy, faults } = sharesOf(instances.value, false)
   const reasons = faults.length > 0 ? `; ${some(faults.map(({ message }) => message))}` : ''
-  const summary = `calls pass ${name}: ${healthy} of ${instances.value.length} healthy${reasons}`
+  const summary = `calls pass through ${name}: ${healthy} of ${instances.value.length} healthy${reasons}`
   const remedy = faults[0]?.remedy
   if (called.some(isFailing)) return route('unknown', summary, remedy)
   const doubts = called.flatMap((each) => doubtAbout(facts, each))
@@ -88,11 +88,7 @@ function explainGateways(
       'check that it runs, with a global token that reads all services and nodes',
     )
   if (called.length > 0)
-    return route(
-      'unchecked',
-      `${summary}; assumed is that they follow their agents and can be reached`,
-      remedy,
-    )
+    return route('unchecked', `${summary}; assuming that they are in sync and reachable`, remedy)
   if (instances.isPartial) return route('unknown', `${name}: the token sees no healthy one`, hidden)
   return route(
     'failed',

@@ -19,7 +19,7 @@ export interface End {
 export function l4OnlyReasonOf(instance: Instance, receiver: End): Guard['l4Only'] {
   const place = placeOf(instance)
   const remedy = 'give the intention an Action'
-  if (receiver.program === 'native') return { reason: `${place} asks 'authorize'`, remedy }
+  if (receiver.program === 'native') return { reason: `${place} calls 'authorize'`, remedy }
   if (receiver.program === 'built-in')
     return { reason: `${place} is the built-in proxy`, remedy: `run Envoy, or ${remedy}` }
   if (receiver.program === 'grpc' || isHttpLike(receiver.protocol)) return undefined
@@ -33,7 +33,8 @@ export function explainProtocol(caller: End, receiver: End, instance: Instance):
   const { localServicePort, localServiceSocketPath, config } = instance.proxy
   if (isSidecar && localServicePort === 0 && localServiceSocketPath === '') {
     const isNamed = receiver.program === 'built-in' && textSetting(config, 'local_service_address') !== ''
-    if (!isNamed) return [protocol('failed', `${place} has no port of its service`, 'set local_service_port')]
+    if (!isNamed)
+      return [protocol('failed', `${place} has no port for its service`, 'set local_service_port')]
   }
   if (caller.program === 'grpc') {
     if (instance.kind === 'terminating-gateway')
@@ -45,12 +46,12 @@ export function explainProtocol(caller: End, receiver: End, instance: Instance):
         ),
       ]
     if (!isSidecar || usesHttp2(receiver.protocol)) return []
-    const message = `${place} has the protocol ${receiver.protocol}, which most libraries of gRPC refuse`
+    const message = `${place} has the protocol ${receiver.protocol}, which most gRPC libraries reject`
     return [protocol('unknown', message, 'set Protocol = "grpc" in its service-defaults')]
   }
   if (caller.program !== 'envoy' || !isHttpLike(caller.protocol)) {
     if (receiver.program !== 'grpc' || caller.program === 'native' || caller.protocol === 'grpc') return []
-    const message = `the caller's proxy does not ask for HTTP/2 in the handshake, which the gRPC server ${place} may require`
+    const message = `the caller's proxy does not request HTTP/2 in the handshake, which the gRPC server ${place} may require`
     return [protocol('unknown', message, 'give the upstream the protocol grpc')]
   }
   const version = (name: string): string => (usesHttp2(name) ? 'HTTP/2' : 'HTTP/1.1')
@@ -64,7 +65,7 @@ export function explainProtocol(caller: End, receiver: End, instance: Instance):
     ]
   const isTranslated = receiver.program === 'envoy' && isHttpLike(receiver.protocol)
   if (instance.kind === '' || isTranslated || caller.protocol === receiver.protocol) return []
-  const message = `the caller sends ${version(caller.protocol)}, and ${place} has the protocol ${receiver.protocol}; assumed is that the service understands it`
+  const message = `the caller sends ${version(caller.protocol)}, and ${place} has the protocol ${receiver.protocol}; assuming that the service understands it`
   return [protocol('unchecked', message)]
 }
 
@@ -84,18 +85,18 @@ export function explainLimits({ config }: Upstream, caller: End): Finding[] {
     return [
       limits(
         'failed',
-        `the upstream has ${zero.join(' and ')} of 0, so Envoy lets no call pass`,
+        `the upstream has ${zero.join(' and ')} of 0, so Envoy blocks all calls`,
         'raise or remove these Limits',
       ),
     ]
   const listed = given.map(([name, limit]) => `${name} = ${limit}`).join(', ')
-  return listed ? [limits('unchecked', `assumed is that calls stay within ${listed}`)] : []
+  return listed ? [limits('unchecked', `assuming that calls stay within ${listed}`)] : []
 }
 
 export function explainInboundLimit(service: string, config: Config): Finding[] {
   const limit = numberSetting(config, 'max_inbound_connections')
   return limit
-    ? [limits('unchecked', `assumed is that a proxy of ${service} has fewer than ${limit} callers`)]
+    ? [limits('unchecked', `assuming that a proxy of ${service} has fewer than ${limit} callers`)]
     : []
 }
 
@@ -120,5 +121,5 @@ export function explainNormalization({ mesh }: Facts, request: Request | undefin
       Object.keys(headers).some((name) => name.includes('_')) &&
       underscores) ||
     (/REJECT|REDIRECT/.test(slashes) && /%2f|%5c/i.test(requested) && slashes)
-  return setting ? [protocol('unknown', `the entry mesh has ${setting} for such a request`)] : []
+  return setting ? [protocol('unknown', `the mesh config entry has ${setting} for such a request`)] : []
 }

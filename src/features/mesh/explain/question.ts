@@ -26,7 +26,8 @@ export function questionOf(asked: ExplainArguments, dash = ''): Question {
 
 function serviceOf(asked: ExplainArguments, end: 'source' | 'destination'): string {
   const name = asked[end] ?? ''
-  if (name === '*') throw badRequest("* is no service; 'intention match' lists the intentions of one")
+  if (name === '*')
+    throw badRequest("* is not a service; use 'intention match' to list a service's intentions")
   if (serviceNameProblem(name) === undefined) return name
   throw badRequest(`${end}=${name.slice(0, 64)}: expected the name of a service`)
 }

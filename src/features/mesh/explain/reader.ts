@@ -55,10 +55,12 @@ export class Reader {
   async read<T>(wanted: ReadSpec<NoInfer<T>>, decode: Decode<T>): Promise<Fact<T>> {
     const { from, absent } = wanted
     const [reply, mayHide] = await Promise.all([this.#reply(wanted), this.#mayHide()])
-    if (!reply) return { problem: from === 'agent' ? 'no answer in time' : 'no server answered in time' }
+    if (!reply) return { problem: from === 'agent' ? 'no response in time' : 'no server responded in time' }
     const marks = { isPartial: mayHide || isPartial(reply) }
     if (reply.status === 404)
-      return absent ? { ...absent, ...marks } : { problem: 'this agent or its servers are too old to tell' }
+      return absent
+        ? { ...absent, ...marks }
+        : { problem: 'this agent or its servers are too old to report this' }
     try {
       return { value: decode(decodeJson(reply), reply), ...marks }
     } catch (error) {

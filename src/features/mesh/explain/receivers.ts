@@ -111,7 +111,7 @@ export class Receivers {
     const { target, called } = taken
     const [next] = result.connects === 'maybe' ? later : []
     const moving = next
-      ? [route('unknown', `a caller that cannot connect goes on to ${nameOf(next.target)}`)]
+      ? [route('unknown', `a caller that cannot connect falls back to ${nameOf(next.target)}`)]
       : []
     // If it is open whether this target takes the calls, another one may.
     const isDoubtful = moving.length > 0 || (isOpen(taken) && all.length > 1)
@@ -224,7 +224,7 @@ export class Receivers {
       programs.map((program) => this.#atProgram(way, party, program)),
       question,
     )
-    const outside = `assumed is that ${instance.service} has its files for TLS, and that ${service} accepts them`
+    const outside = `assuming that ${instance.service} has its files for TLS, and that ${service} accepts them`
     const behind = isGateway
       ? this.once(['behind', target.id], () => [
           behindGateway(target, known),
@@ -299,17 +299,13 @@ function connects({ mesh }: Facts, { program }: End, party: Party, judged: Judge
 
 const asWarnings = ({ findings }: Judgement): Finding[] =>
   findings.flatMap((each) =>
-    each.status === 'failed' ? { ...each, status: 'warning', message: `passed over: ${each.message}` } : [],
+    each.status === 'failed' ? { ...each, status: 'warning', message: `skipped: ${each.message}` } : [],
   )
 
 const unread: Attempt = { judged: allOf([]), connects: 'yes' }
 
 export const tooMany: Judgement = allOf([
-  route(
-    'unknown',
-    `only ${waysMax} ways of the calls were judged`,
-    'give -path, so that only one route counts',
-  ),
+  route('unknown', `only ${waysMax} paths were evaluated`, 'specify -path, so that only one route applies'),
 ])
 
 function settingsOf({ proxy: { config, localServicePort, localServiceSocketPath } }: Instance): unknown {
@@ -322,5 +318,5 @@ function answerTimeout({ protocol }: End, [instance]: readonly Instance[]): stri
   if (instance?.kind !== 'connect-proxy' || !isHttpLike(protocol)) return ''
   const ms = numberSetting(instance.proxy.config, 'local_request_timeout_ms')
   const time = ms === 0 ? 'no limit' : formatDurationMs(ms ?? 15_000)
-  return `, ${time} at the called proxy (${ms === undefined ? 'no ' : ''}LocalRequestTimeoutMs)`
+  return `, ${time} at the destination proxy (${ms === undefined ? 'no ' : ''}LocalRequestTimeoutMs)`
 }

@@ -5,7 +5,7 @@ import { about, type Facts, type Finding } from './facts.ts'
 import type { Program } from '../xds/status/running.ts'
 
 const say = about('tls')
-const remedy = 'correct TLS in the entry mesh'
+const remedy = 'correct TLS in the mesh config entry'
 
 /** The entry does not apply to libraries, whose defaults are those of the built-in proxy. */
 function offerOf(program: Program, direction: 'incoming' | 'outgoing', tls: MeshEntry['tls']): Offer {
@@ -14,20 +14,20 @@ function offerOf(program: Program, direction: 'incoming' | 'outgoing', tls: Mesh
 }
 
 export function explainTls({ mesh }: Facts, caller: Program, receiver: Program): Finding[] {
-  if ('problem' in mesh) return [say('unknown', `the entry mesh: ${mesh.problem}`)]
+  if ('problem' in mesh) return [say('unknown', `the mesh config entry: ${mesh.problem}`)]
   const tls = mesh.value?.tls
   const [client, server] = [offerOf(caller, 'outgoing', tls), offerOf(receiver, 'incoming', tls)]
   const version = Math.min(client.max, server.max)
   if (version < Math.max(client.min, server.min)) {
     const range = ({ min, max }: Offer): string => `at least TLS 1.${min} and at most 1.${max}`
     return [
-      say('failed', `the caller offers ${range(client)}, and the receiver takes ${range(server)}`, remedy),
+      say('failed', `the caller offers ${range(client)}, and the receiver accepts ${range(server)}`, remedy),
     ]
   }
   if (version < 2)
     return [say('unknown', `only TLS 1.${version} is left, which proxies may not have`, remedy)]
   if (version === 3 || client.suites.some((suite) => fitsLeaves(suite) && server.suites.includes(suite)))
     return []
-  const message = 'the two ends use TLS 1.2, and share no cipher suite for ECDSA, which leaves need'
+  const message = 'the two ends use TLS 1.2, and share no ECDSA cipher suite, which leaf certificates need'
   return [say('failed', message, remedy)]
 }

@@ -60,8 +60,8 @@ export function explain(facts: Facts): Explanation {
 
 function explainServers({ unconfirmedMs }: Facts): Finding[] {
   if (unconfirmedMs === undefined) return []
-  const message = `no leader has confirmed the data for ${roughly(unconfirmedMs)}; the proxies on this host have no newer`
-  return [about('servers')('warning', message, "'proconsul info' says why")]
+  const message = `no leader has confirmed the data for ${roughly(unconfirmedMs)}; the proxies on this host have nothing newer`
+  return [about('servers')('warning', message, "'proconsul info' gives the reason")]
 }
 
 /** One caller, as one program, on its way through one chain. */
@@ -131,7 +131,7 @@ function evaluateParty(facts: Facts, receivers: Receivers, party: Party): Judgem
     const listener = `${start.upstream?.destinationName ?? destination}:`
     return atHost(facts, party, { service, names, listener }, allOf([...offer, whichever(cases, question)]))
   }
-  if (instance.kind === '') return through([say('ok', `${service} speaks mutual TLS itself`)], { path })
+  if (instance.kind === '') return through([say('ok', `${service} handles mutual TLS itself`)], { path })
   const withoutWay = (reasons: readonly Finding[]): Judgement =>
     atHost(facts, party, { service, names: [service], listener: `${destination}:` }, allOf(reasons))
   if (instance.kind === 'api-gateway') {
@@ -177,7 +177,7 @@ function evaluateChain(facts: Facts, receivers: Receivers, start: Start): Judgem
   const { chain, findings: ofModes } = explainModes(facts, routed, start)
   const first = chain.nodes[chain.startNode]?.type
   if (program === 'built-in' && first !== 'resolver') {
-    const remedy = 'run Envoy as the sidecar of the caller, or set the protocol of its upstream to tcp'
+    const remedy = "run Envoy as the caller's sidecar, or set the protocol of its upstream to tcp"
     return allOf([route('failed', `the built-in proxy refuses calls with a service-${first}`, remedy)])
   }
   const caller = { service, program, protocol: chain.protocol }
@@ -226,7 +226,13 @@ function doubtsAbout({ targets, question: { request } }: Facts, chain: Chain): F
       ? [route('unknown', held, 'correct the datacenter or the filter in the service-resolver')]
       : []),
     ...(header
-      ? [route('unknown', `a route looks at the header ${header}, which clients add`, 'give it with -header')]
+      ? [
+          route(
+            'unknown',
+            `a route matches on the header ${header}, which clients add`,
+            'specify it with -header',
+          ),
+        ]
       : []),
   ]
 }

@@ -112,7 +112,7 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
   const given = [...new Set(query.all('name'))]
   if (given.length === 0) throw refusal("required query parameter 'name' not set")
   if (given.length > namesMax)
-    throw refusal(`${given.length} names are given; ask for at most ${namesMax} at once`)
+    throw refusal(`${given.length} names are given; request at most ${namesMax} at a time`)
   const names = given.map((name) => localName('name', name))
   const { state } = context.registry
   // The answers of release 0.3.0 stay while a server may still run it.

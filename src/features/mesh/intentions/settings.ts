@@ -10,14 +10,16 @@ export const intentionSettings = featureSettings({
     defaultPolicy: setting('default_intention_policy', {
       // Release 0.3.0 started with any value.
       kind: 'any',
-      defaultMeans: 'deny if acl.default_policy is deny, else what the servers have',
+      defaultMeans: "deny if acl.default_policy is deny, otherwise the servers' default",
       help: 'Whether a call that no intention covers is allowed: `allow` or `deny`',
       example: '"deny"',
       debug: 'DefaultIntentionPolicy',
       convert(value, { warnings }, key): DefaultPolicy | '' {
         if (value === undefined) return ''
         if (value === '' || value === 'allow' || value === 'deny') return value
-        warnings.push(`${key} = ${JSON.stringify(value)}: expected "allow" or "deny"; it counts as "deny"`)
+        warnings.push(
+          `${key} = ${JSON.stringify(value)}: expected "allow" or "deny"; it is treated as "deny"`,
+        )
         return 'deny'
       },
     }),

@@ -46,7 +46,7 @@ function readIntention(body: Buffer): Intention {
   }
   if (given.sourcePeer === '') return given
   throw refusal(
-    `SourcePeer ${JSON.stringify(given.sourcePeer)} is not supported: there is no peering; leave it out`,
+    `SourcePeer ${JSON.stringify(given.sourcePeer)} is not supported: peering is not available; omit it`,
   )
 }
 

@@ -23,7 +23,7 @@ export function endUnneededPause(
 ): LeaderTask {
   const { state } = registry
   return {
-    purpose: 'switch on the modes of mesh gateways',
+    purpose: 'enable mesh gateway modes',
     level: gates.meshGateways,
     topics: state.table(pauseTable).all().topics,
     async run() {

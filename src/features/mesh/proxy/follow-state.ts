@@ -40,13 +40,13 @@ export async function followState(source: string | Registration, following: Foll
       if (!(error instanceof WatchEnded) || error.reason === 'unsupported' || !last) throw error
       if (error.reason === 'deregistered') {
         // Schedulers deregister a service some time before they stop it.
-        log.warn('the proxy is no longer registered; it goes on with its last registration')
+        log.warn('the proxy is no longer registered; it continues with its last registration')
         standIn = new Cancellation()
         void followState(last.registration, { ...following, cancellation: standIn })
         continue
       }
       if (error.message !== reported)
-        log.error('the token is refused, and so are new connections', { reason: error.message })
+        log.error('the token was rejected, so new connections are refused', { reason: error.message })
       reported = error.message
       proxy.suspend(error.message)
       reporter?.update(last, error.message)
@@ -61,7 +61,7 @@ function take({ proxy, reporter }: FollowOptions, state: ProxyState): void {
     proxy.update(state)
     return reporter?.update(state)
   }
-  const is = `${JSON.stringify(state.registration.id)} is of the kind ${state.kind}`
+  const is = `${JSON.stringify(state.registration.id)} is of kind ${state.kind}`
   throw new WatchEnded('unsupported', `${is}, which the built-in proxy cannot run; use 'connect envoy'`)
 }
 

@@ -115,7 +115,7 @@ export class Inbound {
     const dialing = new AbortController()
     const leave = (): void => dialing.abort()
     const timer = setTimeout(
-      () => dialing.abort(new Error(`no answer in ${connectTimeoutMs} ms`)),
+      () => dialing.abort(new Error(`no response in ${connectTimeoutMs} ms`)),
       connectTimeoutMs,
     )
     secure.once('close', leave)

@@ -33,7 +33,7 @@ export function listen(address: SocketAddress, log: Logger, accept: (socket: Soc
         server.close(ignore)
         const { message } = error as Error
         if (message !== reported)
-          log.error('cannot listen; trying again every second', { ...fields, error: message })
+          log.error('cannot listen; retrying every second', { ...fields, error: message })
         reported = message
         await pause(systemTimers, retryMs, cancellation)
       }

@@ -35,11 +35,7 @@ function ofTallies(kind: ProxyMetric['kind'], help: string, value: (tally: Tally
 
 export const proxyMetrics: Readonly<Record<string, ProxyMetric>> = {
   proconsul_proxy_connections: ofTallies('gauge', 'Open connections', ({ open }) => open.size),
-  proconsul_proxy_connections_total: ofTallies(
-    'counter',
-    'Connections that arrived',
-    ({ accepted }) => accepted,
-  ),
+  proconsul_proxy_connections_total: ofTallies('counter', 'Incoming connections', ({ accepted }) => accepted),
   proconsul_proxy_sent_bytes_total: ofTallies(
     'counter',
     'Payload sent to other proxies',
@@ -52,7 +48,7 @@ export const proxyMetrics: Readonly<Record<string, ProxyMetric>> = {
   ),
   proconsul_proxy_failures_total: {
     kind: 'counter',
-    help: 'Connections that failed, and attempts that failed, by reason',
+    help: 'Failed connections and connection attempts, by reason',
     read: (status) =>
       tallies(status).flatMap(([{ failures }, labels]) =>
         [...failures].map(([reason, count]): Sample => [count, { ...labels, reason }]),
@@ -60,7 +56,7 @@ export const proxyMetrics: Readonly<Record<string, ProxyMetric>> = {
   },
   proconsul_proxy_healthy_instances: {
     kind: 'gauge',
-    help: 'Healthy instances of an upstream, with those of its failover',
+    help: 'Healthy instances of an upstream, including its failover targets',
     read: ({ upstreams }) =>
       upstreams.map(({ plan }) => {
         const healthy = plan.targets.flatMap(({ endpoints, isLost }) =>
@@ -71,7 +67,7 @@ export const proxyMetrics: Readonly<Record<string, ProxyMetric>> = {
   },
   proconsul_proxy_certificate_expiry_timestamp_seconds: {
     kind: 'gauge',
-    help: 'When the certificate of the proxy expires',
+    help: "When the proxy's certificate expires",
     read: ({ state }) => (state ? [[state.leaf.validBeforeMs / 1_000, {}]] : []),
   },
 }

@@ -135,7 +135,7 @@ function upstreamOf({ definition, state }: SidecarUpstream, warnOfProxy: Warn): 
   const { max_connections, MaxConnections, ...others } = isObject(config.limits)
     ? config.limits
     : ({} as Config)
-  if (Object.values(others).some(Boolean)) warn('limits for requests have no effect; MaxConnections has')
+  if (Object.values(others).some(Boolean)) warn('request limits have no effect; only MaxConnections applies')
   return {
     name,
     listen: listenOf(definition),
@@ -166,7 +166,7 @@ function gatewayRefusal(
   target: ChainTarget | undefined,
 ): string | undefined {
   if (datacenter === '' || !isGatewayMode(mode) || target?.meshGateway.mode !== modeOff) return undefined
-  return `the upstream has the mode ${mode}, and the modes of mesh gateways are not switched on`
+  return `the upstream has the mode ${mode}, and mesh gateway modes are not enabled`
 }
 
 const textOf = (value: unknown): string => (typeof value === 'string' ? value : '')

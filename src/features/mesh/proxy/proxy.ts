@@ -117,7 +117,7 @@ export class Proxy {
     const plan = planOf(state)
     for (const problem of plan.warnings) {
       if (!this.#warnings.has(problem))
-        this.#log.warn('a part of the configuration is not in effect', { problem })
+        this.#log.warn('part of the configuration is not in effect', { problem })
     }
     this.#warnings = new Set(plan.warnings)
     const inbound = plan.inbound ? [this.#applyInbound(state, plan.inbound)] : []

@@ -5,7 +5,7 @@ import { reset, type Traffic } from './relay.ts'
 
 /** Why a connection fails: the label of the metric, and the message. */
 const failures = {
-  handshake: 'the TLS handshake of a caller failed',
+  handshake: "a caller's TLS handshake failed",
   identity: 'a caller has no valid identity in this mesh',
   denied: 'a caller is denied',
   revoked: 'closed a connection that is no longer allowed',
@@ -16,7 +16,7 @@ const failures = {
   attempt: 'cannot connect to an instance of the upstream',
   unreachable: 'cannot connect to any instance of the upstream',
   closed:
-    'the upstream closed a connection without an answer; an intention may deny it, or its service may be down',
+    'the upstream closed a connection without responding; an intention may deny it, or its service may be down',
 } as const
 
 export type FailureKind = keyof typeof failures

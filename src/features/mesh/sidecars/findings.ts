@@ -16,7 +16,7 @@ const rules: readonly Rule[] = [
   ],
   [
     'solve',
-    "API gateways get listeners and routes only from Proconsul's agents. Replace the agents of these together with the servers",
+    "API gateways get listeners and routes only from Proconsul's agents. Replace the agents of these gateways together with the servers",
     (_, kind) => kind === 'api-gateway',
   ],
   [
@@ -26,12 +26,12 @@ const rules: readonly Rule[] = [
   ],
   [
     'solve',
-    'Servers cannot talk through mesh gateways. Let those of all datacenters reach each other directly, with retry_join_wan, and remove -expose-servers from',
+    'Servers cannot talk through mesh gateways. Let the servers of all datacenters reach each other directly, with retry_join_wan, and remove -expose-servers from',
     (_, kind, meta) => kind === 'mesh-gateway' && meta['consul-wan-federation'] === '1',
   ],
   [
     'different',
-    "Mesh gateways lead to no peers. On Proconsul's agents, they and their callers need Proconsul's servers in both datacenters",
+    "Mesh gateways do not route to peers. On Proconsul's agents, they and their callers need Proconsul's servers in both datacenters",
     (_, kind) => kind === 'mesh-gateway',
   ],
   [

@@ -180,7 +180,7 @@ export class Proxies implements Completer {
 
 function defaultsQuery(target: string, token: string): SharedQuery<ResolvedDefaults> {
   return {
-    subject: 'the defaults of a proxy',
+    subject: "a proxy's defaults",
     target,
     token: () => token || undefined,
     timeoutMs,

@@ -26,7 +26,7 @@ export class SavedDefaults {
   /** Deletes the files of proxies that are gone. */
   async load(exists: (id: string) => boolean): Promise<void> {
     const records = await this.#folder?.load(membersOf).catch((error: unknown) => {
-      this.#log.warn('cannot read the saved defaults of proxies, so they wait for a server', { error })
+      this.#log.warn('cannot read the saved proxy defaults, so proxies wait for a server', { error })
       return []
     })
     for (const { ID, Path, Defaults } of records ?? []) {
@@ -45,9 +45,7 @@ export class SavedDefaults {
     else if (!this.#saved.delete(id)) return
     this.#folder
       ?.save(id, () => this.#recordOf(id))
-      .catch((error: unknown) =>
-        this.#log.warn('could not save the defaults of a proxy', { proxy: id, error }),
-      )
+      .catch((error: unknown) => this.#log.warn("could not save a proxy's defaults", { proxy: id, error }))
   }
 
   #recordOf(id: string): object | undefined {

@@ -12,13 +12,13 @@ export const sidecarSettings = featureSettings({
         min: setting('ports.expose_min_port', {
           kind: 'any',
           default: 21_500,
-          help: 'First port at which a proxy exposes a check of its service; 0 exposes none',
+          help: "First port at which a proxy exposes its service's checks; 0 disables this",
           example: '31500',
         }),
         max: setting('ports.expose_max_port', {
           kind: 'any',
           default: 21_755,
-          help: 'Last port at which a proxy exposes a check of its service',
+          help: "Last port at which a proxy exposes its service's checks",
           example: '31755',
         }),
       },

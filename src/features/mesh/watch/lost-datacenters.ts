@@ -73,8 +73,10 @@ export class LostDatacenters {
         sinceMs = undefined
         probed.isLost = !probed.isLost
         if (isSilent)
-          this.#log.warn('no server of a datacenter answers; calls prefer their failover', { datacenter })
-        else this.#log.info('a lost datacenter answers again; calls return to it', { datacenter })
+          this.#log.warn('no server in a datacenter responds; calls prefer their failover targets', {
+            datacenter,
+          })
+        else this.#log.info('a lost datacenter is responding again; calls return to it', { datacenter })
         probed.changes.notify()
       }
       await pause(clock, probeIntervalMs, probing)

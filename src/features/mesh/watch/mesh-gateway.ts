@@ -24,7 +24,7 @@ const servicesQuery: Query<{ readonly names: readonly string[]; readonly hasHidd
 
 /** By case-folded name. */
 const resolversQuery: Query<ReadonlyMap<string, ServiceResolver>> = {
-  subject: 'the entries of the kind service-resolver',
+  subject: 'the service-resolver entries',
   target: '/v1/config/service-resolver?stale',
   decode(reply) {
     const all = (decodeJson(reply) as unknown[]).map((json) => entryFromJson('service-resolver', json))
@@ -52,7 +52,7 @@ export function readMeshGateway(
   if (!listed || !resolvers) return undefined
   if (listed.value.hasHidden)
     reading.problems.add(
-      'the token may not read all services, so no call reaches some; it needs service:read',
+      'the token may not read all services, so some are unreachable; it needs service:read',
     )
   const before = new Map(previous?.services.map((each) => [each.name, each]))
   const services = listed.value.names.map((name) =>

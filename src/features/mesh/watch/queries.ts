@@ -95,7 +95,7 @@ async function allowsUnknownSource(Target: string, ask: ApiHandler): Promise<boo
   })
   const reply = await ask(apiRequest('POST', '/v1/agent/connect/authorize', { Target, ClientCertURI }))
   const { Authorized, Reason } = decodeJson(reply) as { Authorized: boolean; Reason: string }
-  if (Reason.startsWith('Matched')) throw new Error('the agent still decides by an earlier intention')
+  if (Reason.startsWith('Matched')) throw new Error('the agent still applies an earlier intention')
   return Authorized
 }
 

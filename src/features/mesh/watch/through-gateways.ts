@@ -14,7 +14,7 @@ import type { Reading } from './upstream.ts'
 
 /** Consul lacks the endpoint. */
 const modesQuery: Query<boolean> = {
-  subject: 'whether the modes of mesh gateways are on',
+  subject: 'whether mesh gateway modes are enabled',
   target: `${modesPath}?stale`,
   mayBeAbsent: true,
   decode: (reply) => reply.status === 200 && membersOf(decodeJson(reply))['Enabled'] === true,

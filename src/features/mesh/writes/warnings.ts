@@ -75,7 +75,7 @@ function ofKind(entry: EntryData, around: WarningContext): Iterable<string | und
 function* meshGatewayWarnings(entry: EntryData, { state, datacenters }: WarningContext): Problems {
   if (gatewayModesIn(entry).length === 0) return
   if (!areModesOn(state))
-    yield 'MeshGateway.Mode has NO EFFECT until the modes are switched on; see the condition mesh-gateway-modes-off'
+    yield 'MeshGateway.Mode has NO EFFECT until the modes are enabled; see the condition mesh-gateway-modes-off'
   else if (datacenters.length > 1 && state.meshGatewayNames().run().value.length === 0)
     yield "this datacenter has no mesh gateway, so calls that need one here FAIL; start one with 'proconsul connect envoy -gateway=mesh -register'"
 }
@@ -90,7 +90,7 @@ function* limitWarnings(upstream: UpstreamConfig | undefined): Problems {
   }
   const zeros = Object.entries(limits).flatMap(([name, limit]) => (limit === 0 ? name : []))
   if (zeros.length > 0)
-    yield `Limits has 0 for ${zeros.join(', ')}, so Envoy can refuse every call; for its default of 1024, leave the field out`
+    yield `Limits has 0 for ${zeros.join(', ')}, so Envoy can refuse every call; for its default of 1024, omit the field`
 }
 
 function* resolverWarnings(entry: EntryData<'service-resolver'>, around: WarningContext): Problems {
@@ -151,7 +151,7 @@ function* intentionWarnings(
     const headers = isGrpc ? permissions.flatMap(({ http }) => http?.header ?? []) : []
     const hidden = headers.find((header) => isHiddenByGrpc(header.name))
     if (hidden)
-      yield `gRPC servers without a proxy cannot see the header ${quoted(hidden.name)}, so they deny all calls of ${quoted(name)} that its permission might be about`
+      yield `gRPC servers without a proxy cannot see the header ${quoted(hidden.name)}, so they deny all calls of ${quoted(name)} that its permission might apply to`
   }
 }
 
@@ -181,7 +181,7 @@ function* ingressWarnings(
     const isForbidden = rootPermits?.(hostOf(host)) === false
     const why =
       whyNotInLeaf(hostOf(host), domain) ??
-      (isForbidden ? 'the name constraints of the root forbid it' : undefined)
+      (isForbidden ? "the root's name constraints forbid it" : undefined)
     if (why !== undefined)
       yield `the host ${quoted(host)} is left out of the gateway's certificate, because ${why}; callers that verify the name fail. Use another name, or TLS.SDS`
   }
@@ -192,7 +192,7 @@ function* ingressWarnings(
   for (const { port, tls } of listeners) {
     const { cipherSuites } = listenerTls(entry.tls, tls)
     if (cipherSuites.length > 0 && !cipherSuites.some(fitsLeaves))
-      yield `port ${port} takes only TLS 1.3, because its certificate has an ECDSA key, and CipherSuites has no suite for that`
+      yield `port ${port} accepts only TLS 1.3, because its certificate has an ECDSA key, and CipherSuites has no suite for that`
   }
 }
 

@@ -37,7 +37,7 @@ async function* follow(client: Client, parts: Parts): AsyncGenerator<Configurati
   const { node, token, cancellation } = client
   const nodeName = node.metadata['node_name'] ?? parts.nodeName
   if (nodeName.toLowerCase() !== parts.nodeName.toLowerCase()) {
-    const reason = `this agent configures only its own proxies; connect to the agent of the node ${JSON.stringify(nodeName)}`
+    const reason = `this agent configures only its own proxies; connect to the agent on node ${JSON.stringify(nodeName)}`
     throw new StreamError('FAILED_PRECONDITION', reason)
   }
   await noteIfUnknown(client, parts)
@@ -47,7 +47,7 @@ async function* follow(client: Client, parts: Parts): AsyncGenerator<Configurati
       if (!logged) warnIfOld(client, parts)
       for (const problem of state.problems)
         if (!logged?.includes(problem))
-          parts.log.warn('the configuration of a proxy is incomplete', { proxy: node.id, problem })
+          parts.log.warn("a proxy's configuration is incomplete", { proxy: node.id, problem })
       logged = state.problems
       if (state.kind === 'api-gateway' || state.kind === 'mesh-gateway')
         await loadGatewayResources(state.kind)

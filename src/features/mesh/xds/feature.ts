@@ -71,6 +71,6 @@ function portConditions(listeners: XdsListeners | undefined, { local }: AgentPor
   if (!listeners || Math.max(listeners.ports.Plaintext, listeners.ports.TLS) > 0) return []
   if (![...local.services().values()].some(({ kind, connect }) => kind || connect?.native)) return []
   const message =
-    'no gRPC port could be opened, so Envoy and gRPC programs learn of no change; free ports.grpc, and restart the agent'
+    'no gRPC port could be opened, so Envoy and gRPC applications receive no updates; free ports.grpc, and restart the agent'
   return [{ code: 'proxy-outdated', message }]
 }

@@ -76,7 +76,7 @@ class GrpcFeed implements Feed {
   subscribe(type: ResourceType, names: ReadonlySet<string>): void {
     if (type !== 'listener') return
     if (names.size > listenersMax) {
-      const reason = `a gRPC program can follow ${listenersMax} names, and asks for ${names.size}; close unused channels`
+      const reason = `a gRPC application can subscribe to at most ${listenersMax} names, but requested ${names.size}; close unused channels`
       throw new StreamError('RESOURCE_EXHAUSTED', reason)
     }
     for (const [name, { cancellation }] of this.#listeners) {
@@ -127,7 +127,7 @@ class GrpcFeed implements Feed {
     const take = (update: Update): void => {
       for (const problem of update.problems)
         if (!listener.update?.problems.includes(problem))
-          this.#parts.log.warn('the configuration of a gRPC program is incomplete', {
+          this.#parts.log.warn("a gRPC application's configuration is incomplete", {
             name: name.slice(0, 256),
             problem,
           })

@@ -7,13 +7,25 @@ export const xdsMetrics = {
   'xds.server.rejections': { kind: 'counter', help: 'Updates that a proxy rejected; the log has the reason' },
   'mesh.proxies.following': {
     kind: 'gauge',
-    help: 'Proxies and gRPC programs that have all that this agent knows',
+    help: 'Proxies and gRPC applications that are in sync with this agent',
   },
-  'mesh.proxies.waiting': { kind: 'gauge', help: 'Those that are connected, and have no configuration yet' },
-  'mesh.proxies.outdated': { kind: 'gauge', help: 'Those that are connected, and hold an older version' },
-  'mesh.proxies.refused': { kind: 'gauge', help: 'Those whose token was deleted or lost its rights' },
-  'mesh.proxies.deregistered': { kind: 'gauge', help: 'Those that still run without their registration' },
-  'mesh.proxies.disconnected': { kind: 'gauge', help: 'Those that are registered, and no longer connected' },
+  'mesh.proxies.waiting': {
+    kind: 'gauge',
+    help: 'Proxies and gRPC applications that are connected but have no configuration yet',
+  },
+  'mesh.proxies.outdated': {
+    kind: 'gauge',
+    help: 'Proxies and gRPC applications that are connected but have an outdated configuration',
+  },
+  'mesh.proxies.refused': {
+    kind: 'gauge',
+    help: 'Proxies and gRPC applications whose token was deleted or lost its permissions',
+  },
+  'mesh.proxies.deregistered': {
+    kind: 'gauge',
+    help: 'Proxies that are still running after being deregistered',
+  },
+  'mesh.proxies.disconnected': { kind: 'gauge', help: 'Proxies that are registered but no longer connected' },
 } as const satisfies MetricTable
 
 declare module '../../../base/metrics.ts' {

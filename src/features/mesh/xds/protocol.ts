@@ -262,7 +262,7 @@ export class Protocol {
 
 function refuseMoreNames(count: number, type: ResourceType): void {
   if (count > namesMax)
-    throw new TooManyNames(`a stream can subscribe to at most ${namesMax} resources of the type ${type}`)
+    throw new TooManyNames(`a stream can subscribe to at most ${namesMax} resources of type ${type}`)
 }
 
 /** True for most types after most requests, so it copies nothing. */

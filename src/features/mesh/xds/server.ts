@@ -99,8 +99,8 @@ export function createXdsServer(
   const streams = new Set<Stream>()
   // Envoy tries again for ever.
   const texts = {
-    one: 'ended the stream of a proxy',
-    more: 'ended the streams of more proxies',
+    one: "closed a proxy's stream",
+    more: 'closed more proxy streams',
     peer: 'proxy',
   }
   const warnings = new ConnectionWarnings(parts.tools.log, texts)

@@ -100,7 +100,8 @@ function portOf(
   if (port > 65_535 || !Number.isInteger(port))
     return closed(`${settings.port.key} cannot be ${port}. Must be between 1 and 65535`)
   const text = resolver.given(settings.addresses) ?? ''
-  const found = typeof text === 'string' ? readAddresses(text, resolver.host) : { problem: 'expected a text' }
+  const found =
+    typeof text === 'string' ? readAddresses(text, resolver.host) : { problem: 'expected a string' }
   if ('problem' in found) return closed(`${settings.addresses.key}: ${found.problem}`)
   const all = text === '' ? resolver.get(clientListeners).filter((each) => !isSocket(each)) : found.ips
   if (all.length === 0) return closed(`${settings.addresses.key} has no address of this host`)

@@ -31,7 +31,7 @@ export class SharedEncoder {
         continue
       }
       if ((all[type].get(name) ?? encoded).version !== encoded.version)
-        throw new Error(`two resources of the type ${type} have the name ${JSON.stringify(name)}`)
+        throw new Error(`two resources of type ${type} have the name ${JSON.stringify(name)}`)
       all[type].set(name, encoded)
     }
     return all

@@ -242,7 +242,7 @@ export class Stream {
     this.#refused = continued(this.#refused, refusal, this.#parts.wallNowMs())
     const problem = this.#build(configuration)
     if (this.#progress.noteProblem(problem))
-      this.#log.error('cannot build the whole configuration of a proxy', { error: problem ?? '' })
+      this.#log.error("cannot build a proxy's complete configuration", { error: problem ?? '' })
     this.#snapshot = this.#fallbacks.snapshot()
     this.flush()
   }
@@ -328,7 +328,7 @@ function endingOf(error: StreamError | undefined): Ending {
     }
   return {
     cause: status === 'ABORTED' ? 'deregistered' : 'failed',
-    reason: `the agent ended its stream: ${message}`,
+    reason: `the agent closed its stream: ${message}`,
   }
 }
 

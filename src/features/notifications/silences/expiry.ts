@@ -18,7 +18,7 @@ export function expireSilences(
   const lifetimes = new Lifetimes(registry, clock)
   const all = registry.state.table(silenceTable).all()
   return {
-    purpose: 'remove silences that have ended',
+    purpose: 'remove expired silences',
     topics: all.topics,
     pauseMs: 500,
     async run() {

@@ -55,11 +55,11 @@ export async function setSilence(context: RegistryContext, call: Call): Promise<
   const { Service: service, Node: node, Reason: reason, TTL } = decodeBody(call.request.body, readBody)
   const target = checked({ service, node }, 'Service or Node')
   if (reason.trim() === '')
-    throw badRequest('a silence needs a Reason, which tells others why no alarm comes')
+    throw badRequest('a silence needs a Reason, which tells others why alerts are suppressed')
   if (reason.length > reasonLengthMax)
     throw badRequest(`Reason has ${reason.length} characters; shorten it to ${reasonLengthMax}`)
   if (TTL < ttlMs.min || TTL > ttlMs.max)
-    throw badRequest(`TTL is ${formatDurationMs(TTL)}; give a duration from "1s" to "720h", such as "2h"`)
+    throw badRequest(`TTL is ${formatDurationMs(TTL)}; use a duration from "1s" to "720h", such as "2h"`)
   await authorize(context, call, target)
   const rows = registry.state.table(silenceTable).rows()
   const count = rows.size + 1
@@ -108,10 +108,10 @@ function targetIn({ query }: Call): Target {
 function checked(target: Target, fields: string): Target {
   const { service, node } = target
   if ((service === '') === (node === ''))
-    throw badRequest(`a silence has one service or one node; give either ${fields}`)
+    throw badRequest(`a silence applies to one service or one node; specify either ${fields}`)
   if (service.length + node.length > nameLengthMax)
     throw badRequest(`the name has ${service.length + node.length} characters, and may have ${nameLengthMax}`)
   if (service === '*' || node === '*')
-    throw badRequest('a silence has no wildcard; give the name of a service or node')
+    throw badRequest('silences do not support wildcards; specify the name of a service or node')
   return target
 }

@@ -131,7 +131,7 @@ test.each([
   ['Listeners is empty', gateway()],
   ['has a byte order mark', { ...certificate, PrivateKey: `\uFEFF${certificate.PrivateKey}` }],
   [
-    'let each begin its line',
+    'each must start its own line',
     { ...certificate, Certificate: `${certificate.Certificate}\uFEFF${certificate.Certificate}` },
   ],
   [
@@ -164,15 +164,15 @@ test.each([
   ['Filters.Headers cannot change "Host"', withRule({ Filters: { Headers: [{ Set: { Host: 'a' } }] } })],
   ['a tcp-route has one', tcpRoute('a', { Services: [{ Name: 'a' }, { Name: 'b' }] })],
   ['PrivateKey is "hidden"', { ...certificate, PrivateKey: 'hidden' }],
-  ['Certificate is not a certificate', { ...certificate, Certificate: 'none' }],
+  ['Certificate is not a PEM-encoded certificate', { ...certificate, Certificate: 'none' }],
   ['does not begin with the certificate of', { ...certificate, Certificate: authority.pem }],
   [
-    'of no use to Envoy',
+    'cannot be used by Envoy',
     { ...certificate, PrivateKey: generateKeyPairSync('ed25519').privateKey.export(pem) },
   ],
   ['PrivateKey must be the path', { ...inFiles('a', pair), PrivateKey: certificate.PrivateKey }],
   ['PrivateKey: expected a string', { ...certificate, PrivateKey: [certificate.PrivateKey] }],
-  ['servers bind routes by themselves', { Kind: 'bound-api-gateway', Name: 'edge' }],
+  ['servers bind routes automatically', { Kind: 'bound-api-gateway', Name: 'edge' }],
 ])('what no gateway could use is refused: %s', async (message, entry) => {
   const { send, labels } = entryWorld()
   const { text } = await send('PUT /v1/config', entry)
@@ -336,7 +336,7 @@ describe('a private key', () => {
     registry.apply({ type: 'raise-format-level', level: 5 })
     await primary.put(defaults('b'))
     await hasCopies('service-defaults/b')
-    await clock.advanceUntil(() => warnings.some((each) => each.includes('came without its key')))
+    await clock.advanceUntil(() => warnings.some((each) => each.includes('was replicated without its key')))
     expect(secondary.labels()).not.toContain('inline-certificate/shop')
 
     control.set('reader', rules.root)

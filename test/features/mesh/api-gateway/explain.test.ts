@@ -35,7 +35,7 @@ const inFile = { Subject: 'shop.pem', NotBefore: '2029-01-01', NotAfter: '2030-0
 rows([
   ['a TCP route leads there', through(gateway(sql), tcpRoute('db')), 'yes', 'offers db on port 5432'],
   ['intentions apply', { ...through(gateway(sql), tcpRoute('db')), ...denied }, 'no', 'failed: '],
-  ['the gateway has no entry', through(), 'no', 'has no entry'],
+  ['the gateway has no config entry', through(), 'no', 'has no config entry'],
   ['no route names the service', through(gateway(sql)), 'no', 'no route of the API gateway'],
   ['the route is not bound', through(gateway(web()), httpRoute('db')), 'no', 'http-route/db is not bound'],
   [

@@ -154,10 +154,10 @@ test('an invalid configuration names the field, shows no key, and changes nothin
     [{ CSRMaxPerSecond: -1 }, 'at least 0'],
     [{ LeafTTL: '2h' }, 'unknown field "LeafTTL"'],
     [{ PrivateKey: 'hidden' }, 'there is none'],
-    [{ PrivateKey: [own.PrivateKey] }, 'PrivateKey: expected a text'],
+    [{ PrivateKey: [own.PrivateKey] }, 'PrivateKey: expected a string'],
     [{ PrivateKey: own.PrivateKey.slice(0, 90) }, 'not a private key'],
     [{ RootCert: own.RootCert }, 'needs its PrivateKey'],
-    [{ ...own, RootCert: other.RootCert }, 'not the certificate of PrivateKey'],
+    [{ ...own, RootCert: other.RootCert }, 'does not match PrivateKey'],
     [{ ...own, RootCert: own.RootCert + own.PrivateKey }, 'contains a private key'],
     [noAuthority, 'CA:TRUE'],
   ]

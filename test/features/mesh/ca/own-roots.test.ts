@@ -78,8 +78,8 @@ test('the same root in another form, or with its chain, is no rotation and still
 const unusable: readonly (readonly [string, Wishes])[] = [
   ['explicit curve parameters', { key: `${ecKey} -pkeyopt ec_param_enc:explicit` }],
   ['serial number is negative', { serial: '-5' }],
-  ['refused as client (INVALID_PURPOSE)', { extensions: { extendedKeyUsage: 'serverAuth' } }],
-  ['refused as server (INVALID_PURPOSE)', { extensions: { extendedKeyUsage: 'clientAuth' } }],
+  ['rejected as client (INVALID_PURPOSE)', { extensions: { extendedKeyUsage: 'serverAuth' } }],
+  ['rejected as server (INVALID_PURPOSE)', { extensions: { extendedKeyUsage: 'clientAuth' } }],
   [
     `permit URIs with the host ${clusterId}.consul`,
     { extensions: { nameConstraints: 'permitted;URI:.shop.example' } },
@@ -176,7 +176,7 @@ test('a rotation warns of a root that cannot sign for other datacenters, or for 
   const basicConstraints = 'critical,CA:TRUE,pathlen:0'
   expect(await warningsOf({ basicConstraints })).toBeUndefined()
   world.registry.others.set('dc2', world.server)
-  expect(await warningsOf({ basicConstraints })).toContain('path length 0')
+  expect(await warningsOf({ basicConstraints })).toContain('path length of 0')
   expect(await warningsOf({ basicConstraints: 'critical,CA:TRUE,pathlen:1' })).toBeUndefined()
   expect(await warningsOf({ nameConstraints: 'permitted;DNS:example.com' })).toContain('name constraints')
 })

@@ -40,9 +40,9 @@ test.each([
   ['DNS:web', 'exactly one URI'],
   ['URI:spiffe://other.consul/ns/default/dc/dc1/svc/web', `of ${clusterId}.consul`],
   [`${own.replace('dc1', 'dc2')}/web`, 'this is datacenter dc1'],
-  [`URI:spiffe://${clusterId}.consul`, 'not the URI of a service'],
+  [`URI:spiffe://${clusterId}.consul`, 'not a service URI'],
   [`${own}/*`, 'name of one service'],
-  [`${own}/web,IP:10.0.0.1`, 'no IP addresses'],
+  [`${own}/web,IP:10.0.0.1`, 'cannot have IP addresses'],
   [`${own}/web,DNS:example.com`, 'only ingress gateways'],
 ])('a request for %s is refused', async (names, reason) => {
   const reply = await sign(await CaWorld.founded(), requestFor(names))

@@ -116,8 +116,8 @@ test('Vault that 0.4.0 has stored stays without effect, until its configuration 
   const { usesVault: _, ...stored } = configuration
   const version = versionIn(world.registry.state)
   world.registry.apply({ type: 'set-authority', version, roots, keys: [], configuration: stored })
-  expect((await world.askLeaf('web')).text).toContain('to switch it on')
-  expect(world.conditions).toMatchObject([{ message: expect.stringContaining('to switch it on') }])
+  expect((await world.askLeaf('web')).text).toContain('to enable it')
+  expect(world.conditions).toMatchObject([{ message: expect.stringContaining('to enable it') }])
   const { json } = await ask(world.server, 'GET /v1/connect/ca/configuration')
   await ask(world.server, 'PUT /v1/connect/ca/configuration', { body: json as object })
   expect(verdictOf(await world.identity('web'))).toBe('OK')

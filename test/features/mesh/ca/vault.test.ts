@@ -169,7 +169,7 @@ test('a gateway gets its hosts, and a leaf with further names is not handed out'
   const { certPem } = await world.leaf('edge?dns-san=shop.example.com&dns-san=*.ingress.consul')
   expect(new X509Certificate(certPem).subjectAltName).toContain('DNS:*.ingress.consul, DNS:shop.example.com')
   vault.foreignUris = [`spiffe://${clusterId}.consul/ns/default/dc/dc1/svc/db`]
-  expect((await world.askLeaf('web')).text).toContain('another key or other names')
+  expect((await world.askLeaf('web')).text).toContain('a different key or different names')
 })
 
 test('agents of 0.4.0 keep the cluster from changing to Vault, and one that joins later is told why it gets no leaf', async () => {
@@ -266,7 +266,7 @@ test('in a cluster that exists, that file has no effect, and a condition says ho
   const vault = await FakeVault.start(Date.now)
   const world = new CaWorld({ level: 5, initial: { provider: 'vault', config: vault.config } })
   await world.until(() => world.conditions.length > 0)
-  expect(world.conditions).toMatchObject([{ message: expect.stringContaining('to switch it on') }])
+  expect(world.conditions).toMatchObject([{ message: expect.stringContaining('to enable it') }])
   await world.configure({})
   await world.until(() => codesOf(world).join() === 'mesh-vault-unused', 10)
   expect(vault.seen).toEqual([])

@@ -99,7 +99,7 @@ test.each<[string, object]>([
   ['Failover names "nowhere"', resolver({ Failover: { '*': { Datacenters: ['dc1', 'nowhere'] } } })],
   ['"*.service.consul" is left out', ingress({ Enabled: true }, ['a.example.com', '*.service.consul'])],
   ['"[::1]:8081" is left out', ingress({}, ['[::1]:8081'], { Enabled: true })],
-  ['takes only TLS 1.3', ingress({ Enabled: true, ...rsaOnly })],
+  ['accepts only TLS 1.3', ingress({ Enabled: true, ...rsaOnly })],
   ['also links the services that have a sidecar', terminating({ Name: '*' })],
   ['the last hop is plain text', terminating({ Name: 'pay', SNI: 'pay.example.com' })],
   ['not an IP address', { Kind: 'proxy-defaults', Config: { bind_address: 'example.com' } }],

@@ -98,7 +98,7 @@ describe('a proxy that may not have the rule', () => {
       'an expired leaf counts all the same',
       { ...withDb({ State: 'refused' }), leaves: known([leaf('web'), leaf('db', -1)]) },
       'no',
-      'the leaf of db expired',
+      'the leaf certificate of db expired',
     ],
     [
       'a check that lags behind a running proxy',
@@ -150,14 +150,14 @@ describe('other hosts', () => {
       'unchecked: db on there: its agent reports that Envoy follows it',
     ],
     ['a deny', denying(there('db', {})), 'no', 'denies it'],
-    ['a proxy that is behind', denying(there('db', { state: 'behind' })), 'unknown', 'has stopped following'],
+    ['a proxy that is behind', denying(there('db', { state: 'behind' })), 'unknown', 'is out of sync'],
     [
       'one of two is behind',
       denying(there('db', {}), there('db', { state: 'behind' })),
       'unknown',
-      'has stopped following',
+      'is out of sync',
     ],
-    ['an allow without a report', called(there('db')), 'yes', 'nothing is known of what runs there'],
+    ['an allow without a report', called(there('db')), 'yes', 'nothing is known about what runs there'],
     ['a report of no proxy', called(there('db', { state: 'unseen' })), 'unknown', 'reports no proxy'],
     [
       'a caller whose agent is gone',
@@ -172,7 +172,7 @@ describe('other hosts', () => {
       'unknown',
       'an Envoy on far still runs',
     ],
-    ['an allow beside it', called({ ...there('db', {}), hasStray: true }), 'yes', 'follows it'],
+    ['an allow beside it', called({ ...there('db', {}), hasStray: true }), 'yes', 'is in sync'],
     ['a deny without a report', denying(there('db')), 'unknown', 'whether db-proxy on there has that rule'],
     ['permissions at Envoy', allowing(there('db', {})), 'yes', 'allows GET /'],
     [
@@ -204,13 +204,13 @@ describe('other hosts', () => {
       'the default of this agent is not theirs',
       { ...unmatched(there('db', {})), agent: strict },
       'unknown',
-      'takes the default of the servers',
+      'uses the servers',
     ],
     [
       'without servers',
       { ...denying(there('db', {})), unconfirmedMs: 9_000 },
       'unknown',
-      'may know more than the cache',
+      'may know more than this agent',
     ],
     [
       'without servers on one host',
@@ -222,7 +222,7 @@ describe('other hosts', () => {
 })
 
 describe('callers', () => {
-  const unread = { problem: 'no server answered in time' }
+  const unread = { problem: 'no server responded in time' }
   const cutOff = { caller: { inMesh: unread, named: unread }, local: [sidecar('web'), sidecar('db')] }
   rows([
     [
@@ -273,7 +273,7 @@ describe('callers', () => {
         leaves: known([leaf('web', -1), leaf('db', -1)]),
       },
       'unknown',
-      'the leaf of db expired',
+      'the leaf certificate of db expired',
     ],
   ])
 })
@@ -299,7 +299,7 @@ describe('a sidecar without an alias check', () => {
       'yes',
       'but still gets calls',
     ],
-    ['unknown health', before({ problem: 'no server' }), 'yes', 'unchecked: assumed is that db is healthy'],
+    ['unknown health', before({ problem: 'no server' }), 'yes', 'unchecked: assuming that db is healthy'],
     ['a deny', db({ ...target([sidecar('db')], deny), applications: sick }), 'no', 'denies it'],
   ])
 })

@@ -74,7 +74,7 @@ describe('routes', () => {
         ...running(builtIn('web'), stream('db', { State: 'outdated', Closed: ['db'] })),
       },
       'unknown',
-      'goes on to next',
+      'falls back to next',
     ],
     [
       'but not after a deny',
@@ -86,20 +86,20 @@ describe('routes', () => {
       'a datacenter that has just stopped answering, although the cache has its instances',
       { ...failover, ...db(silent) },
       'unknown',
-      'no server there answers; proxies keep its last instances, and prefer a healthy failover after 30 s',
+      'no server there responds; proxies keep its last instances, and prefer a healthy failover after 30 s',
     ],
     ['a lost datacenter', { ...lost, ...db(silent) }, 'yes', 'calls fail over to next'],
     [
       'one that has not answered for long enough',
       { ...lost, ...db(target([sidecar('db')], deny)) },
       'yes',
-      'its datacenter counts as lost',
+      'its datacenter is considered lost',
     ],
     [
       'one without a healthy failover',
       { ...lost, ...db(silent, target([])) },
       'unknown',
-      'unknown: db in dc2: no server there answers',
+      'unknown: db in dc2: no server there responds',
     ],
     ['one that is needed', { ...failover, ...db(target([]), unread) }, 'unknown', 'No path'],
     [
@@ -116,7 +116,7 @@ describe('routes', () => {
       'the header host',
     ],
     ['another datacenter of this mesh', foreign('a.consul', 'a'), 'yes', 'allows it'],
-    ['another trust domain', foreign('b.consul', 'b'), 'no', 'has a mesh of its own'],
+    ['another trust domain', foreign('b.consul', 'b'), 'no', 'has a separate mesh'],
     ['other roots', foreign('a.consul', 'b'), 'unknown', 'different roots'],
     ['an instance without a port', called(sidecar('db', { port: 0 })), 'no', 'has no port'],
     [
@@ -147,7 +147,7 @@ describe('protocols and limits', () => {
       'a sidecar without its service',
       called(sidecar('db', proxy({ LocalServicePort: 0 }))),
       'no',
-      'has no port of its service',
+      'has no port for its service',
     ],
     ['no connection', limited({ MaxConnections: 0 }), 'no', 'MaxConnections of 0'],
     ['HTTP always gets one', { ...http, ...limited({ MaxConnections: 0 }) }, 'yes', 'allows it'],
@@ -163,7 +163,7 @@ describe('protocols and limits', () => {
       'other limits are named',
       limited({ MaxConnections: 5 }),
       'yes',
-      'unchecked: assumed is that calls stay within MaxConnections = 5',
+      'unchecked: assuming that calls stay within MaxConnections = 5',
     ],
   ])
 })
@@ -189,7 +189,7 @@ describe('TLS', () => {
       'yes',
       'allows it',
     ],
-    ['only suites for RSA', tls(rsa), 'no', 'no cipher suite for ECDSA'],
+    ['only suites for RSA', tls(rsa), 'no', 'no ECDSA cipher suite'],
     ['which do not count in TLS 1.3', { ...tls(rsa), ...builtIns }, 'yes', 'allows it'],
   ])
 })
@@ -229,7 +229,7 @@ describe('gRPC without a proxy', () => {
       'a caller for TCP',
       { ...called(sidecar('db', server)), ...serving, chains: chainWith() },
       'unknown',
-      'does not ask for HTTP/2',
+      'does not request HTTP/2',
     ],
     ['a native service for TCP', called(sidecar('db', server)), 'yes', 'allows it'],
     [
@@ -266,7 +266,7 @@ describe('gRPC without a proxy', () => {
       'yes',
       'allows POST /a',
     ],
-    ['it needs HTTP/2 in the handshake', client, 'unknown', 'most libraries of gRPC refuse'],
+    ['it needs HTTP/2 in the handshake', client, 'unknown', 'most gRPC libraries reject'],
     [
       'a native caller may ignore the chain',
       { ...calling(sidecar('web', { kind: '' })), ...split(0) },
@@ -320,7 +320,7 @@ describe('gateways', () => {
       'a service behind one',
       behind([exit], [plain()], { CAFile: 'ca.pem' }),
       'yes',
-      'unchecked: assumed is that exit has its files',
+      'unchecked: assuming that exit has its files',
     ],
     [
       'a deny beside a deregistered one',
@@ -393,7 +393,5 @@ test('the number of ways and of findings is bounded', () => {
     ...running(...streams),
   }).split('\n')
   expect(lines).toHaveLength(201)
-  expect(lines).toEqual(
-    expect.arrayContaining(['unknown', 'unknown: only 4096 ways of the calls were judged']),
-  )
+  expect(lines).toEqual(expect.arrayContaining(['unknown', 'unknown: only 4096 paths were evaluated']))
 })

@@ -52,7 +52,7 @@ test.each<[string, Partial<Facts>, string, string]>([
     'partly',
     'no upstream db in old-proxy on here',
   ],
-  ['a native caller', calling(sidecar('web', { kind: '' })), 'yes', 'web speaks mutual TLS itself'],
+  ['a native caller', calling(sidecar('web', { kind: '' })), 'yes', 'web handles mutual TLS itself'],
   [
     'maintenance',
     called(sidecar('db', failing('_node_maintenance'))),
@@ -69,7 +69,7 @@ test.each<[string, Partial<Facts>, string, string]>([
       ]),
     },
     'yes',
-    'has the weight 0',
+    'has a weight of 0',
   ],
   [
     'a protected instance',
@@ -131,7 +131,7 @@ test.each<[string, Partial<Facts>, string, string]>([
     'a path with several readings',
     { ...guarded(), ...asking({ path: '//admin' }) },
     'unknown',
-    'has several readings',
+    'is ambiguous',
   ],
   [
     'permissions without Envoy',
@@ -161,7 +161,7 @@ test.each<[string, Partial<Facts>, string, string]>([
     'a leaf that is not renewed',
     { leaves: known([leaf('web', 5, 'no leader'), leaf('db')]) },
     'yes',
-    'warning: the leaf of web is valid for 5 hours',
+    'warning: the leaf certificate of web is valid for 5 hours',
   ],
   ['an expired root', { roots: rootUntil('2029-12-01T00:00:00Z') }, 'no', 'the root expired 31 days ago'],
   [
@@ -170,12 +170,7 @@ test.each<[string, Partial<Facts>, string, string]>([
     'yes',
     'warning: the root is valid for 31 days',
   ],
-  [
-    'the placeholder is no authority',
-    { roots: rootUntil('2040-01-01T00:00:00Z', 1) },
-    'no',
-    'no authority yet',
-  ],
+  ['the placeholder is no authority', { roots: rootUntil('2040-01-01T00:00:00Z', 1) }, 'no', 'no CA yet'],
   [
     'the port of the upstream is in use',
     rejecting('web', inUse('db:127.0.0.1:9191')),

@@ -135,7 +135,9 @@ test('a name that is dropped is no longer followed, and too many names end the s
   await pass(0)
   expect([agent.open, newest?.resources()]).toEqual([0, []])
   const names = new Set(Array.from({ length: listenersMax + 1 }, (_, at) => `s${at}`))
-  expect(() => feed.subscribe?.('listener', names)).toThrow('can follow 1000 names, and asks for 1001')
+  expect(() => feed.subscribe?.('listener', names)).toThrow(
+    'can subscribe to at most 1000 names, but requested 1001',
+  )
 })
 
 test('a refusal fails calls only if the rights of the token are known', async () => {

@@ -156,7 +156,7 @@ test('until the modes are on, Envoy calls directly under the same name, and the 
   const state = await newest()
   expect(called(state)).toEqual(['192.0.2.1:3'])
   expect(resourcesOf(state)['cluster db.default.dc2']).not.toContain('max_connection_duration')
-  expect(planOf(state).upstreams[0]?.refusal).toContain('not switched on')
+  expect(planOf(state).upstreams[0]?.refusal).toContain('not enabled')
   agent.set(paths.modes, { Enabled: true })
   const after = await newest()
   expect(called(after)).toEqual(['10.0.0.1:1'])

@@ -105,7 +105,7 @@ test.each([
 })
 
 test.each([
-  [[raise(4), stored, raise(5)], 'has NO EFFECT until the modes are switched on'],
+  [[raise(4), stored, raise(5)], 'has NO EFFECT until the modes are enabled'],
   [[raise(5)], 'this datacenter has no mesh gateway'],
 ])('a write of a mode warns if it cannot work yet: %#', async (commands, warning) => {
   const { send, registry, api } = worldAfter(...commands)

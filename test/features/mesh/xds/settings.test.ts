@@ -40,7 +40,7 @@ test('a port that other hosts can use without a token is named as a danger', () 
 test.each([
   ['ports { grpc = 70000 }', 'ports.grpc cannot be 70000'],
   ['ports { grpc = 8502 } addresses { grpc = "nowhere" }', 'invalid ip address: nowhere'],
-  ['ports { grpc = 8502 } addresses { grpc = 7 }', 'addresses.grpc: expected a text'],
+  ['ports { grpc = 8502 } addresses { grpc = 7 }', 'addresses.grpc: expected a string'],
   ['ports { grpc_tls = 8503 }', 'there is no certificate'],
   [`ports { grpc_tls = 8503 } ${pair} tls { grpc { verify_incoming = true } }`, 'needs ca_file'],
   [`ports { grpc_tls = 8503 } ${pair} tls { grpc { tls_min_version = "9" } }`, 'invalid TLS version'],

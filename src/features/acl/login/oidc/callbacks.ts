@@ -48,7 +48,7 @@ export class Callbacks {
     const byAddress = Map.groupBy(this.#waiting.keys(), (stop) => this.#waiting.get(stop))
     const [oldest] = [...byAddress.values()].reduce((most, each) => (each.length > most.length ? each : most))
     if (!oldest) return
-    const reason = `${waitingMax} logins wait for the identity provider, and no address has more of them than yours`
+    const reason = `${waitingMax} logins are waiting for the identity provider, and your address has the most`
     this.#waiting.delete(oldest)
     oldest.abort(failure('api.busy', { reason }))
   }

@@ -72,8 +72,10 @@ export class OidcAuth implements AuthMethod {
 
   /** An ID token alone proves no login that began here, and lacks the claims of the user info. */
   login(): Promise<never> {
-    const remedy = "use 'proconsul login -type=oidc', or an auth method of the type jwt"
-    return Promise.reject(authFailure(`an auth method of the type oidc takes no bearer token; ${remedy}`))
+    const remedy = "use 'proconsul login -type=oidc', or an auth method of type jwt"
+    return Promise.reject(
+      authFailure(`an auth method of type oidc does not accept a bearer token; ${remedy}`),
+    )
   }
 
   /** Resolves with the address that the browser must open. */

@@ -39,12 +39,12 @@ export function describeClaims(claims: Claims, identity: VerifiedIdentity, mappi
     const value = holders[field.slice(0, at)]?.[field.slice(at + 1)]
     const isWithheld = identity.withheld?.includes(field)
     if (value !== undefined && !isWithheld) return `${field} = ${JSON.stringify(value)}`
-    if (!isWithheld) return `no ${field}, because the claim "${claim}" did not arrive (see OIDCScopes)`
+    if (!isWithheld) return `no ${field}, because the claim "${claim}" was not received (see OIDCScopes)`
     return `no ${field}, because the provider may have left "${claim}" out: it did not confirm each of OIDCScopes, or is Entra ID and has over 200 groups`
   })
   const seen =
     mapped.map((each) => shortened(each, valuesLengthMax)).join('; ') ||
     'nothing, because the auth method maps no claim'
   const arrived = shortened(Object.keys(claims).toSorted().join(', '), valuesLengthMax)
-  return printable(`The rules saw ${seen}. These claims arrived: ${arrived}`)
+  return printable(`The rules saw ${seen}. Claims received: ${arrived}`)
 }

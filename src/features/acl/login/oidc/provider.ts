@@ -69,7 +69,7 @@ export class Provider {
     try {
       return openid.buildAuthorizationUrl(config, parameters).href
     } catch (error) {
-      throw explained('error using the address of the login', error)
+      throw explained('error using the login URL', error)
     }
   }
 
@@ -140,7 +140,7 @@ export class Provider {
       // The library normalizes the address and drops its query, but providers compare it exactly.
       if (isExchange) body.set('redirect_uri', redirectUri)
       const response = await send(url, request).catch((error: Error) =>
-        Promise.reject(authFailure(`no answer from ${shownUrl(url)}: ${error.message}`)),
+        Promise.reject(authFailure(`no response from ${shownUrl(url)}: ${error.message}`)),
       )
       return isExchange && response.status === 200 ? onlyTokensOf(response) : response
     }
@@ -172,7 +172,7 @@ const userInfoRemedy = 'if the ID token has all claims that the rules need, set 
 const remedies: ReadonlyMap<string, string> = new Map([
   ['invalid_client', clientRemedy],
   ['unauthorized_client', clientRemedy],
-  ['invalid_grant', 'the code was used, has expired or is of another login; log in again'],
+  ['invalid_grant', 'the code was already used, has expired or belongs to another login; log in again'],
 ])
 
 const explained = (errorPrefix: string, error: unknown): Error =>
@@ -181,10 +181,10 @@ const explained = (errorPrefix: string, error: unknown): Error =>
 function reasonOf(error: unknown): string {
   if (error instanceof openid.ResponseBodyError) {
     const code = /^\w{1,64}$/.test(error.error) ? error.error : `status ${error.status}`
-    return [`the provider answered with ${code}`, remedies.get(code)].filter(Boolean).join('; ')
+    return [`the provider returned ${code}`, remedies.get(code)].filter(Boolean).join('; ')
   }
   if (error instanceof openid.WWWAuthenticateChallengeError) {
-    return `the provider answered with status ${error.status}; ${clientRemedy}, and OIDCScopes`
+    return `the provider returned status ${error.status}; ${clientRemedy}, and OIDCScopes`
   }
   const { cause, message } = error as Error
   if (cause instanceof Response) return `${message}, with status ${cause.status}`

@@ -14,7 +14,7 @@ export function checkAllowedRedirects(allowed: readonly string[]): void {
   const unfit = allowed.find((address) => !URL.canParse(address) || address.includes('#'))
   if (unfit === undefined) return
   throw authFailure(
-    `Invalid AllowedRedirectURIs provided: ${JSON.stringify(unfit)}; use whole addresses such as http://localhost:8550/oidc/callback`,
+    `Invalid AllowedRedirectURIs provided: ${JSON.stringify(unfit)}; use absolute URLs such as http://localhost:8550/oidc/callback`,
   )
 }
 

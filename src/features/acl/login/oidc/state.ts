@@ -55,7 +55,7 @@ export function requireUnused({ accessorId, index }: PendingLogin, tokens: Token
   const removed = tokens.removedAfter('tokens', index)
   if (tokens.one('tokens', accessorId).run().value || removed?.includes(accessorId)) throw usedState()
   if (!removed)
-    throw refusedState('the OIDC state is older than what this leader remembers, as after a restart')
+    throw refusedState('the OIDC state is too old for this leader to verify, for example after a restart')
 }
 
 export function sealState(secret: string, login: PendingLogin, { clientNonce, nowMs }: Requester): Proofs {

@@ -126,13 +126,13 @@ export class AgentCertificates {
     const problem = serviceNameProblem(service)
     if (problem !== undefined) throw failure('api.failed', { reason: problem })
     if (this.#isForeign(call)) {
-      const reason = `this agent only has leaves of datacenter ${this.#settings.datacenter}; ask an agent in ${call.request.scope.datacenter}`
+      const reason = `this agent only has leaf certificates for datacenter ${this.#settings.datacenter}; query an agent in ${call.request.scope.datacenter}`
       throw failure('api.bad-request', { reason })
     }
     const dnsNames = [...new Set(query.all('dns-san'))].toSorted()
     if (dnsNames.length <= dnsNamesMax) return { service, dnsNames }
     throw failure('api.bad-request', {
-      reason: `a leaf may have ${dnsNamesMax} DNS names, not ${dnsNames.length}`,
+      reason: `a leaf certificate may have ${dnsNamesMax} DNS names, not ${dnsNames.length}`,
     })
   }
 

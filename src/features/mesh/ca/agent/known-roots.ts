@@ -17,7 +17,7 @@ export interface RootsCopy {
 }
 
 const query: ReplicaQuery<RootsCopy> = {
-  subject: 'the roots of the service mesh',
+  subject: "the service mesh's root certificates",
   target: `${agentRootsPath}?stale`,
   decode(reply, _, last) {
     const index = indexIn(reply) || 1

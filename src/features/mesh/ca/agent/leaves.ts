@@ -69,7 +69,7 @@ export class Leaves {
     const [first, ...others] = [...this.#all.values()].filter(clockFaultOf)
     if (!first) return []
     const more = others.length > 0 ? ` and ${others.length} more` : ''
-    const message = `the certificate of the service ${JSON.stringify(first.name.service)}${more} ${clockFaultOf(first)}`
+    const message = `the certificate for service ${JSON.stringify(first.name.service)}${more} ${clockFaultOf(first)}`
     return [{ code: 'mesh-leaf-not-valid', message }]
   }
 
@@ -79,7 +79,7 @@ export class Leaves {
     if (!first?.last) return []
     const others = overdue.length > 1 ? ` and ${overdue.length - 1} more` : ''
     const end = `${first.isExpired ? 'expired' : 'expires'} at ${new Date(first.last.validBeforeMs).toISOString()}`
-    const message = `cannot renew the certificate of the service ${JSON.stringify(first.name.service)}${others}, which ${end}: ${first.refusal?.body.toString()}`
+    const message = `cannot renew the certificate for service ${JSON.stringify(first.name.service)}${others}, which ${end}: ${first.refusal?.body.toString()}`
     return [{ code: 'mesh-leaf-expiring', message }]
   }
 
@@ -119,11 +119,11 @@ function clockFaultOf({ last, isEarly, isLate }: RenewedLeaf): string | undefine
   const fault = isEarly
     ? `is not valid until ${new Date(last.validAfterMs).toISOString()}`
     : 'has already expired when the leader issues it'
-  return `${fault}; compare the clocks of this host and the leader. The agent keeps asking for another`
+  return `${fault}; compare the clocks of this host and the leader. The agent keeps requesting a new one`
 }
 
 function tooMany(): Error {
   return failure('api.busy', {
-    reason: `programs are waiting for ${2 * leavesMax} different leaves on this agent`,
+    reason: `clients are waiting for ${2 * leavesMax} different leaf certificates on this agent`,
   })
 }

@@ -166,7 +166,7 @@ export class RenewedLeaf {
       false
     // Whoever reads the roots after this leaf must find its root there.
     if (!isKnown()) await roots.fetch()
-    if (this.isOverdue) log.info('renewed the certificate of a service', { service: this.name.service })
+    if (this.isOverdue) log.info('renewed a service certificate', { service: this.name.service })
     this.#take(signed, { isKnown: isKnown() })
   }
 
@@ -207,7 +207,9 @@ export class RenewedLeaf {
     }
     if (reply.status !== 404) return reply
     return replyOf(
-      failure('api.failed', { reason: 'the servers have no service mesh, so no certificates; upgrade them' }),
+      failure('api.failed', {
+        reason: 'the servers do not support the service mesh and cannot issue certificates; upgrade them',
+      }),
     )
   }
 

@@ -35,6 +35,6 @@ export function noAuthority({ ca, registry }: CaContext): Error {
   const why =
     formatLevel < rootTable.level
       ? `it needs format level ${rootTable.level} on all servers, but the cluster has level ${formatLevel}; upgrade them`
-      : (ca.problem() ?? 'try again, and see the log of the leader if this lasts')
+      : (ca.problem() ?? "try again, and check the leader's log if this persists")
   return failure('api.failed', { reason: `CA has not finished initializing: ${why}` })
 }

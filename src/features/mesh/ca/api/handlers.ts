@@ -72,14 +72,14 @@ export async function setConfiguration(context: CaContext, { request }: Call): P
     if (!result.done) continue
     logChange(log, before, after)
     const warnings = isPrimary ? await warningsAboutRoot(context, after) : []
-    for (const warning of warnings) log.warn('the authority of the mesh cannot sign everything', { warning })
+    for (const warning of warnings) log.warn('the mesh CA cannot sign all certificates', { warning })
     return {
       ...emptyReply,
       headers: { ...emptyReply.headers, ...warningsHeaders(warnings) },
       appliedIndex: index,
     }
   }
-  throw failure('api.busy', { reason: 'others are changing the CA configuration at the same time' })
+  throw failure('api.busy', { reason: 'the CA configuration is being changed concurrently' })
 }
 
 function requireProofs({ ca }: CaContext): void {

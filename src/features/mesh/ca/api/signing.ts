@@ -144,7 +144,7 @@ function bodyOf(context: CaContext, { request: { body } }: Call): Body {
   requireMesh(context)
   if (body.length > bodyBytesMax)
     throw failure('api.too-large', {
-      reason: `a request for a certificate may have ${bodyBytesMax} bytes, and has ${body.length}`,
+      reason: `a certificate request may have ${bodyBytesMax} bytes, and has ${body.length}`,
     })
   return decode.decodeBody(body, readBody)
 }
@@ -159,7 +159,7 @@ async function requestIn({ CSR, PublicKey, Proof, DNSNames: dnsNames }: Body): P
         : readSigningRequest(CSR)
   } catch {
     throw badRequest(
-      'give CSR, a certificate request in PEM that is signed with its own key, or PublicKey in PEM',
+      'provide CSR, a PEM-encoded certificate request that is signed with its own key, or PublicKey in PEM',
     )
   }
   if (bitsOf(request.publicKey) === undefined) throw badRequest(`the key must be ${supportedKeys}`)
@@ -182,7 +182,7 @@ function identityIn(uris: readonly string[]): ServiceIdentity {
   const identity = parseServiceUri(uri)
   if (identity) return identity
   throw badRequest(
-    `${JSON.stringify(uri.slice(0, 300))} is not the URI of a service; this authority signs no others`,
+    `${JSON.stringify(uri.slice(0, 300))} is not a service URI; this CA signs only service certificates`,
   )
 }
 
@@ -192,12 +192,12 @@ function permittedNames(
   { dnsNames, ipAddresses }: Pick<SigningRequest, 'dnsNames' | 'ipAddresses'>,
 ): readonly string[] {
   if (ipAddresses.length > 0)
-    throw badRequest(`the leaf of a service has no IP addresses; remove ${ipAddresses[0]}`)
+    throw badRequest(`a service's leaf certificate cannot have IP addresses; remove ${ipAddresses[0]}`)
   // A gateway that serves any host has no name for that.
   const names = [...new Set(dnsNames.map(hostOf))].filter((name) => name !== '*')
   if (names.length === 0) return names
   if (names.length > dnsNamesMax)
-    throw badRequest(`a leaf may have ${dnsNamesMax} DNS names, not ${names.length}`)
+    throw badRequest(`a leaf certificate may have ${dnsNamesMax} DNS names, not ${names.length}`)
   const reason = refusalOfNames(service, names, { entries: entriesOf(registry.state), domain: ca.domain })
   if (reason !== undefined) throw badRequest(reason)
   return names.filter((name) => whyNotInLeaf(name, ca.domain) === undefined)
@@ -226,6 +226,6 @@ function signingAuthority(context: CaContext): SigningAuthority {
   if (!issuer) throw failure('api.failed', { reason: lacksKey(authority) })
   const end = issuer.certificate.validToDate
   if (end.getTime() > context.registry.nowMs()) return { authority, root, issuer }
-  const reason = `the certificate that signs leaves expired at ${end.toISOString()}; run proconsul info on the leader for the remedy`
+  const reason = `the signing certificate expired at ${end.toISOString()}; run proconsul info on the leader for the remedy`
   throw failure('api.failed', { reason })
 }

@@ -87,7 +87,7 @@ export class VaultClient {
     if (status === 503 && errors.includes('sealed')) throw this.failure('is sealed; unseal it')
     const remedy = status === 403 ? '; check that the token is valid, and that its policy allows this' : ''
     const asked = `${methodOf(request)} ${request.target}`
-    const what = `answers ${asked} with status ${status}${errors && `: ${errors}`}${remedy}`
+    const what = `responded to ${asked} with status ${status}${errors && `: ${errors}`}${remedy}`
     throw this.failure(what, status === 429 ? 'api.busy' : 'api.failed')
   }
 

@@ -34,7 +34,7 @@ export class PkiEngine {
   async issue(target: string, body: object): Promise<X509Certificate> {
     const certificate = certificateIn((await this.ask(target, { body })).data['certificate'])
     if (certificate) return certificate
-    throw this.#session.client.failure(`answers ${this.mount}/${target} without a certificate`)
+    throw this.#session.client.failure(`responded to ${this.mount}/${target} without a certificate`)
   }
 
   /** Mounts the engine if it is missing, and resolves with its default issuer, if it has one. */

@@ -36,13 +36,13 @@ async function credentialIn(file: string, permitted: Permitted): Promise<string>
   const absolute = resolve(file)
   try {
     if (!mayRead(absolute, permitted))
-      throw new Error('add its folder to connect.ca_credential_dirs on all servers')
+      throw new Error('add its directory to connect.ca_credential_dirs on all servers')
     const found = await stat(absolute)
     if (!found.isFile() || found.size > fileBytesMax)
       throw new Error(`it must be a file of at most ${fileBytesMax} bytes`)
     return decodeText(await readFile(absolute)).trim()
   } catch (error) {
-    const reason = `cannot read ${JSON.stringify(file)} for the login to Vault: ${(error as Error).message}`
+    const reason = `cannot read ${JSON.stringify(file)} for the Vault login: ${(error as Error).message}`
     throw failure('api.failed', { reason })
   }
 }

@@ -66,7 +66,7 @@ export class VaultSession {
     if (leftMs >= Math.min(warningMs, lease.fullMs / 3)) return []
     const minute = new Date(this.#parts.wallNowMs() + leftMs).toISOString().slice(0, 16)
     const end = `${leftMs > 0 ? 'expires' : 'expired'} at ${minute}Z`
-    const message = `the token for Vault cannot be renewed, and ${end}; give proconsul connect ca set-config a periodic Token, or an AuthMethod`
+    const message = `the Vault token cannot be renewed, and ${end}; give proconsul connect ca set-config a periodic Token, or an AuthMethod`
     return [{ code: 'mesh-vault-token-expiring', message }]
   }
 
@@ -125,7 +125,7 @@ export class VaultSession {
     const { auth } = this.client.accepted(request, await this.client.send(request, sent))
     const token = sent ?? auth['client_token']
     if (typeof token !== 'string' || token === '')
-      throw this.client.failure(`answers ${request.target} without a token`)
+      throw this.client.failure(`responded to ${request.target} without a token`)
     const grantedMs = lifetimeOf(auth['lease_duration'])
     return { token, isRenewable: auth['renewable'] === true, fullMs: grantedMs, fromMs, grantedMs }
   }

@@ -247,7 +247,9 @@ export class Vault {
       ...this.#end(request.lifetimeMs, intermediate),
     })
     if (isAsRequested(leaf, request) && leaf.verify(intermediate.publicKey)) return leaf.toString()
-    throw client.failure(`signed a leaf with another key or other names; leave the role ${role} unchanged`)
+    throw client.failure(
+      `signed a leaf certificate with a different key or different names; leave the role ${role} unchanged`,
+    )
   }
 
   async #trialLeaf(

@@ -120,7 +120,7 @@ function* ruleMatchProblems({ path, method, headers, query }: RuleMatch): Proble
   yield* oneOf('Method', method, methods)
   yield* inEach('Headers', headers, function* ({ name, match }) {
     yield* required('Name', name)
-    if (!headerName.test(name.replace(/^:/, ''))) yield `Name ${quoted(name)} is not the name of a header`
+    if (!headerName.test(name.replace(/^:/, ''))) yield `Name ${quoted(name)} is not a valid header name`
     yield* oneOf('Match', match || ' ', ['present', 'exact', 'prefix', 'suffix', 'regex'])
   })
   yield* inEach('Query', query, function* ({ name, match }) {

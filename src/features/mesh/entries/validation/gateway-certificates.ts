@@ -40,16 +40,16 @@ function fitsEnvoy({ asymmetricKeyType: type, asymmetricKeyDetails: details }: K
 
 export function* inlineCertificateProblems({ certificate, privateKey }: InlineCertificate): Problems {
   if (privateKey === hiddenKey)
-    yield `PrivateKey is "${hiddenKey}", as in answers that leave the key out; give the key in PEM`
+    yield `PrivateKey is "${hiddenKey}", as in responses that omit the key; provide the PEM-encoded key`
   const key = parsed(() => createPrivateKey(privateKey))
   const first = firstCertificate(certificate)
   if (!key) yield 'PrivateKey is not a private key in PEM without a passphrase'
   else if (!fitsEnvoy(key))
-    yield `PrivateKey is of no use to Envoy; it must be RSA with at least ${rsaBitsMin} bits, or ECDSA with P-256, P-384 or P-521`
+    yield `PrivateKey cannot be used by Envoy; it must be RSA with at least ${rsaBitsMin} bits, or ECDSA with P-256, P-384 or P-521`
   // Envoy would skip that certificate without a word, and callers would lack an issuer.
   else if (/[^\n]-----BEGIN CERTIFICATE-----/.test(certificate))
-    yield 'Certificate has a byte order mark or other text before a -----BEGIN; let each begin its line'
-  else if (!first) yield 'Certificate is not a certificate in PEM, or a chain of them'
+    yield 'Certificate has a byte order mark or other text before a -----BEGIN; each must start its own line'
+  else if (!first) yield 'Certificate is not a PEM-encoded certificate, or a chain of them'
   else if (hasOpenBlock(certificate))
     yield 'Certificate has a -----BEGIN without its -----END, which Envoy rejects; complete or remove that block'
   else if (!first.checkPrivateKey(key))
@@ -87,7 +87,7 @@ function* unloadable(certificate: X509Certificate, privateKey: string): Problems
   if (isEc && !maySign(content))
     yield 'Certificate has an ECDSA key that may not sign; have it issued with the key usage digitalSignature'
   if (content.extensions?.some(({ extnID }) => extnID === tlsFeatureId))
-    yield 'Certificate demands OCSP stapling, which the gateway lacks; have it issued without must-staple'
+    yield 'Certificate requires OCSP stapling, which the gateway does not support; have it issued without must-staple'
 }
 
 export function* fileCertificateProblems({ certificate, privateKey }: FileCertificate): Problems {

@@ -27,7 +27,7 @@ export function* matchProblems(match: Match): Problems {
 function* headerProblems(header: RouteHeader & { readonly contains?: string }): Problems {
   const { name, present, exact, prefix, suffix, contains, regex } = header
   yield* required('Name', name)
-  if (!headerName.test(name.replace(/^:/, ''))) yield `Name ${quoted(name)} is not the name of a header`
+  if (!headerName.test(name.replace(/^:/, ''))) yield `Name ${quoted(name)} is not a valid header name`
   const conditions = { Present: present, Exact: exact, Prefix: prefix, Suffix: suffix, Regex: regex }
   yield* exactlyOne(name, { ...conditions, ...(contains !== undefined && { Contains: contains }) })
 }
@@ -64,7 +64,7 @@ export function* headerChangeProblems(field: string, { add, set, remove }: Heade
   for (const [name, value] of [...added, ...remove.map((each) => [each, ''] as const)]) {
     if (/^(?::|host$)/i.test(name))
       yield `${field} cannot change ${quoted(name)}: Envoy protects Host and pseudo-headers; remove it`
-    else if (!headerName.test(name)) yield `${field} has ${quoted(name)}, which is not the name of a header`
+    else if (!headerName.test(name)) yield `${field} has ${quoted(name)}, which is not a valid header name`
     if (hasLineBreak(value)) yield `${field} has a line break in the value ${quoted(value)}; remove it`
     yield* atMostBytes(`${field} name ${quoted(name)}`, name, headerBytesMax)
     const subject = `${field} value of ${quoted(name)}, in which % counts twice,`

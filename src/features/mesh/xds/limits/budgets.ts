@@ -91,7 +91,7 @@ export class StreamBudgets {
     const { account } = grown
     if (account === this.#unauthenticated) {
       // A proxy is authorized within moments, so the oldest are the least likely ever to be.
-      const reason = `streams that are not authorized may take ${unauthenticatedBytesMax} bytes together; give the proxy a token`
+      const reason = `streams that are not authorized may use ${unauthenticatedBytesMax} bytes in total; give the proxy a token`
       if (grown.bytes > unauthenticatedBytesMax) return this.#end(grown, reason)
       for (const oldest of account.holders) {
         if (account.bytes <= unauthenticatedBytesMax) return
@@ -99,7 +99,7 @@ export class StreamBudgets {
       }
     } else if (account && account.bytes > tokenBytesMax) {
       const remedy = 'give each proxy its own token, or the agent more memory'
-      this.#end(grown, `the streams of one token may take ${tokenBytesMax} bytes of this agent; ${remedy}`)
+      this.#end(grown, `one token's streams may use ${tokenBytesMax} bytes on this agent; ${remedy}`)
     }
     while (this.#total.bytes > bytesMax || this.#total.streams > streamsMax) {
       const use =

@@ -5,7 +5,7 @@ import type { ProxyRow } from './proxy-status.ts'
 const remedies = {
   'proxy-rejected': 'correct the entry or the registration that causes it',
   'proxy-outdated': 'remove the cause, or restart the proxy if it hangs',
-  'proxy-refused': 'give its token the rights back, or restart it with another token',
+  'proxy-refused': "restore its token's permissions, or restart it with another token",
   'proxy-deregistered': 'stop it, or register it again',
   'proxy-disconnected': 'start it again, or deregister it',
 } as const
@@ -29,6 +29,6 @@ export function proxyConditions(rows: readonly ProxyRow[]): Condition<Code>[] {
       .replace(/[\s\p{Cc}]+/gu, ' ')
       .trim()
     const more = group.length > 1 ? `. /v1/agent/connect/xds?all lists ${group.length - 1} more` : ''
-    return { code, message: `${name} does not follow the agent: ${reason}; ${remedies[code]}${more}` }
+    return { code, message: `${name} is out of sync with the agent: ${reason}; ${remedies[code]}${more}` }
   })
 }

@@ -78,14 +78,13 @@ export class Progress {
   #causeOf(rejection: Rejection | undefined): string | undefined {
     if (rejection) return `it rejected the ${rejection.type} ${some(rejection.names)}: ${rejection.message}`
     if (this.#problem !== undefined) return `the agent cannot build its configuration: ${this.#problem}`
-    if (this.#isWithheld) return 'an update waits until a server can tell the rights of its token'
+    if (this.#isWithheld) return "an update is on hold until a server can confirm its token's permissions"
     const latestMs = this.#wallNowMs() - answerMsMax
     const late = this.#protocol
       .unanswered()
       .find((each) => (this.#sentAtMs.get(each) ?? Infinity) <= latestMs)
     return (
-      late &&
-      `it has not acknowledged an update of the type ${late.type} for more than ${answerMsMax / 1_000} s`
+      late && `it has not acknowledged an update of type ${late.type} for more than ${answerMsMax / 1_000} s`
     )
   }
 }

@@ -55,7 +55,7 @@ export function startReporter(parts: ReporterParts): Stop {
       // No report is better than an old one.
       refused = report
       pool.setTags(others)
-      log.warn('cannot tell other agents about the proxies of this one', { error })
+      log.warn("cannot report this agent's proxies to other agents", { error })
     }
     return true
   }

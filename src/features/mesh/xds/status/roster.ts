@@ -147,7 +147,7 @@ export class Roster {
     const waitedMs = nowMs - startMs
     if (this.#isRegistered(status)) {
       const reason =
-        status.problem ?? "it has not got a configuration; the agent's log says what cannot be read"
+        status.problem ?? "it has not received a configuration; the agent's log shows what cannot be read"
       return waitedMs < waitingMsMax
         ? waiting
         : { ...waiting, problem: { reason, sinceMs: startMs }, raisesCondition: true }
