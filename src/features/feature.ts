@@ -33,7 +33,7 @@ export interface Feature {
   readonly settings?: FeatureSettings
   /** The table in its `metrics.ts`. */
   readonly metrics?: MetricTable
-  /** Every agent knows them, also while the feature is disabled. They import no handler: see `FeatureRoute`. */
+  /** Every agent knows them, even while the feature is disabled. They import no handler: see `FeatureRoute`. */
   readonly routes?: readonly Endpoint[]
   /** The kinds of names that DNS answers besides services and nodes. */
   readonly dnsNames?: readonly DeclaredName[]
@@ -77,7 +77,7 @@ export interface FeatureOnAgent {
   readonly reconfigure?: ((config: AgentConfig) => void) | undefined
 }
 
-/** A client of xDS follows a service or a prepared query. */
+/** An xDS client follows a service or a prepared query. */
 export interface XdsRead {
   readonly kind: 'service' | 'query'
   readonly name: string
@@ -95,7 +95,7 @@ export interface AgentPorts {
   readonly pool: GossipPool
   /** Sends a request to the registry, with the agent's own token. */
   readonly catalog: ApiHandler
-  /** Both are undefined if access control is disabled. */
+  /** Both are undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
   readonly callers: Callers | undefined
 }
@@ -112,11 +112,11 @@ export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
 export interface ServerPorts extends AgentBasics {
   /** Its state may still lack entries of the log until the tasks start. */
   readonly registry: Registry
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
   /** Undefined in the primary datacenter. */
   readonly replicator?: Replicator | undefined
-  /** Resolves a token once the tasks run; with undefined if access control is disabled. Rejects if it is unknown. */
+  /** Resolves a token once the tasks run; with undefined if ACLs are disabled. Rejects if it is unknown. */
   callerOf(secret: string): Promise<Caller | undefined>
 }
 

@@ -20,9 +20,9 @@ interface KeeperParts {
   readonly log: Logger
 }
 
-/** This need not be fast, because expired tokens are rejected anyway. */
+/** The cleanup interval can be long, because expired tokens are rejected anyway. */
 const lookEveryMs = 10_000
-/** Maximum number that one log entry removes. */
+/** The maximum number of expired tokens that one log entry removes. */
 const expiredAtOnce = 256
 
 export function keepAccess(

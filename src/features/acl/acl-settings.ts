@@ -1,4 +1,4 @@
-/** What the endpoints of access control need to know about this server. */
+/** The server settings that the ACL endpoints need. */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { AclSettings, ResetFile } from '../../ports/acl.ts'

@@ -1,4 +1,4 @@
-/** The effects of the two log commands of access control. They are released, so the order of their steps never changes. */
+/** Applies the two ACL log commands. They are part of a released format, so the order of their steps must never change. */
 import { gates } from '../../base/format-level.ts'
 import type {
   AccessData,

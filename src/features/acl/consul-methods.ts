@@ -1,4 +1,4 @@
-/** Access control. Agents resolve the tokens of their callers themselves, because they check the rights for their own endpoints. */
+/** Consul's ACL RPC methods. Agents resolve their callers' tokens themselves, because they authorize their own endpoints. */
 import { fieldsOf, textOf, type Fields } from '../../base/msgpack/value.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import {
@@ -51,13 +51,13 @@ function bodyOf(record: Fields): unknown {
 }
 
 interface Kind {
-  /** In the names of methods and arguments. */
+  /** The kind's name as it appears in RPC methods and arguments. */
   readonly name: string
   readonly path: string
   readonly plural: string
   /** The field that identifies a record. */
   readonly id: string
-  /** The argument that contains it, for reading and deleting. */
+  /** The argument that carries the identifier in read and delete calls. */
   readonly key: string
 }
 

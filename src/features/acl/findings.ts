@@ -1,10 +1,10 @@
-/** What `migrate` reports about the access control of a Consul cluster. Pure. */
+/** What `migrate` reports about a Consul cluster's ACLs. Pure. */
 import { readPolicy } from '../../access/read-policy.ts'
 import { about, refusalsOf, type Findings } from '../../archive/finding.ts'
 import { compileSelector, jwtFields, kubernetesFields } from './login/selector.ts'
 import { authMethods, bindingRules, policies } from './tables.ts'
 
-/** By the type of the auth method. Other types are not supported. */
+/** The selector fields for each auth method type. Other types are not supported. */
 const selectorFields = new Map([
   ['jwt', jwtFields],
   ['kubernetes', kubernetesFields],

@@ -1,4 +1,4 @@
-/** Gives the routes of access control their handlers. Only servers with access control load this file. */
+/** Provides the handlers for the ACL routes. Only servers with ACLs enabled load this file. */
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
 import type { AclSettings } from '../../ports/acl.ts'

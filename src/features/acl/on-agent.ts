@@ -1,4 +1,4 @@
-/** What every agent runs while access control is enabled: its own tokens. */
+/** What every agent runs when ACLs are enabled: the management of its own tokens. */
 import type { AgentTokens } from '../../ports/agent-tokens.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import type { AgentBasics, FeatureOnAgent } from '../feature.ts'

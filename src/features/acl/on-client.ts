@@ -1,4 +1,4 @@
-/** What a client agent runs while access control is enabled: it asks the servers about tokens. */
+/** What a client agent runs when ACLs are enabled: it resolves tokens through the servers. */
 import type { AccessControl } from '../../api/rights.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { ApiHandler } from '../../ports/request.ts'

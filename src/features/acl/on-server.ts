@@ -1,4 +1,4 @@
-/** What a server runs while access control is enabled. */
+/** What a server runs when ACLs are enabled. */
 import type { AccessControl } from '../../api/rights.ts'
 import type { AgentTokens } from '../../ports/agent-tokens.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'

@@ -1,4 +1,4 @@
-/** Policies, roles and global tokens, as tables that are copied from the primary datacenter. */
+/** Policies, roles and global tokens, as tables that are replicated from the primary datacenter. */
 import { decodeJson } from '../../follow/follow.ts'
 import { inPieces } from '../../follow/replication.ts'
 import type { AclReplication } from '../../ports/acl.ts'
@@ -32,7 +32,7 @@ function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): Repli
     name: `acl-${kind}`,
     path: `/v1/internal/acl/records/${kind}`,
     intervalMs: 1_000,
-    // An auth method takes all tokens that have its name along.
+    // Deleting an auth method also deletes all tokens that carry its name.
     basis: () => (kind === 'tokens' ? state.access.all('authMethods').run().index : 0),
     read(reply) {
       const page = decodeJson(reply) as Omit<Page<Copied>, 'rows'> & { readonly records: readonly Copied[] }

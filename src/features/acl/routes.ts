@@ -1,6 +1,4 @@
-/**
- * The endpoints of access control. While it is disabled on the agent that receives the request, they return status 401.
- */
+/** The ACL endpoints. They return status 401 if ACLs are disabled on the agent that receives the request. */
 import { aclRead, aclWrite, agentWrite } from '../../api/routing/permissions.ts'
 import { answeredHere, featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
 import type { AgentTokenApi, AgentTokenContext } from './agent-token.ts'

@@ -1,2 +1,2 @@
-/** What every server needs of access control, even if it is disabled. See `ServerFeature`. */
+/** The ACL code that every server needs, even if ACLs are disabled. See `ServerFeature`. */
 export { accessMethods as consulMethods } from './consul-methods.ts'

@@ -1,4 +1,4 @@
-/** Settings of access control: whether it is enabled, the default policy, and the tokens of this agent. */
+/** ACL settings: whether ACLs are enabled, the default policy, and this agent's tokens. */
 import { formatDurationMs } from '../../base/duration.ts'
 import type { Secret } from '../../base/secret.ts'
 import type { AgentConfig } from '../../config/config.ts'
@@ -108,7 +108,7 @@ export const aclSettings = featureSettings({
       convert: policy('down', ['allow', 'deny', 'extend-cache', 'async-cache']),
       debug: 'ACLResolverSettings.ACLDownPolicy',
     }),
-    /** How long a client agent caches the rights of a token. */
+    /** How long a client agent caches the permissions of a token. */
     cacheMs: rule(
       {
         tokenMs: setting('acl.token_ttl', {

@@ -1,4 +1,4 @@
-/** The five tables of access control. Their two commands change several of them at once. */
+/** The five ACL tables. Their two log commands change several tables atomically. */
 import { gates } from '../../base/format-level.ts'
 import { reservedIdPrefix } from '../../access/built-in.ts'
 import { authMethod, bindingRule, policy, role, token } from '../../records/access.ts'
@@ -52,7 +52,7 @@ export const tokens = table({
   unique: { secret: ({ secretHash }) => secretHash },
   command: [changeAccess, bootstrapAccess],
   snapshotKind: 62,
-  // When the first token with all permissions was created. Without it, anybody could create another.
+  // When the first token with all permissions was created. Without it, anyone could create another.
   mark: { name: 'access-bootstrap', snapshotKind: 65, consulKey: 'acl-token-bootstrap' },
   consul: { type: 17, convert: convertToken },
   decodedAs: 'ACLToken',
@@ -70,7 +70,7 @@ export const authMethods = table({
     type: 27,
     convert(fields, tools) {
       const method = authMethod.read(fields)
-      // No conversion has a source of chance. Until the method is saved, the client's secret alone protects its logins.
+      // A conversion has no source of randomness. Until the auth method is saved again, only the client secret protects its logins.
       return method.type === 'oidc'
         ? { ...method, salt: tools.hashOf(`${method.name} ${method.createIndex}`) }
         : method

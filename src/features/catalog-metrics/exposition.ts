@@ -2,7 +2,7 @@
 import { promHeading, promSample } from '../../base/prometheus.ts'
 import type { Steps } from '../../base/steps.ts'
 
-/** The value, then that of each label. */
+/** A sample's value, followed by the value of each label. */
 export type Sample = readonly [value: number, ...labels: string[]]
 
 export interface Family {
@@ -22,7 +22,7 @@ interface Size {
 const bytesPerSeriesMax = 256
 const pieceLength = 65_536
 
-/** A family is complete or missing, because alerts would take a missing series for a missing instance. */
+/** A metric family is written completely or not at all, because alerts would mistake a missing series for a missing instance. */
 export function* exposition(families: readonly Family[], seriesMax: number): Steps<readonly Buffer[]> {
   let room: Size = { series: seriesMax, bytes: seriesMax * bytesPerSeriesMax }
   let pieces: readonly Buffer[] = []

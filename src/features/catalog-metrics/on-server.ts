@@ -16,7 +16,7 @@ import { exposition, type Family } from './exposition.ts'
 import { catalogFamilies, serverFamilies } from './families.ts'
 import { serviceFamilies } from './service-families.ts'
 
-/** Each one holds its whole text in memory. */
+/** Concurrent scrapes are limited, because each holds its whole response in memory. */
 export const scrapesMax = 8
 
 export function openOnServer(registry: Registry, seriesMax: number): FeatureOnServer {
@@ -58,7 +58,7 @@ async function readCatalog(
   const steps = query.prepare?.()
   if (steps) await runSteps(steps)
   const [nodes, members, viewer] = [query.run().value, membership.members(), rights.authorizer]
-  // The state of a service tells something about every node that it runs on.
+  // A service's state reveals information about every node that it runs on.
   const isShown = (name: string): boolean => !viewer || (seesNodes(viewer) && seesService(viewer, name))
   const services = serviceFamilies(state.store(historyTimelines).current(), isShown)
   if (!viewer) return [...services, ...catalogFamilies(nodes, members)]

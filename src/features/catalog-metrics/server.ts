@@ -1,4 +1,4 @@
-/** See `ServerFeature`. */
+/** The server part of the catalog metrics. See `ServerFeature`. */
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { catalogMetricsSettings } from './settings.ts'

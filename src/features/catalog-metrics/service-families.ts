@@ -1,4 +1,4 @@
-/** The states of services, in the words of the history. The exporter does not have them. */
+/** Metrics for service states, using the health history's terms. consul_exporter does not have them. */
 import { isFlapping, momentaryState } from '../history/states.ts'
 import type { Timelines } from '../history/timelines.ts'
 import type { Family, Sample } from './exposition.ts'

@@ -1,4 +1,4 @@
-/** On every server: the agent's reads show the cluster services beside this server's own. */
+/** Runs on every server: the agent's read endpoints show cluster services alongside this server's own services. */
 import type { AgentContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
 import { agentServiceFields, checkFields } from '../../api/filter/fields.ts'
@@ -47,8 +47,8 @@ export function agentReads(parts: ReadParts, core: AgentContext): readonly Bound
 }
 
 /**
- * Waits until this server has what the leader has. The agent's routes also work without a leader, so it then answers from
- * its own state, but only if `isKnown`: it cannot tell that something does not exist.
+ * Waits until this server has caught up with the leader. The agent's routes also work without a leader, so it then responds
+ * from local state, but only if `isKnown`: stale state cannot prove that something does not exist.
  */
 async function catchUp(registry: RegistryReader, { rights }: Call, isKnown: () => boolean): Promise<void> {
   const canDoWithout = (): boolean => registry.isCaughtUp() && isKnown()

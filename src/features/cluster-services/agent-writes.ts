@@ -1,4 +1,4 @@
-/** On every server: passes writes to the agent's routes on to the leader, unless they are about this server's own services. */
+/** Runs on every server: forwards writes on the agent's routes to the leader, unless they concern this server's own services. */
 import type { AgentContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
 import { tokenHeaders } from '../../api/rights.ts'
@@ -99,7 +99,7 @@ async function hostOf(parts: WriteParts, { local, clock }: AgentContext, call: C
   return undefined
 }
 
-/** A program without an agent means its own host, whose instances this server's maintenance would leave in use. */
+/** A caller without an agent means its own host. Putting this server into maintenance would leave that host's instances in use. */
 function refuseHostsMaintenance(
   parts: WriteParts,
   { self }: AgentContext,

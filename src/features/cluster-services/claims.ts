@@ -93,7 +93,7 @@ export function reach(
   return check ? { is: 'found', host, id: check.id } : { is: 'ambiguous', found: there, present }
 }
 
-/** To refuse a heartbeat would fail a healthy instance. A change can wait for a better request. */
+/** Rejecting a heartbeat would fail a healthy instance. A change can wait for a less ambiguous request. */
 function likeliest(claims: readonly Claim[], { use }: Target): readonly Claim[] {
   if (use === 'heartbeat') return claims.filter(({ check }) => check?.type === 'ttl')
   return use === 'read' ? presentOf(claims) : []
@@ -121,7 +121,7 @@ export function refusalOf({ kind, id }: Subject, outcome: Exclude<Outcome, { is:
   return failure('service.id-ambiguous', { reason })
 }
 
-/** What to remember of an instance that the cluster takes away, because its program will go on using the IDs. */
+/** What to remember of an instance that the cluster takes away, because its application will go on using the IDs. */
 export function formerOwnerOf(state: View, serviceId: string): readonly Former[] {
   const instance = instanceOf(state, serviceId)
   if (!instance) return []
@@ -129,7 +129,7 @@ export function formerOwnerOf(state: View, serviceId: string): readonly Former[]
   return [{ kind: 'service', id: serviceId, ...claimOf(state, instance) }, ...checks]
 }
 
-/** What to remember of checks that their program removes: a second removal must not reach one that shares the ID. */
+/** What to remember of checks that their application removes: a second removal must not reach one that shares the ID. */
 export function formerSharersOf(state: View, checks: readonly CheckRecord[]): readonly Former[] {
   const isShared = ({ id, serviceId }: CheckRecord): boolean =>
     checksAskedAs(state, askedId(id, serviceId)).some((other) => other.id !== id)

@@ -1,4 +1,4 @@
-/** On the leader: forgets former owners of IDs once they have been silent for a while. */
+/** Runs on the leader: forgets former owners of IDs once they have been silent for a while. */
 import type { Clock } from '../../base/clock.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
@@ -8,13 +8,13 @@ const silenceMs = 15 * 60_000
 const lookEveryMs = 10_000
 /** Beyond this, those that were silent for longest are forgotten early. */
 const formersMax = 100_000
-/** For one log entry. */
+/** The maximum number of keys in one log entry. */
 const keysMax = 256
 
 export class FormerOwners {
   readonly #registry: Pick<Registry, 'state' | 'write'>
   readonly #clock: Clock
-  /** By the record, so the time starts again when a host loses an ID once more. */
+  /** Keyed by record, so the timer restarts when a host loses an ID again. */
   readonly #heardAtMs = new WeakMap<FormerRow, number>()
 
   constructor(registry: Pick<Registry, 'state' | 'write'>, clock: Clock) {
@@ -26,7 +26,7 @@ export class FormerOwners {
     return { purpose: 'forget former owners of IDs', run: () => this.#forgetSilent().then(() => lookEveryMs) }
   }
 
-  /** The program on this host still uses the ID. */
+  /** The application on this host still uses the ID. */
   noteRequest(subject: Subject, host: string): void {
     const row = this.#registry.state
       .table(formerTable)

@@ -26,7 +26,7 @@ export function isNetworkAction(action: CheckAction): action is NetworkAction {
   return networkKinds.has(action.kind)
 }
 
-/** Why a cluster service cannot have this check; undefined if it can. Names are judged at each run, when they are resolved. */
+/** Why a cluster service cannot have this check; undefined if it can. Hostnames are checked at each run, after they are resolved. */
 export function checkFault(action: CheckAction, guard: AddressGuard): string | undefined {
   if (action.kind === 'ttl') return undefined
   if (!isNetworkAction(action))

@@ -47,7 +47,7 @@ export function checksOf(state: View, { id, node }: ServiceRecord): readonly Che
   return [...(maintenance ? [maintenance] : []), ...registeredChecksOf(state, id)]
 }
 
-/** The check with this ID, and those that were registered with it but got another. */
+/** The check with this ID, and the checks that were registered with this ID but were assigned another. */
 export function checksAskedAs(state: View, id: string): readonly CheckRecord[] {
   const own = checkOf(state, id)
   const renamed = state.rows(checkTable).where('askedId', id)

@@ -1,4 +1,4 @@
-/** On the leader: answers the requests about cluster services that servers pass on. */
+/** Runs on the leader: handles the cluster service requests that servers forward. */
 import { gates } from '../../base/format-level.ts'
 import type { OwnerContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
@@ -26,7 +26,7 @@ import { callerOf, targetOf } from './targets.ts'
 const ownerApi = { services, checks }
 export type OwnerApi = typeof ownerApi
 
-/** Only agents can set it. In a registration it has the address of the instance's host, and otherwise `-`. */
+/** Only agents can set this header. In a registration it holds the address of the instance's host, and otherwise `-`. */
 export const hostHeader = 'x-proconsul-host'
 /** Marks a reply of the cluster. Without it, status 404 means that the leader takes no cluster services. */
 export const ownerHeader = 'X-Proconsul-Owner'

@@ -28,7 +28,7 @@ import {
 } from './registration.ts'
 import { catalogCommand, checkTable, hasInstanceRow, instanceOf, type View } from './tables.ts'
 
-/** What only the leader has. */
+/** The components that exist only on the leader. */
 export interface Leading {
   readonly board: Pick<JobBoard, 'noteRegistered'>
   readonly heartbeats: Heartbeats
@@ -50,7 +50,7 @@ export interface OwnerParts extends Rules {
 export class OwnerChangedError extends Error {}
 
 export class ClusterOwner implements ServiceOwner {
-  /** Of the last write. */
+  /** The log index of the last write. */
   appliedIndex: number | undefined
   readonly #parts: OwnerParts
   readonly #view: View
@@ -122,7 +122,7 @@ export class ClusterOwner implements ServiceOwner {
     }
   }
 
-  /** Many programs repeat their registration every few seconds. */
+  /** Many applications repeat their registration every few seconds. */
   #isRegistered({ deletedServices, deletedChecks, forgotten = [], registration }: RegisterChange): boolean {
     const rows = this.#view.rows(checkTable)
     return (

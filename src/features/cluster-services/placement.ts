@@ -14,7 +14,7 @@ import { guardOf } from './guard.ts'
 /** A registration does not wait longer for a name server. */
 const lookupMsMax = 3_000
 
-/** One spelling for each address, because nodes are named after it. Undefined for a name. */
+/** Returns the canonical form of an IP address, because nodes are named after it. Undefined for a hostname. */
 export function normalIp(text: string): string | undefined {
   const bytes = isIP(text) ? parseIp(text) : undefined
   const isMapped = bytes?.length === 16 && bytes.toString('hex').startsWith('00000000000000000000ffff')
@@ -35,7 +35,7 @@ export function ownAddresses(config: AgentConfig): AddressGuard {
   return (address) => own.has(address) || (hasLoopback && isLoopback(address))
 }
 
-/** The address of the host, of those that its name has; undefined if the registration stays with this server. */
+/** Chooses the host's address among those that its name resolves to. Undefined if the registration stays with this server. */
 export function chooseHost(
   addresses: readonly string[],
   { guard, isOwn }: { readonly guard: AddressGuard; readonly isOwn: AddressGuard },
@@ -47,7 +47,7 @@ export function chooseHost(
     .find((address) => guard(address))
 }
 
-/** Resolves with an empty list if the name has no address, or the name server does not answer. */
+/** Resolves with an empty list if the name has no address, or the name server does not respond. */
 export async function resolveHost(host: string, clock: Clock): Promise<readonly string[]> {
   const literal = normalIp(host)
   if (literal !== undefined) return [literal]

@@ -105,7 +105,7 @@ export function planRegistration(state: View, asked: RegistrationContext, rules:
   }
 }
 
-/** Others set these tags in the catalog, and programs repeat their registration. */
+/** Other tools set these tags in the catalog, and applications repeat their registration. */
 function withKeptTags(service: ServiceData, before: ServiceRecord): ServiceData {
   const areKept = service.enableTagOverride && before.enableTagOverride && service.name === before.name
   return areKept ? { ...service, tags: before.tags } : service

@@ -1,4 +1,4 @@
-/** The requests that servers send to their leader. Programs use the routes of the agent. */
+/** The requests that servers send to their leader. Applications use the routes of the agent. */
 import type { OwnerContext } from '../../api/agent-context.ts'
 import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
 import type { OwnerApi } from './leader-handlers.ts'
@@ -6,7 +6,7 @@ import type { Coordinator } from './checks/coordinator.ts'
 import type * as proberApi from './checks/prober-handlers.ts'
 
 export const agentFolder = '/v1/agent/'
-/** Each route below it stands for the agent's route with the same end. */
+/** Each route under this prefix mirrors the agent route with the same suffix. */
 export const ownerFolder = '/v1/internal/cluster-services/agent/'
 
 export const presencePath = '/v1/internal/cluster-services/presence'

@@ -1,4 +1,4 @@
-/** What servers need of cluster services. See `ServerFeature`. */
+/** The server part of cluster services. See `ServerFeature`. */
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { clusterServicesSettings } from './settings.ts'

@@ -1,4 +1,4 @@
-/** On the leader: a session that names checks of a cluster service goes to the node of that service. */
+/** Runs on the leader: a session that names checks of a cluster service goes to the node of that service. */
 import type { Call } from '../../api/call.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import type { BoundRoute } from '../../api/routing/route.ts'

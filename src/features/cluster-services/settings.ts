@@ -21,7 +21,7 @@ export const clusterServicesSettings = featureSettings({
   name: 'clusterServices',
   title: 'Hosts without an agent',
   fields: {
-    /** Empty while the feature is disabled. */
+    /** The allowed networks. Empty while the feature is disabled. */
     networks: rule({ enabled, allowedCidrs }, (values, { problems }): readonly string[] => {
       if (values.enabled && values.allowedCidrs.length === 0)
         problems.push(

@@ -52,7 +52,7 @@ export type Former = Unstamped<FormerRow>
 export type InstanceRow = TypeOf<typeof instanceRow>
 export type CheckRow = TypeOf<typeof checkRow>
 
-/** An ID as programs know it, also if its check was renamed. */
+/** An ID as applications know it, even if its check was renamed. */
 export interface Subject {
   readonly kind: 'service' | 'check'
   readonly id: string
@@ -71,7 +71,7 @@ export const nodeMarker = 'cluster-services'
 
 export const isClusterNode = (node: NodeData | undefined): boolean => node?.meta?.[nodeMarker] === 'true'
 
-/** A direct registration in the catalog may remove the marker of a node. Its instances stay ours unless an agent owns it now. */
+/** A direct catalog registration may remove a node's marker. Its instances stay ours unless an agent now owns the node. */
 function keepsInstances({ catalog }: View, node: string): boolean {
   return isClusterNode(catalog.nodeRecord(node)) || !catalog.check(node, 'serfHealth')
 }
@@ -119,7 +119,7 @@ export interface Registration {
   /** Undefined if only checks are added. */
   readonly service: ServiceData | undefined
   readonly checks: readonly { readonly data: CheckData; readonly terms: string }[]
-  /** From `gates.clusterServiceClaims` on. */
+  /** Only set from `gates.clusterServiceClaims` on. */
   readonly caller?: string
 }
 
@@ -279,8 +279,8 @@ function deleteIfEmpty({ catalog }: StateWriter, node: string, index: number): v
 }
 
 /**
- * An agent that has the name of a cluster node would remove the instances there, as it does with all that it does not
- * know. Its node is registered first, so they move to the other name in that log entry.
+ * An agent with the name of a cluster node would remove that node's instances, as it does with everything it does not know. The
+ * agent's node is registered first, so the instances move to the alternative name in that log entry.
  */
 function makeWayForAgent(name: string, state: StateWriter, index: number): void {
   const [{ catalog }, rows] = [state, state.rows(instanceTable)]

@@ -11,7 +11,7 @@ import { normalIp } from './placement.ts'
 import { agentFolder, ownerFolder } from './routes.ts'
 import type { Subject, View } from './tables.ts'
 
-/** Empty for a Unix socket. */
+/** Returns the caller's IP address. Empty for a Unix socket. */
 export function callerOf({ headers }: ApiRequest): string {
   const first = headers['x-forwarded-for']?.split(',')[0]?.trim() ?? ''
   // Some load balancers add the port.
@@ -28,7 +28,7 @@ export function isClustersCaller(
   return callersClaims(claimsOn(view, subject), caller).length > 0 && !isOwn(caller)
 }
 
-/** For a write. Undefined for the registration of a service. */
+/** Returns the ID that a write request refers to. Undefined for a service registration. */
 export function targetOf({ request, rest: id }: Call): Target | undefined {
   const [kind, verb] = request.route.pattern.replace(ownerFolder, '').replace(agentFolder, '').split('/')
   if (kind === 'service') return verb === 'register' ? undefined : { kind, id, use: 'change' }

@@ -26,9 +26,9 @@ export interface ConsumersContext extends RegistryContext {
   readonly inbox: Inbox
   readonly recent: RecentReaders
   readonly authorizerOf: View['authorizerOf']
-  /** Has the agents that cannot report their readers. Undefined if this server records nothing. */
+  /** Records the reads of agents that cannot report their readers. Undefined if this server records nothing. */
   readonly recorder: Recorder | undefined
-  /** Undefined if the default of access control holds for intentions too. */
+  /** Undefined if the ACL default policy also applies to intentions. */
   readonly intentionPolicy?: DefaultPolicy | undefined
   /** Throws `link.busy` until the gossip pool is open. */
   readonly cluster: () => { readonly pool: GossipPool; readonly rounds: Rounds }
@@ -43,7 +43,7 @@ interface Part {
 }
 
 interface ConsumersQuery {
-  /** Of the round. */
+  /** The ID of the round. */
   readonly id: string
   readonly asked: Subject
 }
@@ -67,7 +67,7 @@ export function listOfMissing(context: ConsumersContext, call: Call): Promise<Ap
   return list(context, call, { topic: 'missing', name: '' })
 }
 
-/** Who calls whom. */
+/** Returns the graph of which service calls which. */
 export async function readGraph(context: ConsumersContext, call: Call): Promise<ApiReply> {
   checkOptions(context, call)
   const readers = await readersOfAll(context, call)
@@ -219,7 +219,7 @@ async function partOf(context: ConsumersContext, call: Call, { id, asked }: Cons
   return { server: pool.self().name, consumers: merged.slice(0, consumersMax), isComplete, hasHidden }
 }
 
-/** An agent may only speak for a node that it may write. */
+/** An agent may only report for a node on which it has write permission. */
 export function takeReport({ inbox }: ConsumersContext, { rest, request, rights }: Call): ApiReply {
   if (!isUuid(rest)) throw failure('api.bad-request', { reason: 'the path must end with a round ID' })
   const report = decodeReport(request.body)

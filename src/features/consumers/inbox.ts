@@ -6,12 +6,12 @@ import type { Report } from './protocol.ts'
 
 const retentionMs = 10_000
 const rowsMax = 100_000
-/** So that the readers of all services leave room for other questions. */
+/** Limits one round, so that a request for the readers of all services leaves room for other requests. */
 const rowsOfRoundMax = rowsMax / 2
 const roundsMax = 1_024
 
 interface Round {
-  /** By node, so that a repeated report counts once. */
+  /** Keyed by node, so that a repeated report counts once. */
   readonly reports: Map<string, Report>
   readonly cancelTimer: Stop
   rows: number

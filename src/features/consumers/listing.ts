@@ -58,7 +58,7 @@ export interface View {
   readonly subject: Subject
   readonly state: StateReader
   readonly rights: Rights
-  /** The rights of a reader, if they are known. */
+  /** The permissions of a reader, if they are known. */
   readonly authorizerOf: (accessorId: string) => Authorizer | undefined
   readonly wallNowMs: number
 }

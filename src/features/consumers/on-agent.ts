@@ -9,7 +9,7 @@ import { Recorder } from './recorder.ts'
 import { reportsPath } from './routes.ts'
 import { consumerSettings } from './settings.ts'
 
-/** Any member of the pool can ask, so the work in progress has a limit. */
+/** Any member of the gossip pool can request a report, so concurrent reports are limited. */
 const reportsMax = 32
 
 const answer = (outcome: Outcome): Buffer => Buffer.from(outcome)
@@ -21,7 +21,7 @@ export interface AgentConsumers extends FeatureOnAgent {
 
 export function openConsumers({ config, tools: { clock, log } }: AgentBasics): AgentConsumers {
   const { readersMax } = settingsOf(config, consumerSettings)
-  // An agent that records nothing still says so, or every request would wait for it.
+  // An agent that records nothing must still respond, or every request would wait for it.
   if (readersMax === 0) return { start: ({ pool }) => pool.onQuery(gossipQueryName, () => answer('partial')) }
   let ports: AgentPorts | undefined
   let reporting = 0

@@ -4,7 +4,7 @@ import { jsonExcess } from '../../base/syntax/json-limits.ts'
 
 const kinds = ['service', 'query', 'key', 'prefix'] as const
 const vias = ['http', 'stream', 'dns', 'watch', 'agent'] as const
-/** `services` stands for all of them. */
+/** The topic `services` means all services. */
 const topics = ['service', 'key', 'missing', 'services'] as const
 
 export type Kind = (typeof kinds)[number]
@@ -26,7 +26,7 @@ export interface Row {
   readonly ageMs: number
   readonly isWatching: boolean
   readonly index: number
-  /** Only for a client of xDS: the service that it acts for, or empty. `via` is `watch`, as agents of 0.5.0 send and expect it. */
+  /** Only for an xDS client: the service that it acts for, or empty. `via` is `watch`, as agents of 0.5.0 send and expect it. */
   readonly xdsCaller?: string | undefined
 }
 
@@ -42,7 +42,7 @@ export type Outcome = 'complete' | 'partial'
 /** Reads of longer names are not recorded. */
 export const nameLengthMax = 1_024
 export const reportRowsMax = 2_000
-/** So many characters of a name fit into a gossip query. */
+/** The number of characters of a name that fit into a gossip query. */
 const askedLengthMax = 150
 
 export function encodeQuestion(id: string, { topic, name }: Subject): Buffer {

@@ -7,7 +7,7 @@ export interface Read {
   readonly name: string
   readonly via: Via
   readonly address: string
-  /** It only tells readers apart, and never leaves the agent. */
+  /** Used only to distinguish readers. It never leaves the agent. */
   readonly secret: string
   /** See `Row`. */
   readonly xdsCaller?: string | undefined
@@ -124,7 +124,7 @@ function givesWay(addressOwner: Reader, candidate: Reader, nowMs: number): boole
   return isSteady(candidate) && (!isSteady(addressOwner) || silenceMs >= silentMs)
 }
 
-/** DNS has no time to build a text, and all its readers have the same token. */
+/** Building a string key would slow down DNS, and all DNS readers have the same token. */
 function keyOf({ via, address, secret, xdsCaller }: Read): string {
   if (via === 'dns') return address
   return xdsCaller === undefined
@@ -135,7 +135,7 @@ function keyOf({ via, address, secret, xdsCaller }: Read): string {
 /** A slice of a long URL would keep all of it in memory. */
 const detached = (text: string): string => Buffer.from(text, 'utf16le').toString('utf16le')
 
-/** A fixed number of places, which are visited in turn. */
+/** A ring buffer with a fixed number of slots, which are visited in turn. */
 class Ring {
   readonly readers: Reader[] = []
   readonly #size: number
@@ -145,7 +145,7 @@ class Ring {
     this.#size = size
   }
 
-  /** Moves to the next place, and returns its reader if it has one. */
+  /** Advances to the next slot, and returns its reader if it has one. */
   next(): Reader | undefined {
     this.#at = (this.#at + 1) % this.#size
     return this.readers[this.#at]

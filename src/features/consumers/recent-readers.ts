@@ -1,4 +1,4 @@
-/** Keeps the readers of all services for a while, so that open graphs do not ask all agents at every update. */
+/** Caches the readers of all services briefly, so that open graphs do not query all agents on every update. */
 import type { Clock } from '../../base/clock.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { ApiReply } from '../../ports/request.ts'
@@ -15,7 +15,7 @@ const listsMax = 16
 
 export class RecentReaders {
   readonly #clock: Clock
-  /** By the ID of the rights with which they were collected. */
+  /** Keyed by the ID of the permissions with which they were collected. */
   readonly #kept = new Map<string, { readonly collection: Collection; readonly cancelTimer: Stop }>()
 
   constructor(clock: Clock) {

@@ -146,7 +146,7 @@ export class Recorder {
     reader.isEmpty = isEmptyNow
   }
 
-  /** It runs early, because the token may be gone when somebody asks. */
+  /** Resolves the token early, because it may have been deleted by the time someone requests the list. */
   async #resolve(reader: Reader): Promise<string> {
     reader.accessorId ??= await this.#parts.accessorOf(reader).catch(() => undefined)
     return reader.accessorId ?? ''

@@ -7,7 +7,7 @@ import { encodeQuestion, gossipQueryName, type Outcome, type Subject } from './p
 export interface Round {
   /** Servers keep the reports under this ID. */
   readonly id: string
-  /** The names of the agents that did not answer. */
+  /** The names of the agents that did not respond. */
   readonly unreached: readonly string[]
   /** Some agent answered that it lacks readers. */
   readonly isPartial: boolean
@@ -65,7 +65,7 @@ export class Rounds {
   }
 }
 
-/** Agents of Consul do not. */
+/** Consul agents do not record readers. */
 export const recordsReaders = ({ tags }: PoolMember): boolean => releaseTag in tags
 
 /** Gossip needs a few more rounds for each tenfold size: 1.5 s up to 9 agents, 3 s for 2,000. */

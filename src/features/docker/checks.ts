@@ -10,11 +10,11 @@ import { startingOutput } from '../../state/container-marks.ts'
 
 export interface ContainerCheck {
   readonly definition: CheckDefinition
-  /** The agent reports this result itself, and renews it while the engine answers. */
+  /** The agent reports this result itself, and renews it while the engine responds. */
   readonly result?: RunResult
 }
 
-/** A reported result outlasts restarts of the agent and of the engine, but not an engine that stays away. */
+/** A reported result survives restarts of the agent and the engine, but expires if the engine stays unreachable. */
 const resultTtl = '24h'
 
 const define = (body: object): CheckDefinition => checkDefinition(readCheckBody(body), 'invalid status')

@@ -1,4 +1,4 @@
-/** What the agent keeps of the engine's description of a container. Pure. */
+/** The parts of the engine's container description that the agent uses. Pure. */
 import { compareText } from '../../base/order.ts'
 
 export interface Container {
@@ -6,7 +6,7 @@ export interface Container {
   readonly name: string
   /** Changes with each restart. */
   readonly startedAt: string
-  /** Those that start with `SERVICE_`, without this prefix and in lower case. */
+  /** The labels that start with `SERVICE_`, without this prefix and in lower case. */
   readonly labels: ReadonlyMap<string, string>
   readonly variables: ReadonlyMap<string, string>
   /** Undefined without a `HEALTHCHECK`. */
@@ -47,7 +47,7 @@ export interface NetworkSettings {
   >
 }
 
-/** The answer to `GET /containers/ID/json`. */
+/** The response to `GET /containers/ID/json`. */
 export interface Inspection {
   readonly Id: string
   readonly Name: string
@@ -77,7 +77,7 @@ export function containerOf(inspection: Inspection, networkOwner = inspection): 
   const { Id, Name, State, Config } = inspection
   const labels = serviceEntries(Object.entries(Config.Labels ?? {}))
   const variables = serviceEntries((Config.Env ?? []).map(splitVariable))
-  // Many programs have variables such as SERVICE_PORT for themselves.
+  // Many applications have variables such as SERVICE_PORT for themselves.
   const isMeant =
     labels.size > 0 ||
     [...variables.keys()].some((key) => /^(\d+_(tcp_|udp_)?)?(name$|tags$|check_)/.test(key))

@@ -1,4 +1,4 @@
-/** Tells a container that was stopped from one that crashed. Pure. */
+/** Distinguishes a container that was stopped from one that crashed. Pure. */
 import type { Ending } from '../../base/rules/ending.ts'
 
 export interface Exit {

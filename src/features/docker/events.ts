@@ -5,9 +5,9 @@ import type { Exit } from './endings.ts'
 export interface ContainerEvent {
   readonly id: string
   readonly action: string
-  /** For `kill`. Podman names none. */
+  /** Only set for `kill` events. Podman does not report the signal. */
   readonly signal: string
-  /** For `die`. */
+  /** Only set for `die` events. */
   readonly exit: Exit
 }
 

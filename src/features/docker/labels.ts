@@ -5,13 +5,13 @@ import type { Container } from './container.ts'
 export type Problems = Set<string>
 
 export interface Label {
-  /** As users write it, such as `SERVICE_80_NAME`. */
+  /** The name as users write it, such as `SERVICE_80_NAME`. */
   readonly name: string
   readonly value: string
   readonly isForPort: boolean
 }
 
-/** By the part of the name after the port, in lower case. */
+/** Keyed by the part of the name after the port, in lower case. */
 export type Labels = ReadonlyMap<string, Label>
 
 const checkKeys =
@@ -63,7 +63,7 @@ export function isNamed(container: Container): boolean {
   return labelsFor(container, undefined).has('name') || namedPorts(container).length > 0
 }
 
-/** Why labels that are meant for a service give none. */
+/** Explains why labels that are meant to define a service do not produce one. */
 export function namingProblems(container: Container): string[] {
   const keys = [...new Map([...container.variables, ...container.labels])].flatMap(([key, value]) =>
     value ? key : [],

@@ -28,7 +28,7 @@ export interface PlannedService {
 
 export interface Plan {
   readonly services: readonly PlannedService[]
-  /** Each names the label, its value and the remedy. */
+  /** Each problem names the label, its value and the remedy. */
   readonly problems: readonly string[]
 }
 
@@ -89,7 +89,7 @@ function choosePorts(container: Container, problems: Problems): Choice[] {
   return ports.map((port) => ({ port, isOneOfSeveral }))
 }
 
-/** Otherwise a check for the wrong port would be missing without a word, and the service would count as healthy. */
+/** Otherwise a check for the wrong port would be silently dropped, and the service would count as healthy. */
 function reportUnusedLabels(container: Container, choices: readonly Choice[], problems: Problems): void {
   const general = labelsFor(container, undefined).has('name')
   const used = new Set([...namedPorts(container), ...(general ? choices.map(({ port }) => port.number) : [])])

@@ -24,7 +24,7 @@ export interface ReconcilerParts {
 interface Entry {
   readonly container: Container
   readonly plan: Plan
-  /** The problems that the log has already named. */
+  /** The problems that have already been logged. */
   problems: ReadonlySet<string>
 }
 
@@ -119,7 +119,7 @@ export class Reconciler {
     this.#schedule()
   }
 
-  /** Call when the engine has answered. */
+  /** Call when the engine has responded. */
   renewResults(): void {
     for (const { planned } of this.#applied.values()) this.#reportResults(planned)
   }
@@ -239,13 +239,13 @@ export class Reconciler {
       if (result) this.#parts.local.updateCheck(definition.id, result.status, result.output, [definition.id])
   }
 
-  /** The change applies to memory at once, and the agent repeats a failed write by itself. */
+  /** The change applies to memory immediately, and the agent repeats a failed write by itself. */
   #inBackground(change: Promise<unknown>): void {
     change.catch((error: unknown) => this.#parts.log.error("could not save a container's service", { error }))
   }
 }
 
-/** Such a service stays away until its container restarts. Any other returns at once if somebody removes it. */
+/** Such a service stays deregistered until its container restarts. Any other is re-registered immediately if someone removes it. */
 function mayExpire({ checks }: PlannedService): boolean {
   return checks.some(({ definition }) => definition.deregisterCriticalAfterMs !== undefined)
 }

@@ -1,4 +1,4 @@
-/** Follows the containers of an engine. Events and lists only say which container to inspect. */
+/** Watches an engine's containers. Events and lists only indicate which container to inspect. */
 import {
   askEngine,
   type EngineAddress,
@@ -33,7 +33,7 @@ export interface WatcherParts {
   readonly hasServices: (id: string) => boolean
   /** The container has crashed too soon after its start to get its services. */
   readonly onEarlyCrash: (container: Container, ending: Ending) => void
-  /** The engine failed; the watcher tries again by itself. `id` names the container if only that one is affected. */
+  /** The engine failed; the watcher retries automatically. `id` names the container if only that one is affected. */
   readonly onError: (error: Error, id?: string) => void
 }
 
@@ -66,7 +66,7 @@ export class ContainerWatcher {
   /** What the last list said about each container. */
   #listed = new Map<string, string>()
   readonly #queue = new Set<string>()
-  /** The inspections under way. An event makes their answer outdated. */
+  /** The inspections under way. An event makes their response outdated. */
   readonly #inspecting = new Map<string, { isOutdated: boolean }>()
   /** The containers that received their stop signal. */
   readonly #stopping = new Map<string, { readonly startedAt: string; readonly cancel: Stop }>()
@@ -74,7 +74,7 @@ export class ContainerWatcher {
   readonly #signs = new Map<string, Partial<Omit<ExitEvidence, 'stopSignal'>>>()
   /** The containers that have started, and have not been seen with services since. */
   readonly #unregistered = new Set<string>()
-  /** Undefined for other engines. */
+  /** Undefined unless the engine is Podman. */
   #podman: PodmanPoll | undefined
   #connectedAtMs = 0
   #connection = new AbortController()
@@ -179,7 +179,7 @@ export class ContainerWatcher {
     }
   }
 
-  /** The containers in the network of another. Neither their events nor the list tell when their address changes. */
+  /** The containers that share another container's network. Neither their events nor the list show when their address changes. */
   #guests(): Container[] {
     return [...this.#known.values()]
       .filter((each) => each !== undefined)
@@ -295,7 +295,7 @@ export class ContainerWatcher {
     }
   }
 
-  /** For an end whose event was lost, or is still to come. */
+  /** Derives the ending from an inspection, for an exit whose event was lost or has not arrived yet. */
   #endingIn(inspection: Inspection): Ending | undefined {
     const { Id, Name, State } = inspection
     if (!this.#known.has(Id) || State.Status === 'running') return undefined

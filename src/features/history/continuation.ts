@@ -11,7 +11,7 @@ export interface Observation extends Pick<
   Timeline,
   'node' | 'serviceId' | 'serviceName' | 'status' | 'checks'
 > {
-  /** It has not left in order, so its absence is a failure. */
+  /** It did not leave cleanly, so its absence is a failure. */
   readonly isLost?: boolean
 }
 
@@ -48,7 +48,7 @@ export function continued(old: Timeline | undefined, seen: Observation, moment: 
     modifyIndex: isSame ? old.modifyIndex : index,
   }
   const isFailing = status === 'critical' || isLost
-  // An orderly end forgets earlier failures.
+  // A clean exit clears earlier failures.
   if (!hasStates || (!isFailing && (status === '' || !old?.failures))) return next
   return {
     ...next,

@@ -4,7 +4,7 @@ import type { Entry } from './records.ts'
 /** A full history keeps this many changes of each check. */
 export const changesPerCheck = 64
 
-/** Shares of the limit. */
+/** Fractions of the size limit. */
 const shares = {
   /** The newest entries stay whatever caused them, so that a reader who follows the history misses none. */
   recent: 1 / 32,
@@ -16,7 +16,7 @@ const shares = {
   target: 3 / 4,
 }
 
-/** Besides its strings. */
+/** The size of an entry, not counting its strings. */
 export const entryOverheadBytes = 240
 
 /** 0 without a check. Otherwise 30 bits, which V8 stores without an object. */
@@ -28,7 +28,7 @@ export function hashOfCheck(node: string, checkId: string): number {
   return hash >>> 2 || 1
 }
 
-/** Returns a new list. Flapping checks lose entries first, then the busiest services, and only then everybody. */
+/** Returns a new list. Flapping checks lose entries first, then the busiest services, and only then everyone. */
 export function evict(entries: readonly Entry[], bytesMax: number): Entry[] {
   const recent = newest(entries, bytesMax * shares.recent)
   const [enough, target] = [shares.enough, shares.target].map(
@@ -44,7 +44,7 @@ export function bytesOf(entries: readonly Entry[]): number {
   return entries.reduce((sum, entry) => sum + entry.bytes, 0)
 }
 
-/** At least one. */
+/** Always returns at least one entry. */
 function newest(entries: readonly Entry[], bytesMax: number): Entry[] {
   let bytes = 0
   const lastDropped = entries.findLastIndex((entry) => (bytes += entry.bytes) > bytesMax)

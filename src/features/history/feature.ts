@@ -1,4 +1,4 @@
-/** The history of health: what changed when, and since when each status holds. */
+/** Health history: what changed when, and how long each status has lasted. */
 import type { Feature } from '../feature.ts'
 import { historyRoutes } from './routes.ts'
 import { historySettings } from './settings.ts'

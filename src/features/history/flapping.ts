@@ -20,7 +20,7 @@ export type FlapState = Pick<Timeline, 'failures' | 'flappingSince'>
 export interface Step {
   readonly time: number
   readonly isFailing: boolean
-  /** Whether it was healthy until now. A failure that follows a start continues a bad time, and is no relapse. */
+  /** Whether it was healthy until now. A failure right after a start continues an unhealthy period, and is not a relapse. */
   readonly wasHealthy: boolean
 }
 

@@ -114,7 +114,7 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
     (entry.serviceName === '') === (of === 'nodes') && selection.has(entry)
   const reply = await read(context, call, {
     query: narrowed(context, call, candidates, { selects: concerns }),
-    // Strips move with the time, also while a request waits.
+    // Strips move with the time, even while a request waits.
     get form() {
       return form + slotOf(nowSeconds())
     },
@@ -221,7 +221,7 @@ function beganAt(state: StateReader): number | undefined {
   return limit?.bytesMax ? limit.beganAt : undefined
 }
 
-/** Refuses to answer while there is no history, because an empty list would claim that nothing has happened. */
+/** Rejects the request while there is no history, because an empty list would imply that nothing has happened. */
 function ifKept(reply: ApiReply, state: StateReader): ApiReply {
   if (beganAt(state) !== undefined) return reply
   const reason =

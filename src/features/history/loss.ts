@@ -1,4 +1,4 @@
-/** Decides whether an instance has left in order, and what is remembered if it has not. */
+/** Decides whether an instance left cleanly, and what is recorded if it did not. */
 import type { Departure } from '../../state/catalog/departures.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { EntryContext } from './continuation.ts'
@@ -16,7 +16,7 @@ const returnSeconds = 60
 export interface RemovalCause {
   /** Undefined for an ordinary deregistration. */
   readonly reason: Reason | undefined
-  /** Undefined for an orderly end. */
+  /** Undefined for a clean exit. */
   readonly loss: Loss | undefined
 }
 

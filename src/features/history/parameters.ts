@@ -21,7 +21,7 @@ export function wholeNumber(
   throw invalid(name, text, `a whole number from ${min}${max === undefined ? '' : ` to ${max}`}`)
 }
 
-/** The bare name means true. */
+/** A parameter without a value means true. */
 export function isSwitchedOn(query: QueryString, name: string): boolean {
   const text = query.first(name) || String(query.has(name))
   if (/^(true|1)$/i.test(text)) return true
@@ -44,7 +44,7 @@ export function pointInTime(query: QueryString, name: string, now: number): numb
 }
 
 export interface Selection {
-  /** Case-folded. Empty for all. */
+  /** Case-folded service names. An empty set selects all services. */
   readonly services: ReadonlySet<string>
   readonly nodes: ReadonlySet<string>
   /** Identifies the selection in cache keys. */

@@ -46,7 +46,7 @@ export const entry = record({
   status: field('Status', status),
   /** The check belongs to the node, and has changed the status of this instance. */
   isInherited: field('Inherited', flag),
-  /** With these two, an eviction rarely has to read the strings, which no cache of the processor holds. */
+  /** These two cached values let an eviction avoid reading the strings, which would miss the CPU cache. */
   bytes: internal(count),
   checkHash: internal(count),
   ...stamps,
@@ -108,7 +108,7 @@ export const timeline = record({
   /** Its own checks, sorted by ID. */
   checks: field('Checks', list(checkState)),
   ...stamps,
-  /** The latest, oldest first. See flapping.ts. */
+  /** The most recent failures, oldest first. See flapping.ts. */
   failures: optional(field('Failures', list(failure))),
   flappingSince: optional(field('FlappingSince', count)),
   /** Only services have the last three, but see restore.ts. One without instances that has a loss is gone. */

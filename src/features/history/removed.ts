@@ -3,7 +3,7 @@ import type { Timeline } from './records.ts'
 
 const removedBytesMax = 1_048_576
 
-/** The timelines of what has left the catalog. When they exceed their limit, the oldest go. */
+/** The timelines of nodes, instances and services that have left the catalog. Over the limit, the oldest are evicted. */
 export class Removed {
   bytes = 0
   /** Oldest first. */

@@ -1,4 +1,4 @@
-/** A backup repairs no service, so the outages of the cluster outlast a restore. Pure. */
+/** Restoring a backup repairs no service, so the cluster's outages survive a restore. Pure. */
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import { foldCase } from '../../state/topics.ts'
 import { continued, keyOf, type EntryContext } from './continuation.ts'
@@ -35,7 +35,7 @@ export function timelinesAfterRestore(
     const [loss, current] = [lossOf(each), now.get(keyOf(each))]
     if (!isService(each)) return loss && each.status && !current?.status ? { ...each, loss } : each
     if (each.status !== '') return each
-    // What was dismissed, or has ended in order since, is not gone again.
+    // A service that was dismissed, or has since ended cleanly, does not become gone again.
     return loss ? [] : isGone(each) && current?.status === '' ? current : each
   })
   const gone = present.flatMap((each) => {
@@ -53,7 +53,7 @@ export function undoneLoss({ loss }: Timeline, { time, index }: EntryContext): L
   return loss && time <= loss.time + correctionSeconds ? { ...loss, time, index } : undefined
 }
 
-/** By the name with folded case, for each service in an outage. */
+/** Keyed by case-folded name, for each service in an outage. */
 function lossesOf(present: readonly Timeline[], { time, index }: EntryContext): ReadonlyMap<string, Loss> {
   const nodes = new Map<string, Timeline>()
   const failing = new Map<string, Timeline>()

@@ -1,4 +1,4 @@
-/** On the leader: writes a log entry when a timeline is due, because no time passes in the state. */
+/** Runs on the leader: writes a log entry when a timeline is due, because no time passes in the state. */
 import { gates } from '../../base/format-level.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'

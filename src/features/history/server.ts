@@ -1,4 +1,4 @@
-/** What servers do for the history. See `ServerFeature`. */
+/** The server part of the health history. See `ServerFeature`. */
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
 import { stopAll } from '../../base/stop.ts'

@@ -8,7 +8,7 @@ import { isGone, isHealthy, outageSince } from './states.ts'
 export interface InstanceChange {
   readonly from: Status
   readonly instance: Timeline
-  /** Only if the instance has left, and not in order. */
+  /** Only set if the instance has left uncleanly. */
   readonly loss: Loss | undefined
 }
 
@@ -28,7 +28,7 @@ export function serviceAfter(
   if (!moment.hasStates)
     return counted === old.status ? old : continued(old, { ...old, status: counted }, moment)
   const loss = change ? lossAfter(old, counted, change, moment) : old.loss
-  // Nobody asked for an outage by draining the other instances. A sidecar may also be lost when its service ends in order.
+  // Nobody asked for an outage by draining the other instances. A sidecar may also be lost when its service ends cleanly.
   const status = counted === 'maintenance' && loss?.sidecarOf === '' ? 'critical' : counted
   const isLost = isGone({ status, ...(loss && { loss }) })
   const next = continued(old, { ...absentService(old.serviceName), status, isLost }, moment)

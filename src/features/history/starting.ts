@@ -1,6 +1,6 @@
 /**
- * Tells a check without a result from one that fails; the catalog has both as `critical`. All servers must decide alike, so
- * these rules are part of the format.
+ * Distinguishes a check without a result from a failing one; the catalog stores both as `critical`. All servers must decide
+ * identically, so these rules are part of the format.
  */
 import { parseDurationMs } from '../../base/duration.ts'
 import type { CheckRecord, ServiceRecord } from '../../state/index.ts'
@@ -14,7 +14,7 @@ export const startingSecondsMax = 900
 
 export interface StartupContext {
   readonly time: number
-  /** Containers and proxies are registered before their program can listen, so their first probes prove nothing. */
+  /** Containers and proxies are registered before their application can listen, so their first probes prove nothing. */
   readonly listensLate: boolean
   readonly isContainerStarting: boolean
 }
@@ -34,7 +34,7 @@ export function contextOf(
   }
 }
 
-/** Each result of these has an output, unless the agent discards it. */
+/** These check types always produce an output, unless the agent discards it. */
 const typesWithOutput = new Set(['http', 'tcp', 'udp', 'grpc', 'h2ping', 'alias'])
 
 /** An empty output of such a check does not show that it lacks a result. */
@@ -54,7 +54,7 @@ export function startingUntil(
 }
 
 function awaitsResult({ type, output, definition }: CheckRecord, { listensLate }: StartupContext): boolean {
-  // Nothing runs such a check, so its writer means what it says.
+  // Nothing runs such a check, so the status that was written is taken at face value.
   if (type === '' && Object.keys(definition).length === 0) return false
   return (listensLate && type !== 'ttl') || isNoResult(output)
 }

@@ -1,4 +1,4 @@
-/** The words for health, for the API, messages and metrics. docs/history.md defines them. */
+/** The health terms used by the API, messages and metrics. docs/reference/history.md defines them. */
 import type { Status, Timeline } from './records.ts'
 
 /** The most urgent come first. */

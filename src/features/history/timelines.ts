@@ -113,7 +113,7 @@ export class Timelines implements CustomStore {
     return this.#revise(before, serviceAfter(before, before.status, moment), moment)
   }
 
-  /** Turns a service that is gone into one that has ended in order. */
+  /** Turns a service that is gone into one that ended cleanly. */
   dismiss(before: Timeline, moment: EntryContext): Revision {
     return this.#revise(before, continued(before, absentService(before.serviceName), moment), moment)
   }

@@ -10,7 +10,7 @@ interface Waiting {
   readonly concerns: (entry: Entry) => boolean
 }
 
-/** A client that is further behind gets its answer at once, so that no request holds up the server. */
+/** A client that is further behind gets its answer immediately, so that no request holds up the server. */
 const examinedMax = 10_000
 
 /** The result keeps the client's index until an entry concerns the client, or may have. */

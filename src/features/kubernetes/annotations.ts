@@ -19,7 +19,7 @@ export type Report = (problem: string) => void
 
 const metaPrefix = 'service-meta-'
 const known = new Set(['service-sync', 'service-name', 'service-port', 'service-tags', 'service-weight'])
-/** Others of Consul's annotations that begin alike. */
+/** Other Consul annotations with the same prefix. */
 const meshAnnotations = /^service-(?:ignore|metrics-)/
 /** An instance adds those about its pod. */
 const metaPairsMax = metadataPairsMax - 5

@@ -24,12 +24,12 @@ const credentialsMs = 300_000
 /** After a failure they are read again sooner, but a plugin must not run for each attempt. */
 const failedCredentialsMs = 5_000
 const requestMs = 15_000
-/** For all pauses of one read that a busy server asks for. */
+/** The total time that one read may wait when a busy server throttles it. */
 const throttledMsMax = 10_000
-/** For a page of a list, and for one event. */
+/** The size limit for one page of a list, and for one event. */
 const bytesMax = 64 * 1_048_576
 
-/** The API server has answered, but not with success. */
+/** The API server has responded, but not with success. */
 export class ApiServerError extends Error {
   readonly status: number
 
@@ -146,7 +146,7 @@ export class ApiServer {
     this.#hasFailed = false
     this.#connection = readCluster(this.#kubeconfig, this.#world).then(
       ({ server, headers = {}, tls = {}, proxy, expiresInMs = Infinity }) => {
-        // Half of their time leaves room for clocks that differ.
+        // Using credentials for only half their lifetime leaves room for clock skew.
         this.#usableForMs = Math.min(credentialsMs, Math.max(failedCredentialsMs, expiresInMs / 2))
         this.address = server
         return {

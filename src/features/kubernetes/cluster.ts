@@ -21,9 +21,9 @@ import {
 import type { KubernetesSettings } from './settings.ts'
 
 export interface DesiredState {
-  /** By ID. */
+  /** Keyed by instance ID. */
   readonly instances: ReadonlyMap<string, Instance>
-  /** Those of all registered Services, also without instances. */
+  /** The names of all registered Services, including those without instances. */
   readonly names: ReadonlySet<string>
   readonly terminating: ReadonlySet<string>
   /** The IDs of stored instances that stay as they are, because an agent with other namespaces may want them. */
@@ -75,12 +75,12 @@ export class Cluster {
     return Math.min(...this.mirrors.map(({ failure }) => failure?.sinceMs ?? Infinity))
   }
 
-  /** Tells clusters apart without a further right: each has this Service from its first day. */
+  /** Identifies the cluster without needing another permission: every cluster has this Service from its creation. */
   get id(): string | undefined {
     return this.services.objects.get('default/kubernetes')?.uid
   }
 
-  /** Undefined if it cannot be read, as with the rights of 0.5.0. Then `id` decides alone. */
+  /** Undefined if it cannot be read, as with the permissions of 0.5.0. Then `id` decides alone. */
   async readKubeSystemId(): Promise<string | undefined> {
     const asking = { timeoutMs: identityTimeoutMs, cancellation: new Cancellation() }
     const found = await this.#server
@@ -114,7 +114,7 @@ export class Cluster {
     }
   }
 
-  /** No agent wants an instance whose pod or address is gone, and it would stay healthy for ever. */
+  /** No agent wants an instance whose pod or address is gone, and it would stay healthy forever. */
   #liveInOtherNamespaces(entries: readonly Entry[]): readonly Entry[] {
     const outside = entries.filter((entry) => !isInNamespaces(namespaceOf(entry), this.#settings))
     if (outside.length === 0) return []

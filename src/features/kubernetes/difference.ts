@@ -26,11 +26,11 @@ export interface Entry {
   readonly pods: readonly Pod[]
   /** Its endpoints that are past their start. If only others are left and none is ready, it is starting. */
   readonly started: readonly string[]
-  /** What it was made from. Undefined if it was read from the catalog. */
+  /** The instance that this entry was built from. Undefined if it was read from the catalog. */
   readonly source?: Instance
 }
 
-/** By ID. */
+/** Keyed by instance ID. */
 export type Entries = ReadonlyMap<string, Entry>
 
 /** Why a pod is not ready, by its UID. */
@@ -186,12 +186,12 @@ function contentOf({ Service, Address, Port, Ports = [], Tags, Meta, Weights }: 
 const isSameCheck = (a: CheckJson | undefined, b: CheckJson | undefined): boolean =>
   a?.CheckID === b?.CheckID && a?.Status === b?.Status && a?.Output === b?.Output
 
-/** A transaction has at most 128, and one checks the lock. */
+/** A transaction has at most 128 operations, and one of them checks the lock. */
 const operationsMax = 127
 /** In characters. Well below the default of `limits.txn_max_req_len`. */
 const batchLengthMax = 128_000
 
-/** Divides changes into transactions. An instance and its check are never parted. */
+/** Divides changes into transactions. An instance and its check always stay in the same transaction. */
 export function inBatches(changes: readonly Change[]): readonly (readonly Change[])[] {
   const batches: Change[][] = []
   let [count, length] = [Infinity, 0]

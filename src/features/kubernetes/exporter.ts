@@ -1,4 +1,4 @@
-/** Keeps a Service in the cluster for each service that asks for one, for one term of the lock. */
+/** Maintains a Kubernetes Service for each exported service, for one term of the lock. */
 import { Cancellation } from '../../base/cancellation.ts'
 import { isPartial, type ApiReply } from '../../ports/request.ts'
 import { proxyKind } from '../../records/proxy.ts'
@@ -38,14 +38,14 @@ const retryMs = 2_000
 /** Changes of a busy service or catalog arrive together. */
 const intervalMs = 200
 const waitMs = 300_000
-/** A new right ends no blocking query, so an answer that hides something is asked for again. */
+/** Granting a permission does not wake a blocking query, so a filtered response is requested again after this time. */
 const hiddenWaitMs = 5_000
 
 export class Exporter {
   readonly #parts: ExporterParts
   readonly #term: Term
   readonly #wakeup: Wakeup
-  /** Names in lower case. Undefined until the catalog has answered. */
+  /** Names in lower case. Undefined until the catalog has responded. */
   #tagged: ReadonlySet<string> | undefined
   readonly #followed = new Map<string, Followed>()
   #listProblems: readonly string[] = []

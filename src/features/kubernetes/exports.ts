@@ -26,13 +26,13 @@ interface WantedSlice {
 
 export interface Export {
   readonly port: number
-  /** By their names. */
+  /** Keyed by slice name. */
   readonly slices: ReadonlyMap<string, WantedSlice>
   readonly problems: readonly string[]
 }
 
 export interface Write {
-  /** Names the object, for people. */
+  /** A human-readable name of the object. */
   readonly what: string
   readonly method: 'POST' | 'PUT' | 'DELETE'
   readonly path: string
@@ -41,9 +41,9 @@ export interface Write {
 
 export interface Existing {
   readonly service: Service | undefined
-  /** Whether this site has made the Service. Somebody may have taken it over since. */
+  /** Whether this site has made the Service. Someone may have taken it over since. */
   readonly isMade: boolean
-  /** Only those that this site has made. */
+  /** Only the slices that this site created. */
   readonly slices: readonly Slice[]
 }
 
@@ -117,7 +117,7 @@ function endpointAddress(text: string): string | undefined {
     : undefined
 }
 
-/** The lowest one, if instances disagree. */
+/** Uses the lowest port if the instances disagree. */
 function portOf(name: string, rows: readonly Row[], problems: string[]): number {
   const given = new Set(rows.flatMap(({ Service }) => Service.Meta?.[portKey] ?? []))
   const ports = [...given].flatMap((text) => {
@@ -182,7 +182,7 @@ interface ObjectJson {
 const pathOf = ({ group, resource }: Kind<unknown>, namespace: string): string =>
   `${group}/namespaces/${namespace}/${resource}`
 
-/** The version lets the write fail if anybody has changed or replaced the object. */
+/** The version lets the write fail if anyone has changed or replaced the object. */
 function put(
   kind: Kind<unknown>,
   { namespace }: Site,

@@ -1,4 +1,4 @@
-/** The value of a lock's key. It outlasts the lock, and so proves whose node it is. Pure. */
+/** The value of a lock's key. It outlives the lock, and so proves which cluster owns the node. Pure. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Direction } from './marks.ts'
 import type { KubernetesSettings } from './settings.ts'
@@ -6,7 +6,7 @@ import type { KubernetesSettings } from './settings.ts'
 /** An agent of 0.5.0 reads and writes only the first two. */
 export interface Holder {
   readonly Agent?: string | undefined
-  /** The UID of the Service `default/kubernetes`, which needs no further right, but may be deleted. */
+  /** The UID of the Service `default/kubernetes`, which needs no further permission, but may be deleted. */
   readonly Cluster?: string | undefined
   /** The UID of the namespace `kube-system`, if an agent could read it. */
   readonly KubeSystem?: string | undefined
@@ -15,7 +15,7 @@ export interface Holder {
   readonly OwnsUnmarked?: boolean | undefined
 }
 
-/** Those in which the agents of one lock must agree, by their names below `kubernetes`. */
+/** The settings on which all agents of one lock must agree, by their names under `kubernetes`. */
 export type SharedSettings = Readonly<Record<string, unknown>>
 
 export function sharedSettings(settings: KubernetesSettings, direction: Direction): SharedSettings {
@@ -44,7 +44,7 @@ export function disagreements(own: SharedSettings, { Agent, Settings = {} }: Hol
     )
 }
 
-/** An unknown ID differs from none. */
+/** An unknown ID is never considered different. */
 export const differ = (a: string | undefined, b: string | undefined): boolean =>
   a !== undefined && b !== undefined && a !== b
 
@@ -53,7 +53,7 @@ export const isSameCluster = (a: Holder, b: Holder): boolean =>
 
 const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined)
 
-/** Anybody with the right can write the key. */
+/** Anyone with write permission can change the key, so its value is not trusted. */
 export function holderIn(base64: string): Holder {
   try {
     const { Agent, Cluster, KubeSystem, Settings, OwnsUnmarked } = JSON.parse(

@@ -18,7 +18,7 @@ export interface InspectorParts {
   readonly server: ApiServer
   readonly clock: Clock
   readonly cancellation: Cancellation
-  /** Something new is known. */
+  /** Called when there is new information. */
   readonly wake: () => void
 }
 
@@ -28,7 +28,7 @@ const answerMs = 2_000
 const moveMs = 500
 const unreadyEveryMs = 10_000
 const requestsMax = 8
-/** Of requests about pods that are not ready, so that a large outage adds little load. */
+/** Rate limit for requests about pods that are not ready, so that a large outage adds little load. */
 const unreadyPerSecond = 10
 
 export class Inspector {
@@ -65,7 +65,7 @@ export class Inspector {
     this.ask()
   }
 
-  /** How a pod among the `departed` has ended. Undefined while that is open. */
+  /** How a pod among the `departed` has ended. Undefined while that is still unknown. */
   endingOf(pod: Pod): Ending | undefined {
     const departure = this.#departures.get(idOf(pod))
     if (!departure) return stopped

@@ -4,7 +4,7 @@ import { isSelected, templateOf, type Report, type Template } from './annotation
 import type { Endpoint, NodeAddresses, Port, Service, Slice } from './objects.ts'
 import type { KubernetesSettings } from './settings.ts'
 
-/** As the API reads and writes it. */
+/** A service instance as the HTTP API reads and writes it. */
 export interface ServiceJson {
   readonly ID: string
   readonly Service: string
@@ -99,7 +99,7 @@ export function byId(
   return instances
 }
 
-/** A ready one counts. */
+/** Keeps one item per key, preferring a ready one. */
 function onePerKey<T>(
   all: readonly T[],
   keyOf: (each: T) => string,

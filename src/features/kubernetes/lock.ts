@@ -48,7 +48,7 @@ const lookEveryMs = 1_000
 const retryMs = 3_000
 const renewEveryMs = 3_000
 const checkNodeEveryMs = 60_000
-/** How long the holder may be without the API server before another agent gets its chance. */
+/** How long the holder may be cut off from the API server before another agent takes over. */
 const timeoutMs = 5_000
 const releaseMs = 2_000
 
@@ -85,7 +85,7 @@ export class Lock {
     }
   }
 
-  /** If the servers do not hear of it, the session runs out. */
+  /** If the release does not reach the servers, the session expires. */
   async release(reason: string): Promise<void> {
     const held = this.#held
     if (!held) return
@@ -214,7 +214,7 @@ export class Lock {
     try {
       return jsonIn<{ ID: string }>(await ask('PUT /v1/session/create', body)).ID
     } catch (error) {
-      // Only this message tells the servers' `session_ttl_min`.
+      // The servers' `session_ttl_min` can only be learned from this error message.
       const shortest =
         error instanceof RegistryRefusal && /must be between \[([^=]+)=/.exec(error.message)?.[1]
       if (!shortest || shortest === this.#ttl) throw error

@@ -2,12 +2,12 @@
 
 type Meta = Readonly<Record<string, string>> | null | undefined
 
-/** Of the node and of each instance. */
+/** The metadata of the node and of each instance. */
 export const sourceMeta = { 'external-source': 'kubernetes' } as const
 
 export const isFromKubernetes = (meta: Meta): boolean => meta?.['external-source'] === 'kubernetes'
 
-/** Each has a lock of its own, because different agents may have the setting for each. */
+/** Each direction has its own lock, because different agents may be configured for each. */
 export type Direction = 'register' | 'export'
 
 export const locksFolder = 'proconsul/kubernetes/'

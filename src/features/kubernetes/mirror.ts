@@ -42,7 +42,7 @@ const gone = 410
 
 export class Mirror<Kept> {
   readonly kind: Kind<Kept>
-  /** By `keyOf`. An incomplete list never changes it. */
+  /** Keyed by `keyOf`. An incomplete list never changes this map. */
   readonly objects = new Map<string, Kept>()
   /** The last list was complete, and no event has been missed since. */
   isCurrent = false
@@ -66,7 +66,7 @@ export class Mirror<Kept> {
       } catch (error) {
         if (attempt.cancelled) continue
         this.isCurrent = false
-        // An expired version is ordinary, unless it happens again at once.
+        // An expired version is ordinary, unless it happens again immediately.
         if (!isRefusal(error, gone) || this.#failures > 0)
           this.failure = { error: error as Error, sinceMs: this.failure?.sinceMs ?? clock.nowMs() }
         onChange()

@@ -1,4 +1,4 @@
-/** The node that stands for the cluster. The locks' sessions belong to it, so the token needs no right on the nodes of agents. */
+/** The node that represents the cluster. The locks' sessions belong to it, so the token needs no permission on agents' nodes. */
 import { isFromKubernetes, lockFolderOf, sourceMeta } from './marks.ts'
 import { jsonIn, type AskRegistry } from './registry.ts'
 

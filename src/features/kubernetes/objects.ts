@@ -25,7 +25,7 @@ export interface RawObject {
 
 /** A kind of object, in all namespaces. */
 export interface Kind<Kept> {
-  /** As in a role. */
+  /** The resource name, as written in an RBAC role. */
   readonly resource: string
   readonly group: string
   read(raw: RawObject): Kept
@@ -71,14 +71,14 @@ const portsOf = (ports: RawPorts | undefined): readonly Port[] =>
 
 export interface Service extends Identity {
   readonly type: string
-  /** Only ours, without their prefix. */
+  /** Only our annotations, without their prefix. */
   readonly annotations: ReadonlyMap<string, string>
   readonly ports: readonly Port[]
   readonly externalIps: readonly string[]
   readonly balancers: readonly string[]
   /** It has a selector or is an alias, so it leads somewhere without our slices. */
   readonly hasOwnTarget: boolean
-  /** Only of exported ones. An update replaces the whole object, and must keep what others have added. */
+  /** Only set for exported Services. An update replaces the whole object, and must preserve what others have added. */
   readonly raw: RawService | undefined
 }
 
@@ -119,7 +119,7 @@ export interface Endpoint {
   readonly address: string
   readonly isReady: boolean
   readonly isTerminating: boolean
-  /** Usually a pod. Slices that somebody wrote by hand have none. */
+  /** Usually a pod. Slices that someone wrote by hand have none. */
   readonly target: { readonly kind: string; readonly name: string; readonly uid: string } | undefined
   readonly node: string | undefined
   readonly zone: string | undefined

@@ -35,7 +35,7 @@ export const marksOf = ({ node, datacenter }: Site): Pick<Metadata, 'labels' | '
   annotations: { [ownerAnnotation]: node, [datacenterAnnotation]: datacenter, [syncAnnotation]: 'false' },
 })
 
-/** For a Service that somebody has taken over. What their manifest says stays. */
+/** Removes our marks from a Service that someone else has taken over. Everything from their manifest is preserved. */
 export function withoutMarks(metadata: Metadata): Metadata {
   const [labels, annotations] = [{ ...metadata.labels }, { ...metadata.annotations }]
   const applied = JSON.stringify([

@@ -55,7 +55,7 @@ export function endingOf(name: string, pod: RawPod | undefined): Ending | undefi
 export function notReadyReasonOf(pod: RawPod): string | undefined {
   const readiness = pod.status?.conditions?.find(({ type }) => type === 'Ready')
   const unreadyAtMs = Date.parse(readiness?.lastTransitionTime ?? '')
-  // Kubernetes keeps the last exit for ever, also when the container has long recovered.
+  // Kubernetes keeps the last exit forever, even when the container has long recovered.
   const hadRecovered = ({ state }: Container): boolean =>
     unreadyAtMs - Date.parse(state?.running?.startedAt ?? '') > reportMs
   return containersOf(pod)

@@ -4,7 +4,7 @@ import { ReplyError } from '../../base/reply-error.ts'
 import { apiRequest, type ApiHandler, type ApiReply } from '../../ports/request.ts'
 
 export class RegistryRefusal extends ReplyError {
-  /** Of a transaction: the reasons, by the place of their operation. */
+  /** For a transaction: the error reasons, keyed by the position of their operation. */
   readonly operations: ReadonlyMap<number, string>
 
   constructor(reply: ApiReply) {

@@ -6,7 +6,7 @@ import { isDenial } from '../../base/reply-error.ts'
 import { isRefusal } from './api-server.ts'
 import type { Failure } from './mirror.ts'
 
-/** An election or a broken connection is over sooner, and needs nobody. */
+/** An election or a broken connection resolves faster than this, and needs no operator. */
 const timeoutMs = 3_000
 const shownMax = 3
 const loggedMax = 100
@@ -15,7 +15,7 @@ export class Reports {
   readonly #node: string
   readonly #clock: Clock
   readonly #log: Logger
-  /** Both by the part that reports them. */
+  /** Both maps are keyed by the component that reports the problem. */
   readonly #failures = new Map<string, Failure>()
   readonly #problems = new Map<string, ReadonlySet<string>>()
 

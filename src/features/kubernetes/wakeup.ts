@@ -2,7 +2,7 @@ import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import { pause } from '../../base/pause.ts'
 
-/** Lets a loop sleep until there is work. A call of `wake` while the loop is busy ends its next sleep at once. */
+/** Lets a loop sleep until there is work. A call of `wake` while the loop is busy ends its next sleep immediately. */
 export class Wakeup {
   readonly #clock: Clock
   #woken = new Cancellation()

@@ -1,4 +1,4 @@
-/** Keeps the instances of the node equal to the cluster, for one term of the lock. */
+/** Keeps the node's instances in sync with the cluster, for one term of the lock. */
 import type { Clock } from '../../base/clock.ts'
 import { pause } from '../../base/pause.ts'
 import { endingQuery, type Ending } from '../../base/rules/ending.ts'
@@ -36,7 +36,7 @@ export interface WriterParts {
   readonly reports: Reports
 }
 
-/** How often the whole node is read, and refused instances are tried again. */
+/** How often the whole node is read, and refused instances are retried. */
 const compareEveryMs = 60_000
 /** The least time between two comparisons that the writes of others cause. */
 const noticeEveryMs = 2_000
@@ -60,7 +60,7 @@ export class Writer {
   /** The IDs whose pod has left in this pass. */
   #vacated = new Set<string>()
   #compareAtMs = 0
-  /** Up to which `#stored` is known to be right, and the newest one that the node is known to have. */
+  /** The index up to which `#stored` is known to be correct, and the newest index that the node is known to have. */
   #storedIndex = 0
   #nodeIndex = 0
   #hasWork = true
@@ -269,7 +269,7 @@ const hiddenProblem = (node: string): string =>
   `kubernetes.token cannot read all instances on the node ${node}, so their dead pods stay healthy; ` +
   `give it service:write on their names until the agent has removed them, or deregister them`
 
-/** Those that have left a Service without being asked to stop. */
+/** The pods that have left a Service without being asked to stop. */
 function unexplainedPods({ service, pods }: Entry, { names, terminating }: DesiredState): readonly Pod[] {
   return names.has(service.Service) ? pods.filter(({ uid }) => !terminating.has(uid)) : []
 }

@@ -16,7 +16,7 @@ const offset: Type<number> = {
   },
 }
 
-/** A snapshot of Consul may have services of peers. They keep their addresses, and nothing here finds them. */
+/** A Consul snapshot may have services of peers. They keep their addresses, and nothing here finds them. */
 const peeredName = record({ name: field('ServiceName', within('Name', text)), peer: field('Peer', text) })
 
 const owner: typeof peeredName = {

@@ -1,7 +1,7 @@
 /**
- * Turns a message into events for a receiver with state, such as PagerDuty. It keeps one alert for each key, and wakes nobody for
- * a key that is open. A service or node has one for each severity, and a service that goes down while it has a critical one gets
- * a third. Pure.
+ * Turns a message into events for a stateful receiver such as PagerDuty, which keeps one alert per key and pages nobody for a
+ * key that is already open. A service or node has one alert per severity, and a service that goes down while it has a critical
+ * alert gets a third. Pure.
  */
 import { failureKey, isOfNode, isReturn, serviceOf, subjectKey } from './records.ts'
 import type { Announced, Change, Failure, Outgoing, Queued } from './records.ts'

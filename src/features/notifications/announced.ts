@@ -30,6 +30,6 @@ export function newestOf<Row extends Stamped>(rows: readonly Row[]): Row | undef
   )
 }
 
-/** A warning wakes nobody, so it does not announce the outage that it mentions. */
+/** A warning pages nobody, so it does not count as announcing the outage that it mentions. */
 export const alarmOf = (rows: readonly Stamped[]): AnnouncedHealth =>
   announcedBy(newestOf(rows.filter((row) => row.status === 'critical' || !isOutage(announcedBy(row)))))

@@ -5,7 +5,7 @@ import { healthOfNode, noCheck, noLabels, recordOf } from './evidence.ts'
 import { conditionPrefix, type Failure } from './records.ts'
 import { listed } from './text.ts'
 
-/** The same permissions apply as in the API. `viewer` is undefined if access control is disabled. */
+/** The same permissions apply as in the API. `viewer` is undefined if ACLs are disabled. */
 export const seesConditions = (viewer: Authorizer | undefined): boolean =>
   viewer?.allows('operator', 'read', '') ?? true
 

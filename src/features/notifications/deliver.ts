@@ -13,7 +13,7 @@ import { viewOf } from './view.ts'
 
 export interface Attempt {
   readonly datacenter: string
-  /** By the wall clock. */
+  /** The current wall-clock time. */
   readonly nowMs: number
   /** The log index that queued the message. */
   readonly index: number
@@ -26,7 +26,7 @@ export interface Attempt {
 export type Deliver = (watch: HealthWatch, message: Outgoing, attempt: Attempt) => Promise<string>
 
 export class Undelivered extends Error {
-  /** The receiver is there, and may accept other messages. */
+  /** The receiver is reachable, and may accept other messages. */
   readonly isRefusal: boolean
   readonly retryAfterMs: number
 
@@ -142,7 +142,7 @@ export function receiverOf(handler: WatchHandler): string {
 /** Shorter parts of a URL or a header are words such as `api`, and hiding them would garble the message. */
 const secretLengthMin = 8
 
-/** Receivers and programs may repeat parts of the request in their answer. */
+/** Receivers and programs may repeat parts of the request in their response. */
 function redact(text: string, { handler, secret }: HealthWatch): string {
   const withoutPaths = text.replaceAll(/(https?:\/\/)(?:[^\s/]*@)?([^\s/?#]+)\S*/gi, '$1$2')
   const parts = secretsOf(handler).filter((part) => part.length >= secretLengthMin)

@@ -27,7 +27,7 @@ export const noCheck = {
 
 export const isCritical = ({ status }: Pick<Timeline, 'status'>): boolean => status === 'critical'
 
-/** Undefined if the service has ended in order, or never existed. */
+/** Undefined if the service has ended cleanly, or never existed. */
 export function timelineOf(state: StateReader, service: string): Timeline | undefined {
   const timelines = state.store(historyTimelines).current()
   return timelines.service(service) ?? timelines.gone(service)
@@ -188,7 +188,7 @@ export function recordOf(evidence: Evidence): Failure & { readonly facts: Facts 
   return { ...rest, output: beginning(output), facts }
 }
 
-/** The copy frees the rest. */
+/** Copying the prefix lets the rest of the string be freed. */
 function beginning(text: string): string {
   return text.length <= outputLengthMax
     ? text
@@ -198,7 +198,7 @@ function beginning(text: string): string {
 const bounded = (meta: Facts['meta']): Facts['meta'] =>
   Object.fromEntries(shortest(Object.entries(meta), ([key, value]) => key.length + value.length))
 
-/** Long values are configuration for other programs. People route by the short ones. */
+/** Long values are configuration for other programs. Users route by the short ones. */
 function shortest<Item>(items: readonly Item[], lengthOf: (item: Item) => number): readonly Item[] {
   let length = 0
   const sorted = items.map((item, at) => ({ item, at })).sort((a, b) => lengthOf(a.item) - lengthOf(b.item))

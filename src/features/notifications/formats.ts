@@ -9,9 +9,9 @@ export interface Format {
   readonly pauseMs: number
   /** How often the receiver wants to hear again what still fails. 0 means never. */
   readonly repeatMs: number
-  /** For the title and the text together, unless the watch has `max_length`. */
+  /** The size limit for the title and the text together. */
   readonly textBytesMax: number
-  /** Finds the error in the body of an answer, whose status may report success. */
+  /** Finds the error in the body of a response, whose status may report success. */
   readonly errorIn?: (answer: string) => 'refused' | 'busy' | undefined
   /** The receiver keeps alerts for each service or node, and takes one of them in each request. See alerts.ts. */
   readonly isBySubject?: true
@@ -33,7 +33,7 @@ const codeIn =
     return code === 0 ? undefined : isBusy ? 'busy' : 'refused'
   }
 
-/** Workflows answer 202 without a body. The older connectors put the status of a failed delivery into a text. */
+/** Workflows return 202 without a body. The older connectors put the status of a failed delivery into a text. */
 const teamsError: Format['errorIn'] = (answer) => {
   const status = /returned HTTP error (\d+)/.exec(answer)?.[1]
   if (status === undefined) return answer.includes('delivery failed') ? 'refused' : undefined

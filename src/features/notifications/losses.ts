@@ -25,7 +25,7 @@ interface Generation {
 
 export interface ServiceLosses {
   readonly name: string
-  /** By instance, oldest first. */
+  /** Keyed by instance, oldest first. */
   readonly vacancies: Map<string, Vacancy>
   readonly generations: Map<string, Generation>
   next?: Generation

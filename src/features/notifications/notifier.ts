@@ -55,7 +55,7 @@ export class Notifier {
   #failing: { readonly index: number; readonly unhealthy: UnhealthyTimelines } | undefined
   #losses = new Losses()
   #removeOrphansAtMs = Infinity
-  /** By the wall clock. */
+  /** When the last restore happened, in wall-clock time. */
   #restoredMs = 0
 
   constructor(watches: readonly HealthWatch[], parts: NotifierParts, repeat: Repeat) {

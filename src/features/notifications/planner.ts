@@ -34,7 +34,7 @@ export interface Return {
 }
 
 export interface PlanInput {
-  /** By the wall clock. */
+  /** The current wall-clock time. */
   readonly nowMs: number
   /** One whose `since` is 0 counts from when the planner first sees it. */
   readonly failing: readonly Failure[]
@@ -87,7 +87,7 @@ export class Planner {
   #pending = new Map<string, Pending>()
   /** For each announced failure that is absent: when the planner noticed its end, and when it last had to stay. */
   #ended = new Map<string, { readonly noticedMs: number; readonly heldMs: number }>()
-  /** By `ownerKey`, when the planner noticed each return. */
+  /** Keyed by `ownerKey`, when the planner noticed each return. */
   #returned = new Map<string, number>()
   #firstPlanMs: number | undefined
   readonly #restoredMs: number
@@ -135,7 +135,7 @@ export class Planner {
     const before = this.#pending
     this.#pending = new Map()
     const candidates: Candidate[] = []
-    /** By `ownerKey`, when the first critical check is due. */
+    /** Keyed by `ownerKey`, when the first critical check is due. */
     const firstDueMs = new Map<string, number>()
     // Where checks count from their first match, a row for their service must not overtake them.
     const earliestMs = isTimedByMatch ? (this.#firstPlanMs ??= nowMs) : this.#restoredMs

@@ -140,7 +140,7 @@ export function causeOf(each: Failure): string {
 export const ownerKey = ({ node, serviceName }: Pick<Failure, 'node' | 'serviceName'>): string =>
   foldCase(serviceName === '' ? `node ${node}` : `service ${serviceName}`)
 
-/** The node or service that somebody has to look at. */
+/** The node or service that someone has to look at. */
 export function subjectKey(each: Failure): string {
   if (isOfNode(each)) return `node ${each.node}`
   return each.serviceName === '' ? each.checkId : `service ${serviceOf(each)}`

@@ -16,15 +16,15 @@ import type { HealthWatch } from './settings.ts'
 import { blindSpots } from './visibility.ts'
 
 export interface WatchParts extends SenderParts {
-  /** Undefined selects the agent's default token. Resolves with undefined if access control is disabled. */
+  /** Undefined selects the agent's default token. Resolves with undefined if ACLs are disabled. */
   authorizerOf(token: string | undefined): Promise<Authorizer | undefined>
 }
 
-/** For each watch. */
+/** These limits apply to each watch. */
 export const limits = { announced: 20_000, queuedMessages: 200, queuedChanges: 20_000 }
 
 const visibilityMs = 5_000
-/** The report of a condition outlasts its cause by less. */
+/** A condition's report outlasts its cause by less than this. */
 const reportLagMs = 60_000
 /** A token may be late after a start or a restore. */
 const blockedMs = { first: 60_000, repeat: 3_600_000 }
@@ -64,7 +64,7 @@ export class RunningWatch {
   /** Rejects if a write fails. */
   async update(unhealthy: UnhealthyTimelines): Promise<void> {
     const rights = await this.#rights()
-    // Without rights, everything would seem to have recovered.
+    // Without permissions, everything would seem to have recovered.
     if ('blocker' in rights) {
       this.#viewer = denied
       this.#visibility = { warnings: [], untilMs: 0 }
@@ -77,7 +77,7 @@ export class RunningWatch {
     this.blocker = await this.#queue(await runSteps(this.#plan(unhealthy), 0))
   }
 
-  /** The receiver would take the silence for health. */
+  /** Otherwise the receiver would take the lack of messages to mean that all is well. */
   #tellBlocked(blocker: string): void {
     const { clock, registry } = this.#parts
     if (clock.nowMs() < (this.#tellBlockedAtMs ??= clock.nowMs() + blockedMs.first)) return

@@ -40,10 +40,10 @@ import { alarmOf, isOutage, newestOf, announcedBy } from './announced.ts'
 
 export interface SelectionContext {
   readonly state: StateReader
-  /** By the wall clock. */
+  /** The current wall-clock time. */
   readonly nowMs: number
   readonly filter: WatchFilter
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly viewer: Authorizer | undefined
   readonly announced: readonly Announced[]
   readonly forMs: number
@@ -81,7 +81,7 @@ export function refreshed(
 export class Selection {
   readonly #at: SelectionContext
   readonly #announced = new Map<string, Failure>()
-  /** The same by `ownerKey`. */
+  /** The same rows, keyed by `ownerKey`. */
   readonly #open = new Map<string, Announced[]>()
   readonly #failing: Failure[] = []
   readonly #fallbacks: Failure[] = []

@@ -20,7 +20,7 @@ export interface SenderParts extends Pick<Tools, 'clock' | 'log' | 'metrics'> {
   readonly deliver: Deliver
 }
 
-/** `unavailable` says nothing about the message. */
+/** `unavailable` does not imply that anything is wrong with the message. */
 type Outcome = 'accepted' | 'refused' | 'unavailable'
 
 const idleMs = 250
@@ -31,7 +31,7 @@ const refusalsMax = 3
 export class Sender {
   /** Why the last attempt failed, and how many have failed in a row. */
   error: { readonly reason: string; readonly attempts: number } | undefined
-  /** By the wall clock. */
+  /** When the last message was delivered, in wall-clock time. */
   deliveredAtMs: number | undefined
   /** How many messages were skipped, and the last of them. */
   skipped: { readonly count: number; readonly last: string; readonly atMs: number } | undefined
@@ -43,9 +43,9 @@ export class Sender {
   readonly #remindersOf: () => readonly Failure[]
   readonly #meters: Readonly<Record<'delivered' | 'failed' | 'skipped', Meter>>
   readonly #cancellation = new Cancellation()
-  /** By ID, the messages that are done with, while their removal from the queue is not committed. */
+  /** Keyed by ID, the messages that are done with, while their removal from the queue is not committed. */
   readonly #done = new Set<string>()
-  /** By ID, how often the receiver has refused a queued message. */
+  /** Keyed by ID, how often the receiver has refused a queued message. */
   readonly #refusals = new Map<string, number>()
   #remindAtMs: number
   #reminderRefusals = 0

@@ -44,7 +44,7 @@ export function openNotifications(
   const { registry, tools, conditions } = server
   let { watches } = settingsOf(server.config, notificationSettings)
   let pool: GossipPool | undefined
-  /** Only while this server leads. */
+  /** Only set while this server is the leader. */
   let repeat: Repeat | undefined
   let notifier: Notifier | undefined
   const announced = (): number => registry.state.table(announcedTable).rows().size

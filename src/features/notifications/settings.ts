@@ -24,9 +24,9 @@ export interface HealthWatch {
   readonly hasConditions: boolean
   readonly format: FormatName
   readonly template: Template | undefined
-  /** For the title and the text together. */
+  /** The size limit for the title and the text together. */
   readonly textBytesMax: number
-  /** Of the web UI, with a slash at the end; or empty. */
+  /** The web UI's URL with a trailing slash, or empty. */
   readonly uiUrl: string
   /** The key for the signatures of DingTalk and Feishu, or the integration key of PagerDuty. */
   readonly secret: string | undefined

@@ -60,7 +60,7 @@ const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
   },
 }
 
-/** The rows that remain after a recovery remember that it has called their service healthy. See told.ts. */
+/** The rows that remain after a recovery record that the recovery reported their service as healthy. See announced.ts. */
 function noteHealth({ watch, changes }: Message, state: StateWriter, index: number): void {
   const told = new Map(changes.flatMap((each) => (each.facts?.healthy ? [[ownerKey(each), each.facts]] : [])))
   const rows = state.rows(announcedTable)

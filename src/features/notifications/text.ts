@@ -1,4 +1,4 @@
-/** The title and the text of a message, as people read them. Pure. */
+/** The title and the text of a message, as users read them. Pure. */
 import { printable } from '../../base/syntax/printable.ts'
 import { causeOf, isCondition, isOfNode, isReturn, isWhole, serviceOf, wholeChecks } from './records.ts'
 import type { Change, Facts, Outgoing } from './records.ts'

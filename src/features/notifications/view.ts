@@ -10,9 +10,9 @@ export interface Delivery {
   readonly datacenter: string
   /** In seconds since 1970. A receiver such as Alertmanager may drop a failure that it has not heard of again by then. */
   readonly validUntil: number
-  /** Of the web UI, with a slash at the end; or empty. */
+  /** The web UI's URL with a trailing slash, or empty. */
   readonly uiUrl: string
-  /** For the title, a line break and the text. */
+  /** The room for the title, a line break and the text. */
   readonly room: TextLimit
   /** Leaves out what checks and registrations say, because the receiver has refused that. */
   readonly isShort: boolean

@@ -17,7 +17,7 @@ interface ExpiryContext {
   readonly retentionMs: number
   leftMs(this: void, period: Partial<Pick<Origin, 'setAt' | 'expiresAt'>>): number
   readonly isPresent: boolean
-  /** Of the node in the catalog. Any change of a record stores it. */
+  /** The node's ID in the catalog. Any change to a record stores it. */
   readonly nodeId?: string | undefined
 }
 

@@ -5,9 +5,9 @@ import { foldCase } from '../../state/topics.ts'
 import { keyOf, parts, targetOf, type OverrideRecord } from './record.ts'
 import { isPresent, overridesMax, overrideTable, type OverrideChange } from './table.ts'
 
-/** A service with more has had its share. */
+/** A service with more overrides than this has used up its share. */
 const shareMax = 1_000
-/** Room for further writes, so that not each of them reads the whole table. */
+/** Extra room to free, so that not every later write has to read the whole table. */
 const spareCount = 200
 const keptDrainsMax = 100
 

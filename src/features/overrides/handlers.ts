@@ -35,7 +35,7 @@ interface Selection {
   keep(this: void, record: OverrideRecord): boolean
 }
 
-/** By `?node`, `?service` and `?service-id`. */
+/** Selects overrides by `?node`, `?service` and `?service-id`. */
 function selectionOf(state: StateReader, { query }: Call): Selection {
   const [node, service] = [foldCase(query.first('node') ?? ''), foldCase(query.first('service') ?? '')]
   const id = query.first('service-id') ?? ''

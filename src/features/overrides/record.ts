@@ -18,14 +18,14 @@ import { foldCase } from '../../state/topics.ts'
 
 /** Who set a part, when and why. */
 const origin = record({
-  /** Empty without access control. */
+  /** Empty without ACLs. */
   accessorId: field('AccessorID', text),
-  /** Of the token, at that time. */
+  /** The token's description at that time. */
   description: field('Description', text),
   reason: field('Reason', text),
   setAt: field('SetAt', time),
   expiresAt: optional(field('ExpiresAt', time)),
-  /** Of the log entry that set the part. */
+  /** The index of the log entry that set the part. */
   index: internal(count),
 })
 
@@ -34,18 +34,18 @@ export const override = record({
   /** Empty for the node itself, like the name. */
   serviceId: field('ServiceID', text),
   serviceName: field('ServiceName', text),
-  /** The reason. */
+  /** The reason for the maintenance. */
   maintenance: optional(field('Maintenance', textOrNone)),
   weights: optional(field('Weights', orNil(weights))),
   /** Added to the registered ones. `!tag` hides one. */
   tags: optional(field('Tags', orNil(texts))),
   /** Replaces registered values. An empty one hides its key. */
   meta: optional(field('Meta', labels)),
-  /** By the `partNames` of the parts that are set. */
+  /** Keyed by the `partNames` of the parts that are set. */
   origins: field('Origins', dictionary(origin)),
   /** When the leader noticed that the instance or node is not in the catalog. */
   absentSince: optional(field('AbsentSince', time)),
-  /** Of the node when it was last seen, so that the override follows it to a new name. */
+  /** The node's ID when it was last seen, so that the override follows the node to a new name. */
   nodeId: optional(internal(textOrNone)),
   ...stamps,
 })

@@ -34,7 +34,7 @@ declare module '../../state/commands/command.ts' {
 }
 
 export const overridesMax = 20_000
-/** Changes that a server applies within a few heartbeats. */
+/** The number of changes that a server can apply within a few heartbeats. */
 export const changesMax = 1_000
 
 export function changeOverrides(

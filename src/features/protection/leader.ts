@@ -1,4 +1,4 @@
-/** On the leader: commits policies, and the start and the end of each protection. */
+/** Runs on the leader: commits policies, and the start and the end of each protection. */
 import type { Cancellation } from '../../base/cancellation.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import type { Fields } from '../../base/logger.ts'
@@ -28,7 +28,7 @@ export class ProtectionLeader implements LeaderTask {
   readonly #started: Meter
   readonly #expired: Meter
   readonly #schedule = new Schedule()
-  /** The services whose start the log has told, and those whose warnings it has. */
+  /** The services whose protection start has been logged, and those whose warnings have been logged. */
   readonly #active = new Set<string>()
   #warning = new Set<string>()
 

@@ -1,4 +1,4 @@
-/** On the leader: keeps the replicated policies equal to what the metadata of the services asks for. */
+/** Runs on the leader: keeps the replicated policies equal to what the metadata of the services asks for. */
 import { gates } from '../../base/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import { forEachInSteps, runSteps } from '../../base/steps.ts'
@@ -15,7 +15,7 @@ const upgradeProblem = 'protection begins when all servers run release 0.4.0 or 
 export class PolicySync {
   readonly #registry: LeaderRegistry
   readonly #log: Logger
-  /** What the log last said about the metadata of each service. */
+  /** The last logged metadata problems of each service. */
   readonly #problems = new Map<string, string>()
   /** Services to look at. They stay here until a write has succeeded. */
   readonly #pending = new Set<string>()

@@ -13,9 +13,9 @@ const policy = record({
 export type Policy = TypeOf<typeof policy>
 
 const tally = record({
-  /** Those of `passing` that only warn. */
+  /** The number of `passing` instances that have a warning. */
   warning: field('Warning', count),
-  /** Those of `failed` that were new when they failed. */
+  /** The number of `failed` instances that were new when they failed. */
   failedWhileNew: field('FailedWhileNew', count),
   /** The instances that are new or have `passedUntil`. */
   aging: field('Aging', count),
@@ -61,7 +61,7 @@ export const recentRecord = record({
   endpoint: field('Endpoint', text),
   /** The index of the entry in which it failed, or 0 while it is up. */
   failedAt: field('FailedAt', count),
-  /** Missing like `tally`. */
+  /** Missing under the same condition as `tally`. */
   course: optional(field('Course', orNil(recentHealth))),
   ...stamps,
 })

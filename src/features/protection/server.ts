@@ -1,4 +1,4 @@
-/** What servers need of protection. See `ServerFeature`. */
+/** The server part of protection. See `ServerFeature`. */
 import { stopAll } from '../../base/stop.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import { ProtectionLeader } from './leader.ts'

@@ -47,9 +47,9 @@ function hasAll(meta: Labels = {}, labels: Labels): boolean {
 }
 
 export interface Order {
-  /** Name of a node; empty: any order. */
+  /** The node to sort by distance from. If empty, any order is allowed. */
   readonly near: string
-  /** 0: no limit. */
+  /** The maximum number of instances, or 0 for no limit. */
   readonly limit: number
 }
 

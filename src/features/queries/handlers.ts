@@ -114,7 +114,7 @@ function readOf(query: PreparedQueryRecord, rights: Rights): Permission {
     : { resource: 'acl', access: 'write', name: '' }
 }
 
-/** Waits until this server has the current data, the rights of the caller included. */
+/** Waits until this server has the current data, the permissions of the caller included. */
 async function catchUp(
   { registry }: RegistryContext,
   { rights }: Call,
@@ -149,7 +149,7 @@ function wantsConnect({ query }: Call): boolean {
   })
 }
 
-/** A query that was saved with a token uses the rights of that token, whoever runs it. */
+/** A query that was saved with a token uses the permissions of that token, whoever runs it. */
 async function withTokenOf({ token }: PreparedQueryRecord, call: Call): Promise<Call> {
   if (token === '') return call
   const request = { ...call.request, headers: { ...call.request.headers, [tokenHeader]: token } }
@@ -173,7 +173,7 @@ async function explain(context: RegistryContext, call: Call, name: string): Prom
 
 /** Changes in other datacenters are not reported to us. */
 const pollIntervalMs = 1_000
-/** Nor is a failover datacenter that joins. */
+/** We are also not notified when a failover datacenter joins. */
 const joinPollIntervalMs = 10_000
 
 /** The same as `/execute`, but supports blocking queries. For agents that serve DNS. */

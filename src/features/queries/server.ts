@@ -1,4 +1,4 @@
-/** What servers need of prepared queries. See `ServerFeature`. */
+/** The server part of prepared queries. See `ServerFeature`. */
 import type { FeatureOnServer } from '../feature.ts'
 import { queryHandlers } from './api.ts'
 

@@ -4,14 +4,14 @@ import type { Authorizer } from '../../ports/access.ts'
 import type { PreparedQueryRecord } from './record.ts'
 import { hiddenToken } from './json.ts'
 
-/** Whether it is so decides what is shown, not what the caller needs. */
+/** This only decides what is shown; it is not a permission that the caller needs. */
 const managesTokens = (authorizer: Authorizer): boolean => authorizer.allowsAllBelow('acl', 'write', '')
 
 export function withoutToken(query: PreparedQueryRecord, authorizer: Authorizer): PreparedQueryRecord {
   return query.token === '' || managesTokens(authorizer) ? query : { ...query, token: hiddenToken }
 }
 
-/** Those without a name are for callers who know their ids. */
+/** Unnamed queries are only for callers who know their IDs. */
 export function hasName({ name, template }: Pick<PreparedQueryRecord, 'name' | 'template'>): boolean {
   return name !== '' || template.type !== ''
 }

@@ -1,4 +1,4 @@
-/** What servers do for the web UI. See `ServerFeature`. */
+/** The server part of the web UI. See `ServerFeature`. */
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'

@@ -25,7 +25,7 @@ const election = record({
 })
 export type Election = TypeOf<typeof election>
 
-/** This number decides the state, so a change needs a new command. */
+/** This number affects the replicated state, so changing it requires a new command. */
 export const electionsMax = 256
 
 const recordLeader: CommandDeclaration<RecordLeaderCommand> = {

@@ -1,4 +1,4 @@
-/** Auth methods, with which programs and people can log in. Each datacenter has its own. */
+/** Endpoints for auth methods, which let applications and users log in. Each datacenter has its own auth methods. */
 import { gates } from '../../../base/format-level.ts'
 import { readAuthMethodBody } from '../json/bodies.ts'
 import { authMethodJson, authMethodStubJson } from '../json/records.ts'
@@ -24,7 +24,7 @@ export function listAuthMethods(context: AclContext, call: Call): Promise<ApiRep
   })
 }
 
-/** With these, a reader could act as us at Kubernetes or at the identity provider. Names match in any case. */
+/** Settings that would let a reader impersonate us to Kubernetes or the identity provider. Names are case-insensitive. */
 const secretSettings = new Set(['serviceaccountjwt', 'oidcclientsecret', 'pemkey'])
 
 const hidden = '<hidden>'
@@ -86,7 +86,7 @@ export async function writeAuthMethod(context: AclContext, { request, rest }: Ca
   return save(context, { kind: 'authMethods', id: name, data }, authMethodJson)
 }
 
-/** A copy that was read without `acl:write` would end all logins when it is written back. */
+/** Writing back a copy that was read without `acl:write`, and so has redacted secrets, would break all logins. */
 function refuseHiddenSecrets(settings: unknown): void {
   if (!isObject(settings)) return
   for (const [name, value] of Object.entries(settings)) {

@@ -1,4 +1,4 @@
-/** Binding rules, which decide what the token of a login may do. */
+/** Endpoints for binding rules, which determine the permissions of a token created by a login. */
 import { badRequest } from '../../../base/failure.ts'
 import { readBindingRuleBody } from '../json/bodies.ts'
 import { bindingRuleJson } from '../json/records.ts'

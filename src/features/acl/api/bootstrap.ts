@@ -1,4 +1,4 @@
-/** The first token of a cluster. */
+/** The bootstrap endpoint, which creates a cluster's first token. */
 import { managementPolicyId } from '../../../access/built-in.ts'
 import { writeMissingBuiltIns } from '../../../access/missing-built-ins.ts'
 import { tokenWithPolicies } from '../../../access/new-token.ts'
@@ -26,7 +26,7 @@ export async function bootstrap(context: AclContext, { request }: Call): Promise
   // Tools repeat a bootstrap with the same secret, and take this refusal to mean that nothing changed.
   const resetIndex = await allowedReset(context)
   const secretId = BootstrapSecret === '' ? registry.newId() : checkedSecret(BootstrapSecret, registry)
-  // The leader of a new cluster may not have written them yet, and the token would have no rights meanwhile.
+  // A new cluster's leader may not have written the built-in policies yet, which would leave the token without permissions.
   await writeMissingBuiltIns(registry)
   if (resetIndex > 0) await context.acl.resetFile.remove()
   const token = tokenWithPolicies(

@@ -1,4 +1,4 @@
-/** Shared parts of the access control endpoints. */
+/** Code shared by the ACL endpoints. */
 import type { AclSettings } from '../../../ports/acl.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { badRequest, failure, type RegistryError } from '../../../base/failure.ts'
@@ -67,7 +67,7 @@ export async function save<K extends AccessKind>(
 
 interface Named {
   readonly noun: Noun
-  /** What is missing if the path names no record. */
+  /** What to report as missing if the path has no record ID. */
   readonly id: string
 }
 
@@ -80,7 +80,7 @@ export function deletes<K extends AccessKind>(kind: K, { noun, id }: Named): Run
   }
 }
 
-/** What a 404 is about. */
+/** The kind of record that a 404 response names. */
 export type Noun = 'token' | 'policy' | 'role' | 'auth method' | 'binding rule'
 
 export function orNotFound(reply: ApiReply, noun: Noun): ApiReply {

@@ -1,4 +1,4 @@
-/** Creates and deletes the tokens of programs that log in with an auth method. */
+/** Login and logout: creates and deletes the tokens of applications that use an auth method. */
 import { withHashes } from '../../../access/new-token.ts'
 import { readLoginBody } from '../json/bodies.ts'
 import { tokenJson } from '../json/records.ts'
@@ -29,7 +29,7 @@ export async function login(context: AclContext, { request }: Call): Promise<Api
   return logInWith(context, AuthMethod, { bearerToken: BearerToken.trim(), note: noteOf(Meta) })
 }
 
-/** For the description of the token. */
+/** The login's metadata, formatted for the token's description. */
 export const noteOf = (meta: Readonly<Record<string, string>> = {}): string =>
   Object.keys(meta).length > 0 ? `: ${JSON.stringify(meta)}` : ''
 
@@ -45,7 +45,7 @@ async function logInWith(context: AclContext, methodName: string, given: Login):
   if (!record) throw failure('access.unknown-method', { name: methodName })
   const method = await authMethodOf(record, context)
   const identity = await method.login(given.bearerToken)
-  // An issuer can take seconds to answer, and the method may no longer trust it by then.
+  // An issuer can take seconds to respond, and the auth method may have stopped trusting it in the meantime.
   if (current.run().value !== record) return logInWith(context, methodName, given)
   const bindings = bindingsFor(identity, rulesFor(context, record, method, identity), context)
   if (allowsNothing(bindings)) {
@@ -84,7 +84,7 @@ interface Admission extends Pick<TokenData, 'accessorId' | 'description' | 'pers
   readonly ttlMs: number
 }
 
-/** Creates the token, and answers with it. */
+/** Creates the token and returns it as the response. */
 export function saveLogin(
   context: AclContext,
   { name, tokenLocality }: AuthMethodRecord,
@@ -112,7 +112,7 @@ export async function logout(context: AclContext, call: Call): Promise<ApiReply>
   const secret = tokenOf(call.request)
   if (secret === '') throw failure('api.disabled', { reason: 'Supplied token does not exist' })
   const { registry } = context
-  // Global tokens work here also without a copy.
+  // Global tokens work in this datacenter even if they are not replicated.
   if (!isPrimary(context) && !registry.state.access.tokenBySecret(registry.hashOf(secret))?.isLocal)
     return askPrimary(context, call)
   const token = tokenBySecret(context, secret)

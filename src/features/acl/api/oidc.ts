@@ -1,4 +1,4 @@
-/** The endpoints with which people log in at an identity provider. The flow itself loads with the first such method. */
+/** The endpoints with which users log in through an identity provider. The flow's code loads with the first OIDC auth method. */
 import type { Call } from '../../../api/call.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
@@ -12,21 +12,21 @@ import type { OidcAuth } from '../login/oidc/oidc.ts'
 import { askPrimary, hasLocalTokens, isPrimary, refusal, type AclContext } from './context.ts'
 import { noteOf, requireLocalTokens, rulesFor, saveLogin } from './login.ts'
 
-/** A working day. Without an end, a person who has left the company would keep the token. */
+/** One working day. Without an expiry, a user who has left the company would keep the token. */
 const defaultTtlMs = 8 * 3_600_000
-/** `Meta` travels in the address of the provider. */
+/** `Meta` is limited because it is carried in the provider's authorization URL. */
 const noteBytesMax = 1_024
 
 interface LoginChoice {
   readonly Name: string
   readonly DisplayName: string
   readonly Kind: 'no-icon'
-  /** Where to log in. */
+  /** The datacenter in which to log in. */
   readonly Datacenter: string
   readonly TokenLocality: string
 }
 
-/** The buttons of the web UI. A datacenter without any offers those of the primary one whose tokens it accepts. */
+/** Lists the web UI's login buttons. A datacenter without OIDC methods lists the primary's methods whose tokens it accepts. */
 export async function listOidcMethods(context: AclContext, call: Call): Promise<ApiReply> {
   const { state, datacenter } = context.registry
   await context.registry.readBarrier(call.request.scope.consistency ?? 'default')
@@ -82,7 +82,7 @@ export async function finishOidcLogin(context: AclContext, { request }: Call): P
     cancellation: request.cancellation,
     tokens: access,
   })
-  // A provider can take seconds to answer, and the method may no longer trust it by then.
+  // A provider can take seconds to respond, and the auth method may have stopped trusting it in the meantime.
   if (access.one('authMethods', record.name).run().value !== record) {
     throw failure('access.refused', { reason: 'the auth method has changed during the login; log in again' })
   }
@@ -112,7 +112,7 @@ async function oidcMethod(
 ): Promise<{ readonly record: AuthMethodRecord; readonly method: OidcAuth }> {
   const { registry } = context
   requireLocalTokens(context)
-  // A new leader must know the tokens of the last one, and a follower the current method.
+  // A new leader must see its predecessor's tokens, and a follower must see the current auth method.
   await registry.readBarrier('default')
   const record = registry.state.access.one('authMethods', name).run().value
   if (record?.type !== 'oidc') {

@@ -1,4 +1,4 @@
-/** Policies of access control. They are written in the primary datacenter. */
+/** Endpoints for ACL policies, which are written in the primary datacenter. */
 import { builtInPolicies } from '../../../access/built-in.ts'
 import { readPolicy } from '../../../access/read-policy.ts'
 import { readPolicyBody } from '../json/bodies.ts'
@@ -105,7 +105,7 @@ function checkName(name: string): void {
 /** About 20,000 rules. */
 const rulesBytesMax = 1_048_576
 
-/** The rules are a document of their own, which the limits of the body do not cover. */
+/** The rules are a nested document, so the limits on the request body do not cover them. */
 function refuseLarge(rules: string): void {
   const text = Buffer.from(rules)
   const isJson = rules.trimStart().startsWith('{')

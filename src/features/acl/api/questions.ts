@@ -1,4 +1,4 @@
-/** What tokens may do, and which rule decides. */
+/** Endpoints that report what a token may do, and which rule decides that. */
 import { explain, type NamedPolicy } from '../../../access/explain.ts'
 import { readPolicy } from '../../../access/read-policy.ts'
 import { policiesOf, type GrantedPolicy } from '../../../access/token-policies.ts'

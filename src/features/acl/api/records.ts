@@ -1,4 +1,4 @@
-/** How the servers of other datacenters copy policies, roles and tokens. */
+/** The endpoint from which servers in other datacenters replicate policies, roles and tokens. */
 import { failure } from '../../../base/failure.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { AccessRecord } from '../../../state/access.ts'

@@ -1,4 +1,4 @@
-/** The progress of copying policies, roles and tokens from the primary datacenter. */
+/** Reports the status of ACL replication from the primary datacenter. */
 import type { ApiReply } from '../../../ports/request.ts'
 import type { Call } from '../../../api/call.ts'
 import { checkOptions } from '../../../api/reading/registry-context.ts'

@@ -10,7 +10,7 @@ import { refusal } from './context.ts'
 import { checkedGrants, linkedIds } from './grants.ts'
 
 export const ttlMsMin = 60_000
-/** The whole hours that Go's durations hold: 292 years. */
+/** The largest whole number of hours that a Go duration can hold: 292 years. */
 export const ttlMsMax: number = 2_562_047 * 3_600_000
 
 /** Throws `api.failed`. */

@@ -1,4 +1,4 @@
-/** Tokens of access control. Global ones are written in the primary datacenter, local ones anywhere. */
+/** Endpoints for ACL tokens. Global tokens are written in the primary datacenter, local tokens in any datacenter. */
 import { markDeleted } from '../../../access/initial-token.ts'
 import { withHashes } from '../../../access/new-token.ts'
 import { findToken } from '../../../access/token-policies.ts'
@@ -92,13 +92,13 @@ function filterOf(query: QueryString): (token: TokenRecord) => boolean {
 /** The secret is sufficient to read the token. */
 export async function readOwnToken(context: AclContext, call: Call): Promise<ApiReply> {
   const secret = tokenOf(call.request)
-  // Programs ask this to find out whether they have a token.
+  // Clients call this endpoint to find out whether they have a token.
   if (secret === '') throw failure('access.unknown-token')
   if (!hasLocalTokens(context)) return askPrimary(context, call)
   const { registry } = context
   const { access } = registry.state
   await registry.readBarrier('default')
-  // The copy of a new token may not have arrived yet.
+  // A new token may not have been replicated yet.
   if (!isPrimary(context) && !access.tokenBySecret(registry.hashOf(secret))) {
     const reply = await askPrimary(context, call).catch(() => undefined)
     if (reply?.status === 200 && !(JSON.parse(reply.body.toString()) as { readonly Local: boolean }).Local)

@@ -11,7 +11,7 @@ import { tokenOf } from '../../../api/rights.ts'
 import { permissionOf } from './questions.ts'
 import type { AclContext } from './context.ts'
 
-/** From one server. */
+/** The token usage that one server has recorded. */
 interface Seen {
   readonly uses: readonly Use[]
   readonly denials: readonly Denial[]

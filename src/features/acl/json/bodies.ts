@@ -20,7 +20,7 @@ import {
 } from '../../../records/decode.ts'
 import { jsonLimits } from '../../../base/syntax/json-limits.ts'
 
-/** By id, or by name if there is no id. */
+/** A link to a policy or role: by ID, or by name if there is no ID. */
 export interface LinkBody {
   readonly ID: string
   readonly Name: string
@@ -101,7 +101,7 @@ function bodyReader<T>(fields: Reader<T>, errorPrefix: string, valuesMax?: numbe
   return (body) => decodeBody(body, fields, errorPrefix, valuesMax)
 }
 
-/** For bodies that anyone may send. */
+/** A reader for request bodies that unauthenticated callers may send. */
 function shortBodyReader<T>(
   fields: Reader<T>,
   errorPrefix = 'Failed to decode request body',

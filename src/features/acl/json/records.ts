@@ -11,7 +11,7 @@ import type {
 /** The name of a policy or role; undefined if there is none with this id. */
 export type NameOf = (kind: 'policies' | 'roles', id: string) => string | undefined
 
-/** Omits those that do not exist. */
+/** Omits links to records that do not exist. */
 function links(ids: readonly string[], kind: 'policies' | 'roles', nameOf: NameOf): object[] | undefined {
   const found = ids.flatMap((id) => {
     const name = nameOf(kind, id)
@@ -29,7 +29,7 @@ export function policyJson(record: PolicyRecord): object {
   return policy.toJson(record)
 }
 
-/** The form in lists, without the rules. */
+/** A policy as it appears in lists, without its rules. */
 export function policyStubJson(record: PolicyRecord): object {
   const { Rules: _, ...json } = policy.toJson(record)
   return { ...json, Datacenters: json['Datacenters'] ?? null }
@@ -43,7 +43,7 @@ export function authMethodJson(record: AuthMethodRecord): object {
   return authMethod.toJson(record)
 }
 
-/** The form in lists, without the configuration, which contains secrets. */
+/** An auth method as it appears in lists, without its configuration, which contains secrets. */
 export function authMethodStubJson(record: AuthMethodRecord): object {
   const { Config: _, ...json } = authMethod.toJson(record)
   return json

@@ -11,9 +11,9 @@ export interface AuthMethodContext {
 }
 
 export interface VerifiedIdentity {
-  /** For the selectors of binding rules. */
+  /** The values that binding rule selectors can match. */
   readonly fields: object
-  /** For names such as `${serviceaccount.name}`. */
+  /** The values of bind name variables such as `${serviceaccount.name}`. */
   readonly variables: ReadonlyMap<string, string>
   /** Fields whose values the issuer may have, but did not send. A comparison with one never helps a rule to match. */
   readonly withheld?: readonly string[]

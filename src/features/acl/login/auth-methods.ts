@@ -6,14 +6,14 @@ import { refusal } from '../api/context.ts'
 
 type Definition = Pick<AuthMethodData, 'name' | 'type' | 'config' | 'salt'>
 
-/** Loaded on demand, because the JWT library takes 10 MB, and that for OIDC 6 MB more. */
+/** Loaded on demand, because the JWT library takes 10 MB and the OIDC library another 6 MB. */
 const types = new Map<string, (method: Definition, context: AuthMethodContext) => Promise<AuthMethod>>([
   ['jwt', async ({ config }, context) => new (await import('./jwt.ts')).JwtAuth(config, context)],
   ['kubernetes', async ({ config }) => new (await import('./kubernetes.ts')).KubernetesAuth(config)],
   ['oidc', async (method, context) => new (await import('./oidc/oidc.ts')).OidcAuth(method, context)],
 ])
 
-/** The key is the record itself: a changed method has a new one. */
+/** Keyed by the record object, so a changed auth method gets a new entry. */
 const inUse = new WeakMap<AuthMethodRecord, Promise<AuthMethod>>()
 
 /** Rejects with `api.failed` for an unknown type or an invalid configuration. */
@@ -32,11 +32,11 @@ export function authMethodOf(record: AuthMethodRecord, context: AuthMethodContex
   return known
 }
 
-/** Why nobody can log in with a method of the type `oidc`, and the remedy. */
+/** Explains why nobody can log in with an `oidc` auth method, including the remedy. */
 export function whyOff({ name, type, salt }: Definition, formatLevel: number): string | undefined {
   if (type !== 'oidc') return undefined
   const off = `nobody can log in with the auth method ${name}`
-  // A restore can bring one.
+  // A restore can bring an OIDC auth method into a cluster below the required format level.
   if (formatLevel < gates.oidc) {
     return (
       `${off} below format level ${gates.oidc}, and servers of 0.4.0 show its secret to tokens with acl:read; ` +
@@ -44,7 +44,7 @@ export function whyOff({ name, type, salt }: Definition, formatLevel: number): s
     )
   }
   if (salt !== undefined) return undefined
-  // Earlier releases kept the methods of Consul's snapshots without effect. An upgrade must not admit anybody.
+  // Earlier releases stored auth methods from Consul snapshots without using them. An upgrade must not start admitting users.
   return (
     `${off}, because a release without OIDC stored it; check its binding rules, ` +
     `then run 'proconsul acl auth-method update -name=${name}', or delete it`

@@ -16,7 +16,7 @@ export interface Bindings extends Grants {
 /** A changed rule is a new record, and the type of its method never changes. */
 const selectors = new WeakMap<BindingRuleData, ReturnType<typeof compileSelector>>()
 
-/** When the log last named a problem of a rule. */
+/** When a problem with each rule was last logged. */
 const warnedAtMs = new WeakMap<BindingRuleData, number>()
 const warningIntervalMs = 60_000
 
@@ -42,7 +42,7 @@ export function matchingRules(
   })
 }
 
-/** Whether the method maps every claim of the rule. Consul ignores that, so a misspelt claim with `!=` admits everybody. */
+/** Whether the method maps every claim of the rule. Consul ignores that, so a misspelt claim with `!=` admits everyone. */
 function checkMapped(
   rule: BindingRuleData,
   { names }: Selector,

@@ -3,7 +3,7 @@ import { authFailure } from './auth-method.ts'
 
 export type Claims = Readonly<Record<string, unknown>>
 
-/** Claim, or JSON pointer to one, to the name in binding rules. */
+/** Maps a claim, or a JSON pointer to a claim, to its name in binding rules. */
 export type Mappings = Readonly<Record<string, string>>
 
 /** Throws `api.failed` if one of them is a list or an object. */

@@ -1,4 +1,4 @@
-/** Fetches what an issuer of OIDC says about itself. */
+/** Fetches an OIDC issuer's discovery document. */
 import { authFailure } from './auth-method.ts'
 import { fetchJson, shownUrl } from './fetch-json.ts'
 
@@ -7,7 +7,7 @@ export type IssuerMetadata = Readonly<Record<string, unknown>>
 export const isWebUrl = (url: unknown): boolean =>
   typeof url === 'string' && /^https?:$/.test(URL.parse(url)?.protocol ?? '')
 
-/** Rejects with `api.failed`, also if one of the `endpoints` is missing. */
+/** Rejects with `api.failed`, even if one of the `endpoints` is missing. */
 export async function discover(
   { OIDCDiscoveryURL: address, OIDCDiscoveryCACert: ca }: Issuer,
   endpoints: readonly string[],
@@ -16,7 +16,7 @@ export async function discover(
   const found = ((await fetchJson({ url, ca })) ?? {}) as IssuerMetadata
   const issuer = `the issuer at ${shownUrl(address)}`
   if (found['issuer'] !== address) {
-    // Errors quote no answer, so a name is shown only if it follows from the address.
+    // Errors never quote the response, so an issuer name is shown only if it can be derived from the URL.
     const plain = shownUrl(address).replace(/\/$/, '')
     const name = [plain, `${plain}/`].find((each) => each === found['issuer'])
     const remedy = name ?? 'the "issuer" in its .well-known/openid-configuration'

@@ -6,32 +6,32 @@ import type { RedirectRule } from '../../../base/http/redirects.ts'
 import { trusting } from '../../../base/net/trust.ts'
 import { authFailure } from './auth-method.ts'
 
-/** For all requests of one question, and the pauses between them. */
+/** The total time for all attempts of one fetch, including the pauses between them. */
 const timeoutMs = 10_000
 const requestsMax = 10
 const bytesMax = 1_048_576
 
 interface Question {
   readonly url: string
-  /** PEM. If undefined, the authorities that Node.js trusts. */
+  /** CA certificates in PEM. If undefined, the CAs that Node.js trusts are used. */
   readonly ca?: string | undefined
-  /** Media types. */
+  /** The media types for the `Accept` header. */
   readonly accept?: string
   /** Sent as a bearer token. Redirects are not followed then, so it only reaches the configured server. */
   readonly token?: string
   /** If present, the request is a POST. */
   readonly body?: object
-  /** What to do, by the status of a refusal. */
+  /** The remedy to suggest for each error status. */
   readonly remedies?: Readonly<Record<number, string>>
 }
 
-/** Without a password and a query, which may hold a secret. */
+/** Returns the URL without its password and query, which may contain secrets. */
 export function shownUrl(url: string): string {
   const { origin, pathname } = new URL(url)
   return pathname === '/' ? origin : origin + pathname
 }
 
-/** Returns the JSON of a successful response. Errors never contain the response, because anybody can try to log in. */
+/** Returns the JSON of a successful response. Errors never contain the response, because anyone can try to log in. */
 export async function fetchJson(question: Question): Promise<unknown> {
   const url = shownUrl(question.url)
   try {
@@ -81,7 +81,7 @@ function keepingHttps(shown: string): RedirectRule {
   }
 }
 
-/** The header has seconds or a date. Infinite without either. */
+/** Parses `Retry-After`, which holds seconds or a date. Returns Infinity if it holds neither. */
 function retryAfterMs(header = ''): number {
   const ms = /^\d+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - Date.now()
   return Number.isNaN(ms) ? Infinity : Math.max(0, ms)

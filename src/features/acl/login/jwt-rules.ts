@@ -33,7 +33,7 @@ export function checkTimes(claims: Claims, leeways: Leeways, nowMs: number): voi
 /** Consul's tolerance for `nbf` with OIDC discovery. It has none for `exp`. */
 export const oidcNotBeforeSkewMs = 300_000
 
-/** The same for an ID token of OIDC, which must have an expiration time. The leeways do not apply, as in Consul. */
+/** Checks the times of an OIDC ID token, which must have an expiration time. As in Consul, the leeways do not apply. */
 export function checkOidcTimes(claims: Claims, nowMs: number): void {
   const expires = timeOf(claims, 'exp')
   if (!expires) throw refuse('the token has no expiration time (exp), which OIDC requires')

@@ -111,7 +111,7 @@ export class JwtAuth implements AuthMethod {
   async #signedClaims(token: string): Promise<Claims> {
     const keys = this.#keys
     let result = await verifySignature(token, keys instanceof RemoteKeys ? await keys.current() : keys)
-    // Not only for an unknown id: issuers also replace a key under its old id, or give keys none.
+    // Refetch on any failure, not only for an unknown key ID: issuers also reuse IDs for new keys, or publish keys without IDs.
     if ('fault' in result && keys instanceof RemoteKeys) {
       result = await verifySignature(token, await keys.newest())
     }
@@ -139,7 +139,7 @@ export class JwtAuth implements AuthMethod {
     const { JWKSURL } = this.#settings
     if (JWKSURL !== '') return { url: JWKSURL, algorithms: allAlgorithms }
     this.#discovered = await this.#discover().catch((error: unknown) => {
-      // Another server may have the keys, and still answer.
+      // The keys may be hosted on another server that is still reachable.
       if (this.#discovered) return this.#discovered
       throw error
     })

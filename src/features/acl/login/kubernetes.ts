@@ -38,7 +38,7 @@ export class KubernetesAuth implements AuthMethod {
   readonly fields = kubernetesFields
   readonly fieldNames = ['serviceaccount.namespace', 'serviceaccount.name', 'serviceaccount.uid']
   readonly variableNames = this.fieldNames
-  /** The account that reviews tokens. If undefined, that of the server's own pod. */
+  /** The account that reviews tokens. If undefined, the account of the server's own pod is used. */
   readonly #stored: Account | undefined
   readonly #audiences: readonly string[]
   readonly #pod: Pod
@@ -46,7 +46,7 @@ export class KubernetesAuth implements AuthMethod {
   /** Throws `api.failed`. */
   constructor(config: Readonly<Record<string, unknown>>, pod: Pod = realEnvironment()) {
     const { BoundAudiences, ...reviewer } = readConfig(config, readKubernetes)
-    // All or none, so that the pod's token reaches no other host than its own API server.
+    // These settings must be given together, so that the pod's token is never sent to any host but its own API server.
     this.#stored = Object.values(reviewer).some(Boolean) ? accountOf(reviewer) : undefined
     this.#audiences = BoundAudiences
     this.#pod = pod
@@ -67,7 +67,7 @@ export class KubernetesAuth implements AuthMethod {
     })) as Review
     if (status.error) throw authFailure(`lookup failed: ${status.error}`)
     if (status.authenticated !== true) throw authFailure('lookup failed: service account jwt not valid')
-    // An authenticator that knows no audiences ignores the request for them.
+    // An authenticator that does not support audiences ignores the requested ones.
     if (audiences.length > 0 && !audiences.some((each) => status.audiences?.includes(each))) {
       throw authFailure('lookup failed: the token matches none of the BoundAudiences')
     }

@@ -1,4 +1,4 @@
-/** Caches the keys of an issuer, so that logins work while it is down, and a new key works at once. */
+/** Caches the keys of an issuer, so that logins work while it is down, and a new key works immediately. */
 import type { AuthMethodContext } from './auth-method.ts'
 
 /** A key that the issuer has withdrawn is accepted for at most this long, while the issuer answers. */
@@ -7,7 +7,7 @@ const freshMs = 600_000
 const retryMs = 30_000
 /** How long a login with a known key waits for a slow issuer. */
 const refreshWaitMs = 2_000
-/** Anybody can send a token with an unknown key. Such logins share one fetch in this time. */
+/** Anyone can send a token with an unknown key. Such logins share one fetch in this time. */
 const fetchIntervalMs = 1_000
 
 export class RemoteKeys<Keys> {
@@ -54,7 +54,7 @@ export class RemoteKeys<Keys> {
 
   async #nextTurn(): Promise<void> {
     const { clock } = this.#context
-    // Those who asked for that fetch get its failure.
+    // The callers that started that fetch receive its error.
     await this.#running?.catch(() => {})
     const waitMs = this.#startedAtMs + fetchIntervalMs - clock.nowMs()
     if (waitMs > 0) await new Promise<void>((resolve) => clock.after(waitMs, resolve))

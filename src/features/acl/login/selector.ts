@@ -21,11 +21,11 @@ export interface Selector {
   readonly test: Test
   /** The fields that it compares, such as `value.team`. */
   readonly names: readonly string[]
-  /** Whether it can refuse a token without a claim that Consul accepts. */
+  /** Whether the selector can reject a token that lacks a claim, where Consul would accept the token. */
   readonly isStricterThanConsul: boolean
 }
 
-/** Returns the reason if the selector is invalid. An empty one selects everybody. Throws `limits.too-costly`. */
+/** Returns the reason if the selector is invalid. An empty one selects everyone. Throws `limits.too-costly`. */
 export function compileSelector(
   source: string,
   fields: Fields,

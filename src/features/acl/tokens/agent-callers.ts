@@ -33,7 +33,7 @@ export function forAgent(callers: Callers, { config, usage, tokens, log }: Agent
   return { of, authorizerOf: (accessorId) => used.authorizerOf?.(accessorId) }
 }
 
-/** For trial mode, because programs may still send old tokens that were never checked before. */
+/** For trial mode, because applications may still send old tokens that were never checked before. */
 const unknownToken: Caller = { accessorId: 'unknown', authorizer: denied }
 
 function inTrial(callers: Callers, usage: Usage): Callers {

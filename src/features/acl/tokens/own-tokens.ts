@@ -28,9 +28,9 @@ const standIn: Readonly<Partial<Record<TokenPurpose, TokenPurpose>>> = {
 
 export class OwnTokens implements AgentTokens {
   #configured: AclConfig['tokens']
-  /** Set over HTTP. They take precedence over the configuration. */
+  /** The tokens that were set over HTTP. They take precedence over the configuration. */
   #set: Secrets
-  /** Undefined if they are not stored. */
+  /** The file that stores the tokens. Undefined if they are not persisted. */
   readonly #file: string | undefined
   readonly #log: Logger
   #written: Promise<void> = Promise.resolve()
@@ -71,7 +71,7 @@ export class OwnTokens implements AgentTokens {
     const file = this.#file
     const write = (): Promise<void> =>
       fileWrites.run(file, () => replaceFile(file, JSON.stringify(this.#set)))
-    // Written one after the other, so that the file contains the latest.
+    // Writes are serialized, so that the file ends up with the latest tokens.
     const saved = fileWrites.unlessStalled(() => (this.#written = this.#written.then(write, write)))
     await saved.catch(({ message }: Error) => {
       const reason = `the token is in use, but could not be saved and will be lost on restart: ${message}`
@@ -115,7 +115,7 @@ const digest = (secret: string): Buffer => createHash('sha256').update(secret).d
 async function readTokens(file: string): Promise<Secrets> {
   try {
     const kept = JSON.parse(await readFile(file, 'utf8')) as Record<string, unknown>
-    // Consul's name for it before 1.11.
+    // Consul's name for the recovery token before 1.11.
     const named = { agent_recovery: kept['agent_master'], ...kept }
     return Object.fromEntries(
       Object.entries(named).filter(([, secret]) => typeof secret === 'string' && secret !== ''),

@@ -16,7 +16,7 @@ interface FallbackParts {
 
 /** The longest time that an invalid token waits for its refusal. */
 const answerMsMax = 2_000
-/** For this long, a refused secret is not asked about again, and a silent primary datacenter is not asked at all. */
+/** For this long, a rejected secret is not looked up again, and an unresponsive primary datacenter is not queried at all. */
 const pauseMs = 5_000
 const refusedMax = 4_096
 
@@ -52,7 +52,7 @@ export class PrimaryFallback implements Callers {
     return copy
   }
 
-  /** Undefined if the primary datacenter does not know the token or does not answer. */
+  /** Undefined if the primary datacenter does not know the token or does not respond. */
   async #ask(secret: string): Promise<Caller | undefined> {
     const { primary, clock } = this.#parts
     const key = hashOf(secret)

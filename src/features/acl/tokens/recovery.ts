@@ -4,8 +4,8 @@ import type { Logger } from '../../../base/logger.ts'
 import { PolicyCompiler } from './policy-compiler.ts'
 
 /**
- * Also accepts the token for emergencies (`acl.tokens.agent_recovery`), which works while no server is reachable. It
- * allows using this agent and reading nodes.
+ * Also accepts the recovery token (`acl.tokens.agent_recovery`), which works while no server is reachable. It grants access to
+ * this agent and read access to nodes.
  */
 export function withRecoveryToken(
   callers: Callers,

@@ -21,7 +21,7 @@ interface RemoteParts {
 }
 
 interface RemoteSettings {
-  /** The datacenter in which the rights must be valid. */
+  /** The datacenter in which the permissions must be valid. */
   readonly datacenter: string
   readonly acl: Pick<AclConfig, 'defaultPolicy' | 'downPolicy' | 'cacheMs'>
   /** Only a server that is up to date may answer. */
@@ -30,7 +30,7 @@ interface RemoteSettings {
 
 interface Resolved {
   readonly caller: Caller
-  /** By the wall clock. */
+  /** The token's expiration time, in wall-clock time. */
   readonly expiresAtMs: number
 }
 
@@ -40,27 +40,27 @@ interface Known extends Resolved {
 
 interface Lookup {
   readonly answer: Promise<Caller>
-  /** Resolves when it has taken too long for a renewal. */
+  /** Resolves when a renewal has taken too long. */
   readonly overdue: Promise<void>
 }
 
-/** More than an agent has services. Beyond this, the oldest are removed from the cache. */
+/** More than the number of services on an agent. Beyond this, the oldest tokens are evicted from the cache. */
 const knownMax = 4_096
 /** A longer wait for a renewal would let TTL checks expire whose heartbeats carry the token. */
 const renewalWaitMsMax = 1_000
 /** A token that was unused for longer waits for the servers, because it may have been revoked long ago. */
 const inUseMs = 60_000
 
-/** Requests the rights of tokens from a server, and caches them for a while. */
+/** Requests the permissions of tokens from a server, and caches them for a while. */
 export class RemoteCallers implements Callers {
   readonly #parts: RemoteParts
   readonly #settings: RemoteSettings
   readonly #compiler: PolicyCompiler
-  /** For tokens whose rights no server could return. */
+  /** The caller used for tokens that no server could resolve. */
   readonly #unresolved: Caller
-  /** By the hash of the secret, oldest first. */
+  /** The cached tokens, keyed by the hash of the secret, oldest first. */
   readonly #known = new BoundedMap<string, Known>({ countMax: knownMax })
-  /** Whether the log already mentions the current outage. */
+  /** Whether the current outage has already been logged. */
   #isTold = false
   readonly #asking = new Map<string, Lookup>()
 

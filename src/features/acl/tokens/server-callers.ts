@@ -16,9 +16,9 @@ export function serverCallers(registry: Registry, parts: AgentCallersParts): Cal
   if (primaryDatacenter === datacenter) return forAgent(copies(), parts)
   const ask: ApiHandler = (request) => registry.inDatacenter(primaryDatacenter, request)
   const remote = { ask, clock, log, wallNowMs }
-  // Copies of tokens from before replication was disabled may be outdated, so the primary datacenter decides.
+  // Tokens that were replicated before replication was disabled may be stale, so the primary datacenter decides.
   if (!acl.replicatesTokens) return forAgent(new RemoteCallers(remote, parts.config), parts)
-  // A server there that is behind may still have a token whose copy is deleted here. Replication logs outages.
+  // A lagging server in the primary may still have a token that is already deleted here. Replication logs any outage.
   const primary = new RemoteCallers(
     { ask, clock, log: silentLogger, wallNowMs },
     { datacenter, acl: { ...acl, cacheMs: 0, downPolicy: 'deny' }, needsCurrent: true },

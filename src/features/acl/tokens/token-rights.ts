@@ -1,4 +1,4 @@
-/** Returns the rights of a token to client agents and to the servers of other datacenters. */
+/** Returns the permissions of a token to client agents and to the servers of other datacenters. */
 import { awaitsCopies, findToken, policiesOf } from '../../../access/token-policies.ts'
 import { anonymousAccessorId, failure } from '../../../base/failure.ts'
 import type { ApiReply } from '../../../ports/request.ts'
@@ -15,7 +15,7 @@ export async function readTokenRights(context: AclContext, call: Call): Promise<
   const { access } = registry.state
   const secret = tokenOf(request)
   const hashOf = (text: string): string => registry.hashOf(text)
-  // Without replication, there may still be old copies.
+  // Even without replication, there may still be stale replicas.
   const token = hasLocalTokens(context)
     ? findToken(access, secret, { hashOf, nowMs: registry.nowMs() })
     : undefined

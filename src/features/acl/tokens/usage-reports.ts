@@ -59,7 +59,7 @@ export class UsageReporter {
     for (const seen of usage.take()) {
       const { accessorId } = seen
       const secret = secrets.get(accessorId)
-      // The token was deleted, or is the one for emergencies.
+      // The token was deleted, or is the recovery token.
       if (secret === undefined) continue
       const error = await this.#send(seen, secret)
       if (error === undefined) continue

@@ -1,4 +1,4 @@
-/** On the leader: creates the secret of the servers, and removes what direct changes of the catalog have left behind. */
+/** Runs on the leader: creates the secret of the servers, and removes what direct changes of the catalog have left behind. */
 import { randomBytes } from 'node:crypto'
 import { gates } from '../../../base/format-level.ts'
 import type { Cancellation } from '../../../base/cancellation.ts'
@@ -12,7 +12,7 @@ interface CleanupParts {
 }
 
 const pauseMs = 250
-/** For each list in one log entry. */
+/** The maximum length of each list in one log entry. */
 const itemsMax = 256
 
 export function keepClean({ registry, board }: CleanupParts): LeaderTask {

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../base/clock.ts'
 
-/** A longer time between two answers of the leader is an outage. */
+/** A longer gap between two responses from the leader counts as an outage. */
 const gapMsMax = 1_000
 
 interface Waiter {
@@ -16,7 +16,7 @@ interface Waiter {
 export class Contact {
   readonly #clock: Pick<Clock, 'nowMs'>
   #lastMs = -Infinity
-  /** Since then there has been no outage. */
+  /** When the current period of uninterrupted contact began. */
   #sinceMs = Infinity
   #waiting: Waiter[] = []
 

@@ -1,4 +1,4 @@
-/** On the leader: knows which servers probe, and takes their results. */
+/** Runs on the leader: tracks which servers are probing, and accepts their results. */
 import { timingSafeEqual } from 'node:crypto'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
@@ -20,7 +20,7 @@ interface CoordinatorParts {
   readonly clock: Clock
 }
 
-/** After this long without a word from a server, the others take over its probes. */
+/** If a server is silent for this long, the others take over its probes. */
 export const presenceMs = 1_500
 const runsMax = 1_024
 /** A server that was present within this time is expected back, so no other one counts as the only one. */
@@ -69,7 +69,7 @@ export class Coordinator {
     throw failure('api.blocked', { reason: 'only servers use this path' })
   }
 
-  /** An answer proves that the server is in contact with a majority. */
+  /** A response proves that the server is in contact with a majority. */
   async notePresence(presence: Presence): Promise<Roster> {
     const { registry, clock } = this.#parts
     await registry.readBarrier('consistent')
@@ -114,7 +114,7 @@ export class Coordinator {
     )
   }
 
-  /** A new leader has not heard from all yet. */
+  /** A new leader has not heard from all servers yet. */
   #isOnly(server: string): boolean {
     const hasHeardAll = this.#parts.clock.nowMs() - this.#beganMs >= 4 * presenceMs
     return hasHeardAll && this.#seenWithin(absenceMs).every(({ Server }) => Server === server)

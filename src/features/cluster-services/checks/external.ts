@@ -10,13 +10,13 @@ import type { CheckData, CheckRecord, NodeData } from '../../../state/records.ts
 import { isNetworkAction } from '../guard.ts'
 import type { CheckSpec } from '../instances.ts'
 
-/** The metadata that makes a node external. It needs all pairs. */
+/** The metadata that marks a node as external. A node must have all of the pairs. */
 export type Marker = Readonly<Record<string, string>>
 
 export const isExternalNode = ({ meta }: NodeData, marker: Marker): boolean =>
   Object.entries(marker).every(([key, value]) => meta?.[key] === value)
 
-/** A registration without `NodeMeta` removes the marker, and the checks of the node then keep their status for ever. */
+/** A registration without `NodeMeta` removes the marker, and the checks of the node then keep their status forever. */
 export function isAbandoned(
   { catalog }: StateReader,
   { node, id, createIndex }: CheckRecord,
@@ -41,10 +41,10 @@ export function abandonedConditions(checks: readonly CheckRecord[], marker: Mark
   return [{ code: 'external-checks-stopped', message }]
 }
 
-/** Users can rename its service, but not this check. */
+/** Users can rename consul-esm's service, but not this check. */
 const esmCheckName = 'Consul External Service Monitor Alive'
 
-/** It shares the nodes among its passing instances. */
+/** consul-esm divides the external nodes among its passing instances. */
 export function* isEsmRunning(state: StateReader, nodes: readonly NodeData[]): Steps<boolean> {
   const isPassing = (checks: readonly CheckData[]): boolean =>
     checks.every(({ status }) => status === 'passing')
@@ -60,7 +60,7 @@ export function* isEsmRunning(state: StateReader, nodes: readonly NodeData[]): S
   return false
 }
 
-/** A definition from a snapshot of Consul may have others, such as a script. */
+/** A definition from a Consul snapshot may have other fields, such as a script. */
 const usedFields = (
   'HTTP Method Header Body DisableRedirects TCP TCPUseTLS UDP GRPC GRPCUseTLS H2PING H2PingUseTLS TLSServerName ' +
   'TLSSkipVerify Interval Timeout DeregisterCriticalServiceAfter PassingStatuses BodyContains'

@@ -1,6 +1,6 @@
 /**
- * On the leader: keeps the heartbeats of TTL checks in memory, and writes when one is late. A new leader or a restore
- * grants each TTL in full.
+ * Runs on the leader: keeps TTL check heartbeats in memory, and writes to the log when one is late. After an election or a
+ * restore, each check gets a full TTL.
  */
 import { cutOutput, expiredOutput } from '../../../agent/local/checks/check-output.ts'
 import type { Clock } from '../../../base/clock.ts'
@@ -27,24 +27,24 @@ const tickMs = 250
 /** Leaves room in Raft's queue for other writes when thousands expire together. */
 const writesMax = 256
 
-/** Programs put counters and times into their notes, and each new reason is a log entry. */
+/** Applications put counters and times into their notes, and each new reason is a log entry. */
 const reasonEveryMs = 30_000
 
 interface Reason {
   /** Another instance may take over the ID. */
   readonly createIndex: number
-  /** What the program has reported last. */
+  /** What the application has reported last. */
   readonly latest: RunResult
-  /** The output in the catalog may be replaced from then on. */
+  /** The earliest time at which the output in the catalog may be replaced. */
   readonly openAtMs: number
 }
 
 export class Heartbeats {
   readonly #parts: HeartbeatParts
   readonly #received: Meter
-  /** By check ID, in the time of `#now`. */
+  /** The last renewal of each check by check ID, on the time scale of `#now`. */
   readonly #renewedAtMs = new Map<string, number>()
-  /** By check ID, for checks that do not pass. */
+  /** The failure reasons by check ID, for checks that are not passing. */
   readonly #reasons = new Map<string, Reason>()
   readonly #writing = new Set<string>()
   #restores: number
@@ -150,7 +150,7 @@ export class Heartbeats {
         return { status: 'critical', output: settings.discardOutput ? '' : expiredOutput(last) }
       }
       const result = found()
-      // After an outage of the servers, a program gets one TTL to report that it is healthy.
+      // After an outage of the servers, an application gets one TTL to report that it is healthy.
       if (isOverdue(job, clock.nowMs()) && nowMs - this.#beganMs >= ttlMs)
         this.#once(job, () => writer.deregister(job))
       else if (result && (isNews(check, result) || this.#isNewReason(check, result))) {

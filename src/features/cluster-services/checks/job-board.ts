@@ -21,14 +21,14 @@ import { defaultMarker } from '../settings.ts'
 export interface Job {
   readonly key: string
   readonly check: CheckRecord
-  /** The same object as long as the check does the same. */
+  /** This object stays the same as long as the check's definition does not change. */
   readonly terms: CheckSpec
   /** The text that `terms` was read from. */
   readonly source: string
   readonly isExternal: boolean
   /** When this server first saw the check with this status and these terms. It survives elections. */
   readonly sinceMs: number
-  /** On the leader: when its program last registered it. */
+  /** Only on the leader: when the application last registered the check. */
   registeredAtMs: number
   /** Until then, the check is critical only because it is new. */
   readonly startingUntilMs: number
@@ -46,7 +46,7 @@ export function isOverdue(job: Job, nowMs: number): boolean {
   return nowMs - sinceMs >= criticalMsMax(job) && !isRegisteredAgain(job, nowMs)
 }
 
-/** Whether a registration has restarted that time. An equal one is not in the log, so other servers do not know. */
+/** Whether a registration has restarted the critical period. An identical registration is not logged, so other servers miss it. */
 export const isRegisteredAgain = (job: Job, nowMs: number): boolean =>
   nowMs - job.registeredAtMs < criticalMsMax(job)
 
@@ -91,7 +91,7 @@ export class JobBoard {
     return () => this.#listeners.delete(listener)
   }
 
-  /** The leader says this before it changes the status, because a scan may miss a short time of health. */
+  /** The leader calls this before it changes the status, because a scan may miss a short healthy period. */
   noteHealthy(check: CheckRecord): void {
     this.#healthy.set(keyOf(check), check)
   }
@@ -142,7 +142,7 @@ export class JobBoard {
   }
 
   *#scan(): Steps<void> {
-    // Listeners of the state must return before it is read.
+    // State listeners must return before the state is read.
     yield
     const state = this.#state
     const view = viewOf(state)

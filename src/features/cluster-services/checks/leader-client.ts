@@ -1,4 +1,4 @@
-/** A probing server's requests to the leader: that it is there, and what it has found. */
+/** A probing server's requests to the leader: its presence and its results. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { pause } from '../../../base/pause.ts'
@@ -34,16 +34,16 @@ interface LineParts {
 const presenceEveryMs = 250
 const presenceTimeoutMs = 2_000
 const reportTimeoutMs = 10_000
-/** A server whose state is older does not know what to probe, and leaves its share to the others. */
+/** A server with older state does not know what to probe, and leaves its share to the others. */
 const stateAgeMsMax = 5_000
-/** For one report. Outputs count with their length. */
+/** The limit for one report. Outputs count according to their length. */
 const resultsMax = 256
 const outputLengthMax = 262_144
 
 export class LeaderClient {
   readonly #parts: LineParts
   readonly #stopping = new Cancellation()
-  /** By the key of the check, so only the newest result of each waits. */
+  /** Keyed by check, so that only the newest result of each check is queued. */
   readonly #results = new Map<string, Result>()
   #runs: FinishedRun[] = []
   #isSending = false
@@ -57,7 +57,7 @@ export class LeaderClient {
     return () => this.#stopping.cancel()
   }
 
-  /** Undefined withdraws the result that waits. */
+  /** An undefined result withdraws the queued one. */
   report(key: string, result: Result | undefined): void {
     if (!result) return void this.#results.delete(key)
     this.#results.set(key, result)
@@ -115,7 +115,7 @@ export class LeaderClient {
     return batch
   }
 
-  /** Resolves with the body of the answer, or with undefined after any failure. */
+  /** Resolves with the body of the response, or with undefined after any failure. */
   async #put(path: string, body: object, timeoutMs: number): Promise<Buffer | undefined> {
     const { registry, ask, clock } = this.#parts
     const secret = registry.state.metadata('server-secret')

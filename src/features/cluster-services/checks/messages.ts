@@ -1,7 +1,7 @@
-/** What the servers and their leader tell each other about probes. */
+/** The messages about probes that the servers and their leader exchange. */
 import { count, flag, list, object, oneOf, text } from '../../../records/decode.ts'
 
-/** Carries the metadata `server-secret`, which client agents and programs cannot read. */
+/** Carries the metadata `server-secret`, which client agents and applications cannot read. */
 export const secretHeader = 'x-proconsul-server-secret'
 
 /** Later releases may add fields. */
@@ -27,11 +27,11 @@ export const readRoster = object(
   {
     /** The servers that share the probes. */
     Servers: list(text),
-    /** False while a new leader may not have heard from all of them. */
+    /** False while a new leader may not have heard from all servers. */
     IsComplete: flag,
-    /** The checks that somebody wants to run now. */
+    /** The checks that someone wants to run now. */
     Runs: list(readRunRequest),
-    /** The checks of others that this server should probe once. */
+    /** Checks assigned to other servers that this server should probe once. */
     Repeats: list(readRunRequest),
     /** Always true. Without it, a server of 0.5.0 asks for no removal unless it is the only one. */
     AsksWitnesses: flag,

@@ -1,4 +1,4 @@
-/** On the leader: answers the servers that probe. */
+/** Runs on the leader: answers the servers that probe. */
 import type { Call } from '../../../api/call.ts'
 import { emptyReply, jsonReply } from '../../../api/replies.ts'
 import type { ApiReply } from '../../../ports/request.ts'

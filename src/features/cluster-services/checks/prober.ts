@@ -1,4 +1,4 @@
-/** On every server: runs this server's share of the probes, and tells the leader when a status should change. */
+/** Runs on every server: runs this server's share of the probes, and tells the leader when a status should change. */
 import { outputLimit } from '../../../agent/local/checks/check-terms.ts'
 import { LiveCheck } from '../../../agent/local/checks/live-check.ts'
 import type { ProbeResult } from '../../../agent/local/probes/probe.ts'
@@ -44,9 +44,9 @@ interface Running {
   isRefused?: boolean
 }
 
-/** Checks that start together get this much time each for their first runs. */
+/** When checks start together, their first runs are spread by this much time per check. */
 const firstRunMsEach = 1
-/** A server doubts its own network if all its probes fail, on at least so many hosts. */
+/** A server suspects its own network if all its probes fail, on at least this many hosts. */
 const failingHostsMin = 3
 
 export class Prober {
@@ -145,7 +145,7 @@ export class Prober {
       this.#assign()
     }
     this.#isFailing ||= this.#haveAllFailed()
-    // Until a new leader has heard from all, the old shares hold.
+    // Until a new leader has heard from all servers, the old assignment stays in effect.
     if ((IsComplete || this.#servers.length === 0) && Servers.join() !== this.#servers.join()) {
       this.#servers = Servers
       this.#assign()
@@ -170,7 +170,7 @@ export class Prober {
     const result = await this.#running.get(key)?.live.runNow()
     if (result && !result.isInconclusive)
       this.#line.reportRun({ ID: id, Status: result.status, Output: this.#outputOf(result) })
-    // The leader still lists the request, so it is tried again.
+    // The leader still lists the request, so it is retried.
     else this.#requestedRuns.delete(id)
   }
 
@@ -226,7 +226,7 @@ export class Prober {
     const probe = sharedProbe(action, outputLimit(settings, held), {
       ...this.#shared,
       onProbeFault: () => void live.runNow(),
-      // An external node did not ask to be probed, so enabling the feature must not fail it.
+      // An external node did not opt in to being probed, so enabling the feature must not make it fail.
       onGuard: (isRefused) => (running.isRefused = isRefused) && job.isExternal,
     })
     const onResult = (result: ProbeResult): void => {

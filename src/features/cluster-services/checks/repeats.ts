@@ -1,4 +1,4 @@
-/** On every server: repeats the probes of other servers when the leader asks for it. */
+/** Runs on every server: repeats the probes of other servers when the leader asks for it. */
 import type { ProbeResult } from '../../../agent/local/probes/probe.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Stop } from '../../../base/stop.ts'
@@ -16,14 +16,14 @@ interface RepeatParts extends ProbeParts {
 
 export class Repeats {
   readonly #parts: RepeatParts
-  /** By the ID of the request, as long as the leader lists it. */
+  /** The running probes by request ID, for as long as the leader lists the request. */
   readonly #begun = new Map<string, Stop>()
 
   constructor(parts: RepeatParts) {
     this.#parts = parts
   }
 
-  /** Starts those that are new, and stops all that are no longer listed. */
+  /** Starts the new requests, and stops those that are no longer listed. */
   follow(requests: readonly RunRequest[]): void {
     const listed = new Set(requests.map(({ ID }) => ID))
     for (const [id, stop] of this.#begun) {

@@ -27,7 +27,7 @@ export interface ProbeEvents {
 /** Raft needs file descriptors too, even if thousands of targets stop answering. */
 export const openProbesMax = 4_096
 
-/** So many failures in a row count even if each has met a gap in the contact with the leader. */
+/** This many consecutive failures count, even if each coincided with a gap in contact with the leader. */
 export const attemptsMax = 3
 
 const inconclusive: ProbeResult = { status: 'critical', output: '', isInconclusive: true }

@@ -1,4 +1,4 @@
-/** On the leader: writes the results of checks to the catalog, one after the other for each check. */
+/** Runs on the leader: writes check results to the catalog, serialized per check. */
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Meter, Metrics } from '../../../base/metrics.ts'
@@ -31,7 +31,7 @@ export function isNews(check: RunResult, { status, output, isNewReason = false }
   return status !== check.status || (status !== 'passing' && isOpen && output !== '')
 }
 
-/** Results of one check that may wait for each other. */
+/** The maximum number of queued results for one check. */
 const waitingMax = 64
 const attemptsMax = 4
 
@@ -90,7 +90,7 @@ export class StatusWriter {
     })
   }
 
-  /** For writes that no caller waits for. Their cause lasts, so they are tried again. */
+  /** For writes that no caller waits for. Their cause persists, so they are retried. */
   readonly logFailure = (error: unknown): void => {
     if (!leaderMoved(error)) this.#parts.log.warn('could not write a check result', { error: String(error) })
   }

@@ -1,5 +1,5 @@
 /**
- * On the leader: has the other servers repeat the probes of critical checks. One server's network fault then shows as a
+ * Runs on the leader: has the other servers repeat the probes of critical checks. One server's network fault then shows as a
  * condition, and removes no instance.
  */
 import type { Clock } from '../../../base/clock.ts'
@@ -24,13 +24,13 @@ export interface WitnessParts {
   runAgain(job: Job): Promise<RunResult | undefined>
 }
 
-/** Most failures have ended by then. */
+/** The delay before the first round. Most failures have ended by then. */
 const firstMs = 10_000
 const everyMs = 30_000
 const lookEveryMs = 1_000
-/** Each is in every answer to a server's presence. */
+/** Limited because each round is included in every response to a server's presence report. */
 const roundsMax = 256
-/** For the way to a server and back. */
+/** An allowance for the round trip to a server. */
 const slackMs = 5_000
 
 /** What is known about one version of a critical check. */
@@ -62,7 +62,7 @@ export class Witnesses {
     this.#parts = parts
   }
 
-  /** `server` has seen the check fail for too long. The instance goes if the others see it fail too. */
+  /** `server` has seen the check fail for too long. The instance is removed if the other servers see it fail too. */
   askRemoval(job: Job, server: string): void {
     const found = this.#caseOf(job)
     // After a round without effect, the next one comes at its usual time.
@@ -153,7 +153,7 @@ export class Witnesses {
     if (again) heard.dispute = again.status === 'critical' ? { failing, reaching } : undefined
   }
 
-  /** Resolves with the status that each server has found, without those that did not answer in time. */
+  /** Resolves with the status that each server has found, without those that did not respond in time. */
   #ask({ key, terms: { action } }: Job, servers: readonly string[]): Promise<ReadonlyMap<string, string>> {
     const answers = new Map<string, string>()
     if (servers.length === 0 || !isNetworkAction(action)) return Promise.resolve(answers)

@@ -13,21 +13,21 @@ export type Vertex = ServiceVertex | HostsVertex
 export interface ServiceVertex {
   readonly ID: string
   readonly Name: string
-  /** Empty, or that of a gateway. */
+  /** The gateway's kind, or empty for an ordinary service. */
   readonly Kind: string
-  /** Only if it is another one. Then nothing is known about its instances. */
+  /** Only set for another datacenter, in which case nothing is known about the instances. */
   readonly Datacenter?: string
   /** Missing if its instances are elsewhere or hidden. */
   readonly State?: State
   readonly Instances?: Health
-  /** Its sidecars, if it has some. */
+  /** The health of its sidecars, if it has any. */
   readonly Proxies?: Health
 }
 
 /** `absent`: it has no instances, and did not lose them by a failure. */
 export type State = ServiceState | 'absent'
 
-/** Instances by their worst check. Those in maintenance count only as that. */
+/** Instance counts by worst check status. Instances in maintenance are counted only as such. */
 export interface Health {
   readonly passing: number
   readonly warning: number
@@ -71,18 +71,18 @@ export interface Edge {
   readonly Evidence: readonly Evidence[]
   /** The names that the caller asks for, where routing or a prepared query leads them here. */
   readonly Through?: readonly string[]
-  /** Only for calls that pass the mesh. */
+  /** Only set for calls that go through the mesh. */
   readonly Verdict?: Verdict
 }
 
-/** One reason to believe in an edge. */
+/** One piece of evidence for an edge. */
 export interface Call {
   readonly from: string
   readonly to: string
   readonly evidence: Evidence
-  /** Of `to`, if it is another one. */
+  /** The datacenter of `to`, if it is not the local one. */
   readonly datacenter?: string | undefined
   readonly through?: string | undefined
-  /** Intentions decide about it. */
+  /** Whether intentions apply to this call. */
   readonly isGuarded?: boolean
 }

@@ -1,19 +1,19 @@
-/** Which service a reader belongs to, as far as its place tells. Pure. */
+/** Infers which service a reader belongs to from its location. Pure. */
 import type { Steps } from '../../../base/steps.ts'
 import type { Placed } from './services.ts'
 
 export interface Reader {
-  /** The agent that it asked. */
+  /** The node of the agent that the reader queried. */
   readonly node: string
   readonly address: string
 }
 
 export interface Attribution {
-  /** By case-folded name. */
+  /** Keyed by case-folded service name. */
   readonly callers: ReadonlyMap<string, 'address' | 'host'>
   /** Nodes, or addresses without one, whose reads none of the callers explains. */
   readonly hosts: readonly string[]
-  /** The services on those that may be the reader. */
+  /** The services on those hosts that may be the reader. */
   readonly candidates: readonly string[]
 }
 
@@ -29,7 +29,7 @@ export class InstanceLocations {
     addTo(this.#servicesOn, node, service)
     addTo(this.#nodesOf, service, node)
     addTo(this.#nodesAt, nodeAddress, node)
-    // Networks of containers have the same addresses on every host.
+    // Container networks use the same addresses on every host.
     if (!isLocal(ownAddress))
       for (const key of [ownAddress, `${node} ${ownAddress}`]) addTo(this.#servicesAt, key, service)
   }

@@ -9,14 +9,14 @@ import { addMeshCalls, verdictOn, type MeshView } from './mesh-calls.ts'
 import { healthOf, servicesIn, type Services } from './services.ts'
 
 export interface GraphView extends MeshView {
-  /** Of all services. */
+  /** The readers of all services. */
   readonly readers: readonly Consumer[]
   /** Only the callers of this service, and all that it depends on. */
   readonly around: string | undefined
 }
 
 export const edgesMax = 10_000
-/** Of the whole datacenter, from which the edges around a service are chosen. */
+/** The edge limit for the whole datacenter, from which the edges around a service are selected. */
 const edgesKnownMax = 100_000
 const namesMax = 20
 
@@ -31,7 +31,7 @@ interface Collected {
 interface Built {
   readonly graph: Graph
   readonly hasHidden: boolean
-  /** The work grows with it. */
+  /** The number of instances, which determines the cost of building the graph. */
   readonly instances: number
 }
 
@@ -64,7 +64,7 @@ function* addReaders(view: GraphView, { placed }: Services, builder: Builder): S
   }
 }
 
-/** The token of DNS is the agent's, and a token with several identities does not say which one reads. */
+/** DNS reads use the agent's token, and a token with several identities does not reveal which of them is reading. */
 function identityOf({ AccessorID, Via }: Consumer, { state }: GraphView): string | undefined {
   if (AccessorID === '' || Via === 'dns' || Via === 'agent') return undefined
   const [first, second] = state.access.one('tokens', AccessorID).run().value?.serviceIdentities ?? []
@@ -78,9 +78,9 @@ class Builder {
   readonly #view: GraphView
   readonly #services: Services
   readonly #vertices = new Map<string, Vertex>()
-  /** By the IDs of the destination, then of the source. */
+  /** Keyed by destination ID, then by source ID. */
   readonly #into = new Map<string, Map<string, Collected>>()
-  /** Also those that the caller may not see. */
+  /** Includes the callers that the requester may not see. */
   readonly #callers = new Map<string, Set<string>>()
   #count = 0
 
@@ -176,7 +176,7 @@ class Builder {
   }
 }
 
-/** The nearest come first. What is only allowed leads no further. */
+/** Yields the nearest edges first. Edges that are merely allowed by an intention are not followed further. */
 function* edgesAround(id: string, all: readonly Collected[]): Steps<readonly Collected[]> {
   const out = Map.groupBy(all, ({ from }) => from)
   const found = new Set([...(out.get(id) ?? []), ...all.filter(({ to }) => to === id)])

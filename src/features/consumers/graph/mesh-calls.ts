@@ -33,7 +33,7 @@ interface Destination {
   readonly service: string
   readonly datacenter: string
   readonly isFailover: boolean
-  /** Calls only pass it, and intentions do not decide about that. */
+  /** Calls only pass through a mesh gateway, and intentions do not apply to that hop. */
   readonly isMeshGateway?: true
 }
 
@@ -154,7 +154,7 @@ function destinationsOf({ nodes, targets }: Chain): readonly Destination[] {
   return [...new Map(all.map((each) => [JSON.stringify(each), each])).values()]
 }
 
-/** Those of other datacenters are not known here. */
+/** The mesh gateways of other datacenters are not known here. */
 function meshGatewaysOf({ nodes, targets }: Chain, { state, datacenter }: MeshView): readonly Destination[] {
   const passing = Object.values(targets).filter((each) => gatewayModeOf(each, datacenter) === 'local')
   if (passing.length === 0 || !areModesOn(state)) return []

@@ -29,7 +29,7 @@ class Tally {
         : worstStatus(checks)
     this.#counts[status]++
     if (status !== 'warning' && status !== 'critical') return
-    // Its own checks follow those of its node, and say more about it.
+    // An instance's own checks come after its node's checks, and are more specific.
     const check = checks.findLast((each) => each.status === status)
     if (!this.#worst || (this.#worst.status === 'warning' && status === 'critical')) this.#worst = check
   }
@@ -47,31 +47,31 @@ class Tally {
   }
 }
 
-/** All of it is from the instances that the caller may see. */
+/** Built only from the instances that the caller may see. */
 export interface Service {
   readonly name: string
   kind: string
   readonly instances: Tally
   proxies: Tally | undefined
-  /** Of its proxies, without repetitions. */
+  /** The upstreams of its proxies, without duplicates. */
   readonly upstreams: Map<string, Upstream>
 }
 
 export interface Services {
   /** By case-folded name. Proxies are part of their service. */
   readonly byName: ReadonlyMap<string, Service>
-  /** Also those that the caller may not see, or their reads would be attributed to their neighbours. */
+  /** Includes instances that the caller may not see; otherwise their reads would be attributed to their neighbours. */
   readonly placed: readonly Placed[]
   /** The case-folded names with instances that the caller may not see. */
   readonly hidden: ReadonlySet<string>
 }
 
 export interface Placed {
-  /** Case-folded. */
+  /** The case-folded service name. */
   readonly service: string
   readonly node: string
   readonly nodeAddress: string
-  /** Empty unless it differs from that of the node. */
+  /** Empty unless it differs from the node's address. */
   readonly ownAddress: string
 }
 
@@ -112,7 +112,7 @@ export function* servicesIn(state: StateReader, rights: Rights): Steps<Services>
   return { byName, placed, hidden }
 }
 
-/** A part of its instances must not make a service look down or absent. */
+/** A partial view of its instances must not make a service look down or absent. */
 export function healthOf(
   name: string,
   { byName, hidden }: Services,

@@ -21,7 +21,7 @@ export class ChangeLog implements CustomStore {
     this.shrink(bytesMax, change.createIndex)
   }
 
-  /** Frees an eighth more than it must, so that the pass is rare. What changes all the time loses its own past first. */
+  /** Frees an eighth more than necessary, so that this pass is rare. Subjects that change constantly lose their history first. */
   shrink(bytesMax: number, index: number): void {
     if (this.bytes <= bytesMax && this.#changes.length <= changesMax) return
     const counts = new Map<string, number>()

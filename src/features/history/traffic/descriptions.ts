@@ -54,7 +54,7 @@ function sourcesOf(entry: ConfigEntry | undefined): Sources {
 const verdictOf = (source: IntentionSource | undefined): string =>
   source ? source.action || 'by-request' : ''
 
-/** Another description of an intention moves no traffic. */
+/** A change to an intention's description does not affect traffic. */
 function describeIntentions(name: string, before: Sources, after: Sources): readonly Description[] {
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((source): Description | [] => {
     const [old, now] = [before.get(source), after.get(source)]
@@ -65,7 +65,7 @@ function describeIntentions(name: string, before: Sources, after: Sources): read
   })
 }
 
-/** One for each part with another value. `time` is that of the log entry. */
+/** Returns one description for each part whose value changed. `time` is the log entry's time. */
 export function describeOverride(
   { before, after, index }: RecordChange<OverrideRecord>,
   time: number,

@@ -52,7 +52,7 @@ export async function readTrafficChanges(context: RegistryContext, call: Call): 
   throw failure('api.not-found', { reason })
 }
 
-/** By `?service`, `?node` and `?instance`. */
+/** Selects changes by `?service`, `?node` and `?instance`. */
 function subjectsIn(query: QueryString): { form: string; concerns: (change: TrafficChange) => boolean } {
   const selection = selectionOf(query)
   return {

@@ -9,7 +9,7 @@ export const trafficChange = record({
   time: field('Time', count),
   kind: field('Kind', choice('intention', 'entry', 'override', 'restore')),
   action: field('Action', choice('created', 'changed', 'deleted', 'expired')),
-  /** Of the entry, the destination of the intention, or the service of the override. */
+  /** The name of the config entry, the intention's destination, or the override's service. */
   name: field('Name', text),
   entryKind: field('EntryKind', text),
   source: field('Source', text),
@@ -20,7 +20,7 @@ export const trafficChange = record({
   from: field('From', text),
   to: field('To', text),
   reason: field('Reason', text),
-  /** Empty if the servers wrote it themselves, and without access control. */
+  /** Empty if the servers wrote it themselves, and without ACLs. */
   author: field('Author', text),
   ...stamps,
 })

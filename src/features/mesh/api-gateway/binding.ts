@@ -34,7 +34,7 @@ export interface Fault {
 export const isRoute = (entry: ConfigEntry): entry is ApiRoute =>
   entry.kind === 'http-route' || entry.kind === 'tcp-route'
 
-/** It remembers what it has decided, so use a new one after each change of the entries. */
+/** Caches its decisions, so create a new instance after each change to the config entries. */
 export class Bindings {
   readonly #entries: Entries
   readonly #refusals = new Map<ApiRoute, Fault | undefined>()
@@ -50,12 +50,12 @@ export class Bindings {
     return known && this.#entries.get(known, name)
   }
 
-  /** Why no gateway takes the route. */
+  /** Why no gateway accepts the route. */
   refusalOf(route: ApiRoute): Fault | undefined {
     return remembered(this.#refusals, route, () => refusalOf(route, this.#entries))
   }
 
-  /** Why some rules or shares of a route that is not refused answer 503. */
+  /** Why some rules or shares of a route that is not refused return 503. */
   ruleFaultOf(route: ApiRoute): Fault | undefined {
     return this.refusalOf(route) ? undefined : protocolFault(route, this.#entries)
   }
@@ -97,7 +97,7 @@ export class Bindings {
     return [...whole, row(`a part of ${entryLabel(route)}`, withOtherProtocol(route, this.#entries), fault)]
   }
 
-  /** A rule without services answers 503, so its requests reach no rule that was not meant for them. */
+  /** A rule without services returns 503, so its requests reach no rule that was not meant for them. */
   #asServed(route: HttpRoute): HttpRoute {
     const isClosed = (rule: HttpRule): boolean =>
       Boolean(this.refusalOf(route)) || !isServed(rule, this.#entries)

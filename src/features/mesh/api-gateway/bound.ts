@@ -11,7 +11,7 @@ const openPort = record({
   httpRoutes: field('HTTPRoutes', list(httpRoute)),
   /** Exactly one if the protocol is `tcp`. */
   tcpRoutes: field('TCPRoutes', list(tcpRoute)),
-  /** The services of weighted rules whose share answers 503, because they have another protocol. */
+  /** The services of weighted rules whose share returns 503, because they have another protocol. */
   closed: field('Closed', texts),
 })
 export type OpenPort = TypeOf<typeof openPort>
@@ -37,7 +37,7 @@ export const boundGateway = record({
   defaults: field('Defaults', orNil(serviceLimits)),
   ports: field('Ports', list(openPort)),
   certificates: field('Certificates', list(servedCertificate)),
-  /** One for each parent that names the gateway in vain, and one for a route with broken rules. */
+  /** One item for each parent reference to this gateway that failed to bind, and one for a route with broken rules. */
   unbound: field('Unbound', list(unboundRoute)),
 })
 export type BoundGateway = TypeOf<typeof boundGateway>
@@ -50,7 +50,7 @@ export function servicesOn({ httpRoutes, tcpRoutes, closed }: OpenPort): readonl
   return [...httpRoutes, ...tcpRoutes].flatMap(routedServices).filter(({ name }) => !closed.includes(name))
 }
 
-/** Each once, as the routes spell it. */
+/** Returns each service name once, as the routes spell it. */
 export function serviceNamesOn(ports: readonly OpenPort[]): readonly string[] {
   return [...new Set(ports.flatMap(servicesOn).map(({ name }) => name))]
 }

@@ -7,7 +7,7 @@ import { entriesOf, entryTable } from '../entries/table.ts'
 import { Bindings } from './binding.ts'
 import type { ServedCertificate } from './bound.ts'
 
-/** Those of the certificate in its chain that expires first. Empty for one in a file. */
+/** The validity dates of the first certificate in the chain to expire. Empty for a certificate in a file. */
 export function inlineDates(entry: ServedCertificate): Supplied[] {
   const [first] = entry.kind === 'inline-certificate' ? validitiesIn(entry.certificate) : []
   return first ? [{ ...first, subject: entryLabel(entry).slice(0, 100), remedy: 'write a new one' }] : []

@@ -20,7 +20,7 @@ import { withStatus } from './status.ts'
 
 type Shown<T> = Pick<Question<T>, 'query' | 'visible'>
 
-/** Client agents keep such answers on disk. */
+/** Client agents keep such responses on disk. */
 const mayBeCopied = ({ request: { scope } }: Call): boolean => scope.consistency === 'stale' || scope.isCached
 
 function shown(some: readonly ConfigEntry[], entries: Entries, isCopy: boolean): ConfigEntry[] {

@@ -1,4 +1,4 @@
-/** Which rule a request to an HTTP listener meets, in the terms of routers. Envoy's routes and `explain` both use it. Pure. */
+/** Which rule a request to an HTTP listener matches, expressed as router routes. Envoy's routes and `explain` both use it. Pure. */
 import { hostOf } from '../ca/api/dns-names.ts'
 import { normalMatch } from '../chain/spelling.ts'
 import type { ApiListener } from '../entries/kinds/api-gateway.ts'
@@ -14,7 +14,7 @@ export interface Rule {
   /** The new path, the timeouts and the retries. It names no service. */
   readonly destination: RouteDestination
   readonly shares: readonly Share[]
-  /** The part of its requests that answers 503, because the other services must not get them. */
+  /** The part of its requests that returns 503, because the other services must not get them. */
   readonly closedPercent: number
 }
 
@@ -116,7 +116,7 @@ type Comparison = RuleMatch['path']
 
 const valueIf = ({ match, value }: Comparison, wanted: string): string => (match === wanted ? value : '')
 
-/** For a router, an empty text is no condition. */
+/** For a router, an empty string means no condition. */
 function conditionOf(given: Comparison): { present: boolean; exact: string; regex: string } {
   const wantsEmpty = given.value === '' && (given.match === 'exact' || given.match === 'regex')
   return {

@@ -1,4 +1,4 @@
-/** What a write or deletion of gateways, routes and certificates tells its author. */
+/** The warnings returned when gateways, routes and certificates are written or deleted. */
 import { foldCase } from '../../../state/topics.ts'
 import { endText, isExpiring } from '../ca/validity.ts'
 import { entryLabel, type ConfigEntry, type Entries, type EntryId } from '../entries/entry.ts'

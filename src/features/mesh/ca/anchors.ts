@@ -3,8 +3,8 @@ import { certificatesIn } from './pem.ts'
 import { joinPem, trustedPem, type Roots } from './records.ts'
 
 /**
- * Like `trustedPem`, but an authority that another one signed appears as its own issuer. Its name, key, dates and constraints stay.
- * Its signature becomes meaningless, and no library checks that of a certificate which it trusts.
+ * Like `trustedPem`, but a CA that another one signed appears as its own issuer. Its name, key, dates and constraints stay. Its
+ * signature becomes meaningless, and no library checks that of a certificate which it trusts.
  */
 export async function selfIssuedPem(roots: Roots): Promise<string> {
   const all = certificatesIn(trustedPem(roots)).flatMap((certificate) => certificate ?? [])

@@ -1,4 +1,4 @@
-/** Reads the stored authority, and derives the next one. Nothing here signs. */
+/** Reads the stored CA, and derives the next one. Nothing here signs. */
 import { X509Certificate, createHash, createPrivateKey, type KeyObject } from 'node:crypto'
 import type { StateReader, Unstamped } from '../../../state/index.ts'
 import { builtInProvider, settingsIn, type Settings } from './configuration.ts'
@@ -25,7 +25,7 @@ export function authorityIn(state: State): StoredAuthority | undefined {
   }
 }
 
-/** For `SetAuthorityCommand`. */
+/** The version to pass in `SetAuthorityCommand`. */
 export function versionIn(state: State): number {
   return versionOf(...tables.map((each) => state.table(each).rows().all()))
 }
@@ -76,7 +76,7 @@ export interface Signer extends Issuer {
   readonly key: KeyObject
 }
 
-/** Wherever its key is. */
+/** Returns the issuer, regardless of where its key is stored. */
 export function issuerOf(authority: Authority | undefined): Issuer | undefined {
   if (!authority?.configuration.usesVault) return signerOf(authority)
   const root = activeRootOf(authority)

@@ -1,4 +1,4 @@
-/** The leader creates the authority, removes old roots, watches over Vault, and in a secondary datacenter follows the primary one. */
+/** The leader creates the CA, removes old roots, monitors Vault, and in a secondary datacenter syncs with the primary. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { codeOf } from '../../../base/error-code.ts'
@@ -61,7 +61,7 @@ export class CaManager {
   #triedRootId: string | undefined
   readonly #parts: CaManagerParts
   #primaryRoots: Roots | Error | undefined
-  /** That of the stored configuration. */
+  /** The Vault client for the stored configuration. */
   #vault: Vault | undefined
   /** Why Vault did not find the active root in the last pass. */
   #lostRoot: string | undefined

@@ -5,7 +5,7 @@ import { validitiesIn, type Supplied, type Validity } from './validity.ts'
 
 export interface CertificateFile extends Pick<Supplied, 'subject' | 'remedy'> {
   readonly path: string
-  /** It holds authorities, of which one is enough. Otherwise it holds a chain, which needs all. */
+  /** Whether the file is a CA bundle, in which one valid certificate is enough. Otherwise it is a chain, and all must be valid. */
   readonly isBundle?: boolean
 }
 

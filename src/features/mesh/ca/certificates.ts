@@ -24,12 +24,12 @@ export async function newKey({ PrivateKeyType, PrivateKeyBits }: Settings): Prom
 export const pemOf = (key: KeyObject): string =>
   key.export({ type: key.type === 'private' ? 'pkcs8' : 'spki', format: 'pem' }).toString()
 
-/** As leaves name it. */
+/** The signing key ID in the form that leaf certificates carry. */
 export function signingKeyIdOf(certificate: X509Certificate): string {
   return withColons(Buffer.from(ownIdOf(certificate) ?? new ArrayBuffer(0)).toString('hex'))
 }
 
-/** Whether other authorities may stand between this one and a leaf. */
+/** Whether other CAs may stand between this one and a leaf. */
 export const maySignAuthorities = ({ certificate }: Pick<Signer, 'certificate'>): boolean =>
   pathLengthOf(certificate) !== 0
 
@@ -45,7 +45,7 @@ function periodOf(nowMs: number, lifetimeMs: number, issuer?: X509Certificate): 
   return { notBefore: new Date(fromMs), notAfter: new Date(toMs) }
 }
 
-/** Each has a name of its own, because some libraries find an issuer only by that. */
+/** Each CA gets a unique name, because some libraries find an issuer only by name. */
 const authorityName = (role: string): { CN: string } => ({
   CN: `Proconsul ${role} ${randomBytes(6).toString('hex')}`,
 })
@@ -143,7 +143,7 @@ interface Request {
   readonly lifetimeMs: number
 }
 
-/** The authority of another datacenter, which can sign only leaves. */
+/** The CA of another datacenter, which can sign only leaves. */
 export function signIntermediate(root: Signer, { publicKey, uri, nowMs, lifetimeMs }: Request): string {
   return createCertificate({
     subject: authorityName('intermediate CA'),

@@ -1,4 +1,4 @@
-/** The free-form `Config` of the authority: its values, their limits, and what callers may see of it. Pure. */
+/** The free-form `Config` of the CA: its values, their limits, and what callers may see of it. Pure. */
 import { formatDurationMs, parseDurationMs } from '../../../base/duration.ts'
 import { failure } from '../../../base/failure.ts'
 import { compareKeys } from '../../../base/order.ts'
@@ -10,7 +10,7 @@ export type Config = Readonly<Record<string, unknown>>
 
 export const builtInProvider = 'consul'
 
-/** Stands for a secret in answers. In a request, it keeps the stored one. */
+/** Stands for a secret in responses. In a request, it keeps the stored one. */
 export const hidden = 'hidden'
 
 const hourMs = 3_600_000
@@ -65,7 +65,7 @@ const labels: Option<Readonly<Record<string, string>> | null> = {
       : undefined,
 }
 
-/** By Consul's names. Durations are in milliseconds. */
+/** Keyed by Consul's field names. Durations are in milliseconds. */
 const options = {
   LeafCertTTL: duration(72),
   IntermediateCertTTL: duration(8_760),
@@ -80,7 +80,7 @@ const options = {
   DisableCrossSigning: flag,
   /** Lifts the limits of the three lifetimes. */
   SkipValidate: flag,
-  /** Old releases of Consul wrote it, and never used it. */
+  /** Old Consul releases wrote this field, but never used it. */
   RotationPeriod: duration(0),
   /** Consul shows it as `State`. */
   test_state: labels,

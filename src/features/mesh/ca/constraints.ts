@@ -1,4 +1,4 @@
-/** What a root does not let the authority sign. Import this only when needed, like `certificates.ts`. */
+/** What a root's constraints forbid the CA to sign. Import this only when needed, like `certificates.ts`. */
 import { AsnConvert } from '@peculiar/asn1-schema'
 import { id_ce_nameConstraints, NameConstraints, type GeneralSubtrees } from '@peculiar/asn1-x509'
 import { contentOf, pathLengthOf } from '../../../rpc/certificate.ts'

@@ -1,4 +1,4 @@
-/** What Consul's agents ask of the authority. */
+/** The CA methods that Consul agents call. */
 import { fieldsOf, textOf, type Fields } from '../../../base/msgpack/value.ts'
 import { done, jsonValueOf, put, queryOf, read, readPlain } from '../../../consul-rpc/methods/method.ts'
 import type { Methods, Target } from '../../../consul-rpc/methods/method.ts'

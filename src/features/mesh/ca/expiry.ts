@@ -1,4 +1,4 @@
-/** What is wrong with the authority, long before a service would lack a certificate. */
+/** Detects CA problems long before a service would be left without a certificate. */
 import { X509Certificate } from 'node:crypto'
 import type { Condition } from '../../../base/condition.ts'
 import { activeRootOf, crossCertsOf, issuerOf } from './authority.ts'
@@ -91,7 +91,7 @@ export function conditionsOf(
   return found
 }
 
-/** The other certificates that the authority depends on. */
+/** The other certificates that the CA depends on. */
 export function suppliedTo(authority: Authority | undefined, files: CertificateFiles): Supplied[] {
   const root = activeRootOf(authority)
   const appended = root ? appendedTo(root) : []

@@ -1,4 +1,4 @@
-/** What `migrate` reports about the authority of a Consul cluster. Pure. */
+/** What `migrate` reports about the CA of a Consul cluster. Pure. */
 import { about, type Findings } from '../../../archive/finding.ts'
 import { builtInProvider } from './configuration.ts'
 import { configurationTable } from './tables.ts'

@@ -26,7 +26,7 @@ function isDue({ validFromDate, validToDate }: X509Certificate, rootEndMs: numbe
 const isValid = ({ validFromDate, validToDate }: X509Certificate, nowMs: number): boolean =>
   validFromDate.getTime() <= nowMs && nowMs < validToDate.getTime()
 
-/** With a wrong clock on either side, each new intermediate is due at once. It is only taken if there is none, or if it helps. */
+/** With a wrong clock on either side, each new intermediate is due immediately. It is only taken if there is none, or if it helps. */
 function refuseIfNoBetter(
   authority: Authority,
   fresh: X509Certificate,

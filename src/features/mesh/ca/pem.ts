@@ -1,4 +1,4 @@
-/** The one form in which certificates are stored and handed out. Every library forgives other things in PEM. */
+/** The canonical PEM form in which certificates are stored and returned. Libraries differ in which deviations they tolerate. */
 import { X509Certificate } from 'node:crypto'
 
 const block = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[^-]*(?:-----END [A-Z\d ]+-----)?/g

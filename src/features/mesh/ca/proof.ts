@@ -5,7 +5,7 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
 import { signatureOf } from '../../../base/tls/keys.ts'
 
-/** A key that wants a certificate. */
+/** A key for which a certificate is requested. */
 export interface ProvenKey {
   readonly publicKey: KeyObject
   /** A certificate request with that key, in PEM. Its names are ignored. */
@@ -28,7 +28,7 @@ export function proofOf(key: KeyObject): string {
   return `-----BEGIN CERTIFICATE REQUEST-----\n${text.replace(/.{1,64}/g, '$&\n')}-----END CERTIFICATE REQUEST-----\n`
 }
 
-/** In DER, for less than 64 KiB. */
+/** Encodes a DER element of less than 64 KiB. */
 function element(tag: number, ...parts: readonly Buffer[]): Buffer {
   const size = parts.reduce((sum, { length }) => sum + length, 0)
   const length = size < 0x80 ? [size] : size < 0x100 ? [0x81, size] : [0x82, size >> 8, size & 0xff]

@@ -1,4 +1,4 @@
-/** The answers of the authority. `roots.fromJson(json)` reads one, and `roots.toJson(value)` writes it. */
+/** The responses of the CA. `roots.fromJson(json)` reads one, and `roots.toJson(value)` writes it. */
 import { field, record } from '../../../records/record.ts'
 import {
   count,
@@ -33,9 +33,9 @@ export const rootFields = {
   externalTrustDomain: field('ExternalTrustDomain', text),
   notBeforeMs: field('NotBefore', moment),
   notAfterMs: field('NotAfter', moment),
-  /** PEM. */
+  /** The root certificate in PEM. */
   rootCert: field('RootCert', text),
-  /** PEM. Leaves already contain those that they need. */
+  /** The intermediates in PEM. Leaf certificates already include the ones they need. */
   intermediateCerts: field('IntermediateCerts', texts, { empty: 'null' }),
   active: field('Active', flag),
   privateKeyType: field('PrivateKeyType', text),
@@ -57,13 +57,13 @@ export const roots = record({
 })
 export interface Roots extends TypeOf<typeof roots> {}
 
-/** `GET /v1/agent/connect/ca/leaf/NAME`. An ingress gateway adds `?dns-san=NAME` for each of its hosts. */
+/** The leaf certificate from `GET /v1/agent/connect/ca/leaf/NAME`. An ingress gateway adds `?dns-san=NAME` for each of its hosts. */
 export const leaf = record({
-  /** As `0a:1b`. */
+  /** In colon-separated hex, such as `0a:1b`. */
   serialNumber: field('SerialNumber', text),
   /** The leaf, followed by the certificates between it and the roots. */
   certPem: field('CertPEM', text),
-  /** Empty in the answers of servers, which never see the key. */
+  /** Empty in the responses of servers, which never see the key. */
   privateKeyPem: field('PrivateKeyPEM', text, { empty: 'omitted' }),
   service: field('Service', text),
   serviceUri: field('ServiceURI', text),

@@ -1,4 +1,4 @@
-/** Turns a new configuration into the next authority, with a new root if it needs one. */
+/** Turns a new configuration into the next CA, with a new root if it needs one. */
 import { X509Certificate } from 'node:crypto'
 import { gates } from '../../../base/format-level.ts'
 import { failure } from '../../../base/failure.ts'
@@ -32,7 +32,7 @@ export interface DesiredCa {
 }
 
 export interface RotationContext {
-  /** Counts only if there is no authority yet. */
+  /** Only used if there is no CA yet. */
   readonly clusterId: string
   readonly isPrimary: boolean
   readonly nowMs: number
@@ -155,7 +155,7 @@ async function inVault(
 
 interface Successor {
   readonly root: Authority['roots'][number]
-  /** Tries a leaf of it. */
+  /** Tests the chain with a trial leaf certificate. */
   problemWith(path: Path): Promise<string | undefined>
 }
 

@@ -1,4 +1,4 @@
-/** The endpoints of the authority. */
+/** The endpoints of the CA. */
 import type { AgentContext } from '../../../api/agent-context.ts'
 import { operatorWrite } from '../../../api/routing/permissions.ts'
 import { answeredHere, featureRoutes, sharing, type FeatureRoute } from '../../../api/routing/route.ts'

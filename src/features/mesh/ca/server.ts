@@ -1,4 +1,4 @@
-/** What servers need of the authority. See `ServerFeature`. */
+/** The server part of the CA. See `ServerFeature`. */
 import { gates } from '../../../base/format-level.ts'
 import { formatTag, releaseTag } from '../../../agent/membership/tags.ts'
 import { TokenBucket, type Rate } from '../../../agent/token-bucket.ts'

@@ -1,4 +1,4 @@
-/** The three tables of the authority, as Consul has them, and the command that writes them together. Pure. */
+/** The three tables of the CA, as Consul has them, and the command that writes them together. Pure. */
 import { gates } from '../../../base/format-level.ts'
 import { field, internal, optional, record, stamps, type Stamped } from '../../../records/record.ts'
 import { anything, count, flag, labels, text, time, type TypeOf } from '../../../records/types.ts'
@@ -54,7 +54,7 @@ export interface Authority {
   readonly keys: readonly Unstamped<StoredKey>[]
 }
 
-/** Replaces all records. The result is `done: false` if the authority has changed since `version`. */
+/** Replaces all records. The result is `done: false` if the CA has changed since `version`. */
 export interface SetAuthorityCommand extends Authority {
   readonly type: 'set-authority'
   readonly version: number
@@ -118,7 +118,7 @@ const countLeaf: CommandDeclaration<CountLeafCommand> = {
   growth: () => 0,
 }
 
-/** A leader without an authority creates one, so every cluster has these records without any user. */
+/** A leader without a CA creates one, so every cluster has these records without any user. */
 const common = {
   command: [setAuthority, countLeaf],
   level: gates.meshCa,
@@ -136,7 +136,7 @@ export const rootTable: Table<StoredRoot, never, never> = table({
     type: 13,
     convert(fields) {
       const root = storedRoot.read(fields)
-      // Certificates of other authorities have serial numbers of 64 bits and more.
+      // Certificates of other CAs have serial numbers of 64 bits and more.
       return { ...root, serialNumber: Math.abs(root.serialNumber) % 2 ** 53 }
     },
   },

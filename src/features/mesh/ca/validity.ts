@@ -14,14 +14,14 @@ export const validityOf = ({ validFromDate, validToDate }: X509Certificate): Val
   notAfterMs: validToDate.getTime(),
 })
 
-/** Of each certificate in `pem`, the one that expires first at the front. */
+/** Returns the validity of each certificate in `pem`, earliest expiry first. */
 export function validitiesIn(pem: string): Validity[] {
   return certificatesIn(pem)
     .flatMap((certificate) => (certificate ? validityOf(certificate) : []))
     .toSorted((a, b) => a.notAfterMs - b.notAfterMs)
 }
 
-/** The active root never leaves, so a wrong clock cannot empty the bundle. Nor does one whose record lacks its end. */
+/** The active root is never removed, so a wrong clock cannot empty the bundle. Nor is a root whose record has no expiry. */
 export const removalMsOf = ({ active, notAfterMs }: DatedRoot): number =>
   active || notAfterMs <= 0 ? Infinity : notAfterMs
 
@@ -30,8 +30,8 @@ export const untilRemovalMs = (roots: readonly DatedRoot[], nowMs: number): numb
   Math.min(...roots.map((root) => removalMsOf(root) - nowMs).filter((ms) => ms > 0))
 
 /**
- * The roots to hand out. Among roots with one name and key, Envoy tries only the first, also if that has expired. So the one that
- * lasts longest comes first, which protects a proxy that gets no update any more.
+ * The roots to hand out. Among roots with one name and key, Envoy tries only the first, even if that has expired. So the one
+ * that lasts longest comes first, which protects a proxy that gets no update any more.
  */
 export function currentRoots<R extends DatedRoot>(roots: readonly R[], nowMs: number): R[] {
   return roots.filter((root) => nowMs < removalMsOf(root)).toSorted((a, b) => b.notAfterMs - a.notAfterMs)
@@ -61,7 +61,7 @@ export interface Supplied extends Validity {
   readonly remedy: string
 }
 
-/** The authorities that follow the root in `RootCert`. Proxies trust them too, and some refuse a chain that ends in an expired one. */
+/** The CAs that follow the root in `RootCert`. Proxies trust them too, and some refuse a chain that ends in an expired one. */
 export function appendedTo({ rootCert, notAfterMs }: Pick<Root, 'rootCert' | 'notAfterMs'>): Supplied[] {
   const remedy = 'renew or remove it with proconsul connect ca set-config'
   return validitiesIn(rootCert)

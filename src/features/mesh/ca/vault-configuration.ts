@@ -117,7 +117,7 @@ function authMethodIn(value: unknown): AuthMethod | undefined {
   }
 }
 
-/** Without the slashes around it. */
+/** Returns the mount path without leading and trailing slashes. */
 export const mountOf = (given: string): string => given.split('/').filter(Boolean).join('/')
 
 const isMount = (given: string): boolean => /^[^\s?#%\\]+$/.test(mountOf(given)) && !given.includes('..')

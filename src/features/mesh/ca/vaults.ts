@@ -16,7 +16,7 @@ export interface VaultParts {
 }
 
 export class Vaults {
-  /** After Vault has failed to sign a leaf. */
+  /** Notified when Vault fails to sign a leaf certificate. */
   readonly failures: Listeners = new Listeners()
   readonly #parts: VaultParts
   readonly #known = new BoundedMap<string, Vault>({ countMax: 4 })
@@ -34,7 +34,7 @@ export class Vaults {
     return vault
   }
 
-  /** Forgets their tokens. */
+  /** Discards the connections and their tokens. */
   clear(): void {
     this.#known.clear()
   }

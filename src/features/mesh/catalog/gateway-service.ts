@@ -29,5 +29,5 @@ export const gatewayService = record({
 
 export type GatewayService = TypeOf<typeof gatewayService>
 
-/** The whole answer. */
+/** The complete response body. */
 export const gatewayServices = list(gatewayService)

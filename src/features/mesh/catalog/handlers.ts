@@ -81,7 +81,7 @@ export const readVirtualIp: Handler = (context, call) =>
 function merging(usual: Handler, merged: Handler): readonly [Handler, Handler] {
   const either: Handler = (context, call) => {
     if (!wantsMerged(call)) return usual(context, call)
-    // Merging reads configuration entries by itself, and not through queries.
+    // Merging reads config entries by itself, and not through queries.
     call.request.lease?.end()
     return merged(context, call)
   }

@@ -1,4 +1,4 @@
-/** Which services a gateway serves: a pure function of its entry, the defaults and the catalog. */
+/** Which services a gateway serves: a pure function of its config entry, the defaults and the catalog. */
 import { compareKeys } from '../../../base/order.ts'
 import type { ServiceNames } from '../../../state/reader.ts'
 import { foldCase } from '../../../state/topics.ts'
@@ -12,7 +12,7 @@ export type Gateway = IngressGateway | TerminatingGateway
 
 export const wildcard = '*'
 
-/** What decides whether `*` stands for a service. */
+/** The facts that decide whether the wildcard `*` covers a service. */
 export interface Candidate {
   readonly name: string
   /** It has a proxy or a native instance. */

@@ -1,4 +1,4 @@
-/** The questions of the mesh about the catalog. Each waits only for the parts of the state that its answer needs. */
+/** The mesh's catalog queries. Each blocks only on the parts of the state that its result depends on. */
 import { compareText } from '../../../base/order.ts'
 import { isPlain } from '../../../state/catalog/mesh-index.ts'
 import type { Query, StateReader } from '../../../state/reader.ts'
@@ -48,7 +48,7 @@ function gatewaysOf(
     .filter((entry) => linksTo(entry, candidate).length > 0)
     .map((entry) => {
       const instances = use(state.instances(entry.name))
-      // Any service may have the name of a gateway, and must not get the traffic for that.
+      // Any service can take a gateway's name, and must not receive the gateway's traffic because of that.
       return () => instances().filter(({ service }) => service.kind === kind)
     })
 }

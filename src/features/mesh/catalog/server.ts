@@ -1,4 +1,4 @@
-/** What servers need to show the mesh in the catalog. See `ServerFeature`. */
+/** The server part of the mesh's catalog views. See `ServerFeature`. */
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type BoundRoute, type Handlers } from '../../../api/routing/route.ts'
 import { registryRoutes } from '../../../api/routing/routes.ts'

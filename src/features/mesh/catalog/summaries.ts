@@ -1,4 +1,4 @@
-/** What the list of services for web pages says about the mesh. */
+/** The mesh information in the web UI's service list. */
 import type { MeshSummary } from '../../../api/v1/internal-ui.ts'
 import type { Query, StateReader } from '../../../state/reader.ts'
 import { foldCase } from '../../../state/topics.ts'

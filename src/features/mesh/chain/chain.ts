@@ -1,4 +1,4 @@
-/** The discovery chain of a service: the way of its traffic through routers, splitters and resolvers to targets. */
+/** A service's discovery chain: the path of its traffic through routers, splitters and resolvers to targets. */
 import { membersOf } from '../../../records/decode.ts'
 import { meshGateway, transparentProxy } from '../../../records/proxy.ts'
 import { field, record } from '../../../records/record.ts'
@@ -67,7 +67,7 @@ const chainTarget = record({
   /** The service has an `ExternalSNI`. */
   external: field('External', flag, omitted),
   sni: field('SNI', text),
-  /** Of Envoy's cluster: the SNI that the target would have without `ExternalSNI`. */
+  /** The name of the Envoy cluster: the SNI that the target would have without `ExternalSNI`. */
   name: field('Name', text),
 })
 

@@ -8,7 +8,7 @@ import { toService } from '../entries/references.ts'
 import { protocolIn } from './resolve-defaults.ts'
 import { ChainError } from './targets.ts'
 
-/** Of all chains that one write touches. Every server stands still while it compiles them. */
+/** The step limit for all chains that one write touches. Every server is blocked while it compiles them. */
 export const checkStepsMax = 500_000
 
 /** Why the entries do not fit together, or undefined. `entries` already has all changes. */
@@ -130,7 +130,7 @@ function shapesChains({ kind, before, after }: ChangedEntry): boolean {
   return chainKinds.some((each) => each === kind) || effectOfDefaults(before) !== effectOfDefaults(after)
 }
 
-/** All of an entry with defaults that can make a chain invalid. */
+/** The parts of a defaults entry that can make a chain invalid. */
 function effectOfDefaults(entry: ConfigEntry | undefined): string {
   if (entry?.kind === 'proxy-defaults') return protocolIn(entry.config)
   return entry?.kind === 'service-defaults'

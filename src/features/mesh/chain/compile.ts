@@ -41,7 +41,7 @@ class Compiler {
   /** Only those that traffic can reach: inner splitters are merged into the outer ones. */
   readonly #nodes = new Map<string, ChainNode>()
   readonly #targets = new Map<string, ChainTarget>()
-  /** By folded name. */
+  /** Keyed by case-folded name. */
   readonly #splitters = new Map<string, ChainNode>()
   /** The overrides that changed something. */
   #applied: ChainOverrides = {}

@@ -1,4 +1,4 @@
-/** What the sidecars on Consul's agents ask about chains and defaults. */
+/** The methods with which sidecars on Consul agents request chains and defaults. */
 import { encodeValues, fieldsOf, listOf, numberOf, textOf } from '../../../base/msgpack/value.ts'
 import { freshnessOf, read, type Methods } from '../../../consul-rpc/methods/method.ts'
 import { chain, readChain } from './chain.ts'

@@ -1,7 +1,7 @@
 /** The hash of the overrides that changed a chain. Names of Envoy's clusters and statistics contain it, so it equals Consul's. */
 import type { ChainOverrides } from './chain.ts'
 
-/** FNV-1 with 64 bits. */
+/** The 64-bit FNV-1 hash. */
 function hashOf(bytes: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n
   for (const byte of bytes) hash = BigInt.asUintN(64, hash * 0x100000001b3n) ^ BigInt(byte)
@@ -23,7 +23,7 @@ function ofStructure(name: string, fields: Readonly<Record<string, bigint>>): bi
   )
 }
 
-/** Empty if there are none. */
+/** Empty if there are no overrides. */
 export function customizationHash(overrides: ChainOverrides): string {
   const { protocol = '', connectTimeoutMs = 0, meshGatewayMode = '' } = overrides
   if (!protocol && !connectTimeoutMs && !meshGatewayMode) return ''

@@ -36,7 +36,7 @@ export type ResolvedDefaults = TypeOf<typeof resolvedDefaults>
 export interface DefaultsRequest {
   readonly service: string
   readonly upstreams: readonly string[]
-  /** Of the registration. It counts for each upstream that has no override. */
+  /** The registration's mode. It applies to each upstream that has no override. */
   readonly meshGatewayMode?: string
 }
 

@@ -4,11 +4,11 @@ import type { Chain, ChainTarget } from './chain.ts'
 
 export interface Origin {
   readonly datacenter: string
-  /** Of the caller's upstream. Unless it is empty, it replaces those of the chain. */
+  /** The mode of the caller's upstream. Unless it is empty, it replaces the chain's modes. */
   readonly gatewayMode?: string | undefined
 }
 
-/** Takes the place of each mode while the modes are not switched on. */
+/** Replaces each mode while mesh gateway modes are not enabled. */
 export const modeOff = 'off'
 
 /** Undefined if the caller connects to the instances themselves. */
@@ -24,7 +24,7 @@ export function gatewayModeOf(
 const isElsewhere = (target: ChainTarget, own: string): boolean =>
   target.datacenter !== own && !target.external
 
-/** If not, `chainInEffect` has nothing to change. */
+/** Whether any target has a gateway mode. If not, `chainInEffect` has nothing to change. */
 export function hasGatewayModes({ targets }: Chain, { datacenter, gatewayMode = '' }: Origin): boolean {
   return Object.values(targets).some(
     (each) => isElsewhere(each, datacenter) && [gatewayMode, each.meshGateway.mode].some(isGatewayMode),

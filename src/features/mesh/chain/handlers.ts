@@ -1,4 +1,4 @@
-/** Answers questions about the discovery chain and the defaults of a service. */
+/** Handles requests for a service's discovery chain and defaults. */
 import type { Call } from '../../../api/call.ts'
 import { joined } from '../../../api/reading/narrowing.ts'
 import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
@@ -18,7 +18,7 @@ import { resolveDefaults } from './resolve-defaults.ts'
 import { ChainError } from './targets.ts'
 import { trustDomainQuery } from './trust-domain.ts'
 
-/** Of one proxy. */
+/** The maximum number of upstreams that one proxy can have. */
 const upstreamsMax = 10_000
 
 export function getChain(context: RegistryContext, call: Call): Promise<ApiReply> {

@@ -48,7 +48,7 @@ export function protocolOf(entries: Entries, service: string): string {
   return (entries.get('service-defaults', service)?.protocol ?? givenProtocol(entries, service)) || 'tcp'
 }
 
-/** Where that comes from, for messages. */
+/** Describes where a service's protocol comes from, for error messages. */
 export function protocolOrigin(entries: Entries, service: string): string {
   const own = entries.get('service-defaults', service)
   if (own)

@@ -1,4 +1,4 @@
-/** What servers need of chains and defaults. See `ServerFeature`. */
+/** The server part of discovery chains and defaults. See `ServerFeature`. */
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import type { FeatureOnServer } from '../../feature.ts'

@@ -17,7 +17,7 @@ export interface Destination {
 }
 
 export interface Resolved extends Destination {
-  /** An empty one if the service has none. */
+  /** An empty resolver if the service has none. */
   readonly resolver: ServiceResolver
 }
 

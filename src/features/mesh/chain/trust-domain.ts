@@ -3,7 +3,7 @@ import { metadataTopic } from '../../../state/topics.ts'
 import { authorityIn, trustDomainOf } from '../ca/authority.ts'
 import { configurationTable } from '../ca/tables.ts'
 
-/** That of the authority, or else the one that it will get. Undefined until the cluster has had a leader. */
+/** The CA's trust domain, or the one that it will get once created. Undefined until the cluster has had a leader. */
 export function trustDomainQuery(state: StateReader): Query<string | undefined> {
   const configurations = state.table(configurationTable).all()
   return {

@@ -1,4 +1,4 @@
-/** The endpoint from which the leaders of other datacenters copy the entries. */
+/** The endpoint from which the leaders of other datacenters replicate config entries. */
 import type { Call } from '../../../api/call.ts'
 import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
@@ -14,7 +14,7 @@ import { hidingKeys, writesKeys } from '../entries/keys.ts'
 import { visibleEntries } from '../entries/rights.ts'
 import { entryTable } from '../entries/table.ts'
 
-/** Of a page and of a log entry. A batch fits into one, so other datacenters apply it in one step too. */
+/** The size limit for a page and for a log entry. A batch fits into one, so other datacenters also apply it atomically. */
 export const pageBytes = 8 * 1_048_576
 
 export interface EntryPage extends Omit<Page<never>, 'rows'> {

@@ -17,7 +17,7 @@ export function listExported(context: RegistryContext, call: Call): Promise<ApiR
     query: exportedQuery(context.registry.state),
     form: '',
     visible: visibleToAll,
-    // Release 0.3.0 gave everybody the empty list.
+    // Release 0.3.0 gave everyone the empty list.
     permission: ({ value }) =>
       value.length > 0 ? { resource: 'mesh', access: 'read', name: '' } : undefined,
     encode: encodeJson,

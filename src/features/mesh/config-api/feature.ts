@@ -1,4 +1,4 @@
-/** Configuration entries: protocols, routing, intentions and gateways. */
+/** Config entries: protocols, routing, intentions and gateways. */
 import type { Feature } from '../../feature.ts'
 import { entryMetrics } from './metrics.ts'
 import { entryRoutes } from './routes.ts'

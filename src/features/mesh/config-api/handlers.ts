@@ -1,4 +1,4 @@
-/** Reads and writes configuration entries. */
+/** Reads and writes config entries. */
 import { gates } from '../../../base/format-level.ts'
 import type { Call } from '../../../api/call.ts'
 import { selectorsOf, type Fields } from '../../../api/filter/fields.ts'

@@ -1,4 +1,4 @@
-/** The metrics of configuration entries. */
+/** The metrics of config entries. */
 import type { MetricTable } from '../../../base/metrics.ts'
 
 export const entryMetrics = {

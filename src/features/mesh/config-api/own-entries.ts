@@ -1,6 +1,6 @@
 /**
- * Whether the entries were written in this datacenter, or are copies. Metadata cannot change, so each switch is a new key.
- * Without any, they count as copies, as in release 0.5.0.
+ * Records whether the config entries were written in this datacenter or are replicas. Metadata is immutable, so each switch is
+ * a new key. Without any key, the entries count as replicas, as in release 0.5.0.
  */
 import type { Call } from '../../../api/call.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'

@@ -31,7 +31,7 @@ export function replicatedEntries(registry: Pick<Registry, 'state' | 'write'>): 
     copies: () => rows().all(),
     async write({ added, changed, removed }, { isBlank }) {
       await giveUpOwnEntries(registry, { changed, removed })
-      // Deleting the copies would drop every deny while somebody still looks for the backup.
+      // Deleting the replicas would drop every deny while an operator is still looking for the backup.
       if (isBlank && removed.length > 0) throw new Error(neverWritten)
       const given = [...changed, ...added]
       const reasons = given.map((entry) => whyNotCopied(entry, registry.state.formatLevel))

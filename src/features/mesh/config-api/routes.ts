@@ -1,4 +1,4 @@
-/** The endpoints of configuration entries. */
+/** The endpoints of config entries. */
 import { aclWrite, serviceRead } from '../../../api/routing/permissions.ts'
 import { featureRoutes, sharing, type FeatureRoute } from '../../../api/routing/route.ts'
 import type * as handlers from './handlers.ts'
@@ -24,7 +24,7 @@ export const entryRoutes: readonly FeatureRoute<typeof handlers, MeshContext>[] 
       isRepeatable: true,
       exposes: ['/v1/config/'],
     }),
-    // Not copied, because it may have private keys.
+    // Not cached on client agents, because the response may contain private keys.
     get('/v1/internal/mesh/api-gateway/', (api) => api.readApiGateway, {
       permission: serviceRead,
       exposes: ['/v1/config/'],

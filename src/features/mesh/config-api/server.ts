@@ -1,4 +1,4 @@
-/** What servers need of configuration entries. See `ServerFeature`. */
+/** The server part of config entries. See `ServerFeature`. */
 import { countConditions } from '../../../api/count-limit.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'

@@ -14,7 +14,7 @@ const errorPrefix = 'Request decoding failed'
 const depthMax = 32
 /** Consul and Envoy keep counts in 32 bits. */
 const numberMax = 2 ** 32 - 1
-/** Answers have them, and clients send them back. */
+/** Responses contain these fields, and clients send them back. */
 const assigned = new Set(['createindex', 'modifyindex', 'hash'])
 const keyFields = new Set(['PrivateKey', 'Certificate'])
 const scopes = new Set(['namespace', 'partition'])

@@ -1,4 +1,4 @@
-/** A configuration entry of any kind, and its JSON. Pure. */
+/** A config entry of any kind, and its JSON. Pure. */
 import { fieldsOf, textOf } from '../../../base/msgpack/value.ts'
 import { compareKeys } from '../../../base/order.ts'
 import { membersOf } from '../../../records/decode.ts'
@@ -40,7 +40,7 @@ export type EntryKind = keyof typeof records
 export type EntryOf<Kind extends EntryKind> = TypeOf<(typeof records)[Kind]>
 export type ConfigEntry = EntryOf<EntryKind>
 
-/** An entry as a write has it: the table adds the indexes. */
+/** An entry as it appears in a write, before the table adds the indexes. */
 export type EntryData<Kind extends EntryKind = EntryKind> = Kind extends unknown
   ? Omit<EntryOf<Kind>, keyof Stamped>
   : never
@@ -84,7 +84,7 @@ export function entryJson(entry: ConfigEntry): Readonly<Record<string, unknown>>
   return recordOf(entry.kind).toJson(entry)
 }
 
-/** Reads the answer of an agent, with its indexes. For what users write, see `decodeEntry`. */
+/** Reads the response of an agent, with its indexes. For what users write, see `decodeEntry`. */
 export function entryFromJson<Kind extends EntryKind>(kind: Kind, json: unknown): EntryOf<Kind> {
   const { CreateIndex = 0, ModifyIndex = 0 } = membersOf(json)
   const stamps = { createIndex: Number(CreateIndex), modifyIndex: Number(ModifyIndex) }

@@ -14,7 +14,7 @@ export interface Pause extends Stamped {
   readonly name: string
 }
 
-/** Has its only record while the modes are off, because release 0.4.0 stored them without effect. */
+/** Holds its single record while the modes are off, because release 0.4.0 stored modes without applying them. */
 export const pauseTable: TableRef<Pause, never, never> = { name: 'pause of mesh gateways' }
 export const pauseKey = 'modes'
 
@@ -22,7 +22,7 @@ export function areModesOn(state: Pick<StateReader, 'table' | 'formatLevel'>): b
   return state.formatLevel >= gates.meshGateways && state.table(pauseTable).rows().size === 0
 }
 
-/** Those that ask for a gateway. */
+/** Returns the entry's modes that require a mesh gateway. */
 export function gatewayModesIn(entry: EntryData): readonly GatewayMode[] {
   if (entry.kind !== 'service-defaults' && entry.kind !== 'proxy-defaults') return []
   const upstreams = entry.kind === 'service-defaults' ? entry.upstreamConfig : undefined

@@ -1,11 +1,11 @@
-/** Entries are the same in all datacenters: the primary one takes every write, and the others copy from it. */
+/** Config entries are the same in all datacenters: the primary accepts every write, and the others replicate from it. */
 import { askInPrimary } from '../../../api/remote-datacenter.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Run } from '../../../api/routing/route.ts'
 
 export interface MeshContext extends RegistryContext {
   readonly primaryDatacenter: string
-  /** Of DNS. */
+  /** The DNS domain. */
   readonly domain: string
 }
 

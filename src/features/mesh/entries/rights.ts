@@ -8,7 +8,7 @@ import type { ConfigEntry, EntryData, EntryId, EntryKind } from './entry.ts'
 import { isApiGatewayKind } from './kinds/api-gateway.ts'
 import { entriesOf } from './table.ts'
 
-/** Undefined if everybody may: each proxy needs these entries. */
+/** Undefined if everyone may: each proxy needs these entries. */
 export function readPermission({ kind, name }: EntryId): Permission | undefined {
   if (kind === 'proxy-defaults' || kind === 'mesh') return undefined
   if (kind === 'exported-services' || (isApiGatewayKind(kind) && kind !== 'api-gateway'))
@@ -16,7 +16,7 @@ export function readPermission({ kind, name }: EntryId): Permission | undefined 
   return { resource: kind === 'service-intentions' ? 'intention' : 'service', access: 'read', name }
 }
 
-/** Enough to delete the entry. */
+/** The permission to write the entry, which is also sufficient to delete it. */
 export function writePermission({ kind, name }: EntryId): Permission {
   if (kind === 'service-intentions') return { resource: 'intention', access: 'write', name }
   if (kind.startsWith('service-')) return { resource: 'service', access: 'write', name }
@@ -33,7 +33,10 @@ export function putPermissions(entry: EntryData): readonly Permission[] {
   ]
 }
 
-/** An entry applies to a service in every spelling, but policies tell `db` from `DB`. So a new one needs the right for each. */
+/**
+ * An entry applies to a service in any letter case, but policies distinguish `db` from `DB`. So a new entry needs permission
+ * for each spelling.
+ */
 export function requireAllSpellings(state: StateReader, rights: Rights, id: EntryId): void {
   const { resource, access, name } = writePermission(id)
   // An existing entry only takes writes in its own spelling.

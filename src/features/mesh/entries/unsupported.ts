@@ -1,4 +1,4 @@
-/** What Consul's entries can ask for and this mesh does not do. Nobody should believe that such a rule is in effect. Pure. */
+/** Consul config entry features that this mesh does not support. Users must never believe that such a rule is in effect. Pure. */
 import { hasValue, valueOf } from '../../../base/msgpack/value.ts'
 import type { ConfigEntry, EntryOf } from './entry.ts'
 import type { RequestFilters } from './kinds/api-routes.ts'

@@ -37,7 +37,7 @@ const defaultFormat = {
   upstream_service_time: '%RESP(X-ENVOY-UPSTREAM-SERVICE-TIME)%',
 }
 
-/** For each request, or each TCP connection. */
+/** The access logs for each request or TCP connection. */
 export function accessLogs(settings: AccessLogs, name: string = 'Consul Listener Filter Log'): EnvoyJson[] {
   if (!settings.enabled) return []
   const fields = { log_format: formatOf(settings) }
@@ -47,7 +47,7 @@ export function accessLogs(settings: AccessLogs, name: string = 'Consul Listener
   return [extension(name, `access_loggers.stream.v3.${stream}AccessLog`, fields)]
 }
 
-/** For connections that match no filter chain. */
+/** The access logs for connections that match no filter chain. */
 export function listenerLogs(settings: AccessLogs): EnvoyJson[] {
   if (settings.disableListenerLogs) return []
   const filter = { response_flag_filter: { flags: ['NR'] } }

@@ -18,7 +18,7 @@ import { usesHttp2 } from './settings.ts'
 
 export interface Cluster {
   readonly name: string
-  /** All fields but those that say where the endpoints come from. */
+  /** All cluster fields except those that specify where the endpoints come from. */
   readonly fields: EnvoyJson
   /** Balances over all addresses of a single host name. Otherwise each new connection takes the first. */
   readonly isStrictDns?: boolean

@@ -125,12 +125,12 @@ export interface Inbound extends FilterOptions {
   readonly service: string
   readonly protocol: string
   readonly mesh: MeshEntry | undefined
-  /** Filters before all others. */
+  /** Filters to place before all others. */
   readonly filters?: readonly EnvoyJson[]
-  /** For TCP. */
+  /** The destination cluster, used for TCP. */
   readonly cluster: string
   readonly loadBalancer?: LoadBalancer | undefined
-  /** For HTTP. */
+  /** The routes, used for HTTP. */
   readonly routes: string | Resource
 }
 

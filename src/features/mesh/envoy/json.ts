@@ -1,4 +1,4 @@
-/** Small pieces of Envoy's JSON form. */
+/** Helpers that build small pieces of Envoy's JSON configuration. */
 import { typeUrl, type EnvoyJson, type Resource, type ResourceType, type Withdrawal } from './resource.ts'
 
 /** The source of every resource that another one names: the stream that delivered the other one. */

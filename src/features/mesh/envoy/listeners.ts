@@ -60,7 +60,7 @@ export function listener({
 export interface FilterOptions {
   readonly statPrefix: string
   readonly logs: AccessLogs
-  /** More fields of the filter. */
+  /** Additional fields for the filter. */
   readonly fields?: EnvoyJson
 }
 
@@ -115,7 +115,7 @@ export function httpManager(
       http_filters: [...(protocol === 'grpc' ? grpcFilters : []), ...filters, router],
       http2_protocol_options: usesHttp2(protocol) ? {} : undefined,
       upgrade_configs: [{ upgrade_type: 'websocket' }],
-      // Envoy continues the traces that callers began, and begins none.
+      // Envoy continues traces that callers started, but starts none itself.
       tracing: { random_sampling: { value: 0 } },
       ...sharedFields(options),
     },

@@ -17,9 +17,9 @@ import { memoized, memoizedList } from './memo.ts'
 import { numberSetting, textSetting } from './settings.ts'
 import { keepalive } from './terminating.ts'
 
-/** For each service and each datacenter. Envoy's default of 1024 would hold for all callers together. */
+/** The connection limit for each service and each datacenter. Envoy's default of 1024 would apply to all callers together. */
 const connectionsMax = 50_000
-/** So a gateway or a proxy that has just failed costs no call. */
+/** Connections are retried, so that a gateway or proxy that has just failed does not cost a call. */
 const connectAttemptsMax = 3
 
 export function meshGatewayResources(state: MeshGatewayState): Resource[] {
@@ -86,7 +86,7 @@ const clusterBySni = extension(
   'filters.network.sni_cluster.v3.SniCluster',
 )
 
-/** They do not name the services, so those come and go without a change of a listener. */
+/** The listeners do not name the services, so services can come and go without a listener change. */
 const listeners = memoizedList(
   (registration: Registration, trustDomain: string, datacenters: readonly string[]): Resource[] => {
     const logs = registration.proxy.accessLogs

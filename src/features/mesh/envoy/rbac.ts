@@ -12,7 +12,7 @@ export const denyAll: Intentions = { list: [], defaultAllow: false }
 
 type Http = NonNullable<IntentionPermission['http']>
 
-/** The matchers in which Envoy and the libraries of gRPC differ. */
+/** The matchers in which Envoy and gRPC libraries differ. */
 export interface Matchers {
   /** For the URI of any service of the mesh. */
   anyService(trustDomain: string): EnvoyJson
@@ -23,9 +23,9 @@ export interface Matchers {
 }
 
 interface Callers {
-  /** The intention that counts for each caller that is named. */
+  /** The deciding intention for each caller that is named explicitly. */
   readonly named: readonly Intention[]
-  /** The one that counts for all others. */
+  /** The deciding intention for all other callers. */
   readonly others: Intention | undefined
 }
 
@@ -39,7 +39,7 @@ function callersOf({ list }: Intentions): Callers {
 const allowsAll = ({ action, permissions }: Intention): boolean =>
   action === 'allow' && permissions.length === 0
 
-/** Who may open a connection: everybody or nobody, except for some services. */
+/** Who may open a connection: everyone or nobody, except for some services. */
 export interface ConnectionRule {
   readonly isOpen: boolean
   readonly exceptions: readonly string[]
@@ -59,7 +59,7 @@ export function serviceUriStart(trustDomain: string): string {
   return `spiffe://${escapeRegex(trustDomain)}/ns/default/dc/[^/]+/svc/`
 }
 
-/** Only services pass, whatever else the authority has signed. A name in a URI has no slash, so its end is exact. */
+/** Only services pass, whatever else the CA has signed. A name in a URI has no slash, so its end is exact. */
 function principals(service: EnvoyJson, { isOpen, exceptions }: ConnectionRule): EnvoyJson[] {
   const uri = (matcher: EnvoyJson): EnvoyJson => ({ authenticated: { principal_name: matcher } })
   const anyService = uri(service)

@@ -16,13 +16,13 @@ const loaded = processLocal<{ api?: Resources<ApiGatewayState>; mesh?: Resources
   () => ({}),
 )
 
-/** Must have ended before `envoyResources` gets such a gateway. Few agents serve one. */
+/** Must complete before `envoyResources` is called for such a gateway. The code is loaded lazily, because few agents serve one. */
 export async function loadGatewayResources(kind: 'api-gateway' | 'mesh-gateway'): Promise<void> {
   if (kind === 'api-gateway') loaded.api ??= (await import('./api-gateway.ts')).apiGatewayResources
   else loaded.mesh ??= (await import('./mesh-gateway.ts')).meshGatewayResources
 }
 
-/** A resource whose part of the state is the same object as before is the same object too. */
+/** If a resource's part of the state is the same object as before, the returned resource is also the same object. */
 export function envoyResources(state: ProxyState): readonly Resource[] {
   // Upstreams that lead to the same target share its cluster, with the settings of the first.
   const all = distinct(

@@ -37,7 +37,7 @@ export const anyHost = (name: string, routes: readonly EnvoyJson[]): EnvoyJson =
   routes,
 })
 
-/** Leads to a resolver or a splitter. A split waits as long as the most patient of its resolvers. */
+/** Routes to a resolver or a splitter. A split uses the longest timeout among its resolvers. */
 function actionOf(chain: Chain, nodeName: string): EnvoyJson {
   const clusters = resolverClusters(chain)
   const { splits = [], loadBalancer }: Partial<ChainNode> = chain.nodes[nodeName] ?? {}

@@ -1,4 +1,4 @@
-/** A sidecar: the way in to its service, the ways out to its upstreams, and the paths that it exposes without TLS. */
+/** A sidecar's resources: the inbound listener, the upstream listeners, and the paths that it exposes without TLS. */
 import { isIP } from 'node:net'
 import type { ExposePath, Upstream } from '../../../records/proxy.ts'
 import { isHttpLike, type Chain } from '../chain/chain.ts'

@@ -49,7 +49,7 @@ export function serverTls(context: EnvoyJson, isMutual: boolean): EnvoyJson {
 export function clientTls(context: EnvoyJson, sni: string): EnvoyJson {
   return extension('tls', 'transport_sockets.tls.v3.UpstreamTlsContext', {
     common_tls_context: context,
-    // TLS has no longer names.
+    // TLS does not allow longer server names.
     sni: Buffer.byteLength(sni) > 255 ? undefined : sni,
   })
 }

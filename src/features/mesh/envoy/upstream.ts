@@ -19,7 +19,7 @@ export interface ResolverCluster {
   readonly members: readonly { readonly name: string; readonly targetId: string }[]
 }
 
-/** By the name of the resolver's node. */
+/** Keyed by the name of the resolver's node. */
 export const resolverClusters: (chain: Chain) => ReadonlyMap<string, ResolverCluster> = memoized(
   (chain: Chain) => {
     const clusters = new Map<string, ResolverCluster>()
@@ -51,7 +51,7 @@ export const aggregateCluster: (cluster: ResolverCluster) => Resource = memoized
 
 /** How one proxy calls one upstream. Keep the object while nothing in it changes. */
 export interface Caller {
-  /** Whose leaf the proxy shows. */
+  /** The service whose leaf certificate the proxy presents. */
   readonly service: string
   readonly mesh: MeshEntry | undefined
   /** Limits and passive health checks. */
@@ -61,7 +61,7 @@ export interface Caller {
   readonly connectTimeoutMs: number | undefined
 }
 
-/** A mesh gateway keeps a connection at one instance, also when that is drained or others are added. */
+/** A mesh gateway keeps a connection at one instance, even when that is drained or others are added. */
 const gatewayConnectionMs = 30_000
 
 const meshCluster = memoized(
@@ -95,7 +95,7 @@ const meshCluster = memoized(
   }),
 )
 
-/** Whether a later member goes first. The aggregate cluster keeps its order, because a new one would lose its connections. */
+/** Whether a later member takes priority. The aggregate cluster keeps its order, because reordering would drop its connections. */
 function isPassedOver(
   targetId: string,
   { members }: ResolverCluster,

@@ -1,4 +1,4 @@
-/** Which intention decides about a call, or which default. */
+/** Determines which intention, or which default policy, applies to a call. */
 import { decideRequest, decidingIntention } from '../intentions/decision.ts'
 import { isHiddenByGrpc } from '../entries/hidden-headers.ts'
 import { wildcard, type DefaultPolicy, type Intention } from '../intentions/intention.ts'
@@ -33,7 +33,7 @@ export interface Guard {
   readonly fallback: Fallback
 }
 
-/** The default of the receiver's agent, and its origin. Without a policy, why that is unknown. */
+/** The default policy of the receiver's agent, and its origin. Without a policy, the reason why it is unknown. */
 export interface Fallback {
   readonly policy: DefaultPolicy | undefined
   readonly origin: string
@@ -114,7 +114,7 @@ function byDefault(reason: string, { policy, origin, isAssumed }: Fallback, reme
   return say(isAssumed ? 'unchecked' : 'ok', `${reason}, so the default allows it (${origin})${unless}`)
 }
 
-/** `stated` is the default in the answers of this agent, which is its own if it has one. */
+/** `stated` is the default in the responses of this agent, which is its own if it has one. */
 export function fallbackAt(
   { isLocal, node, report }: Pick<Instance, 'isLocal' | 'node' | 'report'>,
   stated: DefaultPolicy | undefined,

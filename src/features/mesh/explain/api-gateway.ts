@@ -14,9 +14,9 @@ import { some } from './words.ts'
 
 const say = about('caller')
 
-/** One way from a listener into the chain of the destination. */
+/** One path from a listener into the destination's chain. */
 export interface ListenerRoute {
-  /** As the route spells it. */
+  /** The service name as the route spells it. */
   readonly service: string
   readonly findings: readonly Finding[]
   readonly step: Omit<Step, 'next'>
@@ -135,7 +135,7 @@ function doubtAbout(facts: Facts, rules: readonly Rule[], request: Request): Fin
 
 interface RouteContext {
   readonly host: string
-  /** For messages. */
+  /** Describes this location in messages. */
   readonly place: string
   readonly request: Request | undefined
 }

@@ -1,4 +1,4 @@
-/** The ways that calls take through a discovery chain. */
+/** The paths that calls take through a discovery chain. */
 import { formatDurationMs } from '../../../base/duration.ts'
 import { isHttpLike, type Chain, type ChainRoute, type ChainTarget } from '../chain/chain.ts'
 import { escapingPrefix } from '../chain/rewrites.ts'
@@ -14,11 +14,11 @@ export type Target = Pick<
 > &
   Partial<Pick<ChainTarget, 'meshGateway'>>
 
-/** From the start of a chain to one resolver. */
+/** A path from the start of a chain to one resolver. */
 export interface Branch {
-  /** The first one, followed by those to fail over to. */
+  /** The primary target, followed by the failover targets. */
   readonly targets: readonly Target[]
-  /** As it arrives at the target. */
+  /** The request as it arrives at the target. */
   readonly request: Request | undefined
   /** Undefined without a chain. */
   readonly description: string | undefined
@@ -34,7 +34,7 @@ export function plainTarget(service: string): Target {
   return { id: service, service, serviceSubset: '', datacenter: '', subset, external: false }
 }
 
-/** With a request, only those that it can take. gRPC's libraries send each call as a POST, and change nothing in it. */
+/** With a request, only those that it can take. gRPC libraries send each call as a POST, and change nothing in it. */
 export function branchesOf(chain: Chain, given: Request | undefined, isGrpc: boolean): Branch[] {
   if (!isGrpc) return branchesFor(chain, given, () => true)
   const request = given && { ...given, method: 'POST', query: '' }
@@ -80,7 +80,7 @@ export interface Step {
   readonly next: string
   readonly steps: readonly string[]
   readonly request: Request | undefined
-  /** Of the route. */
+  /** The route's request timeout. */
   readonly timeoutMs?: number | undefined
   /** The kind of entry that has the route. */
   readonly origin?: string
@@ -181,7 +181,7 @@ export function routingHeaders({ nodes, startNode }: Chain): string[] {
   return matches.flatMap(({ header }) => header.map(({ name }) => name))
 }
 
-/** Clients and proxies add these by themselves, so a question without one does not mean a request without it. */
+/** Clients and proxies add these headers automatically, so a request may have one even if the user did not specify it. */
 export function unstatedHeader(names: readonly string[], { headers }: Request): string | undefined {
   const isAdded = /^(?::|host$|user-agent$|content-type$|te$|x-forwarded-|x-request-id$|x-envoy-|grpc-)/
   return names

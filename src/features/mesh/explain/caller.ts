@@ -1,4 +1,4 @@
-/** Who calls as the source, and whether it has a way into the mesh that leads to the destination. */
+/** Finds the source's callers, and whether each has an entry point into the mesh that leads to the destination. */
 import { formatAddress } from '../../../base/net/address.ts'
 import { emptyProxy, proxyKind, type Upstream } from '../../../records/proxy.ts'
 import { foldCase } from '../../../state/topics.ts'
@@ -41,7 +41,7 @@ export function callersOf({ question, caller: { inMesh, named }, local, streams 
   return hasUpstream || others.length === 0 ? all : others
 }
 
-/** A gRPC program needs no registration to call others. */
+/** A gRPC application needs no registration to call others. */
 function unregistered(service: string): Instance {
   const health = { checks: [], weights: { passing: 1, warning: 1 }, isProtected: false }
   return {
@@ -79,7 +79,7 @@ export function chainPathOf({ destinationName, datacenter, config }: Upstream): 
   })
 }
 
-/** Of all chains that the callers follow. The first is that of callers without an upstream or a listener. */
+/** The request paths of all chains that the callers follow. The first is for callers without an upstream or a listener. */
 export function chainPathsOf(known: Known): string[] {
   const { destination } = known.question
   const upstreams = callersOf(known).flatMap((each) => upstreamsOf(each, destination))

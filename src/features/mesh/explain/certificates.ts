@@ -78,7 +78,7 @@ export function explainSupplied(all: readonly Supplied[], nowMs: number): Findin
     )
 }
 
-/** Only for a service on this host. */
+/** Only applies to a service on this host. */
 export function explainLeaf({ leaves, roots, nowMs }: Facts, service: string, isNative: boolean): Finding[] {
   const name = `the leaf certificate of ${service}`
   if ('problem' in leaves) return [certificates('unknown', `${name}: ${leaves.problem}`)]

@@ -1,4 +1,4 @@
-/** What is known about the way from one service to another, and what an explanation says about it. */
+/** The known facts about the path from one service to another, and the findings that an explanation reports. */
 import type { Health } from '../../../base/rules/traffic.ts'
 import type { ServiceProxy } from '../../../records/proxy.ts'
 import type { BoundGateway } from '../api-gateway/bound.ts'
@@ -10,7 +10,7 @@ import type { DefaultPolicy, Intention } from '../intentions/intention.ts'
 import type { Stream } from '../xds/status/running.ts'
 import type { HostReport } from '../xds/status/host-report.ts'
 
-/** An answer of the agent, or why there is none. A partial list lacks what the token may not read. */
+/** A response from the agent, or the reason why there is none. A partial list omits what the token may not read. */
 export type Fact<T> =
   | { readonly value: T; readonly isPartial: boolean }
   | { readonly problem: string; readonly isDenied?: boolean; readonly code?: string | undefined }
@@ -21,9 +21,9 @@ export const valueOf = <T>(fact: Fact<T> | undefined): T | undefined =>
 export interface Request {
   readonly method: string
   readonly path: string
-  /** Without the `?`. */
+  /** The query string, without the `?`. */
   readonly query: string
-  /** By their names in lower case. */
+  /** Keyed by lower-case header name. */
   readonly headers: Readonly<Record<string, string>>
 }
 
@@ -54,9 +54,9 @@ export interface Instance {
   readonly checks: readonly Check[]
   readonly weights: Health['weights']
   readonly isProtected: boolean
-  /** It is registered with the agent that was asked. */
+  /** Whether it is registered with the agent that was queried. */
   readonly isLocal: boolean
-  /** Only if it is another one. */
+  /** Only set for another datacenter. */
   readonly datacenter?: string
   /** What its agent says about it, if that is another one of this datacenter. */
   readonly report?: HostReport | undefined
@@ -71,16 +71,16 @@ export interface CallerFacts {
   readonly inMesh: Instances
   /** The instances with its name, which may be gateways. */
   readonly named: Instances
-  /** Only for an API gateway. */
+  /** Only set for an API gateway. */
   readonly bound?: Fact<BoundGateway> | undefined
-  /** Only for an ingress gateway. */
+  /** Only set for an ingress gateway. */
   readonly links?: Fact<readonly GatewayService[]> | undefined
   readonly entry?: Fact<EntryOf<'ingress-gateway'> | undefined> | undefined
 }
 
 /** How terminating gateways stand in for a service. */
 export interface GatewayFacts {
-  /** By the name of the gateway. */
+  /** Keyed by the name of the gateway. */
   readonly links: ReadonlyMap<string, Fact<readonly GatewayService[]>>
   readonly protocol: Fact<string>
 }
@@ -88,18 +88,18 @@ export interface GatewayFacts {
 export interface TargetFacts {
   /** The proxies, native instances and gateways that the target selects. */
   readonly selected: Instances
-  /** Those of the whole service, if a subset selects none. */
+  /** The instances of the whole service, if a subset selects none. */
   readonly unfiltered?: Instances | undefined
   /** The instances of the service itself, if nothing is selected or a gateway stands in for them. */
   readonly plain?: Instances | undefined
   /** All instances of the service itself, if a sidecar has no alias check that would tell their health. */
   readonly applications?: Instances | undefined
   readonly gateways?: GatewayFacts | undefined
-  /** Only for another datacenter. */
+  /** Only set for another datacenter. */
   readonly roots?: Fact<Roots> | undefined
   /** No server of its datacenter answers now, so the other facts are missing or come from a cache. */
   readonly isSilent?: boolean
-  /** Its default is undefined with agents of Consul, which do not state it. */
+  /** Its default is undefined with Consul agents, which do not state it. */
   readonly intentions: Fact<{
     readonly list: readonly Intention[]
     readonly policy: DefaultPolicy | undefined
@@ -107,17 +107,17 @@ export interface TargetFacts {
 }
 
 export interface MeshGatewayFacts {
-  /** That of the callers. */
+  /** The callers' datacenter. */
   readonly datacenter: string
   readonly areModesOn: Fact<boolean>
-  /** By datacenter. One that is missing was not read. */
+  /** Keyed by datacenter. A missing key means that it was not read. */
   readonly instances: ReadonlyMap<string, Instances>
 }
 
 export interface AgentFacts {
   readonly node: string
   readonly isServer: boolean
-  /** Of DNS. */
+  /** The DNS domain. */
   readonly domain: string
   /** The setting of this agent that decides about calls without an intention, if it has one. */
   readonly policySetting: string | undefined
@@ -130,9 +130,9 @@ export interface Facts {
   readonly caller: CallerFacts
   /** The proxies and native instances that are registered with this agent. */
   readonly local: readonly Instance[]
-  /** By their paths, which have the overrides of an upstream. One that is missing was not read. */
+  /** Keyed by request path, which includes an upstream's overrides. A missing key means that it was not read. */
   readonly chains: ReadonlyMap<string, Fact<Chain>>
-  /** By the ID of the target. One that is missing was not read. */
+  /** Keyed by target ID. A missing key means that it was not read. */
   readonly targets: ReadonlyMap<string, TargetFacts>
   /** Only if a mode concerns a target in another datacenter. */
   readonly meshGateways?: MeshGatewayFacts | undefined
@@ -146,10 +146,10 @@ export interface Facts {
   readonly unconfirmedMs: number | undefined
 }
 
-/** `partly`: some calls fail. `unknown`: it is open, and may change the verdict. `unchecked`: the verdict assumes it. */
+/** `partly`: some calls fail. `unknown`: undetermined, and may change the verdict. `unchecked`: the verdict assumes it. */
 export type Status = 'ok' | 'warning' | 'partly' | 'failed' | 'unknown' | 'unchecked'
 
-/** In the order of an explanation. */
+/** The topics, in the order in which an explanation lists them. */
 export const topics = [
   'caller',
   'route',

@@ -1,6 +1,6 @@
 /**
- * Asks an agent for the facts of an explanation. It only reads, and never asks for a leaf, which would sign one. It asks as
- * proxies do, so a client agent answers from its cache.
+ * Queries an agent for the facts behind an explanation. It only reads, and never requests a leaf certificate, which would sign
+ * one. It sends the same requests as proxies do, so a client agent responds from its cache.
  */
 import { membersOf } from '../../../records/decode.ts'
 import { boundGateway, boundPath } from '../api-gateway/bound.ts'
@@ -39,7 +39,7 @@ export interface GatherParts extends ReaderParts {
   readonly strayNodes?: Facts['strayNodes']
 }
 
-/** How many are read, and how many targets at a time. */
+/** The maximum number of chains to read, and of targets to read concurrently. */
 const chainsMax = 16
 const targetsMax = 256
 const gatewaysMax = 4
@@ -190,7 +190,7 @@ async function readCaller(source: Source, { source: name }: Question): Promise<C
   return { inMesh, named, bound, links, entry }
 }
 
-/** Also those that the request does not take: one that cannot be read holds back its whole chain. */
+/** Includes targets that the request does not reach, because one unreadable target holds back its whole chain. */
 async function readTargets(
   source: Source,
   chains: Facts['chains'],

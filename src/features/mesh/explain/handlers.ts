@@ -57,7 +57,7 @@ export async function explainConnection(
     const alive = members().filter(({ status, tags }) => status === 'alive' && tags[reportTag])
     const reports = new Map(alive.map(({ name, tags }) => [name, tags[reportTag]]))
     const reportOf = (node: string): string | undefined => reports.get(node)
-    // The list of members needs the same right.
+    // The list of members needs the same permission.
     const strayNodes = [...reports]
       .filter(([node, tag = '']) => node !== config.nodeName && mayHaveStray(tag, question.source))
       .map(([node]) => ((rights.authorizer?.allows('node', 'read', node) ?? true) ? node : 'another node'))

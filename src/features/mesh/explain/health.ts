@@ -14,9 +14,9 @@ export interface Fault {
 export interface Shares {
   /** The instances that get calls when their target does. */
   readonly called: readonly Instance[]
-  /** The number of those that need no protection for that. */
+  /** The number of instances that get calls without needing protection. */
   readonly healthy: number
-  /** One for each of the others. */
+  /** One fault for each of the other instances. */
   readonly faults: readonly Fault[]
 }
 

@@ -1,4 +1,4 @@
-/** Whether the proxies at one end of a call run, and have what their agents know. */
+/** Whether the proxies at one end of a call are running and in sync with their agents. */
 import { foldCase } from '../../../state/topics.ts'
 import { explainLeaf, explainSupplied } from './certificates.ts'
 import { about, valueOf, type Facts, type Finding, type Instance } from './facts.ts'
@@ -22,7 +22,7 @@ const runThere = 'run this command there'
 
 /** What the call needs of the proxy. */
 export interface Use {
-  /** Whose certificate it shows. */
+  /** The service whose certificate it presents. */
   readonly service: string
   /** The services whose data it needs. */
   readonly names: readonly string[]
@@ -30,7 +30,7 @@ export interface Use {
   readonly listener: string
 }
 
-/** `rest` is what follows from the entries. It counts only if the proxies have these. */
+/** `rest` is the judgement based on the config entries. It only holds if the proxies have received those entries. */
 export function atHost(facts: Facts, party: Party, use: Use, rest: Judgement): Judgement {
   const { isLocal } = party.instance
   const own = isLocal ? explainLocal(facts, party, use) : explainRemote(facts, party)

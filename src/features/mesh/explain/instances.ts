@@ -29,7 +29,7 @@ export function explainInstances(target: Target, facts: TargetFacts | undefined)
 
 type Loss = Readonly<Record<'isLost' | 'isSilent', boolean>>
 
-/** Replaces the finding about a target whose datacenter does not answer, or that proxies still take for lost. */
+/** Replaces the finding for a target whose datacenter is not responding, or that proxies still consider lost. */
 export function explainLoss(target: Target, finding: Finding, { isLost, isSilent }: Loss): Finding {
   const time = `${lossMs / 1_000} s`
   const isOpen = finding.status === 'unknown'

@@ -1,4 +1,4 @@
-/** An explanation as the endpoint and `-format=json` give it. */
+/** An explanation as returned by the endpoint and by `-format=json`. */
 import type { Finding, Question } from './facts.ts'
 import type { Explanation } from './verdict.ts'
 
@@ -6,7 +6,7 @@ export interface FindingJson {
   readonly Topic: Finding['topic']
   readonly Status: Finding['status']
   readonly Message: string
-  /** Empty if there is none. */
+  /** Empty if there is no remedy. */
   readonly Remedy: string
 }
 

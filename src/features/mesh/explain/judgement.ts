@@ -1,4 +1,4 @@
-/** How the findings about the steps of a call, and about its different ways, add up to a verdict. */
+/** Combines the findings about a call's steps, and about its different paths, into a verdict. */
 import type { Finding, Status } from './facts.ts'
 
 export type Verdict = 'yes' | 'partly' | 'no' | 'unknown'
@@ -34,7 +34,7 @@ export function allOf(steps: readonly (Finding | Judgement)[]): Judgement {
   return { verdict, findings: findingsOf(all) }
 }
 
-/** Each way gets some of the calls. There must be one. */
+/** Combines paths that each get some of the calls. There must be at least one. */
 export function sharedBy(ways: readonly Judgement[]): Judgement {
   if (ways.every(({ verdict }) => verdict === 'no')) return { verdict: 'no', findings: findingsOf(ways) }
   const findings = replacing(findingsOf(ways), ['failed'], 'partly')
@@ -42,12 +42,12 @@ export function sharedBy(ways: readonly Judgement[]): Judgement {
   return { verdict: isAny(ways, 'unknown') ? 'unknown' : 'yes', findings }
 }
 
-/** What the judgement rests on may be untrue. A finding beside it must say why. */
+/** Marks a judgement as undetermined, because its premises may be false. An accompanying finding must give the reason. */
 export function doubted({ findings }: Judgement): Judgement {
   return { verdict: 'unknown', findings: replacing(findings, ['failed', 'partly'], 'unknown') }
 }
 
-/** One of the cases is true, and nobody knows which. If they agree, the findings of the first are enough. */
+/** Exactly one of the cases is true, but it is unknown which. If they agree, the first one's findings are enough. */
 export function whichever(cases: readonly Judgement[], question: Finding): Judgement {
   const [first] = cases
   if (first && cases.every(({ verdict }) => verdict === first.verdict)) return first

@@ -1,4 +1,4 @@
-/** Whether calls to another datacenter get through the mesh gateways on their way. */
+/** Whether calls to another datacenter get through the mesh gateways on their path. */
 import type { Chain } from '../chain/chain.ts'
 import { chainInEffect, gatewayModeOf, hasGatewayModes } from '../chain/gateway-modes.ts'
 import { modesPath } from '../mesh-gateways/routes.ts'
@@ -45,7 +45,7 @@ export function explainModes(
   return { chain: inEffect, findings: [finding] }
 }
 
-/** One finding for each datacenter whose gateways the calls pass. Callers pass over a target for which one has failed. */
+/** One finding for each datacenter whose gateways the calls traverse. Callers skip a target for which one of these failed. */
 export function explainPassage(facts: Facts, target: Target, program: Program): Finding[] {
   const { meshGateways } = facts
   const mode = meshGateways && gatewayModeOf(target, meshGateways.datacenter)
@@ -58,7 +58,7 @@ export function explainPassage(facts: Facts, target: Target, program: Program): 
   return datacenters.map((each) => explainGateways(facts, each, meshGateways.instances.get(each)))
 }
 
-/** A gateway that its check finds listening may still lack the way. Only agents of this datacenter tell that. */
+/** A gateway that passes its listening check may still lack the route. Only agents in this datacenter report that. */
 function doubtAbout(facts: Facts, gateway: Instance): string[] {
   const { state } = runningAs(facts, gateway)
   if (state !== 'behind' && state !== 'lacking') return []

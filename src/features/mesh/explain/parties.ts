@@ -12,7 +12,7 @@ import {
 
 export interface Party {
   readonly role: 'caller' | 'receiver'
-  /** It stands for all. */
+  /** The instance that represents the whole group. */
   readonly instance: Instance
   readonly instances: readonly Instance[]
   readonly running: Running

@@ -11,7 +11,7 @@ export interface ExplainArguments {
   readonly header?: readonly string[] | undefined
 }
 
-/** Patterns of routes and intentions run over all of it. */
+/** The request's length is limited, because route and intention patterns are matched against all of it. */
 const requestLengthMax = 4_096
 
 /** Throws `api.bad-request`. Its message has `dash` before the name of each part of the request. */

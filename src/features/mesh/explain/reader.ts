@@ -1,4 +1,4 @@
-/** Turns the answers of an agent into facts, within a bounded time. */
+/** Turns the responses of an agent into facts, within a bounded time. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { codeIn } from '../../../base/reply-error.ts'
@@ -17,14 +17,14 @@ export interface ReaderParts {
 
 type Decode<T> = (json: unknown, reply: ApiReply) => T
 
-/** For one answer; for one that needs a server, once none seems to be there; and for all together. */
+/** The timeouts for one response; for one that needs a server, once none seems reachable; and for all requests together. */
 export const timeoutMs = { each: 3_000, withoutServers: 500, all: 10_000 } as const
 
 export interface ReadSpec<T> {
   readonly target: string
-  /** Who has the answer; by default the servers of this datacenter, or the cache. */
+  /** Where the response comes from; by default this datacenter's servers, or the cache. */
   readonly from?: 'agent' | 'servers' | 'other-datacenter'
-  /** The value for status 404, if that is an answer. */
+  /** The value to use for status 404, if that is an expected result. */
   readonly absent?: { readonly value: T }
 }
 
@@ -34,7 +34,7 @@ export class Reader {
   readonly #parts: ReaderParts
   readonly #replies = new Map<string, Promise<ApiReply | undefined>>()
   readonly #lacksServers = Promise.withResolvers<void>()
-  /** Each ends the wait for one answer. */
+  /** Each ends the wait for one response. */
   readonly #waiting = new Set<() => void>()
   readonly #stops: (() => void)[] = []
   #isClosed = false
@@ -51,7 +51,7 @@ export class Reader {
     for (const stop of [...this.#stops, ...this.#waiting]) stop()
   }
 
-  /** Equal targets are asked once. */
+  /** Identical targets are requested only once. */
   async read<T>(wanted: ReadSpec<NoInfer<T>>, decode: Decode<T>): Promise<Fact<T>> {
     const { from, absent } = wanted
     const [reply, mayHide] = await Promise.all([this.#reply(wanted), this.#mayHide()])

@@ -39,7 +39,7 @@ const route = about('route')
 export const waysMax = 4_096
 
 export interface Caller extends End {
-  /** Whose certificate it shows. */
+  /** The service whose certificate it presents. */
   readonly service: string
 }
 
@@ -50,7 +50,7 @@ interface Candidate extends Shares {
   readonly parties: readonly Party[]
   /** Proxies on this host report its datacenter as lost. */
   readonly isLost?: boolean
-  /** About the mesh gateways before it. */
+  /** The findings about the mesh gateways in front of it. */
   readonly passage?: readonly Finding[]
 }
 
@@ -63,11 +63,11 @@ interface CallPath {
 
 interface Attempt {
   readonly judged: Judgement
-  /** As far as the caller notices. If it does not connect, it tries another instance or target. */
+  /** Whether the caller sees the connection succeed. If not, it tries another instance or target. */
   readonly connects: 'yes' | 'maybe' | 'never'
 }
 
-/** Remembers what several ways share, and counts them. */
+/** Caches the results that several paths share, and counts the paths. */
 export class Receivers {
   readonly #facts: Facts
   readonly #memory = new Map<string, unknown>()
@@ -77,7 +77,7 @@ export class Receivers {
     this.#facts = facts
   }
 
-  /** False once there were too many. */
+  /** Returns false once there have been too many paths. */
   countWay(): boolean {
     return this.#waysLeft-- > 0
   }
@@ -113,7 +113,7 @@ export class Receivers {
     const moving = next
       ? [route('unknown', `a caller that cannot connect falls back to ${nameOf(next.target)}`)]
       : []
-    // If it is open whether this target takes the calls, another one may.
+    // If it is undetermined whether this target takes the calls, another target may.
     const isDoubtful = moving.length > 0 || (isOpen(taken) && all.length > 1)
     return allOf([
       ...(description ? [route('ok', description + answerTimeout(caller, called))] : []),
@@ -142,7 +142,7 @@ export class Receivers {
     return { ...candidate, isLost, finding: explainLoss(target, finding, { isLost, isSilent }) }
   }
 
-  /** A gateway that has failed, or of which that is open, stands for the instances behind it. */
+  /** A gateway that has failed, or whose state is undetermined, represents the instances behind it. */
   #behindGateways({ program }: Caller, target: Target): Candidate {
     const candidate = this.#candidate(target)
     const passage = explainPassage(this.#facts, target, program)
@@ -207,7 +207,7 @@ export class Receivers {
     if (!this.countWay()) return tooMany
     const { target, known } = way
     const { instance, instances } = party
-    // What is called without HTTP/2 is hardly a gRPC server.
+    // A service that is called without HTTP/2 is unlikely to be a gRPC server.
     const isPlain =
       party.programs.includes('native') && way.caller.program !== 'grpc' && !usesHttp2(way.caller.protocol)
     const programs = isPlain ? (['native'] as const) : party.programs

@@ -1,4 +1,4 @@
-/** Reads instances from the answers of an agent. */
+/** Reads instances from the responses of an agent. */
 import { realStatus } from '../../../base/rules/protected-status.ts'
 import { proxyKind, serviceProxy } from '../../../records/proxy.ts'
 import { healthOf } from '../watch/endpoints.ts'
@@ -33,7 +33,7 @@ export interface RowContext {
   readonly local: LocalJson
   /** Returns the tag with the report of a node that is alive in this datacenter. */
   readonly reportOf: ((node: string) => string | undefined) | undefined
-  /** Of the rows, if it is another one. */
+  /** Only set for another datacenter. */
   readonly datacenter?: string
 }
 

@@ -1,4 +1,4 @@
-/** Whether one service can reach another, and why. Pure. It follows each way that calls take: caller, branch and receiver. */
+/** Whether one service can reach another, and why. Pure. It follows each path that calls take: caller, branch and receiver. */
 import type { Upstream } from '../../../records/proxy.ts'
 import { withoutRouter } from '../api-gateway/chains.ts'
 import { chainPath, type Chain } from '../chain/chain.ts'
@@ -64,11 +64,11 @@ function explainServers({ unconfirmedMs }: Facts): Finding[] {
   return [about('servers')('warning', message, "'proconsul info' gives the reason")]
 }
 
-/** One caller, as one program, on its way through one chain. */
+/** One caller, as one type of proxy or application, on its path through one chain. */
 interface Start {
   readonly service: string
   readonly program: Program
-  /** Of the chain. */
+  /** The request path of the chain. */
   readonly path: string
   readonly upstream?: Upstream
   readonly isIngress?: boolean

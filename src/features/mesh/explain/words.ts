@@ -1,9 +1,9 @@
-/** How an explanation writes lists, times and commands. */
+/** Formats the lists, durations and commands in an explanation. */
 import type { Instance } from './facts.ts'
 
 const shownMax = 3
 
-/** The first few, and how many more there are. */
+/** Lists the first few items, followed by the number of remaining ones. */
 export function some(items: readonly string[]): string {
   const all = [...new Set(items)]
   const more = all.length > shownMax ? ` and ${all.length - shownMax} more` : ''
@@ -12,7 +12,7 @@ export function some(items: readonly string[]): string {
 
 export const placeOf = ({ id, node }: Instance): string => `${id} on ${node}`
 
-/** In the largest unit of which there are at least four. */
+/** Formats a duration in the largest unit of which there are at least four. */
 export function roughly(ms: number): string {
   const units = [
     ['years', 365 * 86_400_000],
@@ -29,7 +29,7 @@ export function oneLine(text: string): string {
   return line.length > 300 ? `${line.slice(0, 300)}…` : line
 }
 
-/** A name in a command that the reader may paste into a shell. */
+/** Quotes a name for a command that the user may paste into a shell. */
 export const shellWord = (name: string): string =>
   /^[\w.:/@][\w.:/@-]*$/.test(name) ? name : `'${name.replaceAll("'", String.raw`'\''`)}'`
 

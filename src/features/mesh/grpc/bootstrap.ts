@@ -1,4 +1,4 @@
-/** The bootstrap file of gRPC's libraries, and the names in it that the agent relies on. */
+/** The bootstrap file of gRPC libraries, and the names in it that the agent relies on. */
 import { join } from 'node:path'
 import type { EnvoyJson } from '../envoy/resource.ts'
 
@@ -7,10 +7,10 @@ export const metadataKeys = { token: 'token', service: 'service' } as const
 
 export const certificateProvider = 'mesh'
 
-/** The address of a server follows. */
+/** The prefix of a server's listener name. The server's address follows it. */
 export const serverListenerPrefix = 'grpc/server?xds.resource.listening_address='
 
-/** Below the folder of the certificates. `current` is a link, so the three files change together. */
+/** File paths relative to the certificate directory. `current` is a symlink, so the three files change together. */
 export const fileNames = {
   link: 'current',
   certificate: 'cert.pem',
@@ -29,7 +29,7 @@ export interface GrpcBootstrap {
   readonly target: string
   readonly tls: TlsFiles | undefined
   readonly token: string | undefined
-  /** Undefined for a program outside the mesh. */
+  /** Undefined for an application outside the mesh. */
   readonly identity: { readonly service: string; readonly folder: string } | undefined
 }
 

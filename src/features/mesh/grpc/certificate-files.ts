@@ -1,4 +1,4 @@
-/** Writes the identity of a service into the files that gRPC's libraries read. */
+/** Writes the identity of a service into the files that gRPC libraries read. */
 import { createPrivateKey } from 'node:crypto'
 import { mkdir, mkdtemp, readdir, readlink, rename, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -10,8 +10,8 @@ import { fileNames } from './bootstrap.ts'
 const versionPrefix = '.version-'
 
 /**
- * Fills a new folder and then points the link to it, so the files fit together at every moment, also after a crash.
- * The version before stays, for a reader that has just followed the link.
+ * Fills a new directory and then points the link to it, so the files fit together at every moment, also after a crash. The
+ * version before stays, for a reader that has just followed the link.
  */
 export async function writeCertificateFiles(folder: string, { leaf, roots }: Identity): Promise<void> {
   await mkdir(folder, { recursive: true, mode: 0o700 })
@@ -21,7 +21,7 @@ export async function writeCertificateFiles(folder: string, { leaf, roots }: Ide
     if (name.startsWith(versionPrefix) && name !== before)
       await rm(join(folder, name), { recursive: true, force: true })
   const version = await mkdtemp(join(folder, versionPrefix))
-  // Java reads no other form of a key.
+  // Java cannot read any other key format.
   const key = createPrivateKey(leaf.privateKeyPem).export({ type: 'pkcs8', format: 'pem' })
   await replacePrivateFile(join(version, fileNames.key), key)
   await replacePrivateFile(join(version, fileNames.certificate), leaf.certPem)
@@ -30,7 +30,7 @@ export async function writeCertificateFiles(folder: string, { leaf, roots }: Ide
   const next = `${version}.link`
   await symlink(basename(version), next, 'junction')
   await rename(next, link).catch(async (error: NodeJS.ErrnoException) => {
-    // Windows cannot replace a link to a folder.
+    // Windows cannot replace a link to a directory.
     if (error.code !== 'EPERM' || before === '') throw error
     await rm(link)
     await rename(next, link)

@@ -100,7 +100,7 @@ function localities(targets: readonly TargetState[], isRing: boolean): EnvoyJson
       .filter(({ isHealthy, address }) => isHealthy && isIP(address) !== 0)
       .map((each) => ({ ...each, target: id })),
   )
-  // One address twice makes a library reject all, and there are many ways to write one of IPv6.
+  // A duplicate address makes a library reject all endpoints, and an IPv6 address can be written in many ways.
   const unique = distinct(all, ({ address, port }) => `${canonical(address)} ${port}`)
   return [...Map.groupBy(unique, (each) => each.target)].flatMap(([region, endpoints], priority) => {
     const scale = Math.min(1, int32Max / 2 / totalWeight(endpoints))

@@ -1,4 +1,4 @@
-/** Envoy's routes of a chain, reduced to what gRPC's libraries do. */
+/** Envoy's routes of a chain, reduced to what gRPC libraries do. */
 import type { Chain, ChainRoute } from '../chain/chain.ts'
 import { chainRoutes } from '../envoy/routes.ts'
 import type { EnvoyJson } from '../envoy/resource.ts'
@@ -66,7 +66,7 @@ function actionOf(action: EnvoyAction, clusterOf: (name: string) => string): Env
   }
 }
 
-/** The settings of the chain that change a request or an answer, which no library does. */
+/** The settings of the chain that change a request or a response, which no library does. */
 export function ignoredSettings({ nodes }: Chain): string[] {
   const destinations = Object.values(nodes).flatMap(({ routes }) =>
     routes.flatMap((each) => each.definition.destination ?? []),

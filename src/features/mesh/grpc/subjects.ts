@@ -21,7 +21,7 @@ export interface SubjectParts {
 
 export interface Caller {
   readonly token: string | undefined
-  /** Whose certificate the program has. Undefined outside the mesh. */
+  /** Whose certificate the application has. Undefined outside the mesh. */
   readonly service: string | undefined
 }
 
@@ -34,11 +34,11 @@ export interface Update {
 interface Subject {
   /** Throws `WatchEnded` if the token is refused. */
   follow(cancellation: Cancellation): AsyncIterable<Update>
-  /** What the program gets then. */
+  /** The resources that the application gets if its token is rejected. */
   readonly denied: readonly Resource[]
 }
 
-/** As in DNS, this finds the instances themselves, also for a program in the mesh. */
+/** As in DNS, this finds the instances themselves, also for an application in the mesh. */
 const plainSuffix = '.service.consul'
 
 /** An `Update` for a name that can never be served. */

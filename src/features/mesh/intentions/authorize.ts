@@ -90,7 +90,7 @@ function intentionsIn(reply: ApiReply, destination: string): readonly Intention[
   return intentions
 }
 
-/** In Consul's words. */
+/** The reason, worded as in Consul. */
 function reasonOf({ id, sourceName, destinationName, precedence, action, permissions }: Intention): string {
   const [layer, detail] =
     permissions.length > 0

@@ -49,11 +49,11 @@ export const changeIntention: CommandDeclaration<ChangeIntentionCommand> = {
     // A pending write may still make the command valid.
     return typeof change === 'string' ? recordBytes(command.change.source) : entryGrowth([change], state)
   },
-  // A full registry must not keep anybody from shutting a caller out.
+  // A full registry must not prevent anyone from blocking a caller.
   mayUseReserve: ({ change }) => 'source' in change && mayDeny(change.source),
 }
 
-/** To connections, permissions mean deny too. */
+/** At the connection level, an intention with permissions also means deny. */
 export const mayDeny = ({ action }: IntentionSource): boolean => action !== 'allow'
 
 /** An entry without sources. */
@@ -61,7 +61,7 @@ export function emptyIntentions(name: string): ServiceIntentions {
   return { ...serviceIntentions.fromJson(undefined), name }
 }
 
-/** A text says why the command is refused. The entry goes with its last source. */
+/** A string result is the reason why the command is rejected. The entry is deleted along with its last source. */
 function entryChangeOf(
   { destination, change, bytesMax }: ChangeIntentionCommand,
   stored: ServiceIntentions | undefined,

@@ -1,4 +1,4 @@
-/** What Consul's agents ask about intentions. */
+/** The intention methods that Consul agents call. */
 import { Malformed } from '../../../base/msgpack/malformed.ts'
 import { fieldsOf, listOf, textOf, type Fields, type Value } from '../../../base/msgpack/value.ts'
 import {

@@ -19,13 +19,13 @@ export interface HttpRequest extends Connection {
   readonly method: string
   /** Normalised, without the query. */
   readonly path: string
-  /** By their names in lower case. */
+  /** Keyed by lower-case header name. */
   readonly headers: Readonly<Record<string, string>>
 }
 
 export interface Decision {
   readonly isAllowed: boolean
-  /** The one that counts. Undefined if none matches. */
+  /** The deciding intention. Undefined if none matches. */
   readonly intention: Intention | undefined
   /** The first of its permissions that matches the request. */
   readonly permission?: IntentionPermission | undefined
@@ -50,7 +50,7 @@ export function decidingIntention(
   return best
 }
 
-/** For those who do not see requests. To them, an intention with permissions means deny. */
+/** For proxies that do not see individual requests. To them, an intention with permissions means deny. */
 export function decideConnection(
   connection: Connection,
   intentions: readonly Intention[],

@@ -46,7 +46,7 @@ function openOnAgent({ config }: AgentBasics): FeatureOnAgent {
   }
 }
 
-/** Makes the answers of servers agree with `authorize` on this agent. */
+/** Makes the responses of servers agree with `authorize` on this agent. */
 function withDefaultPolicy(policy: DefaultPolicy): Layer {
   return (next) => (request) => {
     const { pattern } = request.route

@@ -28,7 +28,7 @@ export const intentionFields = {
   meta: field('Meta', dictionary(text), omitted),
   precedence: field('Precedence', number),
   hash: field('Hash', base64, omitted),
-  /** Those of the entry. Unlike `stamps`, these are also read from JSON. */
+  /** The config entry's indexes. Unlike `stamps`, these are also read from JSON. */
   createIndex: field('CreateIndex', count),
   modifyIndex: field('ModifyIndex', count),
 }
@@ -38,7 +38,7 @@ export type Intention = TypeOf<typeof intention>
 
 export const wildcard = '*'
 
-/** What holds where no intention does. */
+/** The policy that applies when no intention matches. */
 export type DefaultPolicy = 'allow' | 'deny'
 
 export { defaultPolicyHeader } from './routes.ts'

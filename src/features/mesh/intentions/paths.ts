@@ -12,7 +12,7 @@ const separator = `${parameters}${slash}(?:${dot}?${parameters}${slash})*`
 /** Has a segment `..` that Envoy did not see as one, so it may lead anywhere. */
 export const hiddenParent: string = `.*${slash}${dot}${dot}(?:(?:${slash}|;).*)?`
 
-/** Has more than one reading. */
+/** Matches a path that can be interpreted in more than one way. */
 export const ambiguousPath: string = String.raw`.*(?://|\\|%2[Ff]|%5[Cc]|;).*`
 
 export function spellingsOf(path: string, kind: 'exact' | 'prefix'): string {

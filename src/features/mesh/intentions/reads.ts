@@ -32,7 +32,7 @@ import {
   type Stored,
 } from './sources.ts'
 
-/** In one request to `/match`. */
+/** The maximum number of names in one request to `/match`. */
 const namesMax = 1_000
 
 const text = { kind: 'text' } as const
@@ -90,7 +90,7 @@ export function listIntentions(context: RegistryContext, call: Call): Promise<Ap
   })
 }
 
-/** Those that guard the services behind a gateway. */
+/** Lists the intentions that protect the services behind a gateway. */
 export function listForGateway(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { state } = context.registry
   const both = [gatewayLinks(state, call.rest), entryListQuery(state, 'service-intentions')] as const
@@ -115,7 +115,7 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
     throw refusal(`${given.length} names are given; request at most ${namesMax} at a time`)
   const names = given.map((name) => localName('name', name))
   const { state } = context.registry
-  // The answers of release 0.3.0 stay while a server may still run it.
+  // The responses of release 0.3.0 stay while a server may still run it.
   const none = state.formatLevel < gates.configEntries ? [] : null
   const find = by === 'source' ? entriesNaming : entriesGuarding
   const listOf = (entries: readonly ServiceIntentions[], name: string): unknown => {

@@ -14,7 +14,7 @@ export const checkPattern = '/v1/connect/intentions/check'
 /** On replies of `/match`, so that a proxy learns the default together with the intentions, and to writes of entries. */
 export const defaultPolicyHeader = 'X-Proconsul-Default-Intention-Policy'
 
-/** The same for the trust domain, whose services alone the intentions are about. */
+/** Likewise for the trust domain. Intentions apply only to the services in that trust domain. */
 export const trustDomainHeader = 'X-Proconsul-Trust-Domain'
 
 export const intentionRoutes: readonly FeatureRoute<IntentionApi, MeshContext>[] = sharing(

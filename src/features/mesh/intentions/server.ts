@@ -1,4 +1,4 @@
-/** What servers need of intentions. See `ServerFeature`. */
+/** The server part of intentions. See `ServerFeature`. */
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
@@ -25,11 +25,11 @@ const api = {
 export type IntentionApi = typeof api
 
 interface IntentionOptions {
-  /** Without it, this datacenter is the primary one. */
+  /** If absent, this datacenter is the primary. */
   readonly primaryDatacenter?: string
-  /** Without it, the default of access control holds for intentions too. */
+  /** If absent, the ACL default policy also applies to intentions. */
   readonly defaultPolicy?: DefaultPolicy | undefined
-  /** Of DNS. */
+  /** The DNS domain. */
   readonly domain?: string
 }
 

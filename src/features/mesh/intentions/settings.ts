@@ -26,7 +26,7 @@ export const intentionSettings = featureSettings({
   },
 })
 
-/** The default that this agent insists on. Without one, it takes that of the servers, and a server allows. */
+/** This agent's own default policy. Without one, a client agent uses the servers' default, and a server allows. */
 export function ownDefaultPolicy(config: AgentConfig): DefaultPolicy | undefined {
   const { defaultPolicy } = settingsOf(config, intentionSettings)
   if (defaultPolicy) return defaultPolicy

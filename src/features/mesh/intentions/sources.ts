@@ -35,7 +35,7 @@ export function intentionOf({ entry, source }: Stored): Intention {
   }
 }
 
-/** By precedence. */
+/** Returns the intentions sorted by precedence. */
 export function intentionsOf(
   all: readonly ServiceIntentions[],
   isWanted: (source: IntentionSource) => boolean = () => true,

@@ -21,7 +21,7 @@ export const listGateways: Handler = (context, call) => {
   const { state } = context.registry
   const query = derivedQuery('mesh gateways', (use) => {
     const lists = use(state.meshGatewayNames())().map((name) => use(state.instances(name)))
-    // Any service may have the name of a gateway, and must not get the traffic for that.
+    // Any service can take a gateway's name, and must not receive the gateway's traffic because of that.
     return () => lists.flatMap((list) => list().filter(({ service }) => service.kind === 'mesh-gateway'))
   })
   return readInstances(context, call, query)
@@ -53,7 +53,7 @@ export const listServices: Handler = (context, call) => {
 
 export const readModes: Handler = (context, call) => {
   const { state } = context.registry
-  // The format level has no index, so it must not share an answer with the level before.
+  // The format level has no index, so it must not share a response with the level before.
   const query = state.table(pauseTable).select(`modes ${state.formatLevel}`, () => areModesOn(state))
   return read(context, call, {
     cacheable: true,

@@ -1,4 +1,4 @@
-/** Ends the pause of the modes where that changes no call, and otherwise tells operators how to. */
+/** Enables mesh gateway modes if that affects no call, and otherwise tells operators how to enable them. */
 import { gates } from '../../../base/format-level.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { forEachInSteps, runSteps } from '../../../base/steps.ts'

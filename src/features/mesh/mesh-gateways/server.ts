@@ -1,4 +1,4 @@
-/** What servers need for mesh gateways. See `ServerFeature`. */
+/** The server part of mesh gateways. See `ServerFeature`. */
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import { lasting } from '../../../base/debounce.ts'
@@ -14,7 +14,7 @@ import { meshGatewayRoutes } from './routes.ts'
 export const meshGatewayHandlers: Handlers<RegistryContext> = (core) =>
   bindFeatureRoutes(meshGatewayRoutes, handlers, core)
 
-/** The leader ends a pause that nothing needs in less time. */
+/** The leader ends an unnecessary pause within this time. */
 const pauseGraceMs = 10_000
 
 export async function open({ config, tools, registry, conditions }: ServerPorts): Promise<FeatureOnServer> {

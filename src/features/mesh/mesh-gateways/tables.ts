@@ -6,7 +6,7 @@ import { table, type Table } from '../../../state/schema/table.ts'
 import { pauseKey, pauseTable } from '../entries/gateway-modes.ts'
 import { entryTable } from '../entries/table.ts'
 
-/** Before it, there was no mesh. A new cluster skips it. */
+/** Below this format level there was no mesh. A new cluster skips this level. */
 const levelWithoutEffect = gates.configEntries
 
 export const tables: readonly Table[] = [

@@ -16,7 +16,7 @@ interface Score {
 }
 
 export class Balancer {
-  /** An endpoint that changes is a new object, and begins anew. */
+  /** An endpoint that changes is a new object, and starts over. */
   readonly #scores = new WeakMap<Endpoint, Score>()
   readonly #random: () => number
 
@@ -65,7 +65,7 @@ export class Balancer {
 
   #scoreOf(endpoint: Endpoint): Score {
     let score = this.#scores.get(endpoint)
-    // Chance decides ties, so that proxies do not all begin with the same instance.
+    // Ties are broken randomly, so that proxies do not all start with the same instance.
     if (!score) this.#scores.set(endpoint, (score = { credit: this.#random(), avoidedUntilMs: 0 }))
     return score
   }

@@ -12,7 +12,7 @@ import { ignore, socketOptions } from './relay.ts'
 const retryMs = 1_000
 const backlog = 4_096
 
-/** Accepted sockets are paused. An address that is in use is tried again. Open connections outlive the listener. */
+/** Accepted sockets are paused. An address that is in use is retried. Open connections outlive the listener. */
 export function listen(address: SocketAddress, log: Logger, accept: (socket: Socket) => void): () => void {
   const cancellation = new Cancellation()
   const fields = { address: formatSocket(address) }

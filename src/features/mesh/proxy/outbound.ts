@@ -9,7 +9,7 @@ import type { Tally } from './tally.ts'
 import { reasonOf } from './tls.ts'
 
 const attemptsMax = 8
-/** A connection that ends later was not turned away. */
+/** A connection that closes after this time is not considered rejected. */
 const refusalMsMax = 2_000
 
 export class Outbound {

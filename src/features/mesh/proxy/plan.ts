@@ -25,7 +25,7 @@ export interface InboundPlan extends ListenerPlan {
   readonly local: SocketAddress
   readonly connectTimeoutMs: number
   readonly handshakeTimeoutMs: number
-  /** gRPC's libraries call only a server that says so in the handshake. */
+  /** gRPC libraries only call a server that advertises HTTP/2 in the handshake. */
   readonly isHttp2: boolean
 }
 
@@ -35,7 +35,7 @@ export interface UpstreamPlan extends ListenerPlan {
   readonly connectTimeoutMs: number
   /** A native gRPC server takes only a caller that offers HTTP/2 in the handshake. */
   readonly isGrpc: boolean
-  /** The target, followed by those to fail over to. */
+  /** The primary target, followed by the failover targets. */
   readonly targets: readonly TargetState[]
 }
 
@@ -160,7 +160,7 @@ function listenOf(upstream: Upstream): SocketAddress {
     : { host: upstream.localBindAddress || '127.0.0.1', port: upstream.localBindPort }
 }
 
-/** With an agent of Consul, or before the modes are switched on, such an upstream would go around its gateway. */
+/** With a Consul agent, or before the modes are switched on, such an upstream would go around its gateway. */
 function gatewayRefusal(
   { meshGateway: { mode }, datacenter }: Upstream,
   target: ChainTarget | undefined,

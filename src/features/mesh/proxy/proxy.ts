@@ -71,8 +71,8 @@ export class Proxy {
   }
 
   /**
-   * Takes no new callers, and resolves when all connections have ended. Upstreams stay open as long as callers remain,
-   * because the service may need them for its answers.
+   * Takes no new callers, and resolves when all connections have ended. Upstreams stay open as long as callers remain, because
+   * the service may need them for its responses.
    */
   async drain(): Promise<void> {
     this.#accepts = 'outbound'

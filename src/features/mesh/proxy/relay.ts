@@ -28,7 +28,7 @@ export interface Traffic {
 
 /** A direction stops reading while so much waits to be written. */
 const bufferedBytesMax = 262_144
-/** 16 MiB, for all connections. */
+/** A pool of 16 MiB, shared by all connections. */
 const pool = processLocal(() => new BlockPool(256))
 
 export function relay(ends: Ends, traffic: Traffic): void {

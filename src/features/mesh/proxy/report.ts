@@ -1,16 +1,16 @@
-/** What a built-in proxy tells its agent. The agent holds each report for a while, so it notices at once when the proxy ends. */
+/** What a built-in proxy tells its agent. The agent holds each report for a while, so it notices immediately when the proxy ends. */
 import { field, record } from '../../../records/record.ts'
 import { count, list, text, texts, type TypeOf } from '../../../records/types.ts'
 
 export const reportPath = '/v1/internal/connect/proxy-report'
 
 export const proxyReport = record({
-  /** Random, and secret. By it the agent knows a process whose token it no longer accepts. */
+  /** A random secret, by which the agent recognizes a process whose token it no longer accepts. */
   instance: field('Instance', text),
   proxyId: field('ProxyID', text),
   service: field('Service', text),
   version: field('Version', text),
-  /** Of its certificate. */
+  /** When the proxy's certificate expires. */
   validUntilMs: field('ValidUntilMs', count),
   /** Why the agent refuses its token, or empty. */
   refusal: field('Refusal', text),
@@ -23,5 +23,5 @@ export const proxyReport = record({
 
 export type ProxyReport = TypeOf<typeof proxyReport>
 
-/** Of each list in a report, and of each text in it. */
+/** The size limits for each list in a report, and for each string in it. */
 export const reportLimits = { itemsMax: 8, textLengthMax: 512 } as const

@@ -1,4 +1,4 @@
-/** Keeps the agent informed of whether this proxy follows it. */
+/** Keeps the agent informed of whether this proxy is in sync with it. */
 import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { Cancellation } from '../../../base/cancellation.ts'

@@ -35,7 +35,7 @@ export function contextOptions(
 }
 
 export interface Peer {
-  /** For messages. */
+  /** The peer's names, for messages. */
   readonly names: string
   /** Undefined unless the certificate has exactly one URI, which is that of a service. */
   readonly identity: ServiceIdentity | undefined

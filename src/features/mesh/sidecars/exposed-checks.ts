@@ -8,7 +8,7 @@ import type { CheckAction } from '../../../ports/local-services.ts'
 import type { ExposePath } from '../../../records/proxy.ts'
 import type { ServiceData } from '../../../records/service.ts'
 
-/** What a check asks for, and the same check at another address. */
+/** The endpoint that a check requests, and a way to send the same check to another address. */
 interface Target extends Pick<ExposePath, 'path' | 'localPathPort' | 'protocol'> {
   readonly at: (address: string) => CheckAction
 }
@@ -25,7 +25,7 @@ export interface Exposure {
 
 export class ExposedChecks {
   readonly #range: PortRange | undefined
-  /** By the ID of the check. */
+  /** Keyed by check ID. */
   readonly #exposed = new Map<string, Exposed>()
 
   constructor(range: PortRange | undefined) {

@@ -53,12 +53,12 @@ interface Followed extends Subscription<ResolvedDefaults> {
   readonly token: string
 }
 
-/** After this time without an answer, saved defaults are better than none. */
+/** After this time without a response, saved defaults are better than none. */
 const timeoutMs = 1_000
 
 export class Proxies implements Completer {
   readonly #parts: Parts
-  /** The following are by the ID of the proxy. */
+  /** The following maps are keyed by proxy ID. */
   readonly #followed = new Map<string, Followed>()
   /** The ID of the service whose checks it exposes. */
   readonly #exposing = new Map<string, string>()

@@ -7,7 +7,7 @@ import { membersOf, text } from '../../../records/decode.ts'
 import { resolvedDefaults, type ResolvedDefaults } from '../chain/defaults.ts'
 
 interface Saved {
-  /** Of the query. It names the service and its upstreams, so the defaults are of no use for any other. */
+  /** The query's path. It names the service and its upstreams, so the defaults cannot be used for any other query. */
   readonly path: string
   readonly defaults: ResolvedDefaults
 }
@@ -15,7 +15,7 @@ interface Saved {
 export class SavedDefaults {
   readonly #folder: RecordFolder | undefined
   readonly #log: Logger
-  /** By the ID of the proxy. */
+  /** Keyed by proxy ID. */
   readonly #saved = new Map<string, Saved>()
 
   constructor(dataDir: string | undefined, log: Logger) {

@@ -6,7 +6,7 @@ export const sidecarSettings = featureSettings({
   name: 'sidecars',
   title: 'Sidecars',
   fields: {
-    /** For the checks that proxies expose. Undefined: none are exposed. */
+    /** The port range for the checks that proxies expose. If undefined, no checks are exposed. */
     exposePorts: rule(
       {
         min: setting('ports.expose_min_port', {

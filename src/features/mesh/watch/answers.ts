@@ -15,7 +15,7 @@ export interface Query<T> extends Pick<SharedQuery<T>, Options> {
 }
 
 export type Answer<T> =
-  /** The last good value, also while the query fails. */
+  /** The last good value, even while the query fails. */
   | { readonly is: 'known'; readonly value: T }
   | { readonly is: 'pending' }
   /** `late`: there was no answer in time. The query goes on in all three cases. */
@@ -34,7 +34,7 @@ export function replicaQueryOf<T>(query: Query<T>, token: string | undefined): S
     token: () => token,
     waitMs,
     timeoutMs: timeoutMs,
-    // Without a failover, the last instances in a lost datacenter are better than none.
+    // Without a failover target, the last known instances in a lost datacenter are better than none.
     needsDatacenter: true,
     // What a proxy has never had, or may not read, is among its problems.
     isReported: isOutdated,

@@ -1,6 +1,6 @@
 /** When a datacenter counts as lost. Watches, the status of proxies and explanations share this. */
 
-/** It is lost after this time without an answer, and returns after this time with steady answers. */
+/** A datacenter is lost after this time without a response, and is back after responding steadily for this time. */
 export const lossMs = 30_000
 
 /** Any server there answers it, also without a leader. */
@@ -13,6 +13,6 @@ export const isSilence = (code: string | undefined): boolean =>
 
 const lossPrefix = 'calls prefer a healthy failover to the lost datacenter '
 
-/** Among the problems of a proxy. */
+/** The text that is listed among a proxy's problems. */
 export const lossProblem = (datacenter: string): string => lossPrefix + datacenter
 export const isLossProblem = (problem: string): boolean => problem.startsWith(lossPrefix)

@@ -92,7 +92,7 @@ export async function* derive<T>(
   }
 }
 
-/** For what a watch cannot do without. Undefined until it is known; ends the watch if the token is refused. */
+/** For data that a watch cannot do without. Undefined until it is known; ends the watch if the token is rejected. */
 export function required<T>(answer: Answer<T>): { readonly value: T } | undefined {
   if (answer.is === 'denied') throw new WatchEnded('denied', answer.problem)
   return answer.is === 'known' ? answer : undefined

@@ -64,7 +64,7 @@ export class LostDatacenters {
   async #run(datacenter: string, probed: Probed): Promise<void> {
     const { clock } = this.#follow
     const { probing } = probed
-    /** Since when every probe has contradicted `isLost`. */
+    /** Since when all probes have contradicted `isLost`. */
     let sinceMs: number | undefined
     while (!probing.cancelled) {
       const isSilent = await this.#isSilent(datacenter, probing)

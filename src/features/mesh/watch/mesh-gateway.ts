@@ -22,7 +22,7 @@ const servicesQuery: Query<{ readonly names: readonly string[]; readonly hasHidd
   }),
 }
 
-/** By case-folded name. */
+/** Keyed by case-folded name. */
 const resolversQuery: Query<ReadonlyMap<string, ServiceResolver>> = {
   subject: 'the service-resolver entries',
   target: '/v1/config/service-resolver?stale',

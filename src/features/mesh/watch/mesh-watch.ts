@@ -25,7 +25,7 @@ import { readSidecar } from './sidecar.ts'
 import { keepIfSame, keepUnchanged } from './unchanged.ts'
 import { Reading, readUpstream } from './upstream.ts'
 
-/** Few agents serve these kinds. */
+/** The code for these gateway kinds is loaded on demand, because few agents serve them. */
 const loaded: { 'api-gateway'?: typeof readApiGateway; 'mesh-gateway'?: typeof readMeshGateway } =
   processLocal(() => ({}))
 
@@ -138,7 +138,7 @@ function readRegistration(
     throw new WatchEnded('deregistered', `the proxy ${JSON.stringify(proxy)} is no longer registered`)
   }
   if (proxy.datacenter) return proxy
-  // Unlike the agent's description of itself, the certificate needs no further right.
+  // Unlike the agent's description of itself, the certificate needs no further permission.
   const leaf = required(read(leafQuery(proxy.proxy.destinationServiceName)))
   const datacenter = leaf && parseServiceUri(leaf.value.serviceUri)?.datacenter
   return datacenter ? keepIfSame(previous?.registration, { ...proxy, datacenter }) : undefined

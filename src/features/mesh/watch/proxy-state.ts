@@ -39,7 +39,7 @@ export interface HeldBack {
 
 export interface SidecarState extends CommonState {
   readonly kind: 'connect-proxy'
-  /** Of `registration.proxy.destinationServiceName`, like the intentions. */
+  /** The leaf certificate of `registration.proxy.destinationServiceName`, which the intentions also refer to. */
   readonly leaf: Leaf
   readonly intentions: Intentions
   /** In the order of the registration. */
@@ -61,7 +61,7 @@ export interface IngressState extends CommonState {
   readonly entry: EntryOf<'ingress-gateway'> | undefined
   /** One for each listener and service, with wildcards expanded. Each has its upstream. */
   readonly services: readonly GatewayService[]
-  /** By the name of the service. */
+  /** Keyed by service name. */
   readonly upstreams: ReadonlyMap<string, UpstreamState>
 }
 
@@ -129,7 +129,7 @@ export interface Intentions {
 }
 
 export interface UpstreamState {
-  /** Of the service or the prepared query. */
+  /** The name of the service or prepared query. */
   readonly name: string
   /** Undefined for a prepared query, which has exactly one target. */
   readonly chain: Chain | undefined
@@ -159,14 +159,14 @@ export interface TargetState {
 
 export interface Endpoint {
   readonly node: string
-  /** Of the instance on its node. */
+  /** The instance's ID on its node. */
   readonly id: string
   /** An IP address or a host name: that of the service, else of its node. Across datacenters, the WAN address. */
   readonly address: string
   readonly port: number
   /** It gets calls when its target does. See `base/rules/traffic.ts`. */
   readonly isHealthy: boolean
-  /** Only protection lets it get them, so a failover to healthy instances goes first. */
+  /** It gets calls only because of protection, so a failover to healthy instances takes priority. */
   readonly isKept?: true
   /** Its share of the target's calls. At least 1. */
   readonly weight: number
@@ -212,7 +212,7 @@ export interface MeshWatch {
 export class WatchEnded extends Error {
   /** `denied`: the token is unknown or lacks a right. `unsupported`: the service is no proxy that we can configure. */
   readonly reason: 'denied' | 'deregistered' | 'unsupported'
-  /** The token does not exist, so the refusal says nothing about its rights. */
+  /** The token does not exist, so the refusal says nothing about its permissions. */
   readonly isTokenGone: boolean
 
   constructor(reason: WatchEnded['reason'], message: string, isTokenGone = false) {

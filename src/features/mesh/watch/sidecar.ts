@@ -57,7 +57,7 @@ function readDestination(reading: Reading, upstream: Upstream, origin: Origin): 
   const name = upstream.destinationName
   const datacenter = upstream.datacenter || own.datacenter
   if (upstream.destinationPeer) {
-    // The local service of that name is another one.
+    // A local service with that name would be a different service.
     reading.problems.add(`the upstream ${JSON.stringify(name)} is left out: peering is not supported`)
     return undefined
   }

@@ -9,7 +9,7 @@ import { targetState, type DiscoveryContext } from './queries.ts'
 import { readChainInEffect, readTarget } from './through-gateways.ts'
 import { keepIfSame } from './unchanged.ts'
 
-/** One computation of a state. It collects what the parts that a proxy can do without have to report. */
+/** One computation of a proxy state. It collects the problems reported by the parts that a proxy can do without. */
 export class Reading {
   readonly read: Read
   readonly problems = new Set<string>()

@@ -16,7 +16,7 @@ export type EntryChange = ({ readonly put: EntryData } | { readonly delete: Entr
 }
 
 export interface ChangeEntriesCommand {
-  /** The second does the same, and may also write the kinds of API gateways. */
+  /** The second type works the same way, but may also write the API gateway kinds. */
   readonly type: 'change-entries' | 'change-gateway-entries'
   /** At most one for each entry. Each entry is normalized and valid by itself. */
   readonly changes: readonly EntryChange[]
@@ -57,7 +57,7 @@ export function applyEntryChanges(
     const before = rows.get(entryLabel({ kind, name }))
     if (!before && 'delete' in change) continue
     if (change.cas !== undefined && change.cas !== (before?.modifyIndex ?? 0)) return { done: false }
-    // Policies tell `db` from `DB`, so the right to write one must not change the other.
+    // Policies distinguish `db` from `DB`, so permission to write one must not allow changing the other.
     if (before && before.name !== name && !isReplicated) {
       return {
         refused: `${entryLabel({ kind, name })} exists as ${entryLabel(before)}; write the name like that`,

@@ -11,7 +11,7 @@ import type { MeshContext } from '../entries/primary.ts'
 import { entriesOf } from '../entries/table.ts'
 import { warningsAbout, type WarningContext } from './warnings.ts'
 
-/** For one write. */
+/** The maximum number of warnings that are logged for one write. */
 const loggedMax = 10
 
 export function* findWarnings(entries: readonly EntryData[], around: WarningContext): Steps<string[]> {

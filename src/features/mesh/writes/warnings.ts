@@ -1,4 +1,4 @@
-/** What a valid entry may not do as its author expects: it fails on some proxies, or depends on what is absent. Pure. */
+/** Warns where a valid entry may not do what its author expects: it fails on some proxies, or depends on something absent. Pure. */
 import { configWarnings } from '../../../consul-json/proxy-advice.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import { hostOf, whyNotInLeaf } from '../ca/api/dns-names.ts'
@@ -21,7 +21,7 @@ import { fitsLeaves, listenerTls } from '../entries/validation/tls.ts'
 export interface WarningContext {
   readonly state: StateReader
   readonly datacenters: readonly string[]
-  /** Of DNS. */
+  /** The DNS domain. */
   readonly domain: string
   readonly defaultPolicy: 'allow' | 'deny'
   /** A warning tells nothing about a service that the author may not read. */

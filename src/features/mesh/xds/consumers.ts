@@ -76,7 +76,7 @@ async function* recording<State>(
 function ofProxy(state: ProxyState): readonly ReadKey[] {
   const { name: gateway, proxy, datacenter } = state.registration
   const own = { caller: proxy.destinationServiceName || gateway, datacenter }
-  // It reads every service, whether anybody calls it or not.
+  // It reads every service, whether anyone calls it or not.
   if (state.kind === 'mesh-gateway') return []
   if (state.kind === 'terminating-gateway')
     return state.services.map(({ name }) => ({ kind: 'service', name, caller: gateway }))

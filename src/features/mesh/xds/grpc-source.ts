@@ -1,4 +1,4 @@
-/** The resources of a program that uses one of gRPC's libraries. Each listener that it asks for is followed on its own. */
+/** The resources of an application that uses one of gRPC libraries. Each listener that it asks for is followed on its own. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { pause } from '../../../base/pause.ts'
@@ -17,9 +17,9 @@ interface Parts extends SubjectParts {
 }
 
 export const listenersMax = 1_000
-/** What following one of them takes. */
+/** The memory needed to follow one listener. */
 const listenerBytes = 8_192
-/** How soon a token that was refused is tried again. */
+/** How soon a token that was refused is retried. */
 export const retryMs = 2_000
 
 export function grpcSource(parts: Parts): ResourceSource {
@@ -147,10 +147,11 @@ class GrpcFeed implements Feed {
           }
       } catch (error) {
         if (!(error instanceof WatchEnded)) throw error
-        // The other channels of the program go on, and this one recovers when the token gets the right.
+        // The other channels of the application go on, and this one recovers when the token gets the right.
         if (await isKnown()) {
           if (wasAccepted) listener.refusal = error.message
-          // The agent may still remember a token that was deleted. The program keeps what it has, as after the end of its stream.
+          // The agent may still remember a token that was deleted. The application keeps what it has, as after the end of its
+          // stream.
           if (error.isTokenGone) this.#changed.resolve()
           else take({ resources: subject.denied, problems: [error.message] })
         }

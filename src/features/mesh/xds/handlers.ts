@@ -40,7 +40,7 @@ export interface StreamJson {
     readonly Current: boolean
   } | null
   readonly State: ProxyStateName
-  /** Why it does not follow, and since when. Both are empty otherwise. */
+  /** Why it is out of sync, and since when. Both are empty otherwise. */
   readonly Reason: string
   readonly Since: string
   readonly Connected: boolean
@@ -48,7 +48,7 @@ export interface StreamJson {
   readonly Closed: readonly string[]
   /** The services for which it keeps an older route or certificate. */
   readonly HeldBack: readonly { readonly Service: string; readonly Reason: string }[]
-  /** Only for a gRPC program that is an xDS server. */
+  /** Only set for a gRPC application that is an xDS server. */
   readonly Serves?: true
   /** The certificates in files of a gateway that the agent can read. Absent if there are none. */
   readonly CertificateFiles?: readonly Readonly<
@@ -83,7 +83,7 @@ function filesJson({ status }: ProxyRow, files: XdsContext['files']): Pick<Strea
   return CertificateFiles.length > 0 ? { CertificateFiles } : {}
 }
 
-/** Programs for 0.4.0 take each row for an open stream of xDS, which has a service only with its configuration. */
+/** Clients written for 0.4.0 treat each row as an open xDS stream, which has a service only once it has a configuration. */
 function asStream(row: ProxyRow): ProxyRow[] {
   const { status, isConnected } = row
   if (!isConnected || status.dialect === 'http') return []

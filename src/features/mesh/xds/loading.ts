@@ -1,4 +1,4 @@
-/** After a restart of the agent, Envoy may know more than the agent can read. It keeps that, and only that. */
+/** After an agent restart, Envoy may hold data that the agent cannot read yet. Envoy keeps exactly that data and nothing else. */
 import type { ProxyState, UpstreamState } from '../watch/proxy-state.ts'
 import type { ResourceType } from '../envoy/resource.ts'
 import { envoyResources } from '../envoy/resources.ts'

@@ -18,7 +18,7 @@ export interface Snapshot {
 
 export interface Request {
   readonly type: ResourceType
-  /** Of the response that this request acknowledges or rejects. */
+  /** The nonce of the response that this request acknowledges or rejects. */
   readonly nonce: string
   /** Why the client rejected that response. */
   readonly error?: string | undefined
@@ -73,7 +73,7 @@ interface Subscription {
 
 export const namesMax = 100_000
 
-/** A text with its places in the sets. */
+/** The memory of a string, including its entries in the sets. */
 export const bytesOfText = (text: string): number => 100 + text.length
 
 export class TooManyNames extends Error {}
@@ -147,7 +147,7 @@ export class Protocol {
     if (subscription?.rejected.has(name)) subscription.awaited.add(name)
   }
 
-  /** Removes a resource that the snapshot lacks at once, also if others still refer to it. */
+  /** Removes a resource that the snapshot lacks at once, even if others still refer to it. */
   withdraw(type: ResourceType, name: string): void {
     const subscription = this.#subscriptions.get(type)
     if (subscription?.sent.delete(name)) subscription.awaited.add(name)
@@ -183,7 +183,7 @@ export class Protocol {
     return this.#subscriptions.get(type)?.unanswered !== undefined
   }
 
-  /** An old listener or route stays in use until its successor is complete, or for good if that is rejected. */
+  /** An old listener or route stays in use until its successor is complete, or permanently if that is rejected. */
   #removeUnused(snapshot: Snapshot): Response | undefined {
     if (this.#isUnanswered('listener') || this.#isUnanswered('route')) return undefined
     const isRejecting = this.isRejecting('listener') || this.isRejecting('route')
@@ -220,7 +220,7 @@ export class Protocol {
         (awaited.has(name) || sent.get(name)?.version !== version) &&
         !isKept(name),
     )
-    // A changed cluster may aggregate new ones. It is in use at once, and would fail while they are incomplete.
+    // A changed cluster may aggregate new ones. It is in use immediately, and would fail while they are incomplete.
     const added = type === 'cluster' ? due.filter(({ name }) => !sent.has(name)) : []
     // Envoy acknowledges a secret that it has rejected before, so halving would tell nothing.
     const countMax = type === 'secret' ? 1 : subscription.resourcesMax
@@ -302,7 +302,7 @@ function settle(
   return error === undefined ? undefined : { resources: [...blamed], message: error }
 }
 
-/** The libraries of gRPC apply the valid resources of a response, and name the others. */
+/** gRPC libraries apply the valid resources of a response, and name the others. */
 function blamedFor(
   error: string,
   response: Response,

@@ -1,4 +1,4 @@
-/** Tells whether the rights of a token have changed between two moments. */
+/** Tells whether the permissions of a token have changed between two moments. */
 import { hash } from 'node:crypto'
 import { tokenHeader } from '../../../api/rights.ts'
 import type { Clock } from '../../../base/clock.ts'
@@ -10,7 +10,7 @@ export const versionWaitMsMax = 1_000
 
 interface Parts {
   readonly api: ApiHandler
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly callers: Pick<Callers, 'of'> | undefined
   readonly clock: Pick<Clock, 'after'>
 }

@@ -97,7 +97,7 @@ export function createXdsServer(
   limits: StreamLimits = streamLimits(memoryLimitBytes(), parts.callers !== undefined),
 ): XdsServer {
   const streams = new Set<Stream>()
-  // Envoy tries again for ever.
+  // Envoy retries forever.
   const texts = {
     one: "closed a proxy's stream",
     more: 'closed more proxy streams',

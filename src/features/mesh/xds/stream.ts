@@ -28,7 +28,7 @@ import type { Ending, Roster } from './status/roster.ts'
 export interface StreamParts {
   readonly sources: readonly ResourceSource[]
   readonly encoder: SharedEncoder
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly callers: Callers | undefined
   readonly defaultToken: () => string
   readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics'>
@@ -37,7 +37,7 @@ export interface StreamParts {
   readonly roster?: Pick<Roster, 'noteEnd' | 'noteAttempt'>
 }
 
-/** The way to the client. */
+/** The connection to the client. */
 export interface Transport {
   readonly dialect: Dialect
   readonly token: string | undefined
@@ -45,7 +45,7 @@ export interface Transport {
   /** While this is true, nothing is written. The transport calls `flush` when it ends. */
   isFull(): boolean
   write(response: Response): void
-  /** The stream leaves the budget of strangers for that of this token. */
+  /** Moves the stream from the unauthenticated budget to this token's budget. */
   assign(accessorId: string): void
   end(error: StreamError): void
 }
@@ -230,7 +230,7 @@ export class Stream {
     })
   }
 
-  /** Sends the newest configuration if the token allows it. While its rights are unknown, the client keeps what it has. */
+  /** Sends the newest configuration if the token allows it. While its permissions are unknown, the client keeps what it has. */
   async #admit(): Promise<void> {
     const configuration = this.#newest
     const isAllowed = await this.#isAllowed(configuration)
@@ -272,7 +272,7 @@ export class Stream {
     }
     if (caller.isUnresolved) return false
     if (configuration?.permission) requirePermission(caller, configuration.permission)
-    // Anybody can use the anonymous and the default token, so such a stream must first prove to be a proxy.
+    // Anyone can use the anonymous and the default token, so such a stream must first prove to be a proxy.
     const isOwn = Boolean(ownToken) && caller.accessorId !== anonymousAccessorId
     if (isOwn || configuration?.permission || configuration?.isAuthorized) this.#assign(caller.accessorId)
     return !this.#cancellation.cancelled

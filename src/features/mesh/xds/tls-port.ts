@@ -60,7 +60,7 @@ function read(config: AgentConfig, log: Logger): TlsSettings | undefined {
   if (!tls) return undefined
   const { settings, problems } = readTlsFiles(tls, { isIssued: useAutoCert })
   for (const error of problems) log.error('cannot use the certificate for ports.grpc_tls', { error })
-  // Without authorities, any certificate that the system trusts would pass.
+  // Without CAs, any certificate that the system trusts would pass.
   const isUnsafe = settings?.verifyIncoming && settings.authorities.length === 0
   return isUnsafe || (!settings?.certificate && !useAutoCert) ? undefined : settings
 }

@@ -9,14 +9,14 @@ export const retentionMs = 60_000
 interface Parts {
   readonly watch: Pick<MeshWatch, 'watchProxy'>
   readonly clock: Pick<Clock, 'after'>
-  /** Equal for as long as the rights of the token do not change. Undefined if it is refused, or its rights are unknown. */
+  /** Equal for as long as the permissions of the token do not change. Undefined if it is refused, or its permissions are unknown. */
   readonly rightsOf: (token: string | undefined) => Promise<string | undefined>
 }
 
 /** A watch that runs without a reader too. */
 class RunningWatch {
   readonly token: string | undefined
-  /** Of the token, before the watch read anything. */
+  /** The version of the token's permissions before the watch read anything. */
   readonly rights: string | undefined
   readonly cancellation = new Cancellation()
   state: ProxyState | undefined
@@ -29,7 +29,7 @@ class RunningWatch {
     void this.#run(watch.watchProxy({ proxy, token, cancellation: this.cancellation }))
   }
 
-  /** A new watch may get further than one that lacks something or holds something back, and people restart Envoy for that. */
+  /** A new watch may get further than one that lacks something or holds something back, and users restart Envoy for that. */
   get isComplete(): boolean {
     const { state, error } = this
     return !error && !!state && !state.isPartial && state.problems.length === 0 && !state.heldBack?.length
@@ -58,7 +58,10 @@ export class WatchCache {
     this.#parts = parts
   }
 
-  /** As that of `MeshWatch`. A kept watch holds private keys, so it serves only the same token with unchanged rights. */
+  /**
+   * Like the method of `MeshWatch`. A cached watch holds private keys, so it serves only the same token with unchanged
+   * permissions.
+   */
   async *watchProxy(request: ProxyRequest): AsyncGenerator<ProxyState> {
     const { proxy, token, cancellation } = request
     // Servers of gRPC describe themselves, so nothing would limit their number.

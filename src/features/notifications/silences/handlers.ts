@@ -86,7 +86,7 @@ export async function removeSilence(context: RegistryContext, call: Call): Promi
   return write(context, changeTable(silenceTable, [{ delete: key }]))
 }
 
-/** Who may put something into maintenance may also silence it. So may operators, who are on call for everything. */
+/** Anyone who may put something into maintenance may also silence it. So may operators, who are on call for everything. */
 async function authorize({ registry }: RegistryContext, call: Call, target: Target): Promise<void> {
   const { rights, request } = call
   refuseForeign(request, registry.datacenter)

@@ -13,9 +13,9 @@ export const silence = record({
   reason: field('Reason', text),
   setAt: field('SetAt', time),
   expiresAt: field('ExpiresAt', time),
-  /** Empty without access control. */
+  /** Empty without ACLs. */
   accessorId: field('AccessorID', text),
-  /** Of the token, at that time. */
+  /** The token's description at that time. */
   description: field('Description', text),
   ...stamps,
 })
@@ -37,13 +37,13 @@ export const silenceTable: Table<Silence, never, never> = table<Silence>({
   consul: 'none',
   lostAs: 'silences of notifications',
   decodedAs: 'Silence',
-  // Without them, watches only announce more.
+  // Losing silences only makes watches announce more.
   isHistory: true,
   check: ({ service, node }) =>
     (service === '') === (node === '') ? 'a silence needs either a Service or a Node' : undefined,
 })
 
-/** A silence ends on time, also if the leader has not removed it yet. */
+/** A silence ends on time, even if the leader has not removed it yet. */
 export function isSilenced(state: StateReader, target: Target, nowMs: number): boolean {
   const rows = state.table(silenceTable).rows()
   return rows.size > 0 && (rows.get(silenceKey(target))?.expiresAt ?? 0) > nowMs

@@ -1,13 +1,14 @@
 /**
- * The callbacks that this leader has seen, and those that wait for the provider. Anybody can send one, so at the limit
- * the address with the most loses its oldest. Refusing the newest would let one caller keep everybody else out.
+ * Tracks the callbacks that this leader has seen, and those that are waiting for the provider. Anyone can send a callback, so
+ * at the limit the address with the most callbacks loses its oldest. Rejecting the newest would let one caller lock everyone
+ * out.
  */
 import { BoundedMap } from '../../../../base/bounded-map.ts'
 import type { Cancellation } from '../../../../base/cancellation.ts'
 import { failure } from '../../../../base/failure.ts'
 import { usedState } from './state.ts'
 
-/** A state that is forgotten still fails if it has given a token, and the provider accepts each code only once. */
+/** An evicted state still fails if it has produced a token, and the provider accepts each code only once. */
 const seenMax = 10_000
 /** More than the connections that one client may have to an agent. */
 export const waitingMax = 512
@@ -19,7 +20,7 @@ export interface Sender {
 
 export class Callbacks {
   readonly #seen = new BoundedMap<string, true>({ countMax: seenMax })
-  /** With the address of each, oldest first. */
+  /** The waiting callbacks with their callers' addresses, oldest first. */
   readonly #waiting = new Map<AbortController, string>()
 
   /** Runs `ask` once for each login. Its signal is aborted if the caller leaves, or newer callbacks need the room. */

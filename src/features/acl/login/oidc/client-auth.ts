@@ -1,4 +1,4 @@
-/** How we prove to the provider that we are its client. */
+/** Client authentication: how we prove our identity to the provider. */
 import { createPrivateKey, hash, type KeyObject, X509Certificate } from 'node:crypto'
 import { ClientSecretPost, modifyAssertion, PrivateKeyJwt } from 'openid-client'
 import type { ClientAuth } from 'openid-client'
@@ -6,7 +6,7 @@ import { authFailure } from '../auth-method.ts'
 import { rsaBitsMin } from '../jwt-signature.ts'
 import type { OidcSettings } from '../settings.ts'
 
-/** By their names in the provider's metadata, in the order in which they are tried. Throws `api.failed`. */
+/** Returns the client authentication methods by their metadata names, in the order to try them. Throws `api.failed`. */
 export function clientAuthsOf(settings: OidcSettings): ReadonlyMap<string, ClientAuth> {
   const { OIDCClientSecret: secret, OIDCClientAssertion: assertion } = settings
   if ((secret === '') === (assertion === undefined)) {
@@ -15,7 +15,7 @@ export function clientAuthsOf(settings: OidcSettings): ReadonlyMap<string, Clien
     )
   }
   if (assertion) return new Map([['private_key_jwt', assertionAuth(assertion)]])
-  // Providers disagree about the escapes in the header, so the body comes first.
+  // Providers disagree about escaping in the header, so credentials in the body are tried first.
   return new Map([
     ['client_secret_post', ClientSecretPost(secret)],
     ['client_secret_basic', headerAuth(secret)],

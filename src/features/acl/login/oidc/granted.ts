@@ -1,13 +1,13 @@
-/** What a provider has disclosed about a person, and what it may have kept back. Pure. */
+/** Which claims a provider has disclosed about a user, and which it may have withheld. Pure. */
 import { isObject } from '../../../../config/values.ts'
 import { isBlank, type Claims, type IsWithheld, type Mappings } from '../claims.ts'
 
-/** They carry no claims, and some providers never list them. */
+/** These scopes carry no claims, and some providers never list them. */
 const withoutClaims = new Set(['openid', 'offline_access'])
 
 /**
- * A person can remove scopes from the address of the login. `granted` is the `scope` beside the tokens. Without it, the provider
- * has granted what the browser asked for, which we do not know.
+ * A user can remove scopes from the login URL. `granted` is the `scope` field of the token response. If it is absent, the
+ * provider granted whatever the browser requested, which we do not know.
  */
 export function withholdingOf(requested: readonly string[], granted: unknown): IsWithheld {
   const needed = requested.flatMap((each) => each.split(' ')).filter((each) => !withoutClaims.has(each))

@@ -1,4 +1,4 @@
-/** People who log in at an identity provider with their browser. Claims and rules are those of `jwt`. */
+/** The `oidc` auth method: users log in at an identity provider with their browser. Claims and rules work as for `jwt`. */
 import type { Logger } from '../../../../base/logger.ts'
 import type { AuthMethodData } from '../../../../state/access.ts'
 import { authFailure, readConfig } from '../auth-method.ts'
@@ -28,7 +28,7 @@ export interface Callback extends Requester, Sender {
 export interface FinishedLogin extends Pick<PendingLogin, 'accessorId' | 'note'> {
   readonly identity: VerifiedIdentity
   readonly person: string
-  /** Which claims arrived, for the person to read. */
+  /** A summary of the received claims, shown to the user. */
   readonly summary: string
 }
 
@@ -40,7 +40,7 @@ export class OidcAuth implements AuthMethod {
   readonly #jwt: JwtAuth
   readonly #provider: Provider
   readonly #callbacks = new Callbacks()
-  /** Protects the states. Every server can compute it. */
+  /** The secret that encrypts the `state` parameter. Every server can derive it. */
   readonly #secret: string
   readonly #log: Logger
 
@@ -70,7 +70,7 @@ export class OidcAuth implements AuthMethod {
     }
   }
 
-  /** An ID token alone proves no login that began here, and lacks the claims of the user info. */
+  /** An ID token alone does not prove that the login began here, and it lacks the user info claims. */
   login(): Promise<never> {
     const remedy = "use 'proconsul login -type=oidc', or an auth method of type jwt"
     return Promise.reject(
@@ -78,7 +78,7 @@ export class OidcAuth implements AuthMethod {
     )
   }
 
-  /** Resolves with the address that the browser must open. */
+  /** Resolves with the URL that the browser must open. */
   begin(login: PendingLogin, requester: Requester): Promise<string> {
     const { redirectUri } = login
     requireAllowedRedirect(redirectUri, this.#settings.AllowedRedirectURIs)
@@ -93,7 +93,7 @@ export class OidcAuth implements AuthMethod {
     const { claims, isWithheld } = await this.#callbacks.once(accessorId, callback, (signal) =>
       this.#provider.claimsFor({ ...pending, code, issuer, signal }, (token) => this.#jwt.verified(token)),
     )
-    // Another leader may have finished it while the provider answered.
+    // Another leader may have finished this login while we waited for the provider.
     requireUnused(pending, callback.tokens)
     if (this.#settings.VerboseOIDCLogging)
       this.#log.info('the claims of a login', { claims: JSON.stringify(claims) })

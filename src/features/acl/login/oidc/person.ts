@@ -1,4 +1,4 @@
-/** What the claims say about the person who logs in. Pure. */
+/** Describes the user who logs in, based on the claims. Pure. */
 import type { VerifiedIdentity } from '../auth-method.ts'
 import type { Claims } from '../claims.ts'
 import type { OidcSettings } from '../settings.ts'
@@ -31,7 +31,7 @@ const fieldsOf = ({
   ...Object.entries(ListClaimMappings).map(([claim, name]) => [claim, `list.${name}`] as const),
 ]
 
-/** For a person whom no rule admits. It has the values of mapped claims, and only the names of all others. */
+/** Describes the claims to a user whom no rule admits: the values of mapped claims, and only the names of the others. */
 export function describeClaims(claims: Claims, identity: VerifiedIdentity, mappings: Mappings): string {
   const holders = identity.fields as Readonly<Record<string, Claims>>
   const mapped = fieldsOf(mappings).map(([claim, field]) => {

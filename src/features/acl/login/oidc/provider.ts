@@ -1,4 +1,4 @@
-/** The requests of the authorization code flow. Errors quote no more of an answer than its error code. */
+/** The requests of the authorization code flow. Errors quote only the error code from a response. */
 import * as openid from 'openid-client'
 import { RegistryError } from '../../../../base/failure.ts'
 import { fetchWith } from '../../../../base/http/fetch.ts'
@@ -51,7 +51,7 @@ export class Provider {
     return (await discover(this.#settings, endpoints)) as openid.ServerMetadata
   }
 
-  /** Where the browser goes to log in. */
+  /** Returns the URL at which the browser logs in. */
   async authorizationUrl({ redirectUri, state, nonce, verifier }: Authorization): Promise<string> {
     const { OIDCScopes, OIDCACRValues, OIDCClientUsePKCE = true } = this.#settings
     const config = this.#configuration(await this.#metadata.current())
@@ -91,7 +91,7 @@ export class Provider {
     return { claims: withUserInfo(claims, info, this.#settings.ClaimMappings), isWithheld }
   }
 
-  /** A provider does not say how one client must send its secret, so a refusal leads to the other way. */
+  /** A provider does not announce how a given client must send its secret, so after a rejection the other method is tried. */
   async #exchange(metadata: openid.ServerMetadata, grant: Grant): Promise<openid.TokenEndpointResponse> {
     const { code, state, nonce, verifier, redirectUri, issuer } = grant
     const answer = new URL(redirectUri)
@@ -147,7 +147,7 @@ export class Provider {
   }
 }
 
-/** The library would refuse the answer for a flaw in a field that it need not read, such as `"refresh_token": null`. */
+/** The library would refuse the response for a flaw in a field that it need not read, such as `"refresh_token": null`. */
 async function onlyTokensOf(response: Response): Promise<Response> {
   const json = (await response
     .clone()

@@ -1,4 +1,4 @@
-/** The addresses to which a provider may send the browser back. Pure. */
+/** Validates the redirect URIs to which a provider may send the browser back. Pure. */
 import { badRequest } from '../../../../base/failure.ts'
 import { authFailure } from '../auth-method.ts'
 

@@ -7,20 +7,20 @@ import { failure } from '../../../../base/failure.ts'
 import type { AccessReader } from '../../../../state/access.ts'
 
 export interface PendingLogin {
-  /** Of the token that it creates. If that exists, or was deleted, the state was used. */
+  /** The accessor ID of the token that the login will create. If that token exists or was deleted, the state has been used. */
   readonly accessorId: string
-  /** The log index at its beginning. */
+  /** The log index when the login began. */
   readonly index: number
   readonly redirectUri: string
-  /** For the description of the token. */
+  /** The login's metadata, formatted for the token's description. */
   readonly note: string
 }
 
-/** What ties the provider's answer to one login. */
+/** The values that bind the provider's response to one login. */
 export interface Proofs {
   readonly state: string
   readonly nonce: string
-  /** Of PKCE. */
+  /** The PKCE code verifier. */
   readonly verifier: string
 }
 
@@ -102,7 +102,7 @@ function decrypt(bytes: Buffer, key: Buffer, iv: Buffer): Content | undefined {
   }
 }
 
-/** Each login has its own key, because anybody can have any number of them encrypted. */
+/** Each login has its own key, because anyone can have an unlimited number of states encrypted. */
 function derive(secret: string, salt: Buffer) {
   const part = (purpose: string, length: number): Buffer =>
     Buffer.from(hkdfSync('sha256', secret, salt, `oidc ${purpose}`, length))

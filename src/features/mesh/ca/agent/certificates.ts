@@ -1,4 +1,4 @@
-/** The endpoints with which programs get roots and leaves from the agent on their host. */
+/** The endpoints from which applications get root and leaf certificates from their local agent. */
 import { anonymousSecret } from '../../../../access/built-in.ts'
 import type { Call } from '../../../../api/call.ts'
 import { indexOf, waitOf } from '../../../../api/reading/read-options.ts'

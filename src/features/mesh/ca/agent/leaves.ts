@@ -1,4 +1,4 @@
-/** The leaves that programs on this host use. */
+/** The leaf certificates that applications on this host use. */
 import type { Condition } from '../../../../base/condition.ts'
 import { failure } from '../../../../base/failure.ts'
 import type { Meter } from '../../../../base/metrics.ts'
@@ -15,7 +15,7 @@ const abandonedMs = 15 * 60_000
 const sweepMs = 60_000
 
 export class Leaves {
-  /** The one that was asked for longest ago comes first. */
+  /** Ordered from least to most recently requested. */
   readonly #all = new Map<string, RenewedLeaf>()
   readonly #parts: LeafParts & { readonly failed: Meter }
   #cancelSweep: Stop | undefined

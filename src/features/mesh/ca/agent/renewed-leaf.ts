@@ -1,4 +1,4 @@
-/** Gets a leaf, and renews it by the clock and after a new root. Its key is made here, and stays in memory. */
+/** Obtains a leaf certificate, and renews it on schedule and after a root rotation. Its key is generated here and stays in memory. */
 import { codeOf } from '../../../../base/error-code.ts'
 import { failure } from '../../../../base/failure.ts'
 import { Listeners } from '../../../../base/listeners.ts'
@@ -30,7 +30,7 @@ export const rotationSpreadMs = 20_000
 /** Timers do not run while a machine sleeps, and the wall clock may jump. */
 const lookMs = 60_000
 const retryDelayMs = exponentialBackoff({ min: 1_000, max: 60_000 })
-/** Several programs may share a leaf, and the token of any of them may be deleted. */
+/** Several applications may share a leaf, and the token of any of them may be deleted. */
 const tokensMax = 8
 
 interface Signed {
@@ -41,7 +41,7 @@ interface Signed {
 
 /** One leaf through all its renewals. */
 export class RenewedLeaf {
-  /** After each attempt to get a leaf. */
+  /** Notified after each attempt to obtain a leaf certificate. */
   readonly changes = new Listeners()
   readonly name: LeafName
   /** The reply to the last attempt, if that failed. */
@@ -51,17 +51,17 @@ export class RenewedLeaf {
   askedAtMs = 0
   readonly #parts: LeafParts & { readonly failed: Meter }
   #signed: Signed | undefined
-  /** Of callers that may write the service, newest first. */
+  /** The tokens of callers with write permission on the service, newest first. */
   #tokens: readonly string[] = []
-  /** By the wall clock, like the certificate. */
+  /** In wall-clock time, like the certificate's dates. */
   #renewAtMs = 0
   /** By the monotonic clock: the renewal after a new root, and the earliest next attempt. */
   #rotateAtMs = Infinity
   #notBeforeMs = 0
   #failures = 0
-  /** Leaves in a row that were not valid yet, or due for renewal at once. */
+  /** The number of consecutive leaf certificates that were not valid yet, or were immediately due for renewal. */
   #misdatedOnes = 0
-  /** The end of the newest leaf, if that had passed when it arrived. */
+  /** The expiry of the newest leaf certificate, if it had already expired on arrival. */
   #lateEndMs = Infinity
   #signing: Promise<void> | undefined
   #cancelTimer: Stop | undefined
@@ -85,7 +85,7 @@ export class RenewedLeaf {
     return (this.last?.validBeforeMs ?? Infinity) <= this.#parts.wallNowMs()
   }
 
-  /** True while leaves have expired when they arrive: the clock of their signer is behind, or ours is ahead. */
+  /** True while leaf certificates are expired on arrival: the signer's clock is behind, or ours is ahead. */
   get isLate(): boolean {
     return this.#lateEndMs <= this.#parts.wallNowMs()
   }

@@ -1,4 +1,4 @@
-/** What the handlers of the authority share. */
+/** The context that the CA's handlers share. */
 import type { TokenBucket } from '../../../../agent/token-bucket.ts'
 import type { RegistryContext } from '../../../../api/reading/registry-context.ts'
 import { failure } from '../../../../base/failure.ts'
@@ -12,7 +12,7 @@ export interface CaSettings {
   readonly primaryDatacenter: string
   /** The DNS domain, below which servers have their names. */
   readonly domain: string
-  /** Why the leader cannot create or renew the authority; undefined if it can, and on other servers. */
+  /** Why the leader cannot create or renew the CA; undefined if it can, and on other servers. */
   readonly problem: () => string | undefined
   /** See `Keeper.ableToSign`. */
   readonly ableToSign: (before: Authority | undefined, next: Authority) => Promise<Authority>

@@ -1,6 +1,6 @@
 /**
- * Which DNS names a leaf may have. Browsers and Consul's agents trust the roots for host names, so the right to write a service
- * is not enough: only an ingress gateway gets names, and only those that its entry gives it. Pure.
+ * Which DNS names a leaf may have. Browsers and Consul's agents trust the roots for host names, so the permission to write a
+ * service is not enough: only an ingress gateway gets names, and only those that its entry gives it. Pure.
  */
 import { whyNotForClients } from '../../../../config/tls-names.ts'
 import type { Entries } from '../../entries/entry.ts'

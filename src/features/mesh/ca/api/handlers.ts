@@ -1,4 +1,4 @@
-/** The handlers of the authority on servers. */
+/** The handlers of the CA on servers. */
 import type { Call } from '../../../../api/call.ts'
 import { read } from '../../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../../api/reading/visibility.ts'
@@ -25,7 +25,7 @@ export function readConfiguration(context: CaContext, call: Call): Promise<ApiRe
   requireMesh(context)
   const encode = ([stored]: readonly StoredConfiguration[]): Buffer => {
     if (!stored) throw noAuthority(context)
-    // A program that changes this answer and sends it back must not force its rotation too.
+    // An application that changes this response and sends it back must not force its rotation too.
     return encodeJson(configurationJson({ ...stored, forceWithoutCrossSigning: false }))
   }
   const query = context.registry.state.table(configurationTable).all()
@@ -43,7 +43,7 @@ const readBody = decode.object(
   { snakeCase: true },
 )
 
-/** The leader's own writes may come between reading the authority and writing it. */
+/** The leader's own writes may come between reading the CA and writing it. */
 const attemptsMax = 3
 
 export async function setConfiguration(context: CaContext, { request }: Call): Promise<ApiReply> {

@@ -1,4 +1,4 @@
-/** Answers which roots to trust. */
+/** The endpoints that list the trusted root certificates. */
 import { X509Certificate, createHash } from 'node:crypto'
 import { readClientAuthority } from '../../../../agent/tls/client-authority.ts'
 import type { Call } from '../../../../api/call.ts'
@@ -17,7 +17,7 @@ import { joinPem, roots, type Root, type Roots } from '../records.ts'
 import { rootTable } from '../tables.ts'
 import { currentRoots } from '../validity.ts'
 
-/** Also lists the authority of `auto_encrypt`, with which programs verify the HTTPS ports of client agents. */
+/** Also lists the CA of `auto_encrypt`, with which applications verify the HTTPS ports of client agents. */
 export const listAllRoots = (context: CaContext, call: Call): Promise<ApiReply> =>
   listRoots(context, call, 'all')
 
@@ -67,7 +67,7 @@ function rootsIn(state: StateReader, extent: Extent, nowMs: number): Answer<Root
       : []
   const current = currentRoots(authority.roots, nowMs)
   return {
-    // Metadata has no index, and the authority of clients is written only once. An expiry needs no write either.
+    // Metadata has no index, and the CA of clients is written only once. An expiry needs no write either.
     index: index + others.length + authority.roots.length - current.length,
     value: {
       activeRootId: active.id,
@@ -84,7 +84,7 @@ const inNormalForm = (root: Root): Root => ({
   intermediateCerts: root.intermediateCerts.map(normalPem),
 })
 
-/** Until there is an authority, tools that wait for a root get one that signs no leaves. */
+/** Until there is a CA, tools that wait for a root get one that signs no leaves. */
 function placeholderIn(state: StateReader, clients: string | undefined): Answer<Roots | undefined> {
   const pem = clients ?? state.metadata('mesh-root')
   const clusterId = state.metadata('cluster-id') ?? ''
@@ -99,7 +99,7 @@ function rootOf(pem: string, clusterId: string): Root {
   return {
     id: certificate.fingerprint.toLowerCase(),
     name: 'Proconsul CA Root Cert',
-    // It has 16 bytes. Like Consul, this only has the last ones, as many as all programs can read.
+    // The serial number has 16 bytes. As in Consul, only as many trailing bytes are reported as all clients can parse.
     serialNumber: Number(BigInt.asUintN(53, BigInt(`0x${certificate.serialNumber}`))),
     signingKeyId: withColons(createHash('sha256').update(key).digest('hex')),
     externalTrustDomain: clusterId,

@@ -63,7 +63,7 @@ export async function signLeaf(context: CaContext, call: Call): Promise<ApiReply
       `the request is for ${uris[0]}, but this is datacenter ${own.datacenter} of ${own.trustDomain}`,
     )
   const wanted = permittedNames(context, service, names)
-  // Before the rate and the log count a request that its sender will repeat.
+  // Check the proof first, so that the rate limit and the log do not count a request that will be repeated.
   proofIn(body, signingAuthority(context).authority)
   if (!signing.bucket.take()) {
     signing.limited.add(1)
@@ -71,7 +71,7 @@ export async function signLeaf(context: CaContext, call: Call): Promise<ApiReply
   }
   const certificates = await import('../certificates.ts')
   const { hostFilterOf } = await import('../constraints.ts')
-  // The entry also proves that this server still leads, and so knows the current root and the current rights.
+  // The entry also proves that this server still leads, and so knows the current root and the current permissions.
   const { index: position } = await registry.write({ type: 'count-leaf' })
   // After a restore, indexes are ahead of the log, and so are those of the leaves that agents have.
   const index = position + registry.state.indexOffset

@@ -9,14 +9,14 @@ import { hidden } from '../configuration.ts'
 import type { VaultSettings } from '../vault-configuration.ts'
 
 export interface VaultRequest {
-  /** Below `/v1/`. */
+  /** The request path, relative to `/v1/`. */
   readonly target: string
   /** Default: POST with a body, GET without. */
   readonly method?: string
   readonly body?: object
   /** Default: `Namespace`. */
   readonly namespace?: string
-  /** A status that is an answer, and no error. */
+  /** A status that is an expected result rather than an error. */
   readonly tolerated?: number
   /** The credentials in the body. */
   readonly secrets?: readonly string[]
@@ -36,7 +36,7 @@ const timeoutMs = 20_000
 const bodyBytesMax = 4 * 1_048_576
 /** The files for TLS are read again after this time, because they are renewed. */
 const fileRetentionMs = 60_000
-/** A performance standby answers so, and does nothing, until it has learnt of a new token. */
+/** A performance standby returns this status, and does nothing, until it has learned of a new token. */
 const behind = 412
 const behindBackoffsMs = [100, 400, 1_000, 1_000]
 
@@ -136,7 +136,7 @@ function replyOf({ status, body }: HttpResponse, secrets: readonly string[]): Va
   }
 }
 
-/** Some answers are PEM, or the page of a load balancer. */
+/** Some responses are PEM, or the page of a load balancer. */
 function objectIn(text: string): Block {
   try {
     const json: unknown = JSON.parse(text)

@@ -1,4 +1,4 @@
-/** One PKI engine of Vault. It may hold several authorities, its issuers, of which one is the default. */
+/** One PKI engine of Vault. It may hold several CAs, its issuers, of which one is the default. */
 import type { X509Certificate } from 'node:crypto'
 import { isSameAuthority } from '../authority.ts'
 import { certificatesIn } from '../pem.ts'
@@ -6,7 +6,7 @@ import { mountOf } from '../vault-configuration.ts'
 import type { VaultReply, VaultRequest } from './client.ts'
 import type { VaultSession } from './session.ts'
 
-/** How many are read to find one. */
+/** The maximum number of issuers that are read when searching for one. */
 const issuersMax = 1_000
 
 export const secondsOf = (ms: number): string => `${Math.max(1, Math.floor(ms / 1_000))}s`
@@ -30,7 +30,7 @@ export class PkiEngine {
     return this.#session.ask({ ...more, target: `${this.mount}/${target}`, namespace: this.#namespace })
   }
 
-  /** Resolves with the certificate in the answer. */
+  /** Resolves with the certificate in the response. */
   async issue(target: string, body: object): Promise<X509Certificate> {
     const certificate = certificateIn((await this.ask(target, { body })).data['certificate'])
     if (certificate) return certificate
@@ -39,7 +39,7 @@ export class PkiEngine {
 
   /** Mounts the engine if it is missing, and resolves with its default issuer, if it has one. */
   async mounted(lifetimeMs: number): Promise<X509Certificate | undefined> {
-    // This needs no right on `sys/mounts`.
+    // This needs no permission on `sys/mounts`.
     const { status, text } = await this.ask('ca/pem', { tolerated: 404 })
     if (status !== 404) return certificateIn(text)
     const config = { max_lease_ttl: secondsOf(lifetimeMs) }

@@ -1,4 +1,4 @@
-/** Keeps a token of Vault valid: it renews the token after half of its life, and logs in again when that no longer helps. */
+/** Keeps a Vault token valid: renews it at half of its lifetime, and logs in again when renewal no longer works. */
 import type { Condition } from '../../../../base/condition.ts'
 import type { VaultSettings } from '../vault-configuration.ts'
 import type { VaultParts } from '../vaults.ts'
@@ -8,19 +8,19 @@ import { loginWith } from './login.ts'
 interface Lease {
   readonly token: string
   readonly isRenewable: boolean
-  /** What a renewal asks for. */
+  /** The lifetime that a renewal requests. */
   readonly fullMs: number
-  /** When it was asked for, by the monotonic clock, and what was left then; infinite if it never expires. */
+  /** When the lease was requested, in monotonic time, and its remaining lifetime then; infinite if it never expires. */
   readonly fromMs: number
   readonly grantedMs: number
 }
 
 const lookup: VaultRequest = { target: 'auth/token/lookup-self' }
 const warningMs = 7 * 24 * 3_600_000
-/** Between two logins that a refusal causes. */
+/** The minimum time between two logins that are triggered by a rejected token. */
 const loginBackoffMs = 5_000
 
-/** Vault has seconds, and 0 for no end. */
+/** Vault reports lifetimes in seconds, with 0 for no expiry. */
 const lifetimeOf = (seconds: unknown): number => 1_000 * Number(seconds) || Infinity
 
 export class VaultSession {
@@ -37,7 +37,7 @@ export class VaultSession {
     this.#parts = parts
   }
 
-  /** Until `keep` has something to do. */
+  /** The time until the token next needs a renewal or a login. */
   get dueInMs(): number {
     const lease = this.#lease
     return lease ? lease.fromMs + lease.grantedMs / 2 - this.#parts.clock.nowMs() : 0

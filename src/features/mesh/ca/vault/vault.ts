@@ -1,4 +1,4 @@
-/** What Vault does for the authority. It has all keys: that of the root in one engine, and those of intermediates in another. */
+/** The CA operations that run in Vault. Vault holds all keys: the root's in one PKI engine, and the intermediates' in another. */
 import { randomBytes, X509Certificate } from 'node:crypto'
 import type { Clock } from '../../../../base/clock.ts'
 import { failure, isFailure } from '../../../../base/failure.ts'
@@ -25,7 +25,7 @@ interface LeafRequest extends ProvenKey {
   readonly lifetimeMs: number
 }
 
-/** Consul's role, `leaf-cert`, takes the names from the request. It stays as it is, for the way back. */
+/** Consul's role, `leaf-cert`, takes the names from the request. We leave it unchanged, so that a return to Consul still works. */
 const role = 'proconsul-leaf'
 /** Other clocks may be behind or ahead by this much. */
 const toleranceMs = 60_000
@@ -75,7 +75,10 @@ export class Vault {
     return this.#roots.issue('root/generate/internal', body)
   }
 
-  /** Why Vault does not find the root. Leaves need only the intermediate, so nothing else would tell for months. */
+  /**
+   * Why Vault cannot find the root. Leaf certificates need only the intermediate, so the loss could otherwise go unnoticed for
+   * months.
+   */
   rootProblem(rootCert: string): Promise<string | undefined> {
     return this.#pathOf(new X509Certificate(rootCert)).then(
       () => undefined,
@@ -83,7 +86,7 @@ export class Vault {
     )
   }
 
-  /** For this datacenter or another one. It can sign only leaves. */
+  /** Signs an intermediate for this or another datacenter. It can sign only leaf certificates. */
   async signIntermediate(root: X509Certificate, trustDomain: string, key: ProvenKey): Promise<string> {
     const certificate = await this.#signAs(root, 'sign-intermediate', {
       csr: key.proof,
@@ -141,7 +144,7 @@ export class Vault {
       const id = await this.#idOf(intermediate)
       if (id === undefined) return false
       if ((await this.#intermediates.ask(`issuer/${id}`)).data['revoked'] === true) return false
-      // Vault counts and audits certificates, so a trial is made only after a doubt.
+      // Vault counts and audits certificates, so a test certificate is only issued when there is reason for doubt.
       if (!this.#isTried) await this.#trialLeaf(intermediate, trustDomain)
       this.#isTried = true
       return true
@@ -276,7 +279,7 @@ function namesOf(kind: string, trustDomain: string): object {
   return { common_name: authorityName(kind), exclude_cn_from_sans: true, uri_sans: `spiffe://${trustDomain}` }
 }
 
-/** Somebody may have changed the role, so that it takes names from the request. */
+/** Someone may have changed the role, so that it takes names from the request. */
 function isAsRequested(leaf: X509Certificate, { publicKey, uri, dnsNames }: LeafRequest): boolean {
   const others = alternativeNamesOf(leaf).filter(({ dNSName = '' }) => !dnsNames.includes(dNSName))
   const hasOwnNames = !leaf.subject && others.length === 1 && others[0]?.uniformResourceIdentifier === uri

@@ -17,7 +17,7 @@ function packed(json: unknown): Value {
   return isEntryKind(Kind) ? packedEntry(entryFromJson(Kind, json)) : undefined
 }
 
-/** With the kinds and the fields that we lack, so that the endpoint refuses them. */
+/** Includes the kinds and fields that we do not support, so that the endpoint rejects them. */
 function bodyOf(fields: Fields): object {
   const Kind = textOf(fields['Kind'])
   if (!isEntryKind(Kind)) return { Kind }

@@ -49,7 +49,7 @@ export const consulForm: ConsulForm<ConfigEntry> = {
 /** What would mean something else here is changed or left out, and reported with the entry as Consul has it. */
 function convert(fields: Fields, { omit }: ConversionTools): ConfigEntry | undefined {
   const kind = textOf(fields['Kind'])
-  // Consul's leader derives it again on the way back.
+  // Consul's leader derives this entry again after a migration back.
   if (kind === 'bound-api-gateway') return undefined
   // The status that Consul has stored would be outdated by the next write.
   if (isApiGatewayKind(kind)) return normalizeEntry(configEntry.read(fields))

@@ -24,7 +24,7 @@ export const nullIfEmpty = { empty: 'null' } as const
 export const entryReference = entryRecord({
   kind: field('Kind', text),
   name: field('Name', text),
-  /** A listener. Empty for all. */
+  /** The name of a listener. Empty for all listeners. */
   sectionName: field('SectionName', text),
 })
 export type EntryReference = TypeOf<typeof entryReference>
@@ -39,7 +39,7 @@ const statusCondition = entryRecord({
 })
 export type StatusCondition = TypeOf<typeof statusCondition>
 
-/** It is stored empty. Reads compute it from the other entries. */
+/** The status is stored empty. Reads compute it from the other entries. */
 export const entryStatus = entryRecord({
   conditions: field('Conditions', list(statusCondition), nullIfEmpty),
 })

@@ -48,7 +48,7 @@ export function unsupportedObject(name: string): Optional<FreeForm> {
   })
 }
 
-/** Consul keeps these in references to other services, also if they are `default`. */
+/** Consul keeps these in references to other services, even if they are `default`. */
 export const scope = { namespace: unsupported('Namespace', text), partition: unsupported('Partition', text) }
 
 export const textMap = dictionary(text)

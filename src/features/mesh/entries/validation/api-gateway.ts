@@ -1,4 +1,4 @@
-/** Rules for API gateways, each by itself. */
+/** Validation rules for a single API gateway entry. */
 import {
   certificateKinds,
   tlsOf,
@@ -22,7 +22,7 @@ import {
 } from './rules.ts'
 import { listenerHandshakeFault, tlsProblems } from './tls.ts'
 
-/** Of listeners, of their certificates, and of the parents of a route. */
+/** The maximum number of listeners, of certificates per listener, and of parents per route. */
 const itemsMax = 256
 /** Envoy's limit. */
 const headersKbMax = 8_192
@@ -60,7 +60,7 @@ export function* apiGatewayProblems({ listeners, defaults }: ApiGateway): Proble
   yield* within('Defaults', limitProblems(defaults))
 }
 
-/** What holds for all connections to a port. */
+/** The settings that apply to all connections to a port. */
 const socketOf = (listener: ApiListener): string =>
   JSON.stringify([listener.protocol, listener.hostname, listener.maxRequestHeadersKb, tlsOf(listener)])
 

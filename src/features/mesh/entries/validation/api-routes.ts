@@ -1,4 +1,4 @@
-/** Rules for the routes of API gateways, each by itself. Whether a route is bound depends on others, and shows in its status. */
+/** Validation rules for a single API gateway route. Whether a route is bound depends on other entries, and shows in its status. */
 import type { EntryData } from '../entry.ts'
 import {
   headersOf,

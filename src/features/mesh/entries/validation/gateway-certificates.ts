@@ -46,7 +46,7 @@ export function* inlineCertificateProblems({ certificate, privateKey }: InlineCe
   if (!key) yield 'PrivateKey is not a private key in PEM without a passphrase'
   else if (!fitsEnvoy(key))
     yield `PrivateKey cannot be used by Envoy; it must be RSA with at least ${rsaBitsMin} bits, or ECDSA with P-256, P-384 or P-521`
-  // Envoy would skip that certificate without a word, and callers would lack an issuer.
+  // Envoy would silently skip that certificate, and callers would be missing an issuer.
   else if (/[^\n]-----BEGIN CERTIFICATE-----/.test(certificate))
     yield 'Certificate has a byte order mark or other text before a -----BEGIN; each must start its own line'
   else if (!first) yield 'Certificate is not a PEM-encoded certificate, or a chain of them'

@@ -1,4 +1,4 @@
-/** Rules for gateways and exported services, each by itself. */
+/** Validation rules for a single gateway or exported-services entry. */
 import { isZero } from '../../../../records/proxy.ts'
 import type { ExportedServices } from '../kinds/exported-services.ts'
 import type { IngressGateway, IngressListener, IngressService } from '../kinds/ingress-gateway.ts'

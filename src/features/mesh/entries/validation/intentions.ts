@@ -1,4 +1,4 @@
-/** Rules for service-intentions, by itself. */
+/** Validation rules for a single service-intentions entry. */
 import { isZero } from '../../../../records/proxy.ts'
 import type { IntentionPermission, IntentionSource, ServiceIntentions } from '../kinds/service-intentions.ts'
 import { matchProblems } from './http.ts'
@@ -15,7 +15,7 @@ import {
 } from './rules.ts'
 
 const descriptionBytesMax = 512
-/** As for a destination. Envoy gets a pattern with a nested group for each byte of a denied name. */
+/** The same limit as for a destination. Envoy gets a pattern with a nested group for each byte of a denied name. */
 const sourceBytesMax = 512
 /** Envoy gets a pattern for all spellings of the path, and limits the size of patterns. */
 const deniedPathBytesMax = 4_096

@@ -37,7 +37,7 @@ function* inMatch(path: string, match: Match | undefined): Generator<Found> {
       if (regex !== '') yield { field: `${path}.${name}[${at}].Regex`, regex }
 }
 
-/** For all entries of one request. */
+/** The compilation budget for all entries of one request. */
 export const patternsBudget = (): Budget =>
   new Budget(
     'the regular expressions of this request take too long to compile; use fewer or simpler ones, or send several requests',

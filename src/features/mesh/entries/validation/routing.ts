@@ -1,4 +1,4 @@
-/** Rules for routers, splitters and resolvers, each by itself. */
+/** Validation rules for a single router, splitter or resolver. */
 import type {
   Failover,
   FailoverTarget,

@@ -16,7 +16,7 @@ import { chargePatterns, patternProblem, patternsIn } from './patterns.ts'
 import { resolverProblems, routerProblems, splitterProblems } from './routing.ts'
 import { atMostBytes, metaProblems, required, type Problems } from './rules.ts'
 
-/** Of its JSON. Enough for several thousand sources or routes. */
+/** The size limit of an entry's JSON. It is enough for several thousand sources or routes. */
 export const entryBytesMax = 512 * 1024
 const nameBytesMax = 512
 
@@ -26,7 +26,7 @@ export function acceptedEntry(given: ConfigEntry): ConfigEntry {
   return unlessRefused(entry, unsupportedIn(entry)[0] ?? problemIn(entry))
 }
 
-/** The same for a request. It also throws `limits.too-costly`. */
+/** Like `acceptedEntry`, but in steps, for use in a request. It also throws `limits.too-costly`. */
 export function* acceptInSteps(given: ConfigEntry, budget: Budget): Steps<ConfigEntry> {
   const entry = asStored(given)
   return unlessRefused(entry, yield* findProblem(entry, budget))
@@ -38,7 +38,7 @@ export function* findProblem(entry: ConfigEntry, budget: Budget): Steps<string |
   return unsupportedIn(entry)[0] ?? (yield* findInvalid(entry, budget))
 }
 
-/** The same without unsupported fields. Filters and regular expressions come last, and take one step each. */
+/** Like `findProblem`, but ignores unsupported fields. Filters and regular expressions come last, and take one step each. */
 export function* findInvalid(entry: ConfigEntry, budget: Budget): Steps<string | undefined> {
   const problem = problemsIn(entry).next().value
   if (problem !== undefined) return problem

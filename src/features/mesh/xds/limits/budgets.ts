@@ -2,17 +2,17 @@
 import { StreamError } from '../source.ts'
 
 export interface StreamLimits {
-  /** Of all streams that have a token's budget. */
+  /** The limit for all streams that are on a token's budget. */
   readonly streamsMax: number
   readonly bytesMax: number
   readonly tokenBytesMax: number
-  /** Of all other streams together. */
+  /** The limit for all other streams combined. */
   readonly unauthenticatedBytesMax: number
 }
 
 const mebibyte = 1_048_576
 
-/** Without access control, all streams count as those of one token. */
+/** Without ACLs, all streams count as those of one token. */
 export function streamLimits(memoryBytes: number, hasTokens: boolean): StreamLimits {
   const bytesMax = Math.floor(memoryBytes / 4)
   return {
@@ -51,7 +51,7 @@ export class StreamBudgets {
   readonly #onChange: ((bytes: number) => void) | undefined
   readonly #unauthenticated: Account = { accessorId: undefined, bytes: 0, holders: new Set() }
   readonly #tokens = new Map<string, Account>()
-  /** Of all tokens. */
+  /** The usage of all tokens combined. */
   readonly #total = { bytes: 0, streams: 0 }
 
   /** `onChange` learns by how many bytes the streams have grown or shrunk. */
@@ -60,7 +60,7 @@ export class StreamBudgets {
     this.#limits = limits
   }
 
-  /** A stream begins as a stranger, without bytes. */
+  /** A stream starts out unauthenticated, with no bytes. */
   open(end: Holder['end']): Share {
     const holder: Holder = { account: undefined, bytes: 0, end }
     const unauthenticated = this.#unauthenticated
@@ -104,7 +104,7 @@ export class StreamBudgets {
     while (this.#total.bytes > bytesMax || this.#total.streams > streamsMax) {
       const use =
         this.#total.bytes > bytesMax ? (each: Account) => each.bytes : (each: Account) => each.holders.size
-      // Among equals, the stream that asks for more ends, and not one that works.
+      // On a tie, close the stream that is asking for more rather than one that works.
       const largest = [...this.#tokens.values()].reduce(
         (a, b) => (use(b) > use(a) ? b : a),
         grown.account ?? this.#first(),

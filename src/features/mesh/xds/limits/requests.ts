@@ -9,9 +9,9 @@ import type { Stream } from '../stream.ts'
 /** After a reconnection, one request lists the name and version of every cluster. */
 export const requestBytesMax = 16 * 1_048_576
 const unauthenticatedRequestBytesMax = 4 * 1_048_576
-/** What an idle stream takes, with its call. */
+/** The memory that an idle stream uses, including its gRPC call. */
 const streamBytes = 16_384
-/** What a request takes while it waits, besides its bytes. */
+/** The memory that a queued request uses, in addition to its bytes. */
 const waitingBytes = 256
 const busyMsMax = 2
 

@@ -24,7 +24,7 @@ export class Fallbacks {
   readonly #client: Client
   readonly #encoder: SharedEncoder
   #wanted: Snapshot | undefined
-  /** Those that have a fallback. */
+  /** The resources that have a fallback. */
   #resources: readonly Resource[] = []
   readonly #refused = new Map<string, Refused>()
   #routes = new Map<string, SharedRoutes>()

@@ -8,7 +8,7 @@ import type { HeldBack } from '../../watch/proxy-state.ts'
 import type { EnvoyJson } from '../../envoy/resource.ts'
 
 export interface VirtualHost extends EnvoyJson {
-  /** Of its service. */
+  /** The name of its service. */
   readonly name: string
   readonly domains: readonly string[]
 }
@@ -21,7 +21,7 @@ export interface MergedHosts {
 
 const digestOf = memoized((host: VirtualHost) => hash('sha256', JSON.stringify(host), 'base64'))
 
-/** It answers 404, and keeps the calls for its domains from a service with a wildcard. */
+/** It returns 404, and keeps the calls for its domains from a service with a wildcard. */
 const withoutRoutes = memoized(({ name, domains }: VirtualHost): VirtualHost => ({ name, domains }))
 
 const byName = (hosts: readonly VirtualHost[]): ReadonlyMap<string, VirtualHost> =>

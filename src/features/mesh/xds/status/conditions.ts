@@ -1,4 +1,4 @@
-/** One condition for each kind of trouble, which names the proxy that has had it longest. Pure. */
+/** One condition for each kind of problem, which names the proxy that has had it longest. Pure. */
 import type { Condition } from '../../../../base/condition.ts'
 import type { ProxyRow } from './proxy-status.ts'
 

@@ -52,7 +52,7 @@ export function encodeReport(
   const report = (common: string, exceptions: readonly string[]): string =>
     [letterOf(policies, ownPolicy), common, ...exceptions].join('.')
   if (but(usual).length <= exceptionsMax) return report(usual, but(usual))
-  // Then it says less: first nothing about the programs, and at last nothing at all.
+  // If the report is too large, it drops detail: first the proxy types, and finally everything.
   const vague = new Map([...instances].map(([id, { state }]) => [id, { state, client: 'any' as const }]))
   const isVague = [...instances.values()].every(({ client }) => client === 'any')
   return isVague ? report(codeOf(unseen), []) : encodeReport(vague, ownPolicy)

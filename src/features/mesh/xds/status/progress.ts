@@ -30,7 +30,7 @@ export class Progress {
     this.#sentAtMs.set(response, this.#wallNowMs())
   }
 
-  /** Whether an update waits because the rights of the token are unknown. */
+  /** Whether an update waits because the permissions of the token are unknown. */
   noteWithheld(isWithheld: boolean): void {
     this.#isWithheld = isWithheld
   }

@@ -6,7 +6,7 @@ import type { Dialect, Rejection } from '../protocol.ts'
 
 export interface ProxyProblem {
   readonly reason: string
-  /** By the wall clock, like all times here. */
+  /** In wall-clock time, like all times here. */
   readonly sinceMs: number
 }
 
@@ -16,13 +16,13 @@ export interface ProxyStatus {
   readonly startMs: number
   /** Tells tokens apart without keeping them. */
   readonly tokenHash: string
-  /** It has a valid token of its own, or needs none. Anybody can open the other streams. */
+  /** It has a valid token of its own, or needs none. Anyone can open the other streams. */
   readonly isIdentified: boolean
-  /** Its token has had the rights for its configuration. */
+  /** Its token has had the permissions for its configuration. */
   readonly isAuthorized: boolean
   /** Empty until the first configuration. */
   readonly service: string
-  /** A gRPC program that is an xDS server. */
+  /** A gRPC application that is an xDS server. */
   readonly isServer: boolean
   readonly isConfigured: boolean
   /** It came with resources from an earlier stream. */
@@ -39,7 +39,7 @@ export interface ProxyStatus {
   readonly rejection: (Rejection & { readonly atMs: number; readonly isCurrent: boolean }) | undefined
   /** It holds an older version than the agent. */
   readonly outdated: ProxyProblem | undefined
-  /** Its token lacks a right that it had, although it is still connected. */
+  /** Its token has lost a permission, although it is still connected. */
   readonly refused: ProxyProblem | undefined
 }
 
@@ -58,16 +58,16 @@ export interface ProxyRow {
   readonly status: ProxyStatus
   readonly isConnected: boolean
   readonly state: ProxyStateName
-  /** Undefined while it follows, or has only begun to wait. */
+  /** Undefined while it is in sync, or has only just begun to wait. */
   readonly problem: ProxyProblem | undefined
-  /** The trouble has lasted long enough, and is not that of a stranger. */
+  /** The problem has lasted long enough, and does not belong to an unauthenticated client. */
   readonly raisesCondition: boolean
 }
 
 export const isGrpc = ({ node }: { readonly node: Pick<ClientNode, 'userAgent'> }): boolean =>
   /^grpc/i.test(node.userAgent)
 
-/** Keeps the start of a trouble while its reason changes. */
+/** Preserves a problem's start time when its reason changes. */
 export function continued(
   before: ProxyProblem | undefined,
   reason: string | undefined,

@@ -52,7 +52,7 @@ export function startReporter(parts: ReporterParts): Stop {
       pool.setTags(report === undefined ? others : { ...others, [reportTag]: report })
       refused = undefined
     } catch (error) {
-      // No report is better than an old one.
+      // Publishing no report is better than leaving a stale one.
       refused = report
       pool.setTags(others)
       log.warn("cannot report this agent's proxies to other agents", { error })

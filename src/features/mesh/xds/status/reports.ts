@@ -9,7 +9,7 @@ import { continued, whyHeldBack, type ProxyStatus } from './proxy-status.ts'
 import type { Ending } from './roster.ts'
 
 interface Parts {
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly callers: Callers | undefined
   readonly clock: Pick<Clock, 'after'>
   wallNowMs(): number

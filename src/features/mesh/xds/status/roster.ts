@@ -1,4 +1,4 @@
-/** The proxies of an agent, including those that have stopped following it. Absence is not health. Pure. */
+/** An agent's proxies, including those that are out of sync. A proxy that is absent does not count as healthy. Pure. */
 import { ownText } from '../../../../base/own-text.ts'
 import { isGrpc, type ProxyRow, type ProxyStatus, type ProxyProblem } from './proxy-status.ts'
 
@@ -63,14 +63,14 @@ export class Roster {
       if (cause === 'closed' && known.cause === 'deregistered') this.#lost.delete(key)
       known.seenMs = nowMs
     }
-    // A stranger gets a row only in the place of a registered proxy about which nothing is known.
+    // An unauthenticated client gets a row only in place of a registered proxy about which nothing is known.
     if (known || cause !== 'refused' || !this.#isRegistered(status) || this.#lost.size >= lostMax) return
     const service = isGrpc(status) ? status.service : (this.#parts.serviceOf(status.node.id) ?? '')
     const unregistered = remembered({ ...status, service })
     this.#add(key, { status: unregistered, cause, reason, sinceMs: nowMs, seenMs: nowMs })
   }
 
-  /** Also forgets what is over. */
+  /** Also evicts rows that have expired. */
   rows(): ProxyRow[] {
     const nowMs = this.#parts.wallNowMs()
     const connected = this.#parts.connected()
@@ -85,7 +85,7 @@ export class Roster {
       const duplicates = byId.get(lost.status.node.id) ?? []
       const again = duplicates.find((each) => !each.isAuthorized && each.tokenHash === lost.status.tokenHash)
       if (again) lost.seenMs = nowMs
-      // A stranger with gRPC chooses its ID, so any server of the service takes its place.
+      // An unauthenticated gRPC client chooses its own ID, so any server of the service replaces it.
       const isByService = isGrpc(lost.status) && !lost.status.isAuthorized
       const row = (isByService ? (servers.get(lost.status.service) ?? []) : duplicates)
         .filter((each) => replaces(each, lost))
@@ -120,7 +120,7 @@ export class Roster {
     const base = { status, isConnected: false }
     const isRegistered = this.#isRegistered(status)
     const isRunning = nowMs - seenMs < silenceMsMax[isGrpc(status) ? 'grpc' : 'envoy']
-    // Whoever a stranger is, the registered proxy in whose place it keeps trying does not follow.
+    // Whoever the unauthenticated client is, the registered proxy whose ID it keeps trying is out of sync.
     const raisesCondition = status.isAuthorized || seenMs - sinceMs >= waitingMsMax
     if (isRunning && cause === 'refused' && (isRegistered || (isGrpc(status) && status.isAuthorized)))
       return { ...base, state: 'refused', problem: { reason, sinceMs }, raisesCondition }

@@ -1,4 +1,4 @@
-/** What runs as an instance, and whether it follows its agent. */
+/** What is running as an instance, and whether it is in sync with its agent. */
 import { codeOfText } from '../../../../base/reply-error.ts'
 import { isLossProblem } from '../../watch/datacenter-loss.ts'
 import type { StreamJson } from '../handlers.ts'
@@ -10,7 +10,7 @@ export type Stream = StreamJson
 export type Program = 'envoy' | 'built-in' | 'grpc' | 'native'
 
 export interface Running {
-  /** `lacking`: it follows, but an upstream or a linked service is left out or held back. `unseen`: its agent knows nothing of it. */
+  /** `lacking`: in sync, but an upstream or a linked service is omitted or held back. `unseen`: its agent knows nothing about it. */
   readonly state: 'following' | 'lacking' | 'behind' | 'unseen'
   /** `grpc-client` is no server, and `any` is unknown or mixed. */
   readonly client: 'envoy' | 'built-in' | 'grpc-server' | 'grpc-client' | 'any'
