@@ -98,7 +98,7 @@ export function planRegistration(state: View, asked: RegistrationContext, rules:
     registration: {
       node,
       serviceId,
-      service: service && stays ? withKeptTags(service, before) : service,
+      service: service && stays ? withPreservedTags(service, before) : service,
       ...(caller && { caller }),
       checks: checks.map((check) => ({ data: check.data, terms: formatTerms(check) })),
     },
@@ -106,7 +106,7 @@ export function planRegistration(state: View, asked: RegistrationContext, rules:
 }
 
 /** Other tools set these tags in the catalog, and applications repeat their registration. */
-function withKeptTags(service: ServiceData, before: ServiceRecord): ServiceData {
+function withPreservedTags(service: ServiceData, before: ServiceRecord): ServiceData {
   const areKept = service.enableTagOverride && before.enableTagOverride && service.name === before.name
   return areKept ? { ...service, tags: before.tags } : service
 }

@@ -86,7 +86,7 @@ export class ReaderTable {
 
   #promoteOrForget(candidate: Reader, nowMs: number): void {
     const addressOwner = this.#residents.next()
-    if (addressOwner && !givesWay(addressOwner, candidate, nowMs)) return this.#forget(candidate)
+    if (addressOwner && !isEvictable(addressOwner, candidate, nowMs)) return this.#forget(candidate)
     this.#residents.put(candidate)
     if (addressOwner) this.#forget(addressOwner)
   }
@@ -118,7 +118,7 @@ export function newReader({ kind, name, via, address, secret, xdsCaller }: Read,
 
 const isSteady = ({ firstMs, lastMs }: Reader): boolean => lastMs - firstMs >= steadyMs
 
-function givesWay(addressOwner: Reader, candidate: Reader, nowMs: number): boolean {
+function isEvictable(addressOwner: Reader, candidate: Reader, nowMs: number): boolean {
   const silenceMs = nowMs - addressOwner.lastMs
   if (silenceMs >= rememberedMs) return true
   return isSteady(candidate) && (!isSteady(addressOwner) || silenceMs >= silentMs)

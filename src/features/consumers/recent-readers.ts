@@ -16,32 +16,32 @@ const listsMax = 16
 export class RecentReaders {
   readonly #clock: Clock
   /** Keyed by the ID of the permissions with which they were collected. */
-  readonly #kept = new Map<string, { readonly collection: Collection; readonly cancelTimer: Stop }>()
+  readonly #cache = new Map<string, { readonly collection: Collection; readonly cancelTimer: Stop }>()
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
   get(rights: string): Collection | undefined {
-    return this.#kept.get(rights)?.collection
+    return this.#cache.get(rights)?.collection
   }
 
   set(rights: string, collection: Collection): void {
     this.#drop(rights)
-    const [oldest = ''] = this.#kept.keys()
-    if (this.#kept.size >= listsMax) this.#drop(oldest)
-    this.#kept.set(rights, {
+    const [oldest = ''] = this.#cache.keys()
+    if (this.#cache.size >= listsMax) this.#drop(oldest)
+    this.#cache.set(rights, {
       collection,
       cancelTimer: this.#clock.after(retentionMs, () => this.#drop(rights)),
     })
   }
 
   clear(): void {
-    for (const rights of this.#kept.keys()) this.#drop(rights)
+    for (const rights of this.#cache.keys()) this.#drop(rights)
   }
 
   #drop(rights: string): void {
-    this.#kept.get(rights)?.cancelTimer()
-    this.#kept.delete(rights)
+    this.#cache.get(rights)?.cancelTimer()
+    this.#cache.delete(rights)
   }
 }

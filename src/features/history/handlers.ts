@@ -80,7 +80,7 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
       return encodeKept(after === undefined ? page : page.reverse(), entryJson, { keep: () => true })
     },
   })
-  return ifKept(reply, state)
+  return requireHistory(reply, state)
 }
 
 const subjects: Readonly<
@@ -133,7 +133,7 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
       )
     },
   })
-  return ifKept(reply, state)
+  return requireHistory(reply, state)
 }
 
 const isWell = (timeline: Timeline): boolean =>
@@ -222,7 +222,7 @@ function beganAt(state: StateReader): number | undefined {
 }
 
 /** Rejects the request while there is no history, because an empty list would imply that nothing has happened. */
-function ifKept(reply: ApiReply, state: StateReader): ApiReply {
+function requireHistory(reply: ApiReply, state: StateReader): ApiReply {
   if (beganAt(state) !== undefined) return reply
   const reason =
     state.formatLevel < historyLimit.level

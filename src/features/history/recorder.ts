@@ -86,12 +86,12 @@ function recordRemoval(recording: Recording, old: Timeline): void {
 /** Writes the entries for a service that is gone now, and for flapping that begins or ends. */
 export function announce(recording: Recording, { before, after }: Revision): void {
   if (!recording.hasStates || !before) return
-  const tell = (kind: Entry['kind'], reason?: Reason): void =>
+  const addEvent = (kind: Entry['kind'], reason?: Reason): void =>
     append(recording, before, after, plainChange(kind, before.status, after.status, reason))
   // The same log entry may have brought a successor.
   if (isGone(after) && !isGone(before) && !recording.catalog.hasService(after.serviceName))
-    tell('gone', after.loss)
-  if (isFlapping(before) !== isFlapping(after)) tell(isFlapping(after) ? 'flapping' : 'steady')
+    addEvent('gone', after.loss)
+  if (isFlapping(before) !== isFlapping(after)) addEvent(isFlapping(after) ? 'flapping' : 'steady')
 }
 
 export function announceDismissal(recording: Recording, gone: Timeline, output: string): void {

@@ -73,7 +73,7 @@ function flappingInstanceAfter(
   instance: Timeline | undefined,
   { time }: EntryContext,
 ): Timeline['flappingInstance'] {
-  const lasting = known && !isOver(known.changedAt + steadyAfter, time) ? known : undefined
-  if (instance?.flappingSince === undefined) return lasting
-  return { since: lasting?.since ?? time, changedAt: Math.max(lasting?.changedAt ?? 0, changedAt(instance)) }
+  const ongoing = known && !isOver(known.changedAt + steadyAfter, time) ? known : undefined
+  if (instance?.flappingSince === undefined) return ongoing
+  return { since: ongoing?.since ?? time, changedAt: Math.max(ongoing?.changedAt ?? 0, changedAt(instance)) }
 }

@@ -60,7 +60,7 @@ export function planOf(service: Service, slices: readonly Slice[], around: Insta
     isSelected(service, around.settings, report) && templateOf(service, around.settings, report)
   if (!template) return { name: undefined, instances: [], terminating: [], problems: [...problems] }
   const all = slices.flatMap(({ endpoints }) => endpoints)
-  const instances = placesOf(
+  const instances = locationsOf(
     service,
     withDefaultPort(backendsOf(slices), service, template, report),
     around,
@@ -140,7 +140,7 @@ function withDefaultPort(
   return usable
 }
 
-function placesOf(
+function locationsOf(
   service: Service,
   backends: readonly Backend[],
   around: InstanceContext,

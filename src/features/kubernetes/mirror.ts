@@ -17,12 +17,12 @@ interface WatchEvent {
   readonly object: RawObject & { readonly code?: number; readonly message?: string }
 }
 
-export interface MirrorParts<Kept> {
+export interface MirrorParts<Cached> {
   readonly server: ApiServer
   readonly clock: Clock
   /** An object, `isCurrent` or `failure` has changed. */
   readonly onChange: () => void
-  readonly onObject: (key: string, before: Kept | undefined, after: Kept | undefined) => void
+  readonly onObject: (key: string, before: Cached | undefined, after: Cached | undefined) => void
 }
 
 export interface Failure {
@@ -40,18 +40,18 @@ const watchEveryMs = 250
 const retryMs = exponentialBackoff({ min: 250, max: 4_000 })
 const gone = 410
 
-export class Mirror<Kept> {
-  readonly kind: Kind<Kept>
+export class Mirror<Cached> {
+  readonly kind: Kind<Cached>
   /** Keyed by `keyOf`. An incomplete list never changes this map. */
-  readonly objects = new Map<string, Kept>()
+  readonly objects = new Map<string, Cached>()
   /** The last list was complete, and no event has been missed since. */
   isCurrent = false
   failure: Failure | undefined
-  readonly #parts: MirrorParts<Kept>
+  readonly #parts: MirrorParts<Cached>
   #attempt = new Cancellation()
   #failures = 0
 
-  constructor(kind: Kind<Kept>, parts: MirrorParts<Kept>) {
+  constructor(kind: Kind<Cached>, parts: MirrorParts<Cached>) {
     this.kind = kind
     this.#parts = parts
   }
@@ -87,7 +87,7 @@ export class Mirror<Kept> {
 
   /** Returns the version of the list. */
   async #list(cancellation: Cancellation): Promise<string> {
-    const listed = new Map<string, Kept>()
+    const listed = new Map<string, Cached>()
     let page: Page = {}
     do {
       const next = page.metadata?.continue
@@ -134,7 +134,7 @@ export class Mirror<Kept> {
   }
 
   /** Returns whether that was a change. */
-  #set(key: string, after: Kept | undefined): boolean {
+  #set(key: string, after: Cached | undefined): boolean {
     const before = this.objects.get(key)
     if (isDeepStrictEqual(before, after)) return false
     if (after === undefined) this.objects.delete(key)

@@ -24,11 +24,11 @@ export interface RawObject {
 }
 
 /** A kind of object, in all namespaces. */
-export interface Kind<Kept> {
+export interface Kind<Cached> {
   /** The resource name, as written in an RBAC role. */
   readonly resource: string
   readonly group: string
-  read(raw: RawObject): Kept
+  read(raw: RawObject): Cached
 }
 
 export const keyOf = ({ namespace, name = '' }: Pick<Metadata, 'namespace' | 'name'> = {}): string =>

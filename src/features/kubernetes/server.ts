@@ -49,9 +49,9 @@ export function missingWriters(state: StateReader, clock: Clock): () => readonly
       .filter(({ name, meta }) => isFromKubernetes(meta) || folders.has(lockFolderOf(name)))
       .flatMap(({ name }) => complaintsAbout(name))
     sinceMs = new Map(all.map((complaint) => [complaint, sinceMs.get(complaint) ?? nowMs]))
-    const lasting = [...sinceMs]
+    const overdue = [...sinceMs]
       .filter(([, atMs]) => nowMs - atMs >= timeoutMs)
       .map(([complaint]) => complaint)
-    return lasting.length === 0 ? [] : [{ code: 'kubernetes-no-writer', message: lasting.join('. ') }]
+    return overdue.length === 0 ? [] : [{ code: 'kubernetes-no-writer', message: overdue.join('. ') }]
   }
 }

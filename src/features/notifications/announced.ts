@@ -17,7 +17,8 @@ export function announcedBy(row: Failure | undefined): AnnouncedHealth {
   return state === 'gone' ? 'gone' : 'down'
 }
 
-export const isOutage = (told: AnnouncedHealth): boolean => told === 'down' || told === 'gone'
+export const isOutage = (announcedHealth: AnnouncedHealth): boolean =>
+  announcedHealth === 'down' || announcedHealth === 'gone'
 
 type Stamped = Failure & Pick<Announced, 'modifyIndex'>
 

@@ -39,7 +39,7 @@ export class RunningWatch {
   readonly #planner: Planner
   #visibility = { warnings: [] as readonly string[], untilMs: 0 }
   #viewer: Authorizer | undefined = denied
-  #tellBlockedAtMs: number | undefined
+  #notifyBlockedAtMs: number | undefined
   #failedAtMs = -Infinity
   #isStopped = false
 
@@ -69,19 +69,19 @@ export class RunningWatch {
       this.#viewer = denied
       this.#visibility = { warnings: [], untilMs: 0 }
       this.blocker = rights.blocker
-      return this.#tellBlocked(rights.blocker)
+      return this.#notifyBlocked(rights.blocker)
     }
-    this.#tellBlockedAtMs = this.sender.notice = undefined
+    this.#notifyBlockedAtMs = this.sender.notice = undefined
     this.#viewer = rights.viewer
     this.#checkVisibility(rights.viewer)
     this.blocker = await this.#queue(await runSteps(this.#plan(unhealthy), 0))
   }
 
   /** Otherwise the receiver would take the lack of messages to mean that all is well. */
-  #tellBlocked(blocker: string): void {
+  #notifyBlocked(blocker: string): void {
     const { clock, registry } = this.#parts
-    if (clock.nowMs() < (this.#tellBlockedAtMs ??= clock.nowMs() + blockedMs.first)) return
-    this.#tellBlockedAtMs = clock.nowMs() + blockedMs.repeat
+    if (clock.nowMs() < (this.#notifyBlockedAtMs ??= clock.nowMs() + blockedMs.first)) return
+    this.#notifyBlockedAtMs = clock.nowMs() + blockedMs.repeat
     const watch = this.watch.name
     const text = `The watch ${watch} announces and resolves nothing: ${blocker}.`
     this.sender.notice = noticeOf('blocked', { watch, id: registry.newId(), nowMs: registry.nowMs(), text })

@@ -190,7 +190,7 @@ export class Selection {
     if (lost[0] && isLeftOver(this.#at.state, service, lost[0].service)) return
     const open = this.#criticalOf(service)
     const has = (kind: WholeKind): boolean => open.some((row) => isWhole(row, kind))
-    const told = alarmOf(this.#open.get(ownerKey(service)) ?? [])
+    const announcedHealth = alarmOf(this.#open.get(ownerKey(service)) ?? [])
     const { flappingSince, flappingInstance } = service
     const outage = outageOf(service)
     const offer = (kind: WholeKind, since: number, all: readonly Evidence[]): boolean => {
@@ -200,9 +200,9 @@ export class Selection {
     }
     // Between two rounds of a restart loop, a service is gone for a moment.
     const isLooping = flappingSince !== undefined
-    if (isGone(service) && (!has('gone') || (told !== 'gone' && !isLooping)))
-      offer('gone', told !== 'up' || isLooping ? service.since : (outage ?? service.since), lost)
-    if (isOutage(told) || (isLooping && told === 'flapping')) return
+    if (isGone(service) && (!has('gone') || (announcedHealth !== 'gone' && !isLooping)))
+      offer('gone', announcedHealth !== 'up' || isLooping ? service.since : (outage ?? service.since), lost)
+    if (isOutage(announcedHealth) || (isLooping && announcedHealth === 'flapping')) return
     const isFlappingNews = !has('flapping')
     if (
       isLooping &&

@@ -62,10 +62,12 @@ const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
 
 /** The rows that remain after a recovery record that the recovery reported their service as healthy. See announced.ts. */
 function noteHealth({ watch, changes }: Message, state: StateWriter, index: number): void {
-  const told = new Map(changes.flatMap((each) => (each.facts?.healthy ? [[ownerKey(each), each.facts]] : [])))
+  const announcedHealth = new Map(
+    changes.flatMap((each) => (each.facts?.healthy ? [[ownerKey(each), each.facts]] : [])),
+  )
   const rows = state.rows(announcedTable)
-  for (const row of told.size > 0 ? rows.where('watch', watch) : []) {
-    const now = told.get(ownerKey(row))
+  for (const row of announcedHealth.size > 0 ? rows.where('watch', watch) : []) {
+    const now = announcedHealth.get(ownerKey(row))
     if (!now || row.facts?.healthy !== 0) continue
     const facts = { ...row.facts, state: now.state, healthy: now.healthy, instances: now.instances }
     rows.put({ watch, ...failureOf(row), facts }, index)

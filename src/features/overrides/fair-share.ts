@@ -23,7 +23,10 @@ export function isUrgent(state: StateReader, changes: readonly OverrideChange[])
 }
 
 /** The removals that make room for these targets: overrides of absent instances, of the services that have most of them. */
-export function givingWay(state: StateReader, targets: readonly OverlayTarget[]): readonly OverrideChange[] {
+export function evictionsFor(
+  state: StateReader,
+  targets: readonly OverlayTarget[],
+): readonly OverrideChange[] {
   const rows = state.table(overrideTable).rows()
   const added = targets.filter((target) => !rows.get(keyOf(target))).length
   const excess = rows.size + added - overridesMax

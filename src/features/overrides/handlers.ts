@@ -15,7 +15,7 @@ import type { Query, StateReader } from '../../state/reader.ts'
 import { foldCase } from '../../state/topics.ts'
 import { readOverrides, type OverrideRequest } from './body.ts'
 import { describe, override, parts, targetOf, type OverrideRecord, type Part } from './record.ts'
-import { givingWay, isUrgent } from './fair-share.ts'
+import { evictionsFor, isUrgent } from './fair-share.ts'
 import { changeOverrides, inPortions, overridesMax, overrideTable } from './table.ts'
 import { sees, visibleOverrides } from './visibility.ts'
 
@@ -59,7 +59,7 @@ export async function setOverride(context: RegistryContext, call: Call): Promise
     const origin = { ...author, reason, setAt, ...(ttlMs > 0 && { expiresAt: setAt + Math.round(ttlMs) }) }
     return { ...writableTarget(registry.state, call.rights, request), set: { parts, origin } }
   })
-  for (const command of inPortions(givingWay(registry.state, changes))) {
+  for (const command of inPortions(evictionsFor(registry.state, changes))) {
     await registry.write(command)
     context.log.warn('removed overrides of absent instances to make room', { count: command.changes.length })
   }

@@ -33,7 +33,7 @@ export function rendered<T extends Pick<PreparedQueryData, 'name' | 'template' |
     ]),
     groups: groupsIn(name, template, budget),
   }
-  const filled = withTexts(search, (text, place) => fill(text, `Service.${place}`, words))
+  const filled = withTexts(search, (text, fieldName) => fill(text, `Service.${fieldName}`, words))
   const tags = template.removeEmptyTags ? (filled.tags ?? []).filter((tag) => tag !== '') : filled.tags
   return { ...query, search: { ...filled, tags } }
 }
@@ -61,13 +61,13 @@ function compile(regexp: string): Pattern {
   }
 }
 
-function withTexts(search: Search, edit: (text: string, place: string) => string): Search {
+function withTexts(search: Search, edit: (text: string, fieldName: string) => string): Search {
   const { failover, nodeMeta, serviceMeta } = search
-  const list = (texts: readonly string[] | undefined, place: string): readonly string[] | undefined =>
-    texts?.map((text, at) => edit(text, `${place}[${at}]`))
-  const values = (labels: Search['nodeMeta'], place: string): Search['nodeMeta'] =>
+  const list = (texts: readonly string[] | undefined, fieldName: string): readonly string[] | undefined =>
+    texts?.map((text, at) => edit(text, `${fieldName}[${at}]`))
+  const values = (labels: Search['nodeMeta'], fieldName: string): Search['nodeMeta'] =>
     labels &&
-    Object.fromEntries(Object.entries(labels).map(([key, text]) => [key, edit(text, `${place}[${key}]`)]))
+    Object.fromEntries(Object.entries(labels).map(([key, text]) => [key, edit(text, `${fieldName}[${key}]`)]))
   return {
     ...search,
     service: edit(search.service, 'Service'),
@@ -92,7 +92,7 @@ interface TemplateContext {
 }
 
 /** Replaces variables such as `${name.suffix}` and `${match(1)}`. `$$` is a dollar sign. */
-function fill(text: string, place: string, { variables, groups, budget }: TemplateContext): string {
+function fill(text: string, fieldName: string, { variables, groups, budget }: TemplateContext): string {
   return text.replace(
     /\$\$|\$\{([^}]*)(\}?)/g,
     (found, inner: string | undefined, end: string, at: number) => {
@@ -101,14 +101,14 @@ function fill(text: string, place: string, { variables, groups, budget }: Templa
       const [, variable, group] = /^\s*(?:([a-z_][\w.]*)|match\(\s*(-?\d+)\s*\))\s*$/i.exec(inner) ?? []
       if (end === '' || (variable === undefined && group === undefined)) {
         const allowed = [...variables.keys(), 'match(1)'].map((each) => `\${${each}}`).join(', ')
-        throw refusal(`Bad format '${text}' in ${place}: there is no ${found}, only ${allowed}`)
+        throw refusal(`Bad format '${text}' in ${fieldName}: there is no ${found}, only ${allowed}`)
       }
       const word = variable === undefined ? (groups[Number(group)] ?? '') : variables.get(variable)
       budget.spend(units.character * (word?.length ?? 0))
       if (word !== undefined) return word
       const column = at + 3 + inner.search(/\S/)
       throw refusal(
-        `Bad evaluation for '${text}' in ${place}: 1:${column}: unknown variable accessed: ${variable}`,
+        `Bad evaluation for '${text}' in ${fieldName}: 1:${column}: unknown variable accessed: ${variable}`,
       )
     },
   )

@@ -114,9 +114,9 @@ const digest = (secret: string): Buffer => createHash('sha256').update(secret).d
 
 async function readTokens(file: string): Promise<Secrets> {
   try {
-    const kept = JSON.parse(await readFile(file, 'utf8')) as Record<string, unknown>
+    const stored = JSON.parse(await readFile(file, 'utf8')) as Record<string, unknown>
     // Consul's name for the recovery token before 1.11.
-    const named = { agent_recovery: kept['agent_master'], ...kept }
+    const named = { agent_recovery: stored['agent_master'], ...stored }
     return Object.fromEntries(
       Object.entries(named).filter(([, secret]) => typeof secret === 'string' && secret !== ''),
     )

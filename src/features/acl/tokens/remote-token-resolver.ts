@@ -61,7 +61,7 @@ export class RemoteCallers implements Callers {
   /** The cached tokens, keyed by the hash of the secret, oldest first. */
   readonly #known = new BoundedMap<string, Known>({ countMax: knownMax })
   /** Whether the current outage has already been logged. */
-  #isTold = false
+  #isOutageLogged = false
   readonly #asking = new Map<string, Lookup>()
 
   constructor(parts: RemoteParts, settings: RemoteSettings) {
@@ -112,7 +112,7 @@ export class RemoteCallers implements Callers {
     const known = this.#known.get(key)
     try {
       const resolved = await this.#fetch(secret)
-      this.#isTold = false
+      this.#isOutageLogged = false
       return this.#remember(key, resolved)
     } catch (error) {
       const isExtended = known !== undefined && this.#settings.acl.downPolicy.endsWith('-cache')
@@ -123,21 +123,21 @@ export class RemoteCallers implements Callers {
       }
       // Expired tokens are also rejected while no server is reachable.
       if (known && this.#isExpired(known)) throw failure('access.unknown-token')
-      this.#tell(error)
+      this.#logOutage(error)
       return isExtended ? this.#remember(key, known) : this.#unresolved
     }
   }
 
   /** Logs each outage once. */
-  #tell(error: unknown): void {
+  #logOutage(error: unknown): void {
     const { log } = this.#parts
-    if (!this.#isTold) {
+    if (!this.#isOutageLogged) {
       log.warn('cannot fetch token permissions from a server; acl.down_policy applies', {
         policy: this.#settings.acl.downPolicy,
         error: error instanceof Error ? error.message : String(error),
       })
     }
-    this.#isTold = true
+    this.#isOutageLogged = true
   }
 
   #remember(key: string, { caller, expiresAtMs }: Resolved): Caller {

@@ -47,13 +47,13 @@ export class StatusWriter {
 
   /** `decide` sees the check after all earlier results, and returns undefined to leave it alone. */
   write(
-    place: Pick<CheckRecord, 'node' | 'id'>,
+    target: Pick<CheckRecord, 'node' | 'id'>,
     decide: (check: CheckRecord) => Finding | undefined,
   ): Promise<void> {
     const { registry, board, settings, log } = this.#parts
-    return this.#inTurn(keyOf(place), async () => {
+    return this.#inTurn(keyOf(target), async () => {
       for (let attempt = 0; attempt < attemptsMax; attempt++) {
-        const check = registry.state.catalog.check(place.node, place.id)
+        const check = registry.state.catalog.check(target.node, target.id)
         const found = check && decide(check)
         const result = found && { status: found.status, output: settings.discardOutput ? '' : found.output }
         if (!check || !result || !isNews(check, { ...found, ...result })) return
@@ -70,7 +70,7 @@ export class StatusWriter {
         })
       }
       throw failure('api.busy', {
-        reason: `other requests keep changing the check ${JSON.stringify(place.id)}`,
+        reason: `other requests keep changing the check ${JSON.stringify(target.id)}`,
       })
     })
   }

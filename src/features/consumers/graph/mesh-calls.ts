@@ -117,9 +117,9 @@ class Routing {
     return query ? [{ service: rendered(query, name).search.service, datacenter, isFailover: false }] : []
   }
 
-  ofService(service: string, datacenter: string, way: ChainOverrides = {}): readonly Destination[] {
-    const key = `${datacenter} ${way.meshGatewayMode ?? ''} ${way.skipsRouter} ${service}`
-    const found = this.#known.get(key) ?? this.#compile(service, datacenter, way)
+  ofService(service: string, datacenter: string, overrides: ChainOverrides = {}): readonly Destination[] {
+    const key = `${datacenter} ${overrides.meshGatewayMode ?? ''} ${overrides.skipsRouter} ${service}`
+    const found = this.#known.get(key) ?? this.#compile(service, datacenter, overrides)
     this.#known.set(key, found)
     return found
   }

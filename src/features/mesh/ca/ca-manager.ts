@@ -173,7 +173,9 @@ export class CaManager {
     if (!this.#isPrimary) return this.#renewed(before, nowMs, vault)
     const root = activeRootOf(before)
     if (!root) return configured(before, before.configuration, this.#place(clusterId, nowMs))
-    const kept = vault ? await (await import('./vault/primary.ts')).keptInVault(vault, before) : before
+    const kept = vault
+      ? await (await import('./vault/primary.ts')).ensureVaultIntermediate(vault, before)
+      : before
     this.#lostRoot = await vault?.rootProblem(root.rootCert)
     return kept
   }

@@ -49,32 +49,32 @@ const weekMs = 7 * 24 * 3_600_000
 export async function configured(
   before: Authority | undefined,
   wanted: DesiredCa,
-  place: RotationContext,
+  rotation: RotationContext,
 ): Promise<Authority> {
-  const next = { roots: [], keys: [], ...before, configuration: configurationOf(before, wanted, place) }
-  if (next.configuration.usesVault) return inVault(before, next, place)
+  const next = { roots: [], keys: [], ...before, configuration: configurationOf(before, wanted, rotation) }
+  if (next.configuration.usesVault) return inVault(before, next, rotation)
   const settings = settingsIn(next.configuration.config)
-  if (!place.isPrimary) {
+  if (!rotation.isPrimary) {
     if (settings.PrivateKey === '') return next
     throw invalid('only the primary datacenter has a root; set PrivateKey and RootCert there')
   }
   const old = signerOf(before)
   const earlier = settingsIn(before?.configuration.config ?? {})
   const isSameKey = keyFields.every((name) => earlier[name] === settings[name])
-  return old?.isRoot && isSameKey ? next : withNewRoot(before, next, place)
+  return old?.isRoot && isSameKey ? next : withNewRoot(before, next, rotation)
 }
 
 function configurationOf(
   before: Authority | undefined,
   wanted: DesiredCa,
-  place: RotationContext,
+  rotation: RotationContext,
 ): Authority['configuration'] {
   const { provider, forceWithoutCrossSigning } = wanted
   const usesVault = provider === vaultProvider
   if (provider !== builtInProvider && !usesVault)
     throw failure('api.failed', { reason: unsupportedProvider(provider) })
-  if (usesVault && place.formatLevel < gates.vaultCa) {
-    const reason = `the Vault CA provider needs format level ${gates.vaultCa} on all servers, but the cluster has level ${place.formatLevel}; upgrade them`
+  if (usesVault && rotation.formatLevel < gates.vaultCa) {
+    const reason = `the Vault CA provider needs format level ${gates.vaultCa} on all servers, but the cluster has level ${rotation.formatLevel}; upgrade them`
     throw failure('api.failed', { reason })
   }
   const old = before?.configuration
@@ -89,9 +89,9 @@ function configurationOf(
     )
   const config = isKept ? { ...given, PrivateKey: earlier.PrivateKey } : given
   const { LeafCertTTL, test_state: state } = settingsIn(config)
-  const endMs = old && LeafCertTTL < earlier.LeafCertTTL ? Math.ceil(place.nowMs + earlier.LeafCertTTL) : 0
+  const endMs = old && LeafCertTTL < earlier.LeafCertTTL ? Math.ceil(rotation.nowMs + earlier.LeafCertTTL) : 0
   return {
-    clusterId: old?.clusterId || place.clusterId,
+    clusterId: old?.clusterId || rotation.clusterId,
     provider,
     config,
     state: state ?? undefined,
@@ -104,11 +104,11 @@ function configurationOf(
 async function withNewRoot(
   before: Authority | undefined,
   next: Authority,
-  place: RotationContext,
+  rotation: RotationContext,
 ): Promise<Authority> {
   const { createRoot, pemOf } = await import('./certificates.ts')
   const { chainProblem, rootProblem } = await import('./trial.ts')
-  const [{ clusterId, config }, { nowMs }] = [next.configuration, place]
+  const [{ clusterId, config }, { nowMs }] = [next.configuration, rotation]
   const settings = settingsIn(config)
   const { root, key } = await createRoot(settings, clusterId, nowMs)
   const signer = { certificate: new X509Certificate(root.rootCert), key, isRoot: true }
@@ -127,7 +127,7 @@ async function withNewRoot(
     return withActiveRoot(next, { root: same, key: stored }, nowMs)
   }
   const successor = { root, problemWith: (path: Path) => chainProblem(trial, path) }
-  const intermediateCerts = await bridgeTo(successor, before, next, place)
+  const intermediateCerts = await bridgeTo(successor, before, next, rotation)
   return withActiveRoot(next, { root: { ...root, intermediateCerts }, key: stored }, nowMs)
 }
 
@@ -135,22 +135,22 @@ async function withNewRoot(
 async function inVault(
   before: Authority | undefined,
   next: Authority,
-  place: RotationContext,
+  rotation: RotationContext,
 ): Promise<Authority> {
-  const vault = await place.vaults.of(next.configuration.config)
+  const vault = await rotation.vaults.of(next.configuration.config)
   await vault.session.keep()
-  if (!place.isPrimary) return next
-  const { keptInVault, rootInVault } = await import('./vault/primary.ts')
+  if (!rotation.isPrimary) return next
+  const { ensureVaultIntermediate, rootInVault } = await import('./vault/primary.ts')
   const root = await rootInVault(vault, next)
-  if (activeRootOf(before)?.id === root.id) return keptInVault(vault, { ...next, keys: [] })
-  const alone = await keptInVault(vault, withActiveRoot(next, { root }, place.nowMs))
+  if (activeRootOf(before)?.id === root.id) return ensureVaultIntermediate(vault, { ...next, keys: [] })
+  const alone = await ensureVaultIntermediate(vault, withActiveRoot(next, { root }, rotation.nowMs))
   const signing = activeRootOf(alone) ?? root
   const intermediate = new X509Certificate(signing.intermediateCerts.join(''))
   const problemWith = (path: Path): Promise<string | undefined> =>
     vault.trialProblem(intermediate, trustDomainOf(next), path)
-  const bridge = await bridgeTo({ root, problemWith }, before, next, place)
+  const bridge = await bridgeTo({ root, problemWith }, before, next, rotation)
   const intermediateCerts = [...bridge, ...signing.intermediateCerts]
-  return withActiveRoot(alone, { root: { ...signing, intermediateCerts } }, place.nowMs)
+  return withActiveRoot(alone, { root: { ...signing, intermediateCerts } }, rotation.nowMs)
 }
 
 interface Successor {
@@ -164,20 +164,20 @@ async function bridgeTo(
   successor: Successor,
   before: Authority | undefined,
   next: Authority,
-  place: RotationContext,
+  rotation: RotationContext,
 ): Promise<string[]> {
   if (next.roots.length >= rootsMax)
     throw invalid(
       `there are ${rootsMax} roots already; wait until old ones are removed, after twice LeafCertTTL`,
     )
-  const [active, { nowMs }] = [activeRootOf(before), place]
+  const [active, { nowMs }] = [activeRootOf(before), rotation]
   if (!before || !active || active.notAfterMs <= nowMs || next.configuration.forceWithoutCrossSigning)
     return []
   // A root that returns is still vouched for by its first predecessor.
   const earlier = next.roots
     .filter(({ id }) => id === successor.root.id)
     .flatMap((each) => crossCertsOf(each, nowMs))
-  return [...(await crossCerts(successor, before, next, place)), ...earlier.slice(-1)]
+  return [...(await crossCerts(successor, before, next, rotation)), ...earlier.slice(-1)]
 }
 
 async function crossCerts(

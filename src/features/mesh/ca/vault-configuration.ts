@@ -179,13 +179,13 @@ export function checkedVaultConfig(given: Config, earlier: Config): Config {
   const common = checkedConfig(others, names)
   if (settingsIn(common).PrivateKey !== '')
     throw invalid('Vault has the keys; remove PrivateKey and RootCert, or import them at RootPKIPath')
-  const filled = Object.entries(withKeptSecrets(settings, vaultSettingsIn(earlier)))
+  const filled = Object.entries(withStoredSecrets(settings, vaultSettingsIn(earlier)))
   const stored = filled.filter(([name, value]) => name in own && value !== undefined)
   return Object.fromEntries([...Object.entries(common), ...stored].toSorted(compareKeys))
 }
 
 /** A secret stays only with its address. Otherwise, whoever may configure could have it sent to a server of their own. */
-function withKeptSecrets(settings: VaultSettings, earlier: VaultSettings): VaultSettings {
+function withStoredSecrets(settings: VaultSettings, earlier: VaultSettings): VaultSettings {
   const kept = (name: string, given: string, stored: string | undefined): string => {
     if (given !== hidden) return given
     if (stored && settings.Address === earlier.Address) return stored

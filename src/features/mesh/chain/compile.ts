@@ -281,11 +281,13 @@ class Compiler {
 }
 
 function checkNesting(path: readonly string[]): void {
-  const way = (): string => path.map((name) => `service-splitter/${name}`).join(' -> ')
+  const describePath = (): string => path.map((name) => `service-splitter/${name}`).join(' -> ')
   if (new Set(path).size < path.length) {
-    throw new ChainError(`detected circular reference: ${way()}; remove one of these splits`)
+    throw new ChainError(`detected circular reference: ${describePath()}; remove one of these splits`)
   }
   if (path.length > splitterDepthMax) {
-    throw new ChainError(`more than ${splitterDepthMax} splitters follow each other: ${way()}; nest fewer`)
+    throw new ChainError(
+      `more than ${splitterDepthMax} splitters follow each other: ${describePath()}; nest fewer`,
+    )
   }
 }

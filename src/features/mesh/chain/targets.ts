@@ -51,17 +51,17 @@ export function resolve(
     visit,
   }: { entries: Entries; origin: string; visit: (service: string, origin: string) => void },
 ): Resolved {
-  const way = new Map<string, string>()
+  const visited = new Map<string, string>()
   for (let [at, from] = [start, origin]; ;) {
     visit(at.service, from)
     const resolver = entries.get('service-resolver', at.service) ?? emptyResolver
     const label = `service-resolver/${at.service}`
     const key = JSON.stringify([at.service, at.serviceSubset, at.datacenter])
-    if (way.has(key)) {
-      const circle = [...way.values(), label].join(' -> ')
+    if (visited.has(key)) {
+      const circle = [...visited.values(), label].join(' -> ')
       throw new ChainError(`detected circular resolver redirect: ${circle}; remove one of these redirects`)
     }
-    way.set(key, label)
+    visited.set(key, label)
     const redirected = resolver.redirect ? rewrite(at, resolver.redirect) : at
     if (!isSame(redirected, at)) [at, from] = [redirected, label]
     else if (!at.serviceSubset && resolver.defaultSubset)

@@ -29,16 +29,16 @@ export function terminatingResources(state: TerminatingState): Resource[] {
   )
   // Envoy ignores the case of server names, and takes `*` for a wildcard. Callers check whom they reached.
   const reachable = distinct(subsets, ({ sni }) => sni.toLowerCase()).filter(({ sni }) => !sni.includes('*'))
-  const ways = reachable.map(({ service, subset, sni }) => {
+  const sniRoutes = reachable.map(({ service, subset, sni }) => {
     const { link, resolver, intentions } = service
-    const way = wayTo(link, resolver, registration, mesh, protocolOfService(service, state), sni)
+    const route = routeTo(link, resolver, registration, mesh, protocolOfService(service, state), sni)
     const endpoints = service.endpoints.get(subset || (resolver?.defaultSubset ?? '')) ?? []
-    const metadata = isHttpLike(way.protocol)
+    const metadata = isHttpLike(route.protocol)
       ? undefined
       : revocationMetadata(intentions, trustDomain, datacenter)
     return {
-      way,
-      resources: [...way.routes, ...withEndpoints(way.cluster, endpoints, metadata)],
+      route,
+      resources: [...route.routes, ...withEndpoints(route.cluster, endpoints, metadata)],
     }
   })
   return [
@@ -46,11 +46,11 @@ export function terminatingResources(state: TerminatingState): Resource[] {
       leafSecret(leaf, name),
       ...intentionResources(intentions, roots, name),
     ]),
-    ...ways.flatMap(({ resources }) => resources),
+    ...sniRoutes.flatMap(({ resources }) => resources),
     ...listeners(
       registration,
       mesh,
-      ways.map(({ way }) => way),
+      sniRoutes.map(({ route }) => route),
     ),
   ]
 }
@@ -60,12 +60,12 @@ function protocolOfService({ defaults }: LinkedService, { proxyDefaults }: Termi
 }
 
 const listeners = memoizedList(
-  (registration: Registration, mesh: MeshEntry | undefined, ways: readonly SniRoute[]) => {
+  (registration: Registration, mesh: MeshEntry | undefined, sniRoutes: readonly SniRoute[]) => {
     // The last chain closes connections for any other name, and lets a gateway without services listen.
-    const chains = [...ways.map(({ chain }) => chain), { filters: [] }]
+    const chains = [...sniRoutes.map(({ chain }) => chain), { filters: [] }]
     const logs = registration.proxy.accessLogs
     const fallback = withdrawal(
-      ways.map(({ service }) => service),
+      sniRoutes.map(({ service }) => service),
       inboundRules(mesh),
     )
     return gatewayAddresses(registration).map(({ name, address, port }) =>
@@ -91,7 +91,7 @@ interface SniRoute {
   readonly cluster: Cluster
 }
 
-const wayTo = memoized(
+const routeTo = memoized(
   (
     link: GatewayService,
     resolver: ServiceResolver | undefined,

@@ -43,12 +43,14 @@ export function listenerRoutesOf(facts: Facts): { listenerRoutes: ListenerRoute[
   const bound = known.value
   const ports = bound.ports.filter((port) => serviceNamesOn([port]).some((name) => isSame(name, destination)))
   const found = ports.flatMap((port) =>
-    waysOn(port, facts).map((way) =>
-      'step' in way ? { ...way, findings: [...way.findings, ...explainPort(port, bound, facts)] } : way,
+    pathsOn(port, facts).map((result) =>
+      'step' in result
+        ? { ...result, findings: [...result.findings, ...explainPort(port, bound, facts)] }
+        : result,
     ),
   )
-  const listenerRoutes = found.filter((way) => 'step' in way)
-  const misses = found.filter((way): way is Finding => 'status' in way)
+  const listenerRoutes = found.filter((result) => 'step' in result)
+  const misses = found.filter((result): result is Finding => 'status' in result)
   // A port or host that may lead there outweighs those that do not.
   const open = misses.filter(({ status }) => status === 'unknown')
   const reasons = open.length > 0 ? open : misses
@@ -65,7 +67,7 @@ function withoutRoute({ hasEntry, unbound }: BoundGateway, { question }: Facts):
   return say('failed', `no route of the API gateway ${source} leads to ${destination}`, remedy)
 }
 
-function waysOn(port: OpenPort, facts: Facts): (ListenerRoute | Finding)[] {
+function pathsOn(port: OpenPort, facts: Facts): (ListenerRoute | Finding)[] {
   const { question } = facts
   const { source, destination, request } = question
   const offer = `the API gateway ${source} exposes ${destination} on port ${port.listener.port}`
@@ -90,9 +92,9 @@ function waysOn(port: OpenPort, facts: Facts): (ListenerRoute | Finding)[] {
       say('failed', `${offer} for the host ${some(offered.map(([host]) => host))}, and not for ${asked}`),
     ]
   return hosts.flatMap(([host, rules]): (ListenerRoute | Finding)[] => {
-    const place = `${offer} for the host ${host}`
+    const location = `${offer} for the host ${host}`
     const enter = (rule: Rule): ListenerRoute[] =>
-      rule.shares.filter(leadsThere).map((share) => entranceOf(rule, share, { host, place, request }))
+      rule.shares.filter(leadsThere).map((share) => entranceOf(rule, share, { host, location, request }))
     if (!request) return rules.flatMap(enter)
     const at = rules.findIndex(({ match, destination }) => matches(match, destination, request))
     const doubt = doubtAbout(facts, at < 0 ? rules : rules.slice(0, at + 1), request)
@@ -102,7 +104,7 @@ function waysOn(port: OpenPort, facts: Facts): (ListenerRoute | Finding)[] {
     const instead = taken
       ? `matches a rule of http-route/${taken.route} that does not lead there`
       : 'matches no rule'
-    return [say('failed', `${place}, but this request ${instead}`)]
+    return [say('failed', `${location}, but this request ${instead}`)]
   })
 }
 
@@ -136,17 +138,17 @@ function doubtAbout(facts: Facts, rules: readonly Rule[], request: Request): Fin
 interface RouteContext {
   readonly host: string
   /** Describes this location in messages. */
-  readonly place: string
+  readonly location: string
   readonly request: Request | undefined
 }
 
-function entranceOf(rule: Rule, share: Share, { host, place, request }: RouteContext): ListenerRoute {
+function entranceOf(rule: Rule, share: Share, { host, location, request }: RouteContext): ListenerRoute {
   const steps = [`http-route/${rule.route}`, ...(share.percent < 100 ? [`${share.percent} %`] : [])]
   const changed =
     request && withHeaders({ ...request, path: rewritten(request.path, rule) }, share.requestHeaders)
   return {
     service: share.service,
-    findings: [say('ok', `${place} and the path ${pathOf(rule.match) || '/'}`)],
+    findings: [say('ok', `${location} and the path ${pathOf(rule.match) || '/'}`)],
     step: { steps, request: changed, timeoutMs: rule.destination.requestTimeoutMs, origin: 'http-route' },
     names: [host, share.service],
   }

@@ -16,7 +16,7 @@ import {
 } from './facts.ts'
 import { linksTo } from './ingress.ts'
 import { isGrpc } from '../xds/status/running.ts'
-import { hidden, placeOf, some } from './words.ts'
+import { hidden, instanceLabel, some } from './words.ts'
 
 const say = about('caller')
 
@@ -112,7 +112,7 @@ export function explainUpstream(sidecar: Instance, upstream: Upstream): Finding[
     localBindSocketPath || formatAddress({ host: localBindAddress || '127.0.0.1', port: localBindPort })
   const queries = queriesOf(sidecar)
   return [
-    say('ok', `${placeOf(sidecar)} exposes ${destinationName} at ${address}`),
+    say('ok', `${instanceLabel(sidecar)} exposes ${destinationName} at ${address}`),
     ...(queries ? [say('unchecked', `calls through the prepared query ${queries} are not evaluated`)] : []),
   ]
 }
@@ -125,7 +125,7 @@ export const queriesOf = ({ proxy }: Instance): string =>
 
 export function withoutUpstream(sidecars: readonly Instance[], destination: string): Finding {
   const first = sidecars[0] as Instance
-  const missing = `no upstream ${destination} in ${some(sidecars.map(placeOf))}`
+  const missing = `no upstream ${destination} in ${some(sidecars.map(instanceLabel))}`
   if (queriesOf(first))
     return say('unknown', `${missing}, but the prepared query ${queriesOf(first)} may lead there`)
   if (first.proxy.mode === 'transparent')

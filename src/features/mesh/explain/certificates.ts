@@ -12,7 +12,7 @@ import {
 } from '../ca/validity.ts'
 import type { Target } from './branches.ts'
 import { about, valueOf, type Fact, type Facts, type Finding, type Instance } from './facts.ts'
-import { oneLine, placeOf, roughly } from './words.ts'
+import { oneLine, instanceLabel, roughly } from './words.ts'
 
 const certificates = about('certificates')
 
@@ -135,7 +135,7 @@ export function explainTrust(
 /** Names match in any case in the catalog, but not in certificates. */
 export function explainIdentity(receiver: Instance, shown: string, { service }: Target): Finding[] {
   if (shown === service) return []
-  const message = `${placeOf(receiver)} has the certificate of ${shown}, and the caller expects that of ${service}`
+  const message = `${instanceLabel(receiver)} has the certificate of ${shown}, and the caller expects that of ${service}`
   return [
     certificates('failed', message, `write ${shown} in the upstream, and in all entries that lead there`),
   ]

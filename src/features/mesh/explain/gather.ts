@@ -30,7 +30,7 @@ import {
 } from './facts.ts'
 import { lacksAlias } from './health.ts'
 import { Reader, type ReaderParts, type ReadSpec } from './reader.ts'
-import { instancesOf, localInstancesOf, placeIn, type LocalJson, type RowContext } from './rows.ts'
+import { instancesOf, localInstancesOf, rowContextIn, type LocalJson, type RowContext } from './rows.ts'
 
 export interface GatherParts extends ReaderParts {
   /** An agent that explains knows these three itself. */
@@ -48,7 +48,7 @@ const batchSize = 16
 
 interface Source {
   readonly reader: Reader
-  readonly place: Promise<RowContext>
+  readonly rowContext: Promise<RowContext>
 }
 
 /** `dc` is empty for this datacenter. */
@@ -84,14 +84,14 @@ async function readAll(reader: Reader, parts: GatherParts, question: Question) {
   const self = parts.agent
     ? Promise.resolve({ value: parts.agent, isPartial: false })
     : own('/v1/agent/self', agentOf)
-  const place = Promise.all([self, own('/v1/agent/services', (json) => json as LocalJson)]).then(
+  const rowContext = Promise.all([self, own('/v1/agent/services', (json) => json as LocalJson)]).then(
     ([agent, local]): RowContext => ({
       node: valueOf(agent)?.node,
       local: valueOf(local) ?? {},
       reportOf: parts.reportOf,
     }),
   )
-  const source = { reader, place }
+  const source = { reader, rowContext }
   const [agent, caller, authority, leaves, streams, mesh] = await Promise.all([
     self,
     readCaller(source, question),
@@ -100,7 +100,7 @@ async function readAll(reader: Reader, parts: GatherParts, question: Question) {
     own('/v1/agent/connect/xds?all', (json) => json as readonly Stream[]),
     readEntry(reader, 'mesh', 'mesh'),
   ])
-  const local = localInstancesOf(await place)
+  const local = localInstancesOf(await rowContext)
   const paths = chainPathsOf({ question, caller, local, streams }).slice(0, chainsMax)
   const chains = new Map(
     await Promise.all(paths.map(async (path) => [path, await reader.read(stale(path), readChain)] as const)),
@@ -108,7 +108,7 @@ async function readAll(reader: Reader, parts: GatherParts, question: Question) {
   const modes = callersOf({ question, caller, local, streams })
     .flatMap((each) => upstreamsOf(each, question.destination))
     .map(({ meshGateway }) => meshGateway.mode)
-  const [first] = Object.values((await place).local)
+  const [first] = Object.values((await rowContext).local)
   const datacenter = first?.Datacenter ?? valueOf(chains.get(chainPath(question.destination)))?.datacenter
   const [targets, meshGateways] = await Promise.all([
     readTargets(source, chains, question, datacenter),
@@ -119,7 +119,7 @@ async function readAll(reader: Reader, parts: GatherParts, question: Question) {
 
 /** `modes` are those of the callers' upstreams. */
 async function readMeshGateways(
-  { reader, place }: Source,
+  { reader, rowContext }: Source,
   chains: Facts['chains'],
   datacenter: string,
   modes: ReadonlySet<string>,
@@ -133,7 +133,7 @@ async function readMeshGateways(
   const named = concerned.flatMap(({ targets }) => Object.values(targets).map((each) => each.datacenter))
   const readIn = async (name: string): Promise<readonly [string, Instances]> => {
     const dc = name === datacenter ? '' : name
-    const from = placeIn(await place, dc)
+    const from = rowContextIn(await rowContext, dc)
     return [name, await reader.read(stale(gatewaysPath, { dc }), (json) => instancesOf(json, from))]
   }
   const [areModesOn, instances] = await Promise.all([
@@ -153,12 +153,12 @@ function readEntry<Kind extends EntryKind>(
 }
 
 async function readInstances(
-  { reader, place }: Source,
+  { reader, rowContext }: Source,
   of: 'connect' | 'service',
   name: string,
   scope: Scope = {},
 ): Promise<Instances> {
-  const from = placeIn(await place, scope.dc)
+  const from = rowContextIn(await rowContext, scope.dc)
   return reader.read(stale(`/v1/health/${of}/${escaped(name)}`, scope), (json) => instancesOf(json, from))
 }
 
@@ -178,7 +178,7 @@ async function readCaller(source: Source, { source: name }: Question): Promise<C
     readInstances(source, 'service', name),
   ])
   const known =
-    valueOf(named) ?? localInstancesOf(await source.place).filter(({ service }) => service === name)
+    valueOf(named) ?? localInstancesOf(await source.rowContext).filter(({ service }) => service === name)
   const bound = known.some(({ kind }) => kind === 'api-gateway')
     ? await source.reader.read(stale(boundPath(name)), (json) => boundGateway.fromJson(json))
     : undefined

@@ -2,7 +2,7 @@
 import { isMaintenanceId, reservedFor } from '../../../base/rules/check-ids.ts'
 import { candidateOf, trafficWeights, worstStatus, type Candidate } from '../../../base/rules/traffic.ts'
 import type { Check, Instance } from './facts.ts'
-import { oneLine, placeOf, shellWord } from './words.ts'
+import { oneLine, instanceLabel, shellWord } from './words.ts'
 
 export interface Fault {
   readonly message: string
@@ -25,7 +25,7 @@ export function sharesOf(all: readonly Instance[], onlyPassing: boolean): Shares
   const portless = all
     .filter(({ port }) => port <= 0)
     .map((each) => ({
-      message: `${placeOf(each)} has no port`,
+      message: `${instanceLabel(each)} has no port`,
       remedy: 'register it with one',
       isDown: false,
     }))
@@ -37,7 +37,7 @@ export function sharesOf(all: readonly Instance[], onlyPassing: boolean): Shares
     if (weightOf(each) > 0)
       return fault ? { ...fault, message: `${fault.message}, but protection keeps it in use` } : []
     const remedy = 'raise its weight, or remove its override'
-    return fault ?? { message: `${placeOf(each)} has a weight of 0`, remedy, isDown: false }
+    return fault ?? { message: `${instanceLabel(each)} has a weight of 0`, remedy, isDown: false }
   })
   return {
     called: target.filter((each) => weightOf(each) > 0),
@@ -62,7 +62,7 @@ export function faultOf(instance: Instance, onlyPassing = false): Fault | undefi
     ({ status }) => status !== 'passing' && (onlyPassing || status !== 'warning'),
   )
   const fault = (problem: string, remedy: string, check?: Check): Fault => ({
-    message: `${placeOf(instance)} ${problem}${check?.output ? ` (${oneLine(check.output)})` : ''}`,
+    message: `${instanceLabel(instance)} ${problem}${check?.output ? ` (${oneLine(check.output)})` : ''}`,
     remedy,
     isDown: false,
   })

@@ -14,7 +14,7 @@ import {
   type Running,
   type Stream,
 } from '../xds/status/running.ts'
-import { oneLine, placeOf, shellWord, some } from './words.ts'
+import { oneLine, instanceLabel, shellWord, some } from './words.ts'
 
 const envoy = about('envoy')
 const elsewhere = about('elsewhere')
@@ -175,12 +175,12 @@ function explainRemote({ unconfirmedMs }: Facts, { role, instance, instances, ru
 }
 
 /** Why a deny may not be in effect at this receiver. Empty if it is, or if another finding doubts the receiver already. */
-export function whyDenyIsOpen(
+export function whyDenyIsUndetermined(
   facts: Facts,
   { instance, instances, running }: Party,
   service: string,
 ): string {
-  const places = some(instances.map(placeOf))
+  const places = some(instances.map(instanceLabel))
   if (instance.kind === '' && running.client !== 'grpc-server') return `${places} must enforce that itself`
   if (running.state === 'unseen') return `it is unknown whether ${places} has that rule`
   // It may share the port of its successor, and then gets some of the calls.

@@ -4,7 +4,7 @@ import { lossMs } from '../watch/datacenter-loss.ts'
 import { nameOf, type Target } from './branches.ts'
 import { about, valueOf, type Finding, type Instance, type TargetFacts } from './facts.ts'
 import { faultOf, isFailing, lacksAlias, sharesOf, type Shares } from './health.ts'
-import { hidden, placeOf, some } from './words.ts'
+import { hidden, instanceLabel, some } from './words.ts'
 
 const say = about('instances')
 
@@ -72,7 +72,7 @@ export function explainAnswering(instance: Instance, { applications }: TargetFac
     return [
       say(
         'unknown',
-        `${placeOf(instance)} gets calls although it fails a check, and may not respond to them`,
+        `${instanceLabel(instance)} gets calls although it fails a check, and may not respond to them`,
       ),
     ]
   if (!applications || !lacksAlias(instance)) return []
@@ -116,6 +116,6 @@ export function bypassedSidecars(target: Target, { plain, selected }: TargetFact
   const { called } = sharesOf(valueOf(plain) ?? [], target.subset.onlyPassing)
   const both = called.filter(({ node, id }) => inMesh.has(key(node, id)))
   if (both.length === 0) return []
-  const message = `a terminating gateway also takes calls for ${some(both.map(placeOf))}, and passes them to the registered address, outside the mesh`
+  const message = `a terminating gateway also takes calls for ${some(both.map(instanceLabel))}, and passes them to the registered address, outside the mesh`
   return [say('unknown', message, `remove ${target.service} or * from the gateway's config entry`)]
 }

@@ -35,11 +35,11 @@ export function allOf(steps: readonly (Finding | Judgement)[]): Judgement {
 }
 
 /** Combines paths that each get some of the calls. There must be at least one. */
-export function sharedBy(ways: readonly Judgement[]): Judgement {
-  if (ways.every(({ verdict }) => verdict === 'no')) return { verdict: 'no', findings: findingsOf(ways) }
-  const findings = replacing(findingsOf(ways), ['failed'], 'partly')
-  if (isAny(ways, 'yes', 'partly') && isAny(ways, 'no', 'partly')) return { verdict: 'partly', findings }
-  return { verdict: isAny(ways, 'unknown') ? 'unknown' : 'yes', findings }
+export function sharedBy(paths: readonly Judgement[]): Judgement {
+  if (paths.every(({ verdict }) => verdict === 'no')) return { verdict: 'no', findings: findingsOf(paths) }
+  const findings = replacing(findingsOf(paths), ['failed'], 'partly')
+  if (isAny(paths, 'yes', 'partly') && isAny(paths, 'no', 'partly')) return { verdict: 'partly', findings }
+  return { verdict: isAny(paths, 'unknown') ? 'unknown' : 'yes', findings }
 }
 
 /** Marks a judgement as undetermined, because its premises may be false. An accompanying finding must give the reason. */

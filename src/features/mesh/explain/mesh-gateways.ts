@@ -7,7 +7,7 @@ import { nameOf, type Target } from './branches.ts'
 import { about, valueOf, type Facts, type Finding, type Instance, type Instances } from './facts.ts'
 import { isFailing, sharesOf } from './health.ts'
 import { runningAs } from './parties.ts'
-import { hidden, oneLine, placeOf, some } from './words.ts'
+import { hidden, oneLine, instanceLabel, some } from './words.ts'
 
 const route = about('route')
 
@@ -65,7 +65,7 @@ function doubtAbout(facts: Facts, gateway: Instance): string[] {
   const streams = gateway.isLocal ? streamsOf(gateway, valueOf(facts.streams) ?? []) : []
   const reasons = streams.flatMap(({ Reason, Missing = [] }) => Reason || Missing).map(oneLine)
   const problem = state === 'behind' ? 'is out of sync with its agent' : 'lacks part of its configuration'
-  return [`${placeOf(gateway)} ${problem}${reasons.length > 0 ? `: ${some(reasons)}` : ''}`]
+  return [`${instanceLabel(gateway)} ${problem}${reasons.length > 0 ? `: ${some(reasons)}` : ''}`]
 }
 
 function explainGateways(

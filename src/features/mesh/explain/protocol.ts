@@ -6,7 +6,7 @@ import type { Guard } from './access.ts'
 import { isAbnormal } from './branches.ts'
 import { about, valueOf, type Facts, type Finding, type Instance, type Request } from './facts.ts'
 import type { Program } from '../xds/status/running.ts'
-import { placeOf } from './words.ts'
+import { instanceLabel } from './words.ts'
 
 const protocol = about('protocol')
 const limits = about('limits')
@@ -17,41 +17,41 @@ export interface End {
 }
 
 export function l4OnlyReasonOf(instance: Instance, receiver: End): Guard['l4Only'] {
-  const place = placeOf(instance)
+  const label = instanceLabel(instance)
   const remedy = 'give the intention an Action'
-  if (receiver.program === 'native') return { reason: `${place} calls 'authorize'`, remedy }
+  if (receiver.program === 'native') return { reason: `${label} calls 'authorize'`, remedy }
   if (receiver.program === 'built-in')
-    return { reason: `${place} is the built-in proxy`, remedy: `run Envoy, or ${remedy}` }
+    return { reason: `${label} is the built-in proxy`, remedy: `run Envoy, or ${remedy}` }
   if (receiver.program === 'grpc' || isHttpLike(receiver.protocol)) return undefined
-  const reason = `${place} has the protocol ${receiver.protocol}`
+  const reason = `${label} has the protocol ${receiver.protocol}`
   return { reason, remedy: 'remove the protocol from its registration, so that the defaults apply' }
 }
 
 export function explainProtocol(caller: End, receiver: End, instance: Instance): Finding[] {
-  const place = placeOf(instance)
+  const label = instanceLabel(instance)
   const isSidecar = instance.kind === 'connect-proxy'
   const { localServicePort, localServiceSocketPath, config } = instance.proxy
   if (isSidecar && localServicePort === 0 && localServiceSocketPath === '') {
     const isNamed = receiver.program === 'built-in' && textSetting(config, 'local_service_address') !== ''
     if (!isNamed)
-      return [protocol('failed', `${place} has no port for its service`, 'set local_service_port')]
+      return [protocol('failed', `${label} has no port for its service`, 'set local_service_port')]
   }
   if (caller.program === 'grpc') {
     if (instance.kind === 'terminating-gateway')
       return [
         protocol(
           'failed',
-          `gRPC without a proxy cannot call the terminating gateway ${place}`,
+          `gRPC without a proxy cannot call the terminating gateway ${label}`,
           'give the caller a sidecar',
         ),
       ]
     if (!isSidecar || usesHttp2(receiver.protocol)) return []
-    const message = `${place} has the protocol ${receiver.protocol}, which most gRPC libraries reject`
+    const message = `${label} has the protocol ${receiver.protocol}, which most gRPC libraries reject`
     return [protocol('unknown', message, 'set Protocol = "grpc" in its service-defaults')]
   }
   if (caller.program !== 'envoy' || !isHttpLike(caller.protocol)) {
     if (receiver.program !== 'grpc' || caller.program === 'native' || caller.protocol === 'grpc') return []
-    const message = `the caller's proxy does not request HTTP/2 in the handshake, which the gRPC server ${place} may require`
+    const message = `the caller's proxy does not request HTTP/2 in the handshake, which the gRPC server ${label} may require`
     return [protocol('unknown', message, 'give the upstream the protocol grpc')]
   }
   const version = (name: string): string => (usesHttp2(name) ? 'HTTP/2' : 'HTTP/1.1')
@@ -59,13 +59,13 @@ export function explainProtocol(caller: End, receiver: End, instance: Instance):
     return [
       protocol(
         'failed',
-        `the caller sends HTTP/1.1 to the gRPC server ${place}`,
+        `the caller sends HTTP/1.1 to the gRPC server ${label}`,
         'set Protocol = "grpc" in its service-defaults',
       ),
     ]
   const isTranslated = receiver.program === 'envoy' && isHttpLike(receiver.protocol)
   if (instance.kind === '' || isTranslated || caller.protocol === receiver.protocol) return []
-  const message = `the caller sends ${version(caller.protocol)}, and ${place} has the protocol ${receiver.protocol}; assuming that the service understands it`
+  const message = `the caller sends ${version(caller.protocol)}, and ${label} has the protocol ${receiver.protocol}; assuming that the service understands it`
   return [protocol('unchecked', message)]
 }
 

@@ -17,7 +17,7 @@ import { nameOf, type Branch, type Target } from './branches.ts'
 import { explainIdentity, explainTrust } from './certificates.ts'
 import { about, valueOf, type Facts, type Finding, type Instance, type TargetFacts } from './facts.ts'
 import { faultOf, type Shares } from './health.ts'
-import { atHost, whyDenyIsOpen } from './host.ts'
+import { atHost, whyDenyIsUndetermined } from './host.ts'
 import {
   behindGateway,
   bypassedSidecars,
@@ -31,12 +31,12 @@ import { explainPassage } from './mesh-gateways.ts'
 import { partiesOf, type Party } from './parties.ts'
 import type { Program } from '../xds/status/running.ts'
 import { explainTls } from './tls.ts'
-import { placeOf, some } from './words.ts'
+import { instanceLabel, some } from './words.ts'
 
 const route = about('route')
 
 /** How many combinations of a caller, a branch and a receiver are judged. */
-export const waysMax = 4_096
+export const pathsMax = 4_096
 
 export interface Caller extends End {
   /** The service whose certificate it presents. */
@@ -71,15 +71,15 @@ interface Attempt {
 export class Receivers {
   readonly #facts: Facts
   readonly #memory = new Map<string, unknown>()
-  #waysLeft = waysMax
+  #pathsLeft = pathsMax
 
   constructor(facts: Facts) {
     this.#facts = facts
   }
 
   /** Returns false once there have been too many paths. */
-  countWay(): boolean {
-    return this.#waysLeft-- > 0
+  countPath(): boolean {
+    return this.#pathsLeft-- > 0
   }
 
   once<T>(key: readonly unknown[], compute: () => T): T {
@@ -166,13 +166,13 @@ export class Receivers {
     })
   }
 
-  #attempt(way: CallPath, { parties }: Candidate): Attempt {
-    const { caller, target, known } = way
+  #attempt(callPath: CallPath, { parties }: Candidate): Attempt {
+    const { caller, target, known } = callPath
     const trust = allOf(explainTrust(this.#facts, target, known.roots))
     if (parties.length === 0)
-      return { judged: allOf([trust, ...this.#withoutReceiver(way)]), connects: 'yes' }
+      return { judged: allOf([trust, ...this.#withoutReceiver(callPath)]), connects: 'yes' }
     const all = parties.map((party): Attempt => {
-      const judged = allOf([trust, this.#atParty(way, party)])
+      const judged = allOf([trust, this.#atParty(callPath, party)])
       return { judged, connects: connects(this.#facts, caller, party, judged) }
     })
     const reached = all.filter((each) => each.connects !== 'never')
@@ -190,26 +190,29 @@ export class Receivers {
   }
 
   /** The instances are the cause, or unknown. The intention and the proxies on this host are still of interest. */
-  #withoutReceiver(way: CallPath): Judgement[] {
-    const { target, known } = way
+  #withoutReceiver(callPath: CallPath): Judgement[] {
+    const { target, known } = callPath
     const here = this.#facts.local.filter(({ service }) => foldCase(service) === foldCase(target.service))
     const parties =
       known.roots || 'value' in known.selected ? [] : partiesOf(this.#facts, 'receiver', here, settingsOf)
     const open = { verdict: 'unknown', findings: [] } as const
-    if (parties.length > 0) return [sharedBy([open, ...parties.map((party) => this.#atParty(way, party))])]
+    if (parties.length > 0)
+      return [sharedBy([open, ...parties.map((party) => this.#atParty(callPath, party))])]
     const stated = valueOf(known.intentions)?.policy
     const fallback = fallbackAt({ isLocal: true, node: '' }, stated, this.#facts.agent)
-    const access = allOf([this.#access(way, { program: 'envoy', l4Only: undefined, fallback })])
+    const access = allOf([this.#access(callPath, { program: 'envoy', l4Only: undefined, fallback })])
     return [explainInstances(target, known).status === 'failed' ? access : doubted(access)]
   }
 
-  #atParty(way: CallPath, party: Party): Judgement {
-    if (!this.countWay()) return tooMany
-    const { target, known } = way
+  #atParty(callPath: CallPath, party: Party): Judgement {
+    if (!this.countPath()) return tooMany
+    const { target, known } = callPath
     const { instance, instances } = party
     // A service that is called without HTTP/2 is unlikely to be a gRPC server.
     const isPlain =
-      party.programs.includes('native') && way.caller.program !== 'grpc' && !usesHttp2(way.caller.protocol)
+      party.programs.includes('native') &&
+      callPath.caller.program !== 'grpc' &&
+      !usesHttp2(callPath.caller.protocol)
     const programs = isPlain ? (['native'] as const) : party.programs
     const link = valueOf(known.gateways?.links.get(instance.service))?.find(
       ({ service }) => foldCase(service) === foldCase(target.service),
@@ -218,10 +221,10 @@ export class Receivers {
     const service = isGateway ? (link?.service ?? target.service) : instance.service
     const question = about('elsewhere')(
       'unknown',
-      `it depends on what runs as ${some(instances.map(placeOf))}`,
+      `it depends on what runs as ${some(instances.map(instanceLabel))}`,
     )
     const cases = whichever(
-      programs.map((program) => this.#atProgram(way, party, program)),
+      programs.map((program) => this.#atProgram(callPath, party, program)),
       question,
     )
     const outside = `assuming that ${instance.service} has its files for TLS, and that ${service} accepts them`
@@ -241,23 +244,23 @@ export class Receivers {
       cases,
     ])
     // A native caller checks the certificate as it likes.
-    const identity = way.caller.program === 'native' ? [] : explainIdentity(instance, service, target)
+    const identity = callPath.caller.program === 'native' ? [] : explainIdentity(instance, service, target)
     return allOf([
       ...identity,
       atHost(this.#facts, party, { service, names: isGateway ? [service] : [], listener: '' }, rest),
     ])
   }
 
-  #atProgram(way: CallPath, party: Party, program: Program): Judgement {
-    const { caller, request, target, known } = way
+  #atProgram(callPath: CallPath, party: Party, program: Program): Judgement {
+    const { caller, request, target, known } = callPath
     const { instance } = party
     const given = instance.kind === 'terminating-gateway' ? known.gateways?.protocol : undefined
     if (given && 'problem' in given)
       return allOf([about('protocol')('unknown', `the protocol of ${target.service}: ${given.problem}`)])
     const receiver = { program, protocol: given?.value ?? protocolOf(instance.proxy.config) }
     const fallback = fallbackAt(instance, valueOf(known.intentions)?.policy, this.#facts.agent)
-    const access = this.#access(way, { program, l4Only: l4OnlyReasonOf(instance, receiver), fallback })
-    const doubt = access.status === 'failed' && whyDenyIsOpen(this.#facts, party, target.service)
+    const access = this.#access(callPath, { program, l4Only: l4OnlyReasonOf(instance, receiver), fallback })
+    const doubt = access.status === 'failed' && whyDenyIsUndetermined(this.#facts, party, target.service)
     const normalization =
       program === 'envoy' && isHttpLike(receiver.protocol) ? explainNormalization(this.#facts, request) : []
     const decided = allOf([
@@ -305,7 +308,7 @@ const asWarnings = ({ findings }: Judgement): Finding[] =>
 const unread: Attempt = { judged: allOf([]), connects: 'yes' }
 
 export const tooMany: Judgement = allOf([
-  route('unknown', `only ${waysMax} paths were evaluated`, 'specify -path, so that only one route applies'),
+  route('unknown', `only ${pathsMax} paths were evaluated`, 'specify -path, so that only one route applies'),
 ])
 
 function settingsOf({ proxy: { config, localServicePort, localServiceSocketPath } }: Instance): unknown {

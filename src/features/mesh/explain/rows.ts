@@ -38,7 +38,7 @@ export interface RowContext {
 }
 
 /** Nodes of another datacenter may have the same names. `dc` is empty for this one. */
-export const placeIn = (here: RowContext, dc = ''): RowContext =>
+export const rowContextIn = (here: RowContext, dc = ''): RowContext =>
   dc ? { ...here, reportOf: undefined, datacenter: dc } : here
 
 function instanceOf(row: Omit<RowJson, 'Node'>, node: string, isLocal: boolean): Instance {

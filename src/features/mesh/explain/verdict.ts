@@ -33,7 +33,7 @@ import { partiesOf, type Party } from './parties.ts'
 import { explainLimits } from './protocol.ts'
 import { Receivers, tooMany } from './receivers.ts'
 import type { Program } from '../xds/status/running.ts'
-import { placeOf, roughly, some } from './words.ts'
+import { instanceLabel, roughly, some } from './words.ts'
 
 /** Its findings are in the order of their topics. */
 export type Explanation = Judgement
@@ -114,7 +114,7 @@ function evaluateCallers(facts: Facts): Judgement {
 }
 
 function evaluateParty(facts: Facts, receivers: Receivers, party: Party): Judgement {
-  if (!receivers.countWay()) return tooMany
+  if (!receivers.countPath()) return tooMany
   const { destination } = facts.question
   const { instance, instances } = party
   const path = chainPath(destination)
@@ -122,7 +122,10 @@ function evaluateParty(facts: Facts, receivers: Receivers, party: Party): Judgem
   const isPlain = party.programs[0] === 'native' && valueOf(facts.chains.get(path))?.default
   const programs = isPlain ? party.programs.slice(0, 1) : party.programs
   const { service } = instance
-  const question = about('elsewhere')('unknown', `it depends on what runs as ${some(instances.map(placeOf))}`)
+  const question = about('elsewhere')(
+    'unknown',
+    `it depends on what runs as ${some(instances.map(instanceLabel))}`,
+  )
   const through = (offer: readonly Finding[], start: Omit<Start, 'service' | 'program'>): Judgement => {
     const cases = programs.map((program) => evaluateChain(facts, receivers, { ...start, service, program }))
     const targets = Object.values(valueOf(facts.chains.get(start.path))?.targets ?? {})
@@ -132,17 +135,17 @@ function evaluateParty(facts: Facts, receivers: Receivers, party: Party): Judgem
     return atHost(facts, party, { service, names, listener }, allOf([...offer, whichever(cases, question)]))
   }
   if (instance.kind === '') return through([say('ok', `${service} handles mutual TLS itself`)], { path })
-  const withoutWay = (reasons: readonly Finding[]): Judgement =>
+  const withoutPath = (reasons: readonly Finding[]): Judgement =>
     atHost(facts, party, { service, names: [service], listener: `${destination}:` }, allOf(reasons))
   if (instance.kind === 'api-gateway') {
     const { listenerRoutes, reasons } = listenerRoutesOf(facts)
     const judged = listenerRoutes.map((each) =>
       through(each.findings, { path: chainPath(each.service), listenerRoute: each }),
     )
-    return judged.length > 0 ? sharedBy(judged) : withoutWay(reasons)
+    return judged.length > 0 ? sharedBy(judged) : withoutPath(reasons)
   }
   const isGateway = instance.kind === 'ingress-gateway'
-  const ways = isGateway
+  const paths = isGateway
     ? linksTo(facts.caller, destination).map((link) =>
         through(explainListeners(facts), {
           path: chainPath(link.service),
@@ -153,8 +156,8 @@ function evaluateParty(facts: Facts, receivers: Receivers, party: Party): Judgem
     : upstreamsOf(instance, destination).map((upstream) =>
         through(explainUpstream(instance, upstream), { path: chainPathOf(upstream), upstream }),
       )
-  if (ways.length > 0) return sharedBy(ways)
-  return withoutWay(isGateway ? explainListeners(facts) : [withoutUpstream(instances, destination)])
+  if (paths.length > 0) return sharedBy(paths)
+  return withoutPath(isGateway ? explainListeners(facts) : [withoutUpstream(instances, destination)])
 }
 
 function evaluateChain(facts: Facts, receivers: Receivers, start: Start): Judgement {
@@ -186,10 +189,10 @@ function evaluateChain(facts: Facts, receivers: Receivers, start: Start): Judgem
   const branches = listenerRoute
     ? splitsOf(chain, { ...listenerRoute.step, next: chain.startNode })
     : receivers.once(key, () => branchesOf(isIngress ? withNormalPaths(chain) : chain, request, isGrpc))
-  const ways: Judgement[] = []
+  const paths: Judgement[] = []
   for (const branch of branches) {
-    if (!receivers.countWay()) return sharedBy([...ways, tooMany])
-    ways.push(
+    if (!receivers.countPath()) return sharedBy([...paths, tooMany])
+    paths.push(
       receivers.evaluate(caller, {
         ...branch,
         request: branch.request && withHeaders(branch.request, headers),
@@ -202,7 +205,7 @@ function evaluateChain(facts: Facts, receivers: Receivers, start: Start): Judgem
   const judged = allOf([
     ...ofModes,
     ...(upstream ? explainLimits(upstream, caller) : []),
-    ways.length > 0 ? sharedBy(ways) : direct(),
+    paths.length > 0 ? sharedBy(paths) : direct(),
   ])
   const isOpen = doubts.length > 0 || ofModes.some(({ status }) => status === 'unknown')
   return isOpen ? doubted(allOf([...doubts, judged])) : judged

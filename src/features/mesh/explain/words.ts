@@ -10,7 +10,7 @@ export function some(items: readonly string[]): string {
   return all.slice(0, shownMax).join(', ') + more
 }
 
-export const placeOf = ({ id, node }: Instance): string => `${id} on ${node}`
+export const instanceLabel = ({ id, node }: Instance): string => `${id} on ${node}`
 
 /** Formats a duration in the largest unit of which there are at least four. */
 export function roughly(ms: number): string {

@@ -32,8 +32,8 @@ export class Dialer {
     { connectTimeoutMs: timeoutMs, isGrpc }: UpstreamPlan,
   ): Promise<Omit<Ends, 'plain'>> {
     const { sni, identities } = target
-    const kept = this.#sessions.get(endpoint)
-    const session = kept?.sni === sni && kept.peer.expiresAtMs > Date.now() ? kept : undefined
+    const cached = this.#sessions.get(endpoint)
+    const session = cached?.sni === sni && cached.peer.expiresAtMs > Date.now() ? cached : undefined
     const timeout = new AbortController()
     const timer = setTimeout(() => timeout.abort(new Error(`no connection in ${timeoutMs} ms`)), timeoutMs)
     const destination = { host: endpoint.address, port: endpoint.port, ...socketOptions }

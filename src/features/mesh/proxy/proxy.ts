@@ -133,8 +133,8 @@ export class Proxy {
   }
 
   #applyUpstreams(state: SidecarState, plans: readonly UpstreamPlan[]): DesiredListener[] {
-    const kept = this.#dialer && sameCredentials(this.#dialer.credentials, state) ? this.#dialer : undefined
-    const dialer = (this.#dialer = kept ?? new Dialer(state))
+    const cached = this.#dialer && sameCredentials(this.#dialer.credentials, state) ? this.#dialer : undefined
+    const dialer = (this.#dialer = cached ?? new Dialer(state))
     const wanted = new Map(plans.map((plan) => [JSON.stringify([plan.listen, plan.name]), plan]))
     for (const [key, { handler }] of this.#outbounds) {
       if (!wanted.has(key) && handler.tally.isIdle) this.#outbounds.delete(key)

@@ -180,10 +180,10 @@ export function preparedQuery(
 ): Query<UpstreamState> {
   const { trustDomain } = own
   const sni = querySni({ trustDomain, datacenter, service: name })
-  const place = datacenter === own.datacenter ? '' : `&dc=${escaped(datacenter)}`
+  const dcParameter = datacenter === own.datacenter ? '' : `&dc=${escaped(datacenter)}`
   return {
     subject: `the prepared query ${quoted(name)}`,
-    target: `/v1/query/${escaped(name)}/execute?stale&connect=true${place}`,
+    target: `/v1/query/${escaped(name)}/execute?stale&connect=true${dcParameter}`,
     variant: sni,
     mayMissToken: true,
     isPolled: true,

@@ -62,17 +62,17 @@ export async function openListeners(
   }
   const open = async ({ port, hosts, files }: GrpcPort, take: (socket: Socket) => void): Promise<number> => {
     const before = listeners.length
-    for (const place of [...hosts.map((host) => ({ host, port })), ...files]) {
+    for (const endpoint of [...hosts.map((host) => ({ host, port })), ...files]) {
       const listener = createServer({ noDelay: true }, (socket) => accept(socket, take))
       try {
-        await listen(listener, place, config)
+        await listen(listener, endpoint, config)
         listeners.push(listener.on('error', (error) => refusals.add('', error.message)))
       } catch (error) {
         listener.close()
         log.error(
           'cannot open a gRPC port, so Envoy gets NO configuration there; free it, or choose another with -grpc-port or -grpc-tls-port',
           {
-            address: typeof place === 'string' ? place : formatAddress(place),
+            address: typeof endpoint === 'string' ? endpoint : formatAddress(endpoint),
             error: (error as Error).message,
           },
         )
@@ -96,11 +96,11 @@ export async function openListeners(
   }
 }
 
-async function listen(listener: Server, place: Address | string, { http }: AgentConfig): Promise<void> {
-  if (typeof place === 'string') {
-    if (http.sockets.includes(place)) throw new Error('addresses.http has the same socket')
-    clearSocketFile(place)
+async function listen(listener: Server, endpoint: Address | string, { http }: AgentConfig): Promise<void> {
+  if (typeof endpoint === 'string') {
+    if (http.sockets.includes(endpoint)) throw new Error('addresses.http has the same socket')
+    clearSocketFile(endpoint)
   }
-  await once(listener.listen(typeof place === 'string' ? { path: place } : place), 'listening')
-  if (typeof place === 'string') giveRights(place, http.socketRights)
+  await once(listener.listen(typeof endpoint === 'string' ? { path: endpoint } : endpoint), 'listening')
+  if (typeof endpoint === 'string') giveRights(endpoint, http.socketRights)
 }

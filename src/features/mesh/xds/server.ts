@@ -65,9 +65,9 @@ export function startXds({ config, tools }: AgentBasics, ports: ServingPorts, ro
   }
   const rightsOf = (token: string | undefined): Promise<string | undefined> =>
     rightsVersion(token ?? defaultToken(), { api: unrecorded(api), callers, clock })
-  const kept = new WatchCache({ watch, clock, rightsOf })
+  const watchCache = new WatchCache({ watch, clock, rightsOf })
   const watchOf = recordedFor(
-    { ...watch, watchProxy: (request) => kept.watchProxy(request) },
+    { ...watch, watchProxy: (request) => watchCache.watchProxy(request) },
     { observer: xdsObserver, defaultToken },
   )
   const server = createXdsServer({
@@ -86,7 +86,7 @@ export function startXds({ config, tools }: AgentBasics, ports: ServingPorts, ro
   return {
     ...server,
     stop() {
-      kept.stop()
+      watchCache.stop()
       server.stop()
     },
   }

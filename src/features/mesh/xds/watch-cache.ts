@@ -51,7 +51,7 @@ class RunningWatch {
 export class WatchCache {
   readonly #parts: Parts
   /** One for each proxy. Only a registered one has a state, so the registrations of the agent limit their number. */
-  readonly #kept = new Map<string, { readonly running: RunningWatch; readonly stopTimer: Stop }>()
+  readonly #cached = new Map<string, { readonly running: RunningWatch; readonly stopTimer: Stop }>()
   #isStopped = false
 
   constructor(parts: Parts) {
@@ -94,14 +94,14 @@ export class WatchCache {
 
   stop(): void {
     this.#isStopped = true
-    for (const proxy of this.#kept.keys()) this.#drop(proxy)
+    for (const proxy of this.#cached.keys()) this.#drop(proxy)
   }
 
   #resume(proxy: string, token: string | undefined, rights: string | undefined): RunningWatch | undefined {
     // Watches of one token share queries, so a new one would also get what those of other proxies have read.
-    for (const [other, { running }] of this.#kept)
+    for (const [other, { running }] of this.#cached)
       if (running.token === token && running.rights !== rights) this.#drop(other)
-    const running = this.#kept.get(proxy)?.running
+    const running = this.#cached.get(proxy)?.running
     return running && running.token === token ? this.#remove(proxy) : undefined
   }
 
@@ -109,7 +109,7 @@ export class WatchCache {
     if (this.#isStopped || running.rights === undefined || !running.isComplete)
       return running.cancellation.cancel()
     this.#drop(proxy)
-    this.#kept.set(proxy, {
+    this.#cached.set(proxy, {
       running,
       stopTimer: this.#parts.clock.after(retentionMs, () => this.#drop(proxy)),
     })
@@ -123,9 +123,9 @@ export class WatchCache {
   }
 
   #remove(proxy: string): RunningWatch | undefined {
-    const kept = this.#kept.get(proxy)
-    this.#kept.delete(proxy)
-    kept?.stopTimer()
-    return kept?.running
+    const cached = this.#cached.get(proxy)
+    this.#cached.delete(proxy)
+    cached?.stopTimer()
+    return cached?.running
   }
 }

@@ -65,8 +65,8 @@ export async function setConfiguration(context: CaContext, { request }: Call): P
       throw invalid('State is read-only; leave it out')
     if (wanted.provider === vaultProvider && !before?.configuration.usesVault) requireProofs(context)
     const { formatLevel } = registry.state
-    const place = { clusterId, isPrimary, nowMs: registry.nowMs(), formatLevel, vaults: ca.vaults }
-    const after = await ca.ableToSign(before, await configured(before, wanted, place))
+    const rotation = { clusterId, isPrimary, nowMs: registry.nowMs(), formatLevel, vaults: ca.vaults }
+    const after = await ca.ableToSign(before, await configured(before, wanted, rotation))
     const { index, result } = await registry.write({ type: 'set-authority', version, ...after })
     if ('refused' in result) throw failure('api.failed', { reason: result.refused })
     if (!result.done) continue

@@ -29,7 +29,7 @@ function problemOf(root: X509Certificate, nowMs: number): string | undefined {
 }
 
 /** Gives the active root an intermediate that can sign. Returns the same object if it has one that is not due. */
-export async function keptInVault(vault: Vault, authority: Authority): Promise<Authority> {
+export async function ensureVaultIntermediate(vault: Vault, authority: Authority): Promise<Authority> {
   const [root, trustDomain] = [activeRootOf(authority), trustDomainOf(authority)]
   if (!root) return authority
   if ((await vault.canSign(authority)) && !needsIntermediate(authority, root.id, vault.wallNowMs()))
