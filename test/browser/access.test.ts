@@ -181,7 +181,7 @@ test('what the reader may not see is not called absent, and the login returns th
   }
   for (const view of ['kv/', 'nodes/app-17', 'services/pay']) {
     await first.goto(address(view))
-    await first.getByText('lack the permission').waitFor()
+    await first.getByText('may not have permission').waitFor()
   }
   expect(await first.evaluate('document.documentElement.scrollWidth')).toBe(360)
   await logInThere(limited)

@@ -59,7 +59,7 @@ test('a canary goes from 5 % to 100 % and back', async () => {
   const shift = async (percent: number): Promise<void> => {
     await button('Shift traffic').click()
     await page.getByLabel('Instances with the tag').selectOption('v2')
-    await page.getByLabel('Their share in percent').fill(String(percent))
+    await page.getByLabel('Traffic share in percent').fill(String(percent))
     await page
       .getByRole('dialog')
       .getByText(`${100 - percent}%`, { exact: true })
@@ -120,9 +120,9 @@ test('with a splitter, the page shows and changes its shares, and says for whom 
   expect(await client.catalog.overrides()).toEqual([])
 
   await button('Shift traffic').click()
-  await button('Shift their traffic by weights').click()
+  await button('Shift their traffic with weights').click()
   await page.getByRole('dialog').locator('.notice li', { hasText: 'shop · v1100%' }).waitFor()
-  await page.getByLabel('Their share in percent').fill('0')
+  await page.getByLabel('Traffic share in percent').fill('0')
   await confirm('Shift traffic')
   await page.locator('.traffic').getByText('Shares for DNS and the SDK').waitFor()
   await page.locator('.share', { hasText: /^Weight 0$/ }).waitFor()
@@ -144,7 +144,7 @@ test('an instance keeps its weight while its node is drained, and while it is go
   await open('nodes/host-3')
   await button('Start maintenance').click()
   await page.getByLabel('Reason').fill('new disks')
-  await page.getByLabel('Lasts').selectOption('1h')
+  await page.getByLabel('Duration').selectOption('1h')
   await confirm('Start maintenance')
   await page.locator('.overrides li', { hasText: /Maintenance: new disks.*Set by .* · ends / }).waitFor()
   expect(await addresses()).not.toContain(canary)

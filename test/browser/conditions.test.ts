@@ -47,7 +47,7 @@ test('the trouble of a server is shown by every agent, and in its info, for as l
   await page.goto(`http://${client.host}:8500/ui/`)
   await page.getByRole('heading', { name: 'All is well' }).waitFor()
   for (let at = 0; at < 3; at++) await client.put(`/v1/kv/big/${at}`, 'x'.repeat(300_000))
-  await page.getByRole('heading', { name: 'A server is in trouble' }).waitFor()
+  await page.getByRole('heading', { name: 'A server needs attention' }).waitFor()
   await page
     .getByRole('alert')
     .filter({ hasText: /small.*quota-near/ })

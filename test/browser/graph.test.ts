@@ -119,7 +119,7 @@ test('an entry is created, keeps unsaved text, and replaces no version that the 
   await button('Save').click()
   await button('Edit').click()
   await field.fill(text('grpc'))
-  await page.getByRole('link', { name: 'Configuration entries' }).click()
+  await page.getByRole('link', { name: 'Config entries' }).click()
   await page.getByRole('link', { name: /^mail.*unsaved changes/ }).click()
   await agent.put('/v1/config', JSON.parse(text('http2')))
   await shows('.conflict .added', [/http2/])

@@ -42,7 +42,7 @@ test('it works with a client certificate only, and warns before that of the agen
   context.setDefaultTimeout(timeoutMs)
   const page = await context.newPage()
   await page.goto(`${origin}/ui/`)
-  await page.getByRole('status').getByText('secure-1 leads').waitFor()
+  await page.getByRole('status').getByText('Leader: secure-1').waitFor()
   const notice = page.getByRole('alert').filter({ hasText: 'expires in' })
   await notice.waitFor()
   expect(await notice.textContent()).toMatch(

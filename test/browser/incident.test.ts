@@ -118,7 +118,7 @@ test('the page shows who used the service and the bad value, and who asks for a 
   await reader.getByText('paymnets').waitFor()
   // The page itself is no consumer.
   await open('services/cart')
-  await page.getByText('No agent knows of a reader').waitFor()
+  await page.getByText('No consumers were recorded').waitFor()
 })
 
 test('a token that may read one service sees its past, and nothing else', async () => {
@@ -129,7 +129,7 @@ test('a token that may read one service sees its past, and nothing else', async 
   await page.addInitScript(`sessionStorage.setItem('proconsul-token', '${secret}')`)
   await open('timeline')
   await events().getByText('pay on app-1 became critical').waitFor()
-  await page.getByText('events that you lack the permission').waitFor()
+  await page.getByText('permission to see all events').waitFor()
   expect((await events().allTextContents()).join()).not.toMatch(/cart|orders|shop\/|leader/)
   await open('services/pay')
   await page

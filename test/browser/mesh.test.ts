@@ -183,7 +183,7 @@ test('the page overwrites no intention that the reader has not seen', async () =
 
 test('a service shows its callers, its upstreams through their routing, and its proxies', async () => {
   await open('services/web')
-  await shows(`${part('Whom it may call')} .call`, [
+  await shows(`${part('Outbound calls')} .call`, [
     'db proxies down · 0/1 upstream Denied by * → db Explain This upstream is configured, but its calls are denied.',
     'admin no instances upstream shop Allowed by web → * Explain',
     'cache no instances upstream old-cache Allowed by web → * Explain',
@@ -202,7 +202,7 @@ test('a service shows its callers, its upstreams through their routing, and its 
     'All other services Denied by default',
   ])
   await open('services/db')
-  await shows(`${part('Who may call it')} .call`, [
+  await shows(`${part('Inbound calls')} .call`, [
     `${odd} no instances Allowed by ${odd} → db Explain`,
     'web passing · 1/1 Denied by * → db Explain',
     'All other services Denied by * → db',
@@ -236,14 +236,14 @@ test('what the token cannot read is unknown, and a refusal is shown', async () =
     'services/web',
     await tokenWith('blind', `${nodes}service_prefix "web" { policy = "read", intentions = "deny" }`),
   )
-  await shows(`${part('Who may call it')} p`, [/^Unknown: .*Permission denied/])
+  await shows(`${part('Inbound calls')} p`, [/^Unknown: .*Permission denied/])
   await shows('.mesh .verdict', ['Unknown', 'Unknown', 'Unknown', 'Unknown'])
   await shows('.call .why', [/routing is unknown/, /routing is unknown/, /routing is unknown/])
   // As older servers answer: without the default.
   await page.route('**/match?*', (route) => route.fulfill({ json: { '*': [] } }))
   await open('intentions', await tokenWith('nothing', nodes))
   await page.getByText('The default for other calls is unknown.').waitFor()
-  await page.getByText('There may be intentions that you lack the permission to see.').waitFor()
+  await page.getByText('You may not have permission to see all intentions.').waitFor()
 
   await page.unrouteAll()
   const reader = await tokenWith(
@@ -253,9 +253,9 @@ test('what the token cannot read is unknown, and a refusal is shown', async () =
   // That header opens the section on the mesh.
   expect((await client.health.connect('plain', { token: reader }).reply()).isFiltered).toBe(false)
   await open('services/db', reader)
-  await page.getByText('There may be proxies and upstreams that you lack').waitFor()
+  await page.getByText('permission to see all proxies and upstreams').waitFor()
   await open('intentions', reader)
-  await page.getByText('There may be intentions that you lack the permission to see.').waitFor()
+  await page.getByText('You may not have permission to see all intentions.').waitFor()
   await button('Allow: * → db').click()
   await confirm('Allow')
   await shows('[role=alert]', [/rejected the change.*Permission denied/])

@@ -86,7 +86,7 @@ test('a person of the first group sees services, but can neither read nor change
 test('a person of neither group is refused, and learns why', async () => {
   await begin('services')
   await button('Cancel').click()
-  await alert('The identity provider answered: access_denied').waitFor()
+  await alert('The identity provider responded: access_denied').waitFor()
   await button('Log in with Example SSO').click()
   await signIn('guest')
   await alert(/no binding rule matches guest@example.com.*list.groups = \["sales"\]/).waitFor()
@@ -101,11 +101,11 @@ test('the callback of a login that began elsewhere is refused, also during an ow
     'mei',
   )
   await page.goto(back.href)
-  await alert('did not begin in this tab').waitFor()
+  await alert('was not started in this tab').waitFor()
   await button('Log in with Example SSO').click()
   await page.getByLabel('Account').waitFor()
   await page.goto(back.href)
-  await alert('did not begin in this tab').waitFor()
+  await alert('was not started in this tab').waitFor()
   expect(await secret()).toBeNull()
 })
 
@@ -115,11 +115,11 @@ test('a login that ends loses no unsaved edit', async () => {
   const editor = page.getByRole('textbox', { name: 'Value of' })
   await editor.fill('green')
   await agent.api.request('POST', '/v1/acl/logout', { headers: { 'x-consul-token': await secret() } })
-  await alert('Your login has ended').waitFor()
+  await alert('Your login has expired').waitFor()
   await page.context().clearCookies()
   const [popup] = await Promise.all([page.waitForEvent('popup'), button('Log in with Example SSO').click()])
   await Promise.all([popup.waitForEvent('close'), signIn('mei', popup)])
-  await alert('Your login has ended').waitFor({ state: 'detached' })
+  await alert('Your login has expired').waitFor({ state: 'detached' })
   expect(await editor.inputValue()).toBe('green')
   await button('Save').click()
   await page.locator('.value pre', { hasText: 'green' }).waitFor()
@@ -129,7 +129,7 @@ test('an administrator edits the method without seeing its secret, adds a rule, 
   await page.addInitScript(`sessionStorage.setItem('proconsul-token', '${management}')`)
   await page.goto(`${ui}access/auth-methods`)
   await page.locator('.rows').getByRole('link', { name: 'sso' }).click()
-  await page.getByLabel('Lifetime of its tokens').fill('2h')
+  await page.getByLabel('Token lifetime').fill('2h')
   expect(await page.getByLabel('Configuration (JSON)').inputValue()).toContain(
     '"OIDCClientSecret": "<hidden>"',
   )
@@ -143,7 +143,7 @@ test('an administrator edits the method without seeing its secret, adds a rule, 
   })
 
   await page.getByRole('link', { name: 'New binding rule' }).click()
-  await page.getByText('admits every account of the issuer').waitFor()
+  await page.getByText('matches every account of the issuer').waitFor()
   await page.getByLabel('Selector').fill('"audit" in list.groups')
   await page.getByLabel('Grants a').selectOption('policy')
   await page.getByLabel('With the name').fill('look')

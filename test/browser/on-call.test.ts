@@ -96,7 +96,7 @@ test('a crashed service stays on the overview with its exit code until it is dis
   await row('mail')
     .getByText(/mail-1 on app-1 crashed.*exit code 137/)
     .click()
-  await page.getByText('mail has no instance any more').waitFor()
+  await page.getByText('mail has no instances left').waitFor()
   await page.locator('.events').getByText('mail is gone').waitFor()
   await page.goBack()
   await press('Dismiss mail')

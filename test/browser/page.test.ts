@@ -29,7 +29,7 @@ const button = (name: string) => page.getByRole('button', { name, exact: true })
 function showsLeader(among: readonly AgentProcess[]): Promise<AgentProcess> {
   return eventually('the page names the leader', async () => {
     const leader = await cluster.leader(among)
-    return (await page.getByRole('status').textContent()) === `${leader.name} leads` && leader
+    return (await page.getByRole('status').textContent()) === `Leader: ${leader.name}` && leader
   })
 }
 
@@ -132,7 +132,7 @@ test('another datacenter has the same views, with its name in the URL', async ()
     await row('far-away').click()
     await page.getByRole('heading', { name: 'far-away' }).waitFor()
     expect(page.url()).toMatch(/\/ui\/services\/far-away\?dc=dc2$/)
-    await page.getByRole('status').getByText('far-1 leads').waitFor()
+    await page.getByRole('status').getByText('Leader: far-1').waitFor()
     const registration = page.locator('pre', { hasText: 'services register' })
     await open(first, 'services/absent')
     expect(await registration.textContent()).toContain(`-http-addr=${first.host}:8500`)
