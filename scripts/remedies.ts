@@ -6,25 +6,26 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Nothing was changed; retry. If the error persists, [most servers are down](recovery.md#losing-the-majority).',
   'raft.not-leader': 'Nothing was changed, except perhaps by a restore, which may be repeated; retry.',
   'raft.outcome-unknown': 'Read the data before you retry. Writes with `?cas` can simply be repeated.',
-  'raft.overloaded': 'Write more slowly, or find the slow disk.',
+  'raft.overloaded': 'Reduce the write rate, or find the slow disk.',
   'raft.cannot-write':
-    'Nothing was changed. Check the disks of the servers and the network between them; writes resume by themselves.',
+    "Nothing was changed. Check the servers' disks and the network between them; writes resume automatically.",
   'raft.change-refused': 'No action needed; the leader retries.',
   'raft.transfer-failed': 'Check with `operator raft list-peers` which servers are voters, then retry.',
   'raft.restore-refused': 'Use another snapshot. Nothing was changed.',
-  'raft.restore-interrupted': 'Restore the snapshot again. `proconsul snapshot restore` does so by itself.',
+  'raft.restore-interrupted':
+    'Restore the snapshot again. `proconsul snapshot restore` does this automatically.',
   'raft.log-unusable':
     'Follow the message, and see [damaged files](recovery.md#damaged-files). Keep the data directory, which may be the only copy.',
   'raft.identity-lost':
-    'The agent takes a new ID by itself. If `node_id` is set, change it or remove the setting, then start again.',
+    'The agent generates a new ID automatically. If `node_id` is set, change it or remove the setting, then start again.',
   'raft.diverged':
     'The server repairs itself. Its old files may hold [writes that the cluster lacks](recovery.md#diverged-servers).',
   'raft.snapshot-missing':
     'The only server has lost data; restore its data directory or a snapshot from a backup.',
   'raft.snapshot-not-written':
-    'Free some space on the disk of the data directory. The next snapshot follows automatically.',
+    'Free up space on the disk that holds the data directory. The next snapshot follows automatically.',
   'raft.snapshot-not-sent':
-    'No action needed; the leader retries. If the error persists, see the log of that server.',
+    "No action needed; the leader retries. If the error persists, check that server's log.",
   'snapshot.damaged': 'Use another snapshot. Nothing was changed.',
   'snapshot.newer': 'Start the newer release again; see [upgrading](upgrading.md).',
   'cluster.too-old': '[Upgrade](upgrading.md) the servers in the message.',
@@ -45,39 +46,39 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'gossip.bad-keyring':
     'Copy `serf/local.keyring` from a working agent, or delete the file, so that the agent uses `encrypt`.',
   'gossip.unknown-member': 'Use the name that `proconsul members` prints.',
-  'gossip.tags-too-long': 'Shorten the name of the datacenter.',
+  'gossip.tags-too-long': 'Shorten the datacenter name.',
   'gossip.event-too-long': 'Store the data in the key/value store, and send its key in the event.',
   'gossip.name-taken': 'Give each agent its own name with `-node`, or stop the other one.',
   'gossip.query-refused': 'Follow the message.',
   'pattern.malformed':
     'Correct the expression. It uses the syntax of [RE2](https://github.com/google/re2/wiki/Syntax).',
   'limits.too-costly':
-    'Simplify [the expression](limits.md#expressions), or divide it among several requests.',
+    'Simplify [the expression](limits.md#expressions), or split it across several requests.',
   'limits.rpc-rate': 'Send fewer requests, or increase the setting and run `reload`.',
   'limits.server-rate': 'Retry later, or use another server. Nothing was changed.',
   'limits.leader-rate': 'Nothing was changed. Retry later, or increase the setting and run `reload`.',
   'limits.state-quota':
     'Nothing was changed. Delete keys or services, give the named server more memory or disk space, or set `limits.state_max_size` and run `reload`.',
-  'access.denied': 'Add a rule for it to a policy of the token, or send another token.',
+  'access.denied': "Add the missing permission to one of the token's policies, or send another token.",
   'access.unresolved': 'Retry when a server can be reached. `acl.tokens.agent_recovery` works without one.',
   'access.refused':
-    'The message says why. If no token may change tokens any more, see [Lost tokens](access-control.md#lost-tokens).',
+    'The message gives the reason. If no remaining token can manage tokens, see [Lost tokens](access-control.md#lost-tokens).',
   'access.unknown-method':
-    'Check the name with `proconsul acl auth-method list`. Each datacenter has its own methods',
+    'Check the name with `proconsul acl auth-method list`. Each datacenter has its own auth methods.',
   'access.not-bootstrapped':
     'Create the first token with `proconsul acl bootstrap`; see [Access control](access-control.md).',
   'access.unknown-token':
     'Check the secret that was sent: no token has it, or it was deleted or has expired.',
   'api.busy': 'Close connections that you no longer need. Nothing was changed.',
   'mesh.sign-rate':
-    'Agents retry by themselves. If it lasts, raise `CSRMaxPerSecond` in the [configuration of the authority](reference/mesh-certificates.md#configuration).',
+    'Agents retry automatically. If the error persists, raise `CSRMaxPerSecond` in the [CA configuration](reference/mesh-certificates.md#configuration).',
   'mesh.needs-proof':
-    'Agents of 0.5.0 answer it by themselves. Older ones get no certificates from [Vault](mesh/vault.md).',
+    'Agents running 0.5.0 or later handle this automatically. Older agents cannot get certificates from [Vault](mesh/vault.md).',
   'service.id-ambiguous':
     'Give each instance and check its own ID, or send the request from its host. See [which instance a request reaches](hosts-without-an-agent.md#which-instance-a-request-reaches).',
   'service.id-taken':
     'Give each instance its own ID, for example with its address and port. See [hosts without an agent](hosts-without-an-agent.md#ids).',
-  'link.timeout': 'Read the data before you retry. Check the logs of the servers.',
+  'link.timeout': 'Read the data before you retry. Check the server logs.',
   'link.busy': 'Retry later. Look for a client that opens blocking queries and never closes them.',
   'dc.unknown':
     'Check `proconsul catalog datacenters`, and [join the datacenter](datacenters.md) if it is missing.',
@@ -86,11 +87,11 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'api.blocked':
     'The agent only allows this from other addresses, or not at all; see `http_config` in its configuration.',
   'api.disabled': 'The cluster does not support this feature, or it is disabled.',
-  'api.internal': 'Find the path in the log of the agent, and report the error.',
+  'api.internal': "Find the path in the agent's log, and report the error.",
   'api.wrong-method': 'Use a method from the `Allow` header of the response.',
   'api.bad-request': 'Correct the request according to the message.',
   'api.not-found': 'Correct the name or ID.',
   'api.failed': 'Correct the request according to the message. Consul also returns status 500 here.',
   'api.cancelled': 'No action needed; the client disconnected.',
-  'api.too-large': 'Send less data at once; see [limits](limits.md).',
+  'api.too-large': 'Send less data per request; see [limits](limits.md).',
 }

@@ -37,8 +37,8 @@ export const failures = {
   'raft.restore-interrupted': {
     status: 500,
     say: (d: { limit: number }) =>
-      'the leader changed during the restore, and this agent can only send archives of up to ' +
-      `${d.limit} MiB again; restore the snapshot again, which is safe`,
+      'the leader changed during the restore, and this agent can only resend archives of up to ' +
+      `${d.limit} MiB; restore the snapshot again, which is safe`,
   },
   'raft.log-unusable': {
     status: 500,
@@ -54,7 +54,7 @@ export const failures = {
   'raft.diverged': {
     status: 500,
     say: (d: { reason: string }) =>
-      `${d.reason}; this server has set its data aside, and starts again to fetch the leader's`,
+      `${d.reason}; this server has set its data aside, and is restarting to fetch the leader's`,
   },
   'raft.snapshot-missing': {
     status: 500,
@@ -217,7 +217,8 @@ export const failures = {
   'mesh.sign-rate': { status: 429, say: () => 'Rate limit reached, try again later' },
   'mesh.needs-proof': {
     status: 400,
-    say: () => 'Vault signs only requests that prove their key; upgrade the agent that asks to 0.5.0',
+    say: () =>
+      'Vault signs only requests that prove possession of their key; upgrade the requesting agent to 0.5.0',
   },
   'link.timeout': {
     status: 500,
@@ -231,7 +232,7 @@ export const failures = {
   'api.disabled': { status: 401, say: (d: { reason: string }) => d.reason },
   'api.internal': {
     status: 500,
-    say: () => 'internal error; see the log of the agent that answered',
+    say: () => 'internal error; see the log of the agent that handled the request',
   },
   'api.wrong-method': { status: 405, say: (d: { method: string }) => `method ${d.method} not allowed` },
   'api.bad-request': { status: 400, say: (d: { reason: string }) => d.reason },

@@ -13,11 +13,11 @@ export type MetricTable = Readonly<Record<string, Described>>
 
 const replicationStatus = {
   kind: 'gauge',
-  help: 'On the leader of a secondary datacenter: 0 while it fails to copy this table, else 1',
+  help: 'On the leader of a secondary datacenter: 0 while it fails to replicate this table, otherwise 1',
 } as const
 const replicationIndex = {
   kind: 'gauge',
-  help: 'Index of the primary datacenter up to which this table is copied',
+  help: 'Primary datacenter index up to which this table is replicated',
 } as const
 
 /**
@@ -27,11 +27,11 @@ const replicationIndex = {
 export const coreMetrics = {
   'api.http': {
     kind: 'sample',
-    help: 'Time to answer a request, including blocking queries; by method and path',
+    help: 'Time to serve a request, including blocking queries; by method and path',
   },
   'api.repeated': {
     kind: 'counter',
-    help: 'Reads that a thread answered under a lease; only with `performance.http_threads`',
+    help: 'Reads that an HTTP thread served under a lease; only with `performance.http_threads`',
   },
   'client.rpc': { kind: 'counter', help: 'Registry requests that this agent received' },
   'client.rpc.failed': {
@@ -40,35 +40,41 @@ export const coreMetrics = {
   },
   'client.rpc.exceeded': {
     kind: 'counter',
-    help: 'Registry requests that a client agent refused because of `limits.rpc_rate`',
+    help: 'Registry requests that a client agent rejected because of `limits.rpc_rate`',
   },
   'client.rpc.shared': {
     kind: 'counter',
-    help: 'Reads that a client agent answered with the reply to an equal read',
+    help: 'Reads that a client agent served from the response to an identical read',
   },
   'client.rpc.unchanged': {
     kind: 'counter',
-    help: 'Replies that came without their body, because the client agent had it already',
+    help: 'Responses sent without a body because the client agent had it cached',
   },
-  'client.rpc.kept_bytes': { kind: 'gauge', help: 'Memory of the bodies that a client agent keeps for that' },
+  'client.rpc.kept_bytes': {
+    kind: 'gauge',
+    help: 'Memory used by the response bodies that a client agent caches',
+  },
 
   'kvs.apply': { kind: 'sample', help: 'Time to write a key; on the leader, as for all writes below' },
   'txn.apply': { kind: 'sample', help: 'Time to write a transaction' },
   'catalog.register': { kind: 'sample', help: 'Time to register nodes, services or checks' },
   'catalog.deregister': { kind: 'sample', help: 'Time to deregister nodes, services or checks' },
-  'session.apply': { kind: 'sample', help: 'Time to create or end sessions' },
+  'session.apply': { kind: 'sample', help: 'Time to create or destroy sessions' },
 
-  'state.nodes': { kind: 'gauge', help: 'Nodes in the catalog; on all servers, as for all of `state`' },
+  'state.nodes': { kind: 'gauge', help: 'Nodes in the catalog; on all servers, like all `state` metrics' },
   'state.services': { kind: 'gauge', help: 'Services in the catalog, by name' },
   'state.service_instances': { kind: 'gauge', help: 'Instances of all services' },
   'state.kv_entries': { kind: 'gauge', help: 'Keys in the key/value store' },
   'state.kv_expiring': { kind: 'gauge', help: 'Keys that expire unless they are written again' },
   'state.used_bytes': {
     kind: 'gauge',
-    help: 'Estimated memory of the state as the quota counts it, values included',
+    help: 'Estimated state size that counts towards the quota, including values',
   },
-  'state.quota_bytes': { kind: 'gauge', help: 'Size of the state beyond which the leader refuses growth' },
-  'state.quota_refusals': { kind: 'counter', help: 'Writes that the quota refused; counted on the leader' },
+  'state.quota_bytes': {
+    kind: 'gauge',
+    help: 'State size above which the leader rejects writes that add data',
+  },
+  'state.quota_refusals': { kind: 'counter', help: 'Writes rejected by the quota; counted on the leader' },
 
   'raft.apply': { kind: 'counter', help: 'Writes proposed to the cluster; counted on the leader' },
   'raft.commitTime': {
@@ -110,13 +116,13 @@ export const coreMetrics = {
   'raft.fsm.restore': { kind: 'sample', help: 'Time to restore the state from a snapshot' },
   'raft.fsm.lastRestoreDuration': {
     kind: 'gauge',
-    help: 'Duration of the last restore, including the one at the start; must stay far below `raft.leader.oldestLogAge`',
+    help: 'Duration of the last restore, including the one at startup; must stay far below `raft.leader.oldestLogAge`',
   },
   'raft.commitNumLogs': { kind: 'gauge', help: 'Number of entries that were last applied together' },
   'raft.state.leader': { kind: 'counter', help: 'How often this server became the leader' },
   'raft.state.candidate': { kind: 'counter', help: 'How often this server became a candidate' },
   'raft.state.follower': { kind: 'counter', help: 'How often this server became a follower' },
-  'raft.last_index': { kind: 'gauge', help: 'Index of the newest entry in the log of this server' },
+  'raft.last_index': { kind: 'gauge', help: "Index of the newest entry in this server's log" },
   'raft.applied_index': { kind: 'gauge', help: 'Index of the newest entry applied on this server' },
   'raft.disk_free_bytes': {
     kind: 'gauge',
@@ -135,34 +141,34 @@ export const coreMetrics = {
   },
 
   'serf.member.join': { kind: 'counter', help: 'Members that joined or returned' },
-  'serf.member.failed': { kind: 'counter', help: 'Members that stopped answering' },
+  'serf.member.failed': { kind: 'counter', help: 'Members that stopped responding' },
   'serf.member.left': { kind: 'counter', help: 'Members that left gracefully' },
   'serf.events': { kind: 'counter', help: 'User events received, including those of Consul itself' },
   'members.servers': { kind: 'gauge', help: 'Servers that this agent considers alive' },
   'members.clients': { kind: 'gauge', help: 'Client agents that this agent considers alive' },
   'members.consul': { kind: 'gauge', help: 'Agents that still run Consul, among those that are alive' },
 
-  'answers.bytes': { kind: 'gauge', help: 'Memory used by encoded answers' },
-  'answers.shared': { kind: 'gauge', help: 'Answers sent without encoding them again, since the start' },
-  'answers.encoded': { kind: 'gauge', help: 'Answers encoded, since the start' },
-  'answers.evicted': { kind: 'gauge', help: 'Encoded answers removed from the full cache, since the start' },
+  'answers.bytes': { kind: 'gauge', help: 'Memory used by encoded responses' },
+  'answers.shared': { kind: 'gauge', help: 'Responses sent without re-encoding, since startup' },
+  'answers.encoded': { kind: 'gauge', help: 'Responses encoded since startup' },
+  'answers.evicted': { kind: 'gauge', help: 'Encoded responses evicted from the full cache since startup' },
   'rpc.request': {
     kind: 'counter',
     help: 'Registry requests that other agents sent to this server',
   },
   'rpc.request_error': {
     kind: 'counter',
-    help: 'Registry requests of other agents that failed on this server (status 500 or higher)',
+    help: 'Registry requests from other agents that failed on this server (status 500 or higher)',
   },
-  'rpc.query': { kind: 'counter', help: 'Registry reads that this server answered' },
+  'rpc.query': { kind: 'counter', help: 'Registry reads that this server served' },
   'rpc.queries_blocking': { kind: 'gauge', help: 'Blocking queries that are waiting on this server' },
   'rpc.queries_woken': {
     kind: 'gauge',
-    help: 'How often a change woke a blocking query, since the start',
+    help: 'How often a change woke a blocking query since startup',
   },
   'rpc.rate_limit.exceeded': {
     kind: 'counter',
-    help: 'Requests above the rates in `limits.request_limits`; refused in mode enforcing, only counted in mode permissive',
+    help: 'Requests above the rates in `limits.request_limits`; rejected in enforcing mode, only counted in permissive mode',
   },
 
   'dns.query': { kind: 'sample', help: 'Time to answer a DNS query, including recursors' },
@@ -172,21 +178,21 @@ export const coreMetrics = {
   'dns.answers': { kind: 'gauge', help: 'DNS answers in the cache' },
   'dns.followed': {
     kind: 'gauge',
-    help: 'Services and nodes that a client agent follows on a server because of recent DNS queries',
+    help: 'Services and nodes that a client agent watches on a server because of recent DNS queries',
   },
   'dns.unconfirmed': {
     kind: 'gauge',
-    help: 'For how long no server could be reached and DNS has answered with the last known data; 0 while connected',
+    help: 'How long DNS has served the last known data because no server is reachable; 0 while connected',
   },
 
   'agent.conditions': {
     kind: 'gauge',
-    help: 'Things that are wrong with this agent now; `proconsul info` names them',
+    help: 'Active conditions on this agent; `proconsul info` lists them',
   },
   'agent.condition_seconds': { kind: 'counter', help: 'Time that each condition has lasted; by code' },
   'leader.condition_seconds': {
     kind: 'counter',
-    help: 'Time that agents have reported each condition to the leader, so its rate is their number; by code, severity and role',
+    help: 'Time that agents have reported each condition to the leader, so its rate is the number of affected agents; by code, severity and role',
   },
   'leader.replication.acl-policies.status': replicationStatus,
   'leader.replication.acl-policies.index': replicationIndex,
@@ -198,16 +204,16 @@ export const coreMetrics = {
   'leader.replication.config-entries.index': replicationIndex,
   'agent.tls.cert.expiry': {
     kind: 'gauge',
-    help: 'Seconds until the first certificate of this agent or its authority expires; negative afterwards',
+    help: "Seconds until this agent's certificate or its CA expires, whichever is first; negative afterwards",
   },
 
-  'memory.total_bytes': { kind: 'gauge', help: 'Memory that the state leaves for requests and caches' },
-  'memory.caches_bytes': { kind: 'gauge', help: 'The part of it in cached answers of HTTP and DNS' },
-  'memory.requests_bytes': { kind: 'gauge', help: 'The part of it in long requests that are in progress' },
-  'memory.incoming_bytes': { kind: 'gauge', help: 'The part of it in requests that are being received' },
-  'memory.lists_bytes': { kind: 'gauge', help: 'The part of it in lists that are being encoded' },
-  'memory.answers_bytes': { kind: 'gauge', help: 'The part of it in answers that clients have not read yet' },
-  'memory.proxies_bytes': { kind: 'gauge', help: 'The part of it in xDS streams' },
+  'memory.total_bytes': { kind: 'gauge', help: 'Memory available for requests and caches, after the state' },
+  'memory.caches_bytes': { kind: 'gauge', help: 'Memory used by cached HTTP responses and DNS answers' },
+  'memory.requests_bytes': { kind: 'gauge', help: 'Memory used by long requests that are in progress' },
+  'memory.incoming_bytes': { kind: 'gauge', help: 'Memory used by requests that are being received' },
+  'memory.lists_bytes': { kind: 'gauge', help: 'Memory used by lists that are being encoded' },
+  'memory.answers_bytes': { kind: 'gauge', help: 'Memory used by responses that clients have not read yet' },
+  'memory.proxies_bytes': { kind: 'gauge', help: 'Memory used by xDS streams' },
 
   'runtime.alloc_bytes': { kind: 'gauge', help: 'Memory in use by objects' },
   'runtime.external_bytes': {
@@ -220,17 +226,17 @@ export const coreMetrics = {
   },
   'runtime.heap_limit_bytes': {
     kind: 'gauge',
-    help: 'A server ends when its objects need more memory than this',
+    help: 'Heap limit; a server exits if it needs more',
   },
-  'runtime.sys_bytes': { kind: 'gauge', help: 'Memory of the process, without shared files' },
-  'runtime.gc_pause_ns': { kind: 'sample', help: 'Pauses for garbage collection' },
+  'runtime.sys_bytes': { kind: 'gauge', help: 'Process memory, excluding shared files' },
+  'runtime.gc_pause_ns': { kind: 'sample', help: 'Garbage collection pauses' },
   'runtime.total_gc_pause_ns': {
     kind: 'gauge',
-    help: 'Total time of all pauses for garbage collection, since the start',
+    help: 'Total time of all garbage collection pauses since startup',
   },
   'runtime.event_loop_delay': {
     kind: 'sample',
-    help: 'How late timers run because the processor is busy; above 50 ms, it is overloaded',
+    help: 'How late timers run because the CPU is busy; above 50 ms, it is overloaded',
   },
 } as const satisfies MetricTable
 

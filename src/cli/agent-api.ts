@@ -29,8 +29,8 @@ export const reachFlags = {
 
 /** For commands whose answer comes from the servers. */
 export const clusterFlags = {
-  datacenter: { kind: 'text', value: 'NAME', help: 'Datacenter to query (default: that of the agent)' },
-  stale: { kind: 'boolean', help: 'Allow any server to answer, even without a leader' },
+  datacenter: { kind: 'text', value: 'NAME', help: "Datacenter to query (default: the agent's)" },
+  stale: { kind: 'boolean', help: 'Allow any server to respond, even without a leader' },
 } as const satisfies FlagTable
 
 /**

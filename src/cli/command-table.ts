@@ -43,7 +43,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./commands/rtt.ts')).rtt,
   },
   reload: {
-    purpose: 'Reload the configuration of the agent',
+    purpose: "Reload the agent's configuration",
     load: async () => (await import('./commands/reload.ts')).reload,
   },
   validate: {
@@ -51,7 +51,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./commands/validate.ts')).validate,
   },
   info: {
-    purpose: 'Print internal state of the agent',
+    purpose: "Print the agent's internal state",
     load: async () => (await import('./commands/info.ts')).info,
   },
   keygen: {
@@ -75,7 +75,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./commands/maint.ts')).maint,
   },
   monitor: {
-    purpose: 'Follow the log of the agent',
+    purpose: "Stream the agent's log",
     load: async () => (await import('./commands/monitor.ts')).monitor,
   },
   debug: {
@@ -92,7 +92,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./commands/catalog.ts')).catalogServices,
   },
   'catalog consumers': {
-    purpose: 'List who reads a service or key',
+    purpose: 'List the consumers of a service or key',
     load: async () => (await import('./commands/consumers.ts')).catalogConsumers,
   },
   'catalog datacenters': {
@@ -120,11 +120,11 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./commands/notifications.ts')).notificationsList,
   },
   'notifications test': {
-    purpose: 'Send a trial message, and print the answer of the receiver',
+    purpose: "Send a test message and print the receiver's response",
     load: async () => (await import('./commands/notifications.ts')).notificationsTest,
   },
   'notifications silence': {
-    purpose: 'Hold back notifications about a service or node, or list the silences',
+    purpose: 'Silence notifications for a service or node, or list silences',
     load: async () => (await import('./commands/silences.ts')).notificationsSilence,
   },
   'health services': {
@@ -132,11 +132,11 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./commands/health-services.ts')).healthServices,
   },
   'health dismiss': {
-    purpose: 'Forget a service that is gone',
+    purpose: 'Dismiss a service that is gone',
     load: async () => (await import('./commands/health-services.ts')).healthDismiss,
   },
   'health history': {
-    purpose: 'Print the changes of health',
+    purpose: 'Print health changes',
     load: async () => (await import('./commands/health-history.ts')).healthHistory,
   },
   'health traffic-changes': {
@@ -156,7 +156,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./commands/tls/ca-create.ts')).caCreate,
   },
   'tls cert create': {
-    purpose: 'Create a certificate for an agent or for commands',
+    purpose: 'Create a certificate for an agent or the CLI',
     load: async () => (await import('./commands/tls/cert-create.ts')).certCreate,
   },
   'completion install': {

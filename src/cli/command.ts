@@ -42,7 +42,12 @@ export function agentCommand<F extends FlagTable>(definition: AgentCommand<F>): 
   const { purpose, usage, examples, flags, errorPrefix, isAnonymous = false } = definition
   const ownFlags = Object.keys(flags).length > 0 ? { 'Flags of this command': flags } : {}
   return {
-    help: { purpose, usage, examples, flags: { ...ownFlags, 'Flags for reaching an agent': reachFlags } },
+    help: {
+      purpose,
+      usage,
+      examples,
+      flags: { ...ownFlags, 'Flags for connecting to an agent': reachFlags },
+    },
     async run(argv, cli) {
       const parsed = parseFlags(argv, { ...flags, ...reachFlags, ...idleFlags })
       if (parsed.help) return 'help'

@@ -9,12 +9,12 @@ export const tlsFlags = {
   'ca-file': {
     kind: 'text',
     value: 'FILE',
-    help: 'PEM file with the trusted certificate authorities; also CONSUL_CACERT',
+    help: 'PEM file with trusted CA certificates; also CONSUL_CACERT',
   },
   'ca-path': {
     kind: 'text',
     value: 'FOLDER',
-    help: 'Folder with PEM files of trusted certificate authorities; also CONSUL_CAPATH',
+    help: 'Directory of PEM files with trusted CA certificates; also CONSUL_CAPATH',
   },
   'client-cert': {
     kind: 'text',
@@ -29,7 +29,7 @@ export const tlsFlags = {
   'tls-server-name': {
     kind: 'text',
     value: 'NAME',
-    help: 'Expected name in the certificate of the agent; also CONSUL_TLS_SERVER_NAME',
+    help: "Expected name in the agent's certificate; also CONSUL_TLS_SERVER_NAME",
   },
 } as const satisfies FlagTable
 
@@ -73,7 +73,7 @@ function attempt<T>(run: () => T): T {
 const tlsProblems: readonly (readonly [said: RegExp, sentence: string])[] = [
   [
     /^[^]*(self-signed certificate|unable to (verify|get))[^]*$/,
-    'the authority of its certificate is not trusted; name the authority with -ca-file or CONSUL_CACERT',
+    'its certificate is signed by an untrusted CA; specify the CA with -ca-file or CONSUL_CACERT',
   ],
   [
     /^[^]*altnames: \w+: (\S+?)\.? is not in the cert's \w+: ([^]*)$/,

@@ -20,7 +20,7 @@ const sinkFields = [...Object.keys(fixed), 'path', 'rotate_bytes', 'rotate_durat
 function auditFiles(blocks: readonly Block[], { problems }: Resolver): readonly LogFileConfig[] {
   const refuse = (reason: string): void => void problems.push(`audit: ${reason}`)
   const unknown = blocks.flatMap(Object.keys).find((name) => !['enabled', 'sink'].includes(name))
-  if (unknown !== undefined) refuse(`unknown field ${unknown}; there are enabled and sink`)
+  if (unknown !== undefined) refuse(`unknown field ${unknown}; expected enabled or sink`)
   if (!blocks.some(({ enabled }) => enabled === true)) return []
   const sinks = blocks
     .flatMap(({ sink }) => sink)
@@ -42,7 +42,8 @@ function auditFiles(blocks: readonly Block[], { problems }: Resolver): readonly 
 /** Throws an error with a sentence if it makes no sense. */
 function readSink(fields: Block): LogFileConfig {
   const unknown = Object.keys(fields).find((name) => !sinkFields.includes(name))
-  if (unknown !== undefined) throw new Error(`unknown field ${unknown}; there are ${sinkFields.join(', ')}`)
+  if (unknown !== undefined)
+    throw new Error(`unknown field ${unknown}; expected one of ${sinkFields.join(', ')}`)
   for (const [name, only] of Object.entries(fixed)) {
     const given = fields[name] ?? only
     if (given !== only) throw new Error(`${name} = ${JSON.stringify(given)}: only "${only}" is supported`)
@@ -60,5 +61,5 @@ function readSink(fields: Block): LogFileConfig {
 function countOf(fields: Block, name: string): number {
   const value = fields[name] ?? 0
   if (typeof value === 'number' && Number.isInteger(value) && value >= 0) return value
-  throw new Error(`${name}: expected a number from 0`)
+  throw new Error(`${name}: expected a non-negative number`)
 }

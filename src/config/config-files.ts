@@ -73,7 +73,7 @@ export function takeText(content: string | Uint8Array, { choices, name, format }
     choices.takeFile(name, parse(text, format))
     for (const path of overriddenPaths(text, format, choices)) {
       choices.warnings.push(
-        `${name}: ${path} is set more than once, and only the last value counts; write it once`,
+        `${name}: ${path} is set more than once, and only the last value is used; write it once`,
       )
     }
   } catch (error) {

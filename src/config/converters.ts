@@ -41,7 +41,7 @@ export function portRangeOf(
   if (Number.isInteger(min) && Number.isInteger(max) && min <= max && max <= 65_535) return { min, max }
   const given = `${JSON.stringify(ends.min)} to ${JSON.stringify(ends.max)}`
   warnings.push(
-    `${prefix}_min_port and ${prefix}_max_port are no range of ports (${given}), so none are assigned; use numbers from 1 to 65535, the lower one first`,
+    `${prefix}_min_port and ${prefix}_max_port are not a valid port range (${given}), so none are assigned; use numbers from 1 to 65535, the lower one first`,
   )
   return undefined
 }

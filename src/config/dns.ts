@@ -64,7 +64,7 @@ export const dnsSettings = {
     kind: 'list',
     flag: 'recursor',
     value: 'ADDRESS',
-    help: 'Name server for names outside the domain; repeat for more',
+    help: 'Name server for names outside the domain; can be repeated',
     example: '["10.0.0.2"]',
     reloads: true,
     convert: recursors,

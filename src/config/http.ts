@@ -12,7 +12,7 @@ const uiFolder = setting('ui_config.dir', {
   kind: 'text',
   flag: 'ui-dir',
   value: 'FOLDER',
-  help: 'Serve your own web UI from this folder',
+  help: 'Serve a custom web UI from this directory',
   example: '"/srv/registry-page"',
   olderNames: ['ui_dir'],
   debug: 'UIConfig.Dir',
@@ -60,7 +60,7 @@ export const httpSettings = {
   }),
   blockedPaths: setting('http_config.block_endpoints', {
     kind: 'list',
-    help: 'Paths to reject with status 403, such as /v1/agent, with all paths below them, and the endpoints of Proconsul that serve the same data',
+    help: 'Paths to reject with status 403, such as /v1/agent, with all paths below them, and the Proconsul endpoints that serve the same data',
     example: '["/v1/agent/leave"]',
     debug: 'HTTPBlockEndpoints',
   }),
@@ -69,7 +69,7 @@ export const httpSettings = {
     defaultMeans: 'any',
     flag: 'allow-write-http-from',
     value: 'NETWORK',
-    help: 'Accept writes over HTTP only from this network; repeat for more',
+    help: 'Accept writes over HTTP only from this network; can be repeated',
     example: '["127.0.0.0/8"]',
     convert: writers,
     debug: 'AllowWriteHTTPFrom',
@@ -79,7 +79,7 @@ export const httpSettings = {
     default: 1_048_576,
     zeroIsDefault: true,
     min: 0,
-    help: 'Maximum size of the headers of a request, in bytes',
+    help: 'Maximum size of request headers, in bytes',
     example: '65536',
   }),
   isHttp2Enabled: setting('http_config.enable_http2', {
@@ -98,7 +98,7 @@ export const httpSettings = {
     defaultMeans: 'none',
     min: 0,
     max: 64,
-    help: 'Threads that serve HTTP and HTTPS beside the main thread',
+    help: 'Threads that serve HTTP and HTTPS in addition to the main thread',
     example: '4',
     only: 'servers',
     convert: threads,
@@ -160,7 +160,7 @@ export const apiSettings = {
       default: '0s',
       defaultMeans: 'only up-to-date servers',
       min: 0,
-      help: 'Let any server answer reads of nodes and services if its data is at most this old',
+      help: 'Let any server serve reads of nodes and services if its data is at most this old',
       example: '"5s"',
       debug: 'DiscoveryMaxStale',
     }),
@@ -232,7 +232,7 @@ function writers(networks: readonly string[], { problems }: Resolver): readonly 
 function refuseTwoUis(isOn: boolean, resolver: Resolver): boolean {
   if (resolver.given(ui) && resolver.get(uiFolder) !== undefined) {
     resolver.problems.push(
-      'Both the ui and ui-dir flags were specified, please provide only one. -ui-dir serves a page of your own',
+      'Both the ui and ui-dir flags were specified, please provide only one. -ui-dir serves a custom UI',
     )
   }
   return isOn

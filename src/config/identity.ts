@@ -46,12 +46,12 @@ function readKept(file: string): string | undefined {
 }
 
 const faults: Readonly<Record<string, string>> = {
-  EEXIST: 'is not a directory; set -data-dir to a folder',
-  ENOTDIR: 'is not a directory; set -data-dir to a folder',
-  EACCES: 'cannot be written by this user; change its owner, or set another folder with -data-dir',
-  EPERM: 'cannot be written by this user; change its owner, or set another folder with -data-dir',
-  EROFS: 'is on a read-only file system; set another folder with -data-dir',
-  ENOSPC: 'is on a full disk; free some space, or set another folder with -data-dir',
+  EEXIST: 'is not a directory; set -data-dir to a directory',
+  ENOTDIR: 'is not a directory; set -data-dir to a directory',
+  EACCES: 'cannot be written by this user; change its owner, or set another directory with -data-dir',
+  EPERM: 'cannot be written by this user; change its owner, or set another directory with -data-dir',
+  EROFS: 'is on a read-only file system; set another directory with -data-dir',
+  ENOSPC: 'is on a full disk; free some space, or set another directory with -data-dir',
 }
 
 function translate(error: NodeJS.ErrnoException, dataDir: string): Error {

@@ -15,7 +15,7 @@ const kvValueBytesMax = setting('limits.kv_max_value_size', {
   default: size.default,
   min: size.min,
   max: size.max,
-  help: 'Largest value of a key, in bytes',
+  help: "Maximum size of a key's value, in bytes",
   example: '1048576',
   debug: 'KVMaxValueSize',
 })
@@ -41,7 +41,7 @@ export const limitSettings = {
       default: 20,
       min: 0,
       max: 1_000,
-      help: 'Maximum number of versions kept of each key; 0 for none',
+      help: 'Maximum number of versions retained per key; 0 for none',
       example: '100',
     }),
     bytes: setting('limits.kv_versions_size', {
@@ -57,7 +57,7 @@ export const limitSettings = {
   stateBytesMax: setting('limits.state_max_size', {
     kind: 'number',
     default: 0,
-    defaultMeans: 'follows the memory and the disk',
+    defaultMeans: 'derived from memory and disk size',
     help: 'Quota of the whole state, in bytes; -1 for none',
     example: '1073741824',
     reloads: true,
@@ -91,7 +91,7 @@ export const limitSettings = {
   rpcHandshakeMs: setting('limits.rpc_handshake_timeout', {
     kind: 'duration',
     default: '5s',
-    help: 'How long a new RPC connection may stay silent before the server closes it',
+    help: 'How long a new RPC connection may stay idle before the server closes it',
     example: '"10s"',
   }),
   rpcClientMs: setting('limits.rpc_client_timeout', {
@@ -146,7 +146,7 @@ export const limitSettings = {
   consulAgents: setting('accept_consul_agents', {
     kind: 'boolean',
     flag: 'accept-consul-agents',
-    help: 'Let client agents of Consul use this server; without certificates, only from hosts in the gossip pool',
+    help: 'Let Consul client agents use this server; without certificates, only from hosts in the gossip pool',
     reloads: true,
   }),
 }

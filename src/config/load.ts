@@ -16,13 +16,13 @@ const loadingFlags = {
   'config-file': {
     kind: 'list',
     value: 'FILE',
-    help: 'Read settings from this HCL or JSON file; repeat for more',
+    help: 'Read settings from this HCL or JSON file; can be repeated',
     key: 'files',
   },
   'config-dir': {
     kind: 'list',
     value: 'FOLDER',
-    help: 'Read every .hcl and .json file in this folder, in alphabetical order',
+    help: 'Read every .hcl and .json file in this directory, in alphabetical order',
     key: 'files',
   },
   'config-format': {
@@ -34,7 +34,7 @@ const loadingFlags = {
   hcl: {
     kind: 'list',
     value: 'TEXT',
-    help: 'Settings in HCL, which override flags; repeat for more',
+    help: 'Settings in HCL, which override flags; can be repeated',
     key: 'fragments',
   },
 } as const satisfies FlagTable

@@ -24,7 +24,7 @@ const fileSettings = {
     kind: 'text',
     flag: 'log-file',
     value: 'FILE',
-    help: 'Also write the log to this file; a name that ends with a slash is a folder',
+    help: 'Also write the log to this file; a name that ends with a slash is a directory',
     example: '"/var/log/proconsul/"',
   }),
   bytes: setting('log_rotate_bytes', {
@@ -73,7 +73,7 @@ export const logSettings = {
   }),
   areaLogLevels: setting('log_sublevels', {
     kind: 'pairs',
-    help: 'Log level of single areas, by the name that their lines begin with, such as raft',
+    help: 'Log levels for individual subsystems, by the prefix of their log lines, such as raft',
     example: '{ raft = "debug" }',
     reloads: true,
     convert: areaLevels,

@@ -64,7 +64,7 @@ export const datacenter = setting('datacenter', {
 
 export const aclDatacenter = setting('acl_datacenter', {
   kind: 'text',
-  help: 'Older name of primary_datacenter, which also enables access control',
+  help: 'Legacy alias for primary_datacenter, which also enables access control',
   example: '"eu-west"',
 })
 
@@ -82,7 +82,7 @@ export const nodeSettings = {
     kind: 'text',
     flag: 'data-dir',
     value: 'FOLDER',
-    help: 'Folder for the state of this agent',
+    help: "Directory for this agent's state",
     example: '"/var/lib/proconsul"',
     convert: dataDir,
     debug: 'DataDir',
@@ -113,7 +113,7 @@ export const nodeSettings = {
     kind: 'pairs',
     flag: 'node-meta',
     value: 'KEY:VALUE',
-    help: 'Metadata of this node; repeat for more',
+    help: 'Metadata of this node; can be repeated',
     example: '{ rack = "a1" }',
     reloads: true,
     convert: nodeMeta,
@@ -123,7 +123,7 @@ export const nodeSettings = {
       primary: setting('primary_datacenter', {
         kind: 'text',
         defaultMeans: 'datacenter',
-        help: 'Datacenter that stores the policies, roles and global tokens of all datacenters, and the authority and entries of their mesh',
+        help: 'Datacenter that stores the policies, roles and global tokens of all datacenters, and their mesh CA and config entries',
         example: '"eu-west"',
       }),
       older: aclDatacenter,
@@ -140,7 +140,7 @@ export const processSettings = {
   remoteExec: setting('disable_remote_exec', {
     kind: 'boolean',
     default: true,
-    help: 'Refuse commands sent with proconsul exec',
+    help: 'Reject commands sent with proconsul exec',
     convert: negated,
     debug: (isOn) => ({ DisableRemoteExec: !isOn }),
   }),
@@ -229,7 +229,7 @@ function dataDir(folder: string | undefined, { dev, choices, problems }: Resolve
   if (dev) return undefined
   if (folder === undefined && !choices.isIncomplete)
     problems.push(
-      'data_dir cannot be empty; set a folder with -data-dir, or use -dev to keep all data in memory',
+      'data_dir cannot be empty; set a directory with -data-dir, or use -dev to keep all data in memory',
     )
   return folder
 }

@@ -38,7 +38,7 @@ function warnOfContradictions({ choices, warnings }: Resolver): void {
     const [one, other] = [choices.writtenAs(older), choices.writtenAs(key)]
     if (one === undefined || other === undefined || typeof one === 'object' || one === other) continue
     warnings.push(
-      `${older} is an older name of ${key}, but their values differ and only one counts; make them agree`,
+      `${older} is an older name of ${key}, but their values differ and only one is used; set them to the same value`,
     )
   }
 }

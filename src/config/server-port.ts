@@ -16,7 +16,7 @@ export function describeServerPort(config: AgentConfig): PortSecurity {
   if (!config.limits.consulAgents || summary.startsWith('open')) return { summary, advice }
   if (config.tls.autoEncrypt.allowTls && !config.acl.enabled) {
     return {
-      summary: 'open to everyone: anyone can get a certificate as an agent of Consul',
+      summary: 'open to everyone: anyone can get a certificate as a Consul agent',
       advice: 'with accept_consul_agents, auto_encrypt.allow_tls needs access control; encrypt is not enough',
     }
   }
@@ -34,7 +34,7 @@ function securityOf(config: AgentConfig): PortSecurity {
   if (verifyIncoming && autoEncrypt.allowTls && !hasGossipKey(config) && !config.acl.enabled) {
     return {
       summary: 'encrypted, but anyone can get a certificate',
-      advice: 'auto_encrypt.allow_tls needs encrypt or access control, which tell clients from strangers',
+      advice: 'auto_encrypt.allow_tls needs encrypt or access control, to authenticate clients',
     }
   }
   if (verifyIncoming) {

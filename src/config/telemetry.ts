@@ -12,7 +12,7 @@ export const telemetrySettings = {
   }),
   disableHostName: setting('telemetry.disable_hostname', {
     kind: 'boolean',
-    help: 'Leave the host name out of the names of gauges',
+    help: 'Omit the host name from gauge names',
   }),
   /** Whether the API supports the Prometheus format. */
   prometheus: setting('telemetry.prometheus_retention_time', {
@@ -25,7 +25,7 @@ export const telemetrySettings = {
   filter: {
     rules: setting('telemetry.prefix_filter', {
       kind: 'list',
-      help: 'Metrics to report or to leave out, by prefix: +consul.raft, -consul.api',
+      help: 'Metrics to allow or block, by prefix: +consul.raft, -consul.api',
       example: '["+consul.raft", "-consul.api"]',
       reloads: true,
       convert: filterRules,

@@ -84,7 +84,7 @@ export function readPair(
   if (!new (crypto().X509Certificate)(own).checkPrivateKey(key)) {
     throw new UnusableFile(
       `${names.key} "${keyFile}" does not match ${names.cert} "${certFile}": use the key that this certificate was made ` +
-        'with. If the file contains several certificates, the first one must be that of the agent',
+        "with. If the file contains several certificates, the first one must be the agent's",
     )
   }
   const pair = {
@@ -158,7 +158,7 @@ const reasons: Readonly<Record<string, string>> = {
   ENOENT: 'the file does not exist; correct the path, or create the file',
   ENOTDIR: 'the file does not exist; correct the path, or create the file',
   EACCES: 'this user has no permission to read it; change its owner or its mode',
-  EISDIR: 'this is a folder; use the path of a file',
+  EISDIR: 'this is a directory; use the path of a file',
 }
 
 function unreadable(

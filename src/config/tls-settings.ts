@@ -13,14 +13,14 @@ import { defaultTlsVersion, resolveRules, type AutoEncrypt, type TlsRules } from
 const defaults = {
   ca_file: setting('tls.defaults.ca_file', {
     kind: 'text',
-    help: 'PEM file with the trusted certificate authorities',
+    help: 'PEM file with trusted CA certificates',
     example: '"/etc/proconsul/consul-agent-ca.pem"',
     olderNames: ['ca_file'],
     reloads: true,
   }),
   ca_path: setting('tls.defaults.ca_path', {
     kind: 'text',
-    help: 'Folder with PEM files of trusted certificate authorities, used if ca_file is not set',
+    help: 'Directory of PEM files with trusted CA certificates, used if ca_file is not set',
     example: '"/etc/proconsul/authorities"',
     olderNames: ['ca_path'],
     reloads: true,
@@ -42,7 +42,7 @@ const defaults = {
   tls_min_version: setting('tls.defaults.tls_min_version', {
     kind: 'text',
     default: defaultTlsVersion,
-    help: 'Oldest accepted version of TLS',
+    help: 'Minimum TLS version',
     example: '"TLSv1_3"',
     olderNames: ['tls_min_version'],
     reloads: true,
@@ -62,13 +62,13 @@ const defaults = {
   }),
   verify_incoming: setting('tls.defaults.verify_incoming', {
     kind: 'boolean',
-    help: 'Accept only clients with a certificate of a trusted authority',
+    help: 'Accept only clients with a certificate from a trusted CA',
     olderNames: ['verify_incoming'],
     reloads: true,
   }),
   verify_outgoing: setting('tls.defaults.verify_outgoing', {
     kind: 'boolean',
-    help: 'Use TLS for outgoing connections, and accept only certificates of a trusted authority',
+    help: 'Use TLS for outgoing connections, and accept only certificates from a trusted CA',
     olderNames: ['verify_outgoing'],
     reloads: true,
   }),
@@ -150,7 +150,7 @@ export const grpcRules = (resolver: Resolver): TlsRules => resolveRules(resolver
 export const useAutoCert = setting('tls.grpc.use_auto_cert', {
   kind: 'any',
   default: false,
-  help: 'Use the certificate of auto_encrypt on the gRPC port, unless cert_file is set: `true` or `false`',
+  help: 'Use the auto_encrypt certificate on the gRPC port, unless cert_file is set: `true` or `false`',
   example: 'true',
   convert: (value): boolean => value === true || value === 'true',
 })
@@ -170,13 +170,13 @@ const autoEncryptSettings = {
   }),
   dnsSan: setting('auto_encrypt.dns_san', {
     kind: 'list',
-    help: 'Further host names in the certificate of this client, for HTTPS',
+    help: "Additional host names in this client's certificate, for HTTPS",
     example: '["web-1.example.com"]',
     convert: dnsSan,
   }),
   ipSan: setting('auto_encrypt.ip_san', {
     kind: 'list',
-    help: 'Further IP addresses or address templates in the certificate of this client, for HTTPS',
+    help: "Additional IP addresses or address templates in this client's certificate, for HTTPS",
     example: '["198.51.100.4"]',
     convert: (texts, resolver) => texts.flatMap((text) => readIpSan(text, resolver)),
   }),

@@ -29,7 +29,7 @@ export async function trustWarnings(config: TlsConfig, settings: TlsSettings | u
     reasons.push(`${problem}. Issue one with this DNS name, which verify_server_hostname requires`)
   }
   return [...new Set(reasons)].map(
-    (reason) => `agents with the same settings refuse the certificate in cert_file "${certFile}": ${reason}`,
+    (reason) => `agents with the same settings reject the certificate in cert_file "${certFile}": ${reason}`,
   )
 }
 
@@ -50,16 +50,16 @@ function explain(code: string | undefined, subject: Subject): string | undefined
   if (code === 'INVALID_PURPOSE') return wrongPurpose(subject)
   if (code === 'DEPTH_ZERO_SELF_SIGNED_CERT' && !own.verify(own.publicKey)) {
     return (
-      'it has the same subject as its authority and no authority key identifier, so OpenSSL takes it for self-signed. ' +
+      'it has the same subject as its CA and no authority key identifier, so OpenSSL treats it as self-signed. ' +
       'Issue one with another subject'
     )
   }
   if (!/^UNABLE_TO_|SELF_SIGNED|SIGNATURE_FAILURE/.test(code))
     return `it cannot be verified with ${trusted} (${code}). 'openssl verify -partial_chain' shows more`
   const issuer = own.issuer?.replaceAll('\n', ', ')
-  if (!issuer) return 'its authority has no subject, so OpenSSL cannot find it. Create an authority with one'
+  if (!issuer) return 'its CA has no subject, so OpenSSL cannot find it. Create a CA with a subject'
   return (
-    `its chain from the issuer "${issuer}" leads to no certificate in ${trusted}. Add the authority there, or ` +
+    `its chain from the issuer "${issuer}" leads to no certificate in ${trusted}. Add the CA there, or ` +
     'append the missing intermediates to cert_file'
   )
 }
@@ -72,7 +72,7 @@ function wrongPurpose({ role, own }: Subject): string {
     return `its extended key usage lacks ${role}Auth${note}. Issue one with ${role}Auth`
   }
   return (
-    `its key usage lacks digitalSignature, or one of its authorities does not permit ${role}Auth. Issue one with ` +
-    'digitalSignature from an authority that does'
+    `its key usage lacks digitalSignature, or one of its CAs does not permit ${role}Auth. Issue one with ` +
+    'digitalSignature from a CA that does'
   )
 }

@@ -106,7 +106,7 @@ function typeOf(json: Json, featureTypes: readonly string[] = []): Subject['type
   if (type === undefined) throw new Error('Watch type must be specified')
   if (Object.hasOwn(fieldsOf, type)) return type as Subject['type']
   const names = [...Object.keys(fieldsOf), ...featureTypes].join(', ')
-  throw new Error(`Unsupported watch type: ${type}; known are ${names}`)
+  throw new Error(`Unsupported watch type: ${type}; expected one of ${names}`)
 }
 
 function subjectOf(type: Subject['type'], json: Json): Subject {
@@ -138,7 +138,8 @@ function subjectOf(type: Subject['type'], json: Json): Subject {
 export function handlerOf(json: Json): WatchHandler {
   const kind = text(json, 'handler_type') ?? (json['http_handler_config'] === undefined ? 'script' : 'http')
   if (kind === 'http') return httpHandler(json['http_handler_config'])
-  if (kind !== 'script') throw new Error(`Handler type '${kind}' not recognized; known are script, http`)
+  if (kind !== 'script')
+    throw new Error(`Handler type '${kind}' not recognized; expected one of script, http`)
   const [args, line] = [texts(json, 'args'), text(json, 'handler')]
   if (args.length > 0 && line !== undefined) throw new Error('Only one watch handler allowed')
   if (line !== undefined) return { kind: 'shell', line }
@@ -180,7 +181,7 @@ function timeoutOf(json: Json): number {
 
 function headersOf(given: unknown): Readonly<Record<string, readonly string[]>> {
   const [json = {}] = [given ?? {}].flat() as unknown[]
-  if (!isObject(json)) throw new Error('http_handler_config.header: expected lists of texts by name')
+  if (!isObject(json)) throw new Error('http_handler_config.header: expected lists of strings by name')
   return Object.fromEntries(Object.keys(json).map((name) => [name, texts(json, name)]))
 }
 
@@ -188,7 +189,7 @@ function headersOf(given: unknown): Readonly<Record<string, readonly string[]>> 
 export function text(json: Json, name: string): string | undefined {
   const value = json[name] ?? ''
   if (typeof value === 'string') return value || undefined
-  throw new Error(`${name}: expected a text, got ${JSON.stringify(value)}`)
+  throw new Error(`${name}: expected a string, got ${JSON.stringify(value)}`)
 }
 
 function required(json: Json, name: string, sentence: string): string {
@@ -201,7 +202,7 @@ function required(json: Json, name: string, sentence: string): string {
 function texts(json: Json, name: string): readonly string[] {
   const value = [json[name] ?? []].flat()
   if (value.every((each) => typeof each === 'string')) return value.filter((each) => each !== '')
-  throw new Error(`${name}: expected a list of texts, got ${JSON.stringify(value)}`)
+  throw new Error(`${name}: expected a list of strings, got ${JSON.stringify(value)}`)
 }
 
 function flag(json: Json, name: string): boolean {

@@ -55,7 +55,7 @@ export class WatchPlan {
       const text = `Unexpected response code: ${status}${body && ` (${body.trim()})`}`
       throw new ReplyError({ status, headers: {}, body: Buffer.from(body) }, text)
     }
-    if (index === undefined) throw new Error('the answer has no X-Consul-Index')
+    if (index === undefined) throw new Error('the response has no X-Consul-Index')
     const payload = payloadOf(subject, isAbsent ? '' : body)
     if (subject.type === 'event') return this.#takeEvents(index, payload)
     if (payload === this.#payload) return undefined

@@ -117,7 +117,7 @@ describe('files', () => {
   })
 
   test.each([
-    [{ whoami }, /\(Zugriff verweigert\); use a folder on NTFS/],
+    [{ whoami }, /\(Zugriff verweigert\); use an NTFS directory/],
     [{ icacls: '' }, /names no user/],
   ])('no file is made if its rights cannot be set', (outputs, message) => {
     const folder = aFolder()

@@ -431,7 +431,7 @@ test.each([
   ['acl token read', /^Must specify the -accessor-id parameter$/],
   [
     'acl token read -accessor-id=4be5',
-    /^Partial token ID is not unique: 2 begin with 4be5; give more of it$/,
+    /^Partial token ID is not unique: 2 begin with 4be5; use a longer prefix$/,
   ],
   ['acl token read -accessor-id=ffff', /^No such token ID with prefix: ffff$/],
   [

@@ -204,7 +204,7 @@ describe('an agent that cannot start prints the reason, with exit code 1', () =>
       stdout: '',
       stderr:
         '==> flag provided but not defined: -servr; did you mean -server?\n' +
-        '==> data_dir cannot be empty; set a folder with -data-dir, or use -dev to keep all data in memory\n' +
+        '==> data_dir cannot be empty; set a directory with -data-dir, or use -dev to keep all data in memory\n' +
         'The agent was not started. For all flags, run: proconsul agent -help\n',
     })
   })

@@ -115,7 +115,7 @@ test('requests that fail temporarily are repeated', async () => {
 
 test.each([
   { get: [refuse(403, 'AccessDenied')], says: 'No. (AccessDenied)' },
-  { get: [cut, cut, cut], says: 'the download broke off' },
+  { get: [cut, cut, cut], says: 'the download was interrupted' },
   { get: [short, short, short], says: 'got 50 of' },
 ])('a backup that cannot be read is kept: $says', async ({ get, says }) => {
   const { backUp, objects } = await bucket({ get })

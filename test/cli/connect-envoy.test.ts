@@ -210,7 +210,7 @@ test('the admin port gets the access log of proxy-defaults', async () => {
 test.each<[string, string, object?]>([
   ['', 'No proxy ID specified'],
   ['-proxy-id=absent', 'has no service with the ID "absent"'],
-  ['-proxy-id=web-1', 'is no proxy; use -sidecar-for=web-1'],
+  ['-proxy-id=web-1', 'is not a proxy; use -sidecar-for=web-1'],
   ['-gateway=terminating', 'has no terminating-gateway'],
   ['-gateway=mesh', 'has no mesh-gateway'],
   ['-gateway=mesh -register -expose-servers', 'servers cannot talk through mesh gateways'],
@@ -218,7 +218,7 @@ test.each<[string, string, object?]>([
   ['-sidecar-for=web-1 -register', '-register is only for gateways'],
   ['-gateway=ingress -register -address=198.51.100.4:80', 'is not an address of this host'],
   ['-gateway=ingress -register -admin-bind=19000', '-admin-bind=19000: expected a host and a port'],
-  ['-proxy-id=web-proxy -grpc-addr=https://127.0.0.1:8503', 'name the authority'],
+  ['-proxy-id=web-proxy -grpc-addr=https://127.0.0.1:8503', 'specify its CA'],
   ['-proxy-id=web-proxy -prometheus-cert-file=a.pem', 'need -prometheus-cert-file, -prometheus-key-file'],
   ['-proxy-id=web-proxy', 'envoy_tracing_json = "{": expected a JSON object', { envoy_tracing_json: '{' }],
   ['-proxy-id=web-proxy', 'envoy_statsd_url = "tcp://a:1"', { envoy_statsd_url: 'tcp://a:1' }],

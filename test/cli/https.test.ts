@@ -55,7 +55,7 @@ test('a connection that fails because of certificates ends in a sentence with th
   const pair = [`-client-cert=${own.cert}`, `-client-key=${own.key}`]
   const foreign = stranger.issue('cli')
   const cases: [readonly string[], RegExp][] = [
-    [pair, /its certificate is not trusted; name the authority with -ca-file/],
+    [pair, /its certificate is signed by an untrusted CA; specify the CA with -ca-file/],
     [[`-ca-file=${authority.file}`], /it requires a client certificate; give one with -client-cert/],
     [
       [`-ca-file=${authority.file}`, '-tls-server-name=server.dc2.consul', ...pair],

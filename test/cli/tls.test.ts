@@ -117,8 +117,7 @@ test('mistakes are named, and leave no files', async () => {
       /there is no none-agent-ca\.pem; create it with 'proconsul tls ca create'/,
     'cert create -cli -key=other-agent-ca-key.pem':
       /-key "other.*" does not match -ca "consul-agent-ca\.pem"/,
-    'cert create -cli -ca=dc1-client-consul-0.pem -key=dc1-client-consul-0-key.pem':
-      /not that of an authority/,
+    'cert create -cli -ca=dc1-client-consul-0.pem -key=dc1-client-consul-0-key.pem': /not a CA certificate/,
     'cert create -cli -additional-ipaddress=web-1': /^-additional-ipaddress=web-1: expected an IP address/,
     'cert create -cli -dc=../x': /^-dc=\.\.\/x: expected letters/,
     'cert create -cli -days=0': /^-days=0: expected 1 to 36500/,
@@ -130,7 +129,5 @@ test('mistakes are named, and leave no files', async () => {
     expect([line, code, stderr]).toEqual([line, 1, expect.stringMatching(sentence)])
   }
   expect(readdirSync('.')).toEqual(before)
-  expect((await tls('cert create -cli')).stderr).toMatch(
-    /^==> WARNING: the authority expires before this cert/,
-  )
+  expect((await tls('cert create -cli')).stderr).toMatch(/^==> WARNING: the CA expires before this cert/)
 })

@@ -22,7 +22,10 @@ test.each([
   ['enabled = true', 'audit: a sink is missing'],
   ['enabled = true sink "a" {}', 'audit: sink "a": path is missing'],
   ['enabled = true sink "a" { path = "/a" type = "socket" }', 'type = "socket": only "file" is supported'],
-  ['enabled = true sink "a" { path = "/a" rotate_bytes = -1 }', 'rotate_bytes: expected a number from 0'],
+  [
+    'enabled = true sink "a" { path = "/a" rotate_bytes = -1 }',
+    'rotate_bytes: expected a non-negative number',
+  ],
   ['enabled = true sink "a" { path = "/a" rotate_duration = 5 }', 'rotate_duration: expected a duration'],
   ['enabled = true sink "a" { file = "/a" }', 'sink "a": unknown field file'],
   ['enable = true', 'audit: unknown field enable'],

@@ -89,7 +89,7 @@ describe('files', () => {
       'bad.json: ports.http = "8500": expected a whole number such as 3',
       'bad.json: invalid config key ports.htttp; did you mean ports.http?',
       'bad.json: retry_interval = 5: expected a duration such as 10s or 5m',
-      'bad.json: retry_join = [1]: expected a list of texts',
+      'bad.json: retry_join = [1]: expected a list of strings',
       'bad.json: invalid config key nonsense',
       expect.stringMatching(/^failed to parse broken\.json: /),
       'failed to parse agent.hcl: At 1:10: expected a value; put strings in quotes',

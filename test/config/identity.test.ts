@@ -39,7 +39,7 @@ test('without a data directory, a pinned id holds too', () => {
 test('a data directory that is a file causes an error message', () => {
   writeFileSync(dataDir, '')
   expect(() => settleNodeId({ dataDir, nodeId: undefined })).toThrow(
-    `data_dir "${dataDir}" is not a directory; set -data-dir to a folder`,
+    `data_dir "${dataDir}" is not a directory; set -data-dir to a directory`,
   )
 })
 

@@ -320,7 +320,10 @@ describe('the advertised address', () => {
 
 describe('problems', () => {
   test.each([
-    ['', ['data_dir cannot be empty; set a folder with -data-dir, or use -dev to keep all data in memory']],
+    [
+      '',
+      ['data_dir cannot be empty; set a directory with -data-dir, or use -dev to keep all data in memory'],
+    ],
     [
       '-dev -bootstrap-expect=3',
       ["'bootstrap_expect > 0' not allowed in dev mode; remove -dev or -bootstrap-expect"],
@@ -367,7 +370,7 @@ describe('problems', () => {
       [
         'flag provided but not defined: -datadir; did you mean -data-dir?',
         '-dev=maybe: expected true or false',
-        'data_dir cannot be empty; set a folder with -data-dir, or use -dev to keep all data in memory',
+        'data_dir cannot be empty; set a directory with -data-dir, or use -dev to keep all data in memory',
       ],
     ],
   ])('agent %s', (line, problems) => {

@@ -27,7 +27,7 @@ test.each([
   expect(problems).toEqual([])
   expect(warnings.filter((warning) => warning.includes('more than once'))).toEqual(
     paths.map(
-      (path) => `${file}: ${path} is set more than once, and only the last value counts; write it once`,
+      (path) => `${file}: ${path} is set more than once, and only the last value is used; write it once`,
     ),
   )
 })

@@ -16,7 +16,7 @@ const issuing = new TestAuthority('issuing', root)
 async function reasonsFor(settings: TlsSettings, { isServer = true } = {}): Promise<string[]> {
   const internalRpc = { certFile: 'a.pem', caFile: 'ca.pem' }
   const config = { internalRpc, serverName: isServer ? name : undefined, autoEncrypt: {} } as TlsConfig
-  const start = 'agents with the same settings refuse the certificate in cert_file "a.pem": '
+  const start = 'agents with the same settings reject the certificate in cert_file "a.pem": '
   return (await trustWarnings(config, settings)).map((warning) => warning.replace(start, ''))
 }
 const matching = (...patterns: RegExp[]): unknown[] =>
@@ -85,7 +85,7 @@ function withSubject(subject: string): TlsSettings {
 test.each(['/CN=consul', '/'])(
   'a certificate with the subject %s of its authority is explained',
   async (subject) => {
-    expect(await reasonsFor(withSubject(subject))).toEqual(matching(/has the same subject as its authority/))
+    expect(await reasonsFor(withSubject(subject))).toEqual(matching(/has the same subject as its CA/))
   },
 )
 

@@ -391,7 +391,7 @@ async function errorForOther(): Promise<string> {
 
 test('while too many replies wait for slow agents, others are sent to another server', async () => {
   const { readAll } = await slowCaller()
-  expect(await errorForOther()).toContain(`${tooMuch}: large answers that clients have not read yet`)
+  expect(await errorForOther()).toContain(`${tooMuch}: large responses that clients have not read yet`)
   await readAll()
   await eventually('others are answered again', async () => (await errorForOther()) === '')
 })

@@ -104,7 +104,7 @@ test('the command opens a browser, and the person is named also after the token 
   await eventually('the browser has the address', async () => readFileSync(opened, 'utf8') === url)
   const back = await provider.signIn(url, 'mei')
   const foreign = await fetch(`http://${listening}/oidc/callback?state=other&error=access_denied`)
-  expect(await foreign.text()).toContain('not the address at which this login ends')
+  expect(await foreign.text()).toContain('not the callback URL for this login')
   expect(await (await fetch(back)).text()).toContain('You are logged in as mei@example.com.')
   expect((await ended).code).toBe(0)
 

@@ -108,7 +108,7 @@ test('commands read over HTTPS, and an agent of Consul reads from the servers', 
   expect(outcome).toMatchObject({ code: 0, stdout: 'gold\n' })
   await consul.start()
   await eventually('it reads the key', () => consul.get('/v1/kv/secret'))
-  expect(cluster.output()).not.toContain('refuse the certificate')
+  expect(cluster.output()).not.toContain('reject the certificate')
 })
 
 test('certificates of the root and of another intermediate are refused', async () => {

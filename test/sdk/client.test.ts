@@ -55,7 +55,7 @@ test('errors have the codes of Proconsul, also if Consul sends only a text', asy
 
 test('an agent that does not answer in time is an error', async () => {
   const { client } = await agentWith([() => {}], { timeoutMs: 50, retryMs: 0 })
-  await expect(client.agent.self()).rejects.toThrow('nothing within 50 ms')
+  await expect(client.agent.self()).rejects.toThrow('no response within 50 ms')
 })
 
 test('a read is sent when it is awaited, and only once', async () => {

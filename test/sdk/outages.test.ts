@@ -184,7 +184,7 @@ test('a request to a service fails if no agent knows its instances in time', asy
   const { http } = await clientOf(({ socket }) => void socket.destroy())
   const client = new Client({ ...http.settings, timeoutMs: 50 })
   const fetching = serviceFetch(client)('http://cart.service.consul/')
-  await expect(fetching).rejects.toThrow('no agent has named the instances of service cart within 50 ms')
+  await expect(fetching).rejects.toThrow('no agent returned the instances of service cart within 50 ms')
 })
 
 test('with Fastify, a program that starts before its agent is registered later', async () => {

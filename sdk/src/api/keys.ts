@@ -106,7 +106,7 @@ export class Keys extends Endpoints {
 
 /** Without a name, the request would mean all keys. */
 function requireKey(key: string): void {
-  if (key === '') throw new TypeError('the name of a key must not be empty')
+  if (key === '') throw new TypeError('the key name must not be empty')
 }
 
 /** A transaction of which one step failed, so that nothing was changed. */

@@ -22,7 +22,7 @@ export async function* linesIn(
   const silent = new AbortController()
   const signals = signal ? [signal, silent.signal] : [silent.signal]
   const request = { method: 'GET', path, query: parametersOf(options), headers, token } as const
-  const reason = new Error(`nothing for ${silenceMs} ms`)
+  const reason = new Error(`no data for ${silenceMs} ms`)
   const watchdog = silenceMs && setTimeout(() => silent.abort(reason), silenceMs)
   const decoder = new TextDecoder()
   let rest = ''
@@ -68,7 +68,7 @@ export async function* endlessLinesIn(
   for (;;) {
     try {
       yield* linesIn(http, path, { ...options, onOpen })
-      http.problem(new Error(`the agent at ${http.target.address} ended ${path}; connecting again`))
+      http.problem(new Error(`the agent at ${http.target.address} ended ${path}; reconnecting`))
     } catch (error) {
       options.signal?.throwIfAborted()
       if (!wasOpen || !isPassing(error)) throw error

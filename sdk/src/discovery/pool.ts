@@ -66,7 +66,7 @@ export class ServicePool {
   /** The pool keeps trying to reach the agent, but its callers cannot wait forever. */
   async #untilKnown(signal?: AbortSignal): Promise<void> {
     const limit = new AbortController()
-    const reason = `no agent has named the instances of service ${this.name} within ${this.#patienceMs} ms`
+    const reason = `no agent returned the instances of service ${this.name} within ${this.#patienceMs} ms`
     const error = Object.assign(new Error(reason), { code: 'ETIMEDOUT' })
     const timer = setTimeout(() => limit.abort(error), this.#patienceMs)
     const signals = signal ? [signal, limit.signal] : [limit.signal]

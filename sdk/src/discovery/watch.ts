@@ -18,7 +18,7 @@ function usable(
   { critical = false, port }: FindOptions,
 ): readonly Instance[] {
   if (isFiltered && data.length === 0) {
-    const reason = `the token may see no instance of service ${name}; it needs service:read, and node:read for their nodes`
+    const reason = `the token cannot see any instance of service ${name}; it needs service:read, and node:read for their nodes`
     throw new ApiError(`Permission denied: ${reason}`, { status: 403, code: 'access.denied' })
   }
   const instances = data.map(instanceOf).filter((instance) => critical || isUsable(instance))

@@ -61,7 +61,7 @@ function targetOf(path: string): Target {
   const [name = '', query = ''] = path.split('?')
   const parameters = new URLSearchParams(query)
   const unknown = [...parameters.keys()].find((key) => !['tag', 'dc', 'near', 'filter'].includes(key))
-  if (name === '') throw new TypeError('consul: the target has no name of a service')
+  if (name === '') throw new TypeError('consul: the target has no service name')
   if (unknown !== undefined) throw new TypeError(`consul:///${path}: unknown parameter ${unknown}`)
   return {
     name: decodeURIComponent(name),

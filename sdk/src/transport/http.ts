@@ -115,7 +115,7 @@ export class Http {
   }
 
   #tooSlow(timeoutMs: number): ConnectionError {
-    const cause = Object.assign(new Error(`nothing within ${timeoutMs} ms`), { code: 'ETIMEDOUT' })
+    const cause = Object.assign(new Error(`no response within ${timeoutMs} ms`), { code: 'ETIMEDOUT' })
     return new ConnectionError(this.target.address, cause)
   }
 

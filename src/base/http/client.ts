@@ -70,7 +70,7 @@ export class HttpClient {
 export async function readBody(chunks: AsyncIterable<Buffer>, bytesMax: number): Promise<Buffer> {
   const body = new Body(bytesMax)
   for await (const chunk of chunks) {
-    if (!body.add(chunk)) throw errorWithCode('ETOOLARGE', `the answer has more than ${bytesMax} bytes`)
+    if (!body.add(chunk)) throw errorWithCode('ETOOLARGE', `the response has more than ${bytesMax} bytes`)
   }
   return body.join()
 }

@@ -48,11 +48,12 @@ async function logIn(socket: Socket, proxy: URL): Promise<void> {
   socket.write(Buffer.from([version, offered.length, ...offered]))
   const [spoken, method = -1] = await read(socket, 2)
   if (spoken !== version) throw new Error('the proxy does not speak SOCKS5')
-  if (!offered.includes(method)) throw new Error('the proxy needs another kind of login, such as a password')
+  if (!offered.includes(method))
+    throw new Error('the proxy needs another authentication method, such as a password')
   if (method === methods.none) return
   socket.write(Buffer.from([1, ...userAndPassword(proxy).flatMap(withLength)]))
   const [, status] = await read(socket, 2)
-  if (status !== 0) throw new Error('the proxy refused the user or the password')
+  if (status !== 0) throw new Error('the proxy rejected the user name or password')
 }
 
 function encodeHost(host: string): number[] {

@@ -29,7 +29,7 @@ const owners = {
   requests: { timesFree: 1, what: 'requests with long addresses or headers, or many on one connection,' },
   incoming: { timesFree: 3, what: 'requests that are being received' },
   lists: { timesFree: 1, what: 'lists that are being encoded' },
-  answers: { timesFree: 3, what: 'large answers that clients have not read yet' },
+  answers: { timesFree: 3, what: 'large responses that clients have not read yet' },
   proxies: { timesFree: 1, what: 'the streams of proxies' },
 } as const
 

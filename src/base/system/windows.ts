@@ -43,7 +43,7 @@ export function windows(machine: Machine = thisMachine): System {
     unsupported: {
       syslog: 'Windows has no syslog; use log_file',
       unixSockets: 'Unix domain sockets are not available on Windows; use an address such as 127.0.0.1',
-      httpThreads: 'threads for HTTP are not available on Windows; remove the setting',
+      httpThreads: 'HTTP threads are not available on Windows; remove the setting',
       completion: 'Completion exists for bash, zsh and fish, and cannot be installed on Windows',
     },
   }
@@ -166,12 +166,12 @@ function filesOf(machine: Machine): Files {
     ])
     if (done.isSuccess) return
     throw new Error(
-      `cannot keep other users out of ${path} (${done.output}); use a folder on NTFS over which this user has full control`,
+      `cannot keep other users out of ${path} (${done.output}); use an NTFS directory over which this user has full control`,
     )
   }
   const restrictFolder = (path: string): void => {
     if (resolve(path) === resolve(path, '..'))
-      throw new Error(`cannot keep other users out of the whole drive ${path}; use a folder on it`)
+      throw new Error(`cannot keep other users out of the whole drive ${path}; use a directory on it`)
     restrict(path, '(OI)(CI)F')
   }
   return {
@@ -226,7 +226,7 @@ const serviceStates: Readonly<Record<string, ServiceState>> = {
 }
 
 const serviceErrors: Readonly<Record<string, string>> = {
-  5: 'the user of the agent may not query it',
+  5: "the agent's user is not allowed to query it",
   1060: 'no such service; use the name that Get-Service shows, not the display name',
 }
 

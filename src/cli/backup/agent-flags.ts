@@ -9,12 +9,12 @@ export const scheduleFlags = {
   'config-file': {
     kind: 'list',
     value: 'FILE',
-    help: 'JSON file in the format of Consul, with defaults for these flags; can be repeated',
+    help: "JSON file in Consul's format, with defaults for these flags; can be repeated",
   },
   interval: {
     kind: 'duration',
     value: 'TIME',
-    help: 'Time between two backups; 0 takes one backup without a lock, and ends (default 1h)',
+    help: 'Time between backups; 0 takes one backup without a lock and exits (default 1h)',
   },
   retain: { kind: 'number', value: 'COUNT', help: 'How many backups to keep; 0 keeps all (default 30)' },
   ...encryptionFlags,
@@ -26,7 +26,7 @@ export const scheduleFlags = {
   'max-failures': {
     kind: 'number',
     value: 'COUNT',
-    help: 'After so many failures in a row another instance takes over; 0: never (default 3)',
+    help: 'Consecutive failures after which another instance takes over; 0: never (default 3)',
   },
   service: {
     kind: 'text',
@@ -41,7 +41,7 @@ export const scheduleFlags = {
   'metrics-addr': {
     kind: 'text',
     value: 'ADDRESS',
-    help: 'Address for metrics in the format of Prometheus, such as 127.0.0.1:9107 (default: none)',
+    help: 'Address to serve Prometheus metrics on, such as 127.0.0.1:9107 (default: none)',
   },
 } as const satisfies FlagTable
 
@@ -49,7 +49,7 @@ export const storeFlags = {
   'local-path': {
     kind: 'text',
     value: 'FOLDER',
-    help: 'Folder for the backups, unless there is a bucket (default: the current folder)',
+    help: 'Directory for the backups, unless a bucket is set (default: the current directory)',
   },
   'aws-s3-bucket': {
     kind: 'text',
@@ -59,7 +59,7 @@ export const storeFlags = {
   'aws-s3-key-prefix': {
     kind: 'text',
     value: 'PREFIX',
-    help: 'Folder in the bucket (default consul-snapshot)',
+    help: 'Key prefix in the bucket (default consul-snapshot)',
   },
   'aws-s3-region': {
     kind: 'text',
@@ -76,7 +76,7 @@ export const storeFlags = {
     help: 'Name the bucket in the path instead of the host name (default true with -aws-s3-endpoint)',
   },
   'aws-s3-server-side-encryption': { kind: 'boolean', help: 'Ask S3 to encrypt backups with its own keys' },
-  'aws-s3-enable-kms': { kind: 'boolean', help: 'Ask S3 to encrypt backups with a key of KMS' },
+  'aws-s3-enable-kms': { kind: 'boolean', help: 'Ask S3 to encrypt backups with a KMS key' },
   'aws-s3-kms-key': {
     kind: 'text',
     value: 'ID',
@@ -85,7 +85,7 @@ export const storeFlags = {
   'aws-access-key-id': {
     kind: 'text',
     value: 'ID',
-    help: 'Access key; also AWS_ACCESS_KEY_ID (default: a web identity, a profile or the role of the host)',
+    help: "Access key; also AWS_ACCESS_KEY_ID (default: a web identity, a profile or the host's role)",
   },
   'aws-secret-access-key': { kind: 'text', value: 'SECRET', help: 'Its secret; also AWS_SECRET_ACCESS_KEY' },
   'aws-session-token': {

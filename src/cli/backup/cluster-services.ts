@@ -42,10 +42,10 @@ export function changesOfClusterServices(
   const [had, has] = [namesOf(before ?? []), namesOf(after)]
   const back = before
     ? 'These cluster services are back. Deregister those that no longer run, unless a check removes them'
-    : 'The cluster could not list its services before. Programs without an agent must register again, unless they are among these'
+    : 'The cluster could not list its services before. Applications without an agent must register again, unless they are among these'
   return [
     {
-      text: 'These cluster services were removed. Their programs must register again',
+      text: 'These cluster services were removed. Their applications must register again',
       names: [...had].filter((name) => !has.has(name)),
     },
     { text: back, names: [...has].filter((name) => !had.has(name)) },

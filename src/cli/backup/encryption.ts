@@ -7,7 +7,7 @@ export const encryptionFlags = {
   'encryption-key-file': {
     kind: 'text',
     value: 'FILE',
-    help: 'File with the key of encrypted backups: a passphrase, or a key from age-keygen',
+    help: 'File with the backup encryption key: a passphrase, or a key from age-keygen',
   },
 } as const satisfies FlagTable
 

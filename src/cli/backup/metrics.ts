@@ -16,7 +16,7 @@ const seconds = (ms: number | undefined): number | undefined => (ms === undefine
 export const backupMetrics: Readonly<Record<string, BackupMetric>> = {
   proconsul_backup_active: {
     kind: 'gauge',
-    help: '1 on the instance that takes the backups, 0 on those that wait',
+    help: '1 on the instance that takes the backups, 0 on standby instances',
     read: ({ isActive }) => Number(isActive),
   },
   proconsul_backup_interval_seconds: {

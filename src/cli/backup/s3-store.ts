@@ -63,7 +63,7 @@ async function list(client: S3Client, prefix: string, signal: AbortSignal): Prom
   do {
     const query = { 'list-type': '2', prefix, ...(next && { 'continuation-token': next }) }
     const page = parse((await client.send({ method: 'GET', key: '', query }, signal)).text).ListBucketResult
-    if (page === undefined) throw new Error('the answer is not a list of objects; check -aws-s3-endpoint')
+    if (page === undefined) throw new Error('the response is not a list of objects; check -aws-s3-endpoint')
     names.push(...(page.Contents ?? []).map(({ Key }) => Key.slice(prefix.length)))
     next = page.IsTruncated === 'true' ? page.NextContinuationToken : undefined
   } while (next)
@@ -109,7 +109,7 @@ async function upload({ client, key, headers, signal }: Upload, content: Bytes):
 async function beginUpload({ client, key, headers, signal }: Upload): Promise<string> {
   const { text } = await client.send({ method: 'POST', key, query: { uploads: '' }, headers }, signal)
   const id = parse(text).InitiateMultipartUploadResult?.UploadId
-  if (!id) throw new Error('the store did not begin an upload in parts')
+  if (!id) throw new Error('the store did not start a multipart upload')
   return id
 }
 

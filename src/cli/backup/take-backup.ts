@@ -70,7 +70,7 @@ async function verifyBackup(
     } catch (error) {
       const problem = await download.drain().then(
         () => (download.bytes < bytes ? `got ${download.bytes} of ${bytes} bytes` : undefined),
-        ({ message }: Error) => `the download broke off: ${message}`,
+        ({ message }: Error) => `the download was interrupted: ${message}`,
       )
       if (problem === undefined) throw error
       if (count === downloadsMax || signal.aborted) throw new ReadFailure(problem)

@@ -47,12 +47,12 @@ export const setConfig = agentCommand({
   usage: '[flags]',
   examples: [
     ['Never remove failed servers below a total of three', '-min-quorum=3'],
-    ['Give new servers a vote sooner', '-server-stabilization-time=2s'],
+    ['Promote new servers to voters sooner', '-server-stabilization-time=2s'],
   ],
   flags: {
     'cleanup-dead-servers': {
       kind: 'boolean',
-      help: 'Remove failed servers while the rest keeps a majority',
+      help: 'Remove failed servers as long as the rest keep a quorum',
     },
     'last-contact-threshold': {
       kind: 'duration',
@@ -62,7 +62,7 @@ export const setConfig = agentCommand({
     'max-trailing-logs': {
       kind: 'number',
       value: 'COUNT',
-      help: 'A server is unhealthy if it is more log entries behind than this',
+      help: 'A server is unhealthy if it lags by more than this many log entries',
     },
     'min-quorum': {
       kind: 'number',
@@ -72,7 +72,7 @@ export const setConfig = agentCommand({
     'server-stabilization-time': {
       kind: 'duration',
       value: 'TIME',
-      help: 'How long a new server must be healthy before it gets a vote',
+      help: 'How long a new server must be healthy before it becomes a voter',
     },
     'redundancy-zone-tag': { kind: 'text', value: 'TAG', help: 'No effect; accepted for compatibility' },
     'disable-upgrade-migration': { kind: 'boolean', help: 'No effect; accepted for compatibility' },

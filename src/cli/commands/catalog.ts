@@ -13,7 +13,7 @@ type Row = Node | CatalogService
 const nodeMeta = {
   kind: 'list',
   value: 'KEY=VALUE',
-  help: 'Only nodes with this metadata; repeat for more',
+  help: 'Only nodes with this metadata; can be repeated',
 } as const
 
 /** Typed as `key=value`, sent as `key:value`. */

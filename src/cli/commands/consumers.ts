@@ -5,18 +5,18 @@ import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 
 export const catalogConsumers = agentCommand({
-  purpose: 'Lists who has read a service or key in the last 24 hours, on any host.',
+  purpose: 'Lists the consumers that have read a service or key in the last 24 hours, on any host.',
   usage: '[flags] [SERVICE]',
   examples: [
     ['Who uses a service', 'web'],
-    ['Who does not have the new value yet', "-key=shop/config -filter='UpToDate == false'"],
-    ['Who asks for services that do not exist', '-missing'],
+    ['Find consumers that do not have the new value yet', "-key=shop/config -filter='UpToDate == false'"],
+    ['Find consumers that query missing services', '-missing'],
   ],
   flags: {
-    key: { kind: 'text', value: 'KEY', help: 'List the readers of this key' },
-    missing: { kind: 'boolean', help: 'List the readers of services that have no instance' },
-    filter: { kind: 'text', value: 'EXPRESSION', help: "Only readers that match, e.g. 'Via == dns'" },
-    json: { kind: 'boolean', help: 'Print the readers as JSON' },
+    key: { kind: 'text', value: 'KEY', help: 'List the consumers of this key' },
+    missing: { kind: 'boolean', help: 'List the consumers of services that have no instance' },
+    filter: { kind: 'text', value: 'EXPRESSION', help: "Only consumers that match, e.g. 'Via == dns'" },
+    json: { kind: 'boolean', help: 'Print the consumers as JSON' },
     ...clusterFlags,
   },
   errorPrefix: 'Error listing consumers',
@@ -26,7 +26,7 @@ export const catalogConsumers = agentCommand({
       ...(key === undefined ? [] : [`key-consumers/${encodeURIComponent(key.replace(/^\//, ''))}`]),
       ...(missing ? ['missing-services'] : []),
     ]
-    if (paths.length !== 1) throw new CliError('Give exactly one of these: a service, -key=KEY or -missing')
+    if (paths.length !== 1) throw new CliError('Specify exactly one of: a service, -key=KEY or -missing')
     const { body, headers } = await api.send('GET', `/v1/catalog/${paths[0]}`, { query: { filter } })
     const consumers = api.read<Consumer[]>(body)
     if (json) cli.print(`${JSON.stringify(consumers, undefined, 2)}\n`)

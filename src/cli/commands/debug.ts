@@ -41,8 +41,8 @@ export const debug = agentCommand({
       value: 'PATH',
       help: 'Name of the archive, without .tar.gz (default: a name with the time)',
     },
-    archive: { kind: 'boolean', help: 'Write a .tar.gz archive instead of a folder (default true)' },
-    capture: { kind: 'list', value: 'WHAT', help: 'agent, host, members, metrics or logs; repeat for more' },
+    archive: { kind: 'boolean', help: 'Write a .tar.gz archive instead of a directory (default true)' },
+    capture: { kind: 'list', value: 'WHAT', help: 'agent, host, members, metrics or logs; can be repeated' },
   },
   errorPrefix: 'Error querying target agent',
   async run({ flags, api, cli }) {

@@ -18,16 +18,16 @@ export const periodFlags = {
 } as const
 
 export const healthHistory = agentCommand({
-  purpose: 'Prints the changes of health, newest first.',
+  purpose: 'Prints health changes, newest first.',
   usage: '[flags]',
   examples: [
     ['What happened last night', '-since=12h'],
     ['When a service failed', "-service=web -filter='To == critical'"],
   ],
   flags: {
-    service: { kind: 'list', value: 'NAME', help: 'Only this service; repeat for more' },
-    node: { kind: 'list', value: 'NAME', help: 'Only this node and its instances; repeat for more' },
-    instance: { kind: 'list', value: 'ID', help: 'Only the instances with this ID; repeat for more' },
+    service: { kind: 'list', value: 'NAME', help: 'Only this service; can be repeated' },
+    node: { kind: 'list', value: 'NAME', help: 'Only this node and its instances; can be repeated' },
+    instance: { kind: 'list', value: 'ID', help: 'Only the instances with this ID; can be repeated' },
     ...periodFlags,
     filter: { kind: 'text', value: 'EXPRESSION', help: "Only entries that match, e.g. 'Kind == node'" },
     limit: {
@@ -38,7 +38,7 @@ export const healthHistory = agentCommand({
     json: { kind: 'boolean', help: 'Print the entries as JSON, with their whole output' },
     ...clusterFlags,
   },
-  errorPrefix: 'Error reading the history of health',
+  errorPrefix: 'Error reading the health history',
   async run({ flags, args, api, cli }) {
     if (args.length > 0)
       throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)

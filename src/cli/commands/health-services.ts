@@ -19,13 +19,13 @@ export const healthServices = agentCommand({
     ],
   ],
   flags: {
-    service: { kind: 'list', value: 'NAME', help: 'Only this service; repeat for more' },
-    failing: { kind: 'boolean', help: 'Leave out the services that pass or are starting' },
+    service: { kind: 'list', value: 'NAME', help: 'Only this service; can be repeated' },
+    failing: { kind: 'boolean', help: 'Omit services that are passing or starting' },
     filter: { kind: 'text', value: 'EXPRESSION', help: "Only services that match, e.g. 'State == gone'" },
     json: { kind: 'boolean', help: 'Print the services as JSON' },
     ...clusterFlags,
   },
-  errorPrefix: 'Error reading the states of services',
+  errorPrefix: 'Error reading service states',
   async run({ flags, args, api, cli }) {
     if (args.length > 0)
       throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service`)
@@ -55,7 +55,7 @@ function endingDetail({ ExitCode, Output }: NonNullable<TimelineJson['Gone']>): 
 }
 
 export const healthDismiss = agentCommand({
-  purpose: 'Forgets a service that is gone, because it is not meant to return.',
+  purpose: 'Dismisses a service that is gone and is not expected to return.',
   usage: '[flags] SERVICE',
   examples: [['The service shop was retired', 'shop']],
   flags: { datacenter: clusterFlags.datacenter },

@@ -9,15 +9,15 @@ const limitDefault = 100
 
 export const healthTrafficChanges = agentCommand({
   purpose:
-    'Prints who changed intentions, configuration entries and overrides, or restored a snapshot; newest first.',
+    'Prints who changed intentions, config entries and overrides, or restored a snapshot; newest first.',
   usage: '[flags]',
   examples: [
     ['What was changed before an incident', '-since=1h'],
-    ['Who denied calls of or to a service', "-service=web -filter='To == deny'"],
+    ['Who denied calls from or to a service', "-service=web -filter='To == deny'"],
   ],
   flags: {
-    service: { kind: 'list', value: 'NAME', help: 'Only what concerns this service; repeat for more' },
-    node: { kind: 'list', value: 'NAME', help: 'Only what concerns this node; repeat for more' },
+    service: { kind: 'list', value: 'NAME', help: 'Only changes that affect this service; can be repeated' },
+    node: { kind: 'list', value: 'NAME', help: 'Only changes that affect this node; can be repeated' },
     ...periodFlags,
     filter: { kind: 'text', value: 'EXPRESSION', help: "Only changes that match, e.g. 'Kind == override'" },
     limit: {
@@ -28,7 +28,7 @@ export const healthTrafficChanges = agentCommand({
     json: { kind: 'boolean', help: 'Print the changes as JSON' },
     ...clusterFlags,
   },
-  errorPrefix: 'Error reading the changes of traffic',
+  errorPrefix: 'Error reading traffic changes',
   async run({ flags, args, api, cli }) {
     if (args.length > 0)
       throw new CliError(`Too many arguments (expected 0, got ${args.length}); use -service or -node`)

@@ -3,7 +3,7 @@ import { compareKeys } from '../../base/order.ts'
 import { agentCommand } from '../command.ts'
 
 export const info = agentCommand({
-  purpose: 'Prints internal state of the agent, for troubleshooting.',
+  purpose: "Prints the agent's internal state, for troubleshooting.",
   usage: '[flags]',
   examples: [['Print everything', '']],
   flags: {},

@@ -23,7 +23,11 @@ export const kvGet = agentCommand({
     detailed: { kind: 'boolean', help: 'Also print indexes, flags, session and expiry' },
     keys: { kind: 'boolean', help: 'Print only the names of all keys that begin with KEY' },
     recurse: { kind: 'boolean', help: 'Print all keys that begin with KEY, as key:value' },
-    separator: { kind: 'text', value: 'TEXT', help: 'With -keys, cut names after this text (default /)' },
+    separator: {
+      kind: 'text',
+      value: 'TEXT',
+      help: 'With -keys, truncate names after this separator (default /)',
+    },
     ...clusterFlags,
   },
   errorPrefix,

@@ -5,10 +5,10 @@ export const leave = agentCommand({
   purpose: 'Makes the agent leave the cluster gracefully and stop.',
   usage: '[flags]',
   examples: [
-    ['Stop the agent on this host for good', ''],
-    ['Leave even if the cluster loses its majority', '-force'],
+    ['Stop the agent on this host permanently', ''],
+    ['Leave even if the cluster loses quorum', '-force'],
   ],
-  flags: { force: { kind: 'boolean', help: 'Leave even if the remaining servers have no majority' } },
+  flags: { force: { kind: 'boolean', help: 'Leave even if the remaining servers have no quorum' } },
   errorPrefix: 'Error leaving',
   async run({ flags, args, api, cli }) {
     if (args.length > 0) {

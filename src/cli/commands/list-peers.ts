@@ -6,11 +6,11 @@ import { agentCommand } from '../command.ts'
 type Peer = RaftConfiguration['Servers'][number] & { readonly LastIndex?: number }
 
 export const listPeers = agentCommand({
-  purpose: 'Lists the servers in the Raft group, and how far each log has got.',
+  purpose: 'Lists the servers in the Raft group, and their replication progress.',
   usage: '[flags]',
   examples: [
     ['Show the leader, and servers that lag behind', ''],
-    ['Ask any server, for clusters without a leader', '-stale'],
+    ['Query any server, for clusters without a leader', '-stale'],
   ],
   flags: clusterFlags,
   errorPrefix: 'Error getting peers: Failed to retrieve raft configuration',

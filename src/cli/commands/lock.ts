@@ -19,7 +19,7 @@ const defaultTtlMs = 15_000
 const graceMsMax = 5_000
 
 export const lock = agentCommand({
-  purpose: 'Runs a program while holding a lock, and ends the program if the lock is lost.',
+  purpose: 'Runs a program while holding a lock, and terminates it if the lock is lost.',
   usage: '[flags] PREFIX PROGRAM [ARGUMENTS]',
   examples: [
     ['Run a job on only one host at a time', 'jobs/backup ./backup.sh'],
@@ -34,7 +34,7 @@ export const lock = agentCommand({
       help: 'Name of the session (default: describes the program and the prefix)',
     },
     timeout: { kind: 'duration', value: 'TIME', help: 'How long to wait for the lock (default 0: no limit)' },
-    try: { kind: 'duration', value: 'TIME', key: 'timeout', help: 'Older name of -timeout' },
+    try: { kind: 'duration', value: 'TIME', key: 'timeout', help: 'Legacy alias for -timeout' },
     'monitor-retry': {
       kind: 'number',
       value: 'COUNT',
@@ -50,7 +50,7 @@ export const lock = agentCommand({
     'session-ttl': {
       kind: 'duration',
       value: 'TIME',
-      help: 'TTL of the session; the program is ended if no renewal succeeds for this time, or for less with a short lock delay (default 15s)',
+      help: 'TTL of the session; the program is terminated if no renewal succeeds for this time, or for less with a short lock delay (default 15s)',
     },
     'lock-delay': {
       kind: 'duration',
@@ -79,7 +79,7 @@ export const lock = agentCommand({
     if (terms.lockDelayMs < terms.leaseMs + graceMs) {
       const needed = formatDurationMs(terms.leaseMs + graceMs)
       cli.printError(
-        `Warning: with a -lock-delay below ${needed}, two programs may run at once if this agent fails`,
+        `Warning: with a -lock-delay below ${needed}, two programs may run concurrently if this agent fails`,
       )
     }
     const holding = new LockRunner({

@@ -7,7 +7,7 @@ import { CliError } from '../cli-error.ts'
 import { expectNoArguments } from './acl/record-command.ts'
 
 export const login = agentCommand({
-  purpose: 'Gets a token, for the JWT of a program or for a person who logs in with a browser.',
+  purpose: "Obtains a token in exchange for an application's JWT, or through a browser login.",
   usage: '-method=NAME -token-sink-file=FILE (-bearer-token-file=FILE | -type=oidc)',
   examples: [
     ["With the company's identity provider", '-type=oidc -method=sso -token-sink-file=token'],
@@ -32,12 +32,12 @@ export const login = agentCommand({
     },
     'no-browser': {
       kind: 'boolean',
-      help: 'Open no browser, and ask for the address at which the login ends',
+      help: 'Do not open a browser, and prompt for the callback URL',
     },
     meta: {
       kind: 'list',
       value: 'KEY=VALUE',
-      help: 'Metadata for the description of the token; repeat for more',
+      help: 'Metadata for the description of the token; can be repeated',
     },
     ...clusterFlags,
   },

@@ -25,10 +25,14 @@ export const maint = agentCommand({
       value: 'NAME',
       help: 'Any node, by an override in the catalog, instead of this agent',
     },
-    ttl: { kind: 'text', value: 'DURATION', help: 'With -node: end the maintenance after so long, e.g. 2h' },
+    ttl: {
+      kind: 'text',
+      value: 'DURATION',
+      help: 'With -node: end the maintenance after this duration, e.g. 2h',
+    },
     datacenter: {
       ...clusterFlags.datacenter,
-      help: 'With -node: its datacenter (default: that of the agent)',
+      help: "With -node: its datacenter (default: the agent's)",
     },
   },
   errorPrefix: 'Error changing maintenance mode',
@@ -95,7 +99,7 @@ async function drainingOverrides(api: AgentApi, service: string | undefined): Pr
 /** A server also answers for the services of the cluster, which are on other nodes. */
 async function nodeOf(api: AgentApi, service: string | undefined): Promise<string> {
   const { Config } = await api.get<Partial<AgentSelf>>('/v1/agent/self')
-  if (!Config) throw new CliError('The agent does not name its node')
+  if (!Config) throw new CliError('The agent did not report its node name')
   const { NodeName } = Config
   if (!service) return NodeName
   const filter = `ServiceID == ${JSON.stringify(service)}`
@@ -126,7 +130,7 @@ async function endOverride(api: AgentApi, node: string, service: string | undefi
     throw new CliError(
       checks.some(({ CheckID }) => CheckID === 'serfHealth')
         ? `The agent of "${node}" has enabled maintenance itself; run ${command} on that host`
-        : `"${node}" has no agent, and its maintenance is no override; for a service of the cluster, run ${command} on a server`,
+        : `"${node}" has no agent, and its maintenance is not an override; for a cluster service, run ${command} on a server`,
     )
   }
   if (!isRemoved) await requireKnown(api, node, service)

@@ -21,18 +21,18 @@ const flags = {
   force: { kind: 'boolean', help: 'With -copy, replace data that the new cluster already has' },
   'others-stopped': {
     kind: 'boolean',
-    help: 'With -copy, servers of Consul that do not answer are stopped, and not only unreachable from here',
+    help: 'With -copy, assume that unresponsive Consul servers are stopped, not just unreachable from here',
   },
   format: { kind: 'text', value: 'FORMAT', help: 'pretty or json (default pretty)' },
 } as const satisfies FlagTable
 
 const consulFlags = {
-  'consul-token': { kind: 'text', value: 'TOKEN', help: 'Management token of Consul' },
+  'consul-token': { kind: 'text', value: 'TOKEN', help: 'Consul management token' },
   'consul-token-file': { kind: 'text', value: 'FILE', help: 'File with that token' },
   'consul-ca-file': {
     kind: 'text',
     value: 'FILE',
-    help: 'PEM file with the trusted certificate authorities',
+    help: 'PEM file with trusted CA certificates',
   },
   'consul-ca-path': { kind: 'text', value: 'FOLDER', help: 'Folder with such files' },
   'consul-client-cert': { kind: 'text', value: 'FILE', help: 'Client certificate' },
@@ -40,7 +40,7 @@ const consulFlags = {
   'consul-tls-server-name': {
     kind: 'text',
     value: 'NAME',
-    help: 'Expected name in the certificate of Consul',
+    help: "Expected name in Consul's certificate",
   },
 } as const satisfies FlagTable
 
@@ -70,8 +70,8 @@ export const migrate: Command = {
     ],
     flags: {
       'Flags of this command': flags,
-      'Flags for reaching Consul, by default the same as for the new cluster': consulFlags,
-      'Flags for reaching the new cluster': newFlags,
+      'Flags for connecting to Consul, by default the same as for the new cluster': consulFlags,
+      'Flags for connecting to the new cluster': newFlags,
     },
   },
   async run(argv, cli) {
@@ -88,7 +88,7 @@ export const migrate: Command = {
       addresses,
       flags: consulReach(values),
       environment,
-      errorPrefix: 'Error asking Consul',
+      errorPrefix: 'Error querying Consul',
     })
     return values.copy ? copy(consul, values, cli) : report(consul, values, cli)
   },
@@ -169,7 +169,7 @@ function newClusterOf(values: Values, { environment }: CliEnvironment): NewClust
   const { PROCONSUL_HTTP_ADDR: own, CONSUL_HTTP_ADDR: fallback } = environment
   const typed = separate(values['http-addr'] ?? [])
   const addresses = typed.length > 0 ? typed : separate([own || fallback || '127.0.0.1:8500'])
-  const errorPrefix = 'Error asking the new cluster'
+  const errorPrefix = 'Error querying the new cluster'
   const withTokens = [...new Set([values, withConsulToken(values)])]
   return new NewCluster(
     withTokens.map((flags) => new Cluster({ addresses, flags, environment, errorPrefix })),
@@ -178,7 +178,7 @@ function newClusterOf(values: Values, { environment }: CliEnvironment): NewClust
 
 function movedText({ content, missing, lastServer }: Moved): string {
   if (missing.length > 0) {
-    return `The new cluster differs from Consul in ${namesText(missing)}.\nStart the other servers of Consul to go back.\n`
+    return `The new cluster differs from Consul in ${namesText(missing)}.\nStart the other Consul servers to go back.\n`
   }
   return (
     `The new cluster is ready. It has everything that Consul had: ${countsText(content)}.\n` +

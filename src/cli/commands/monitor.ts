@@ -7,7 +7,7 @@ export const monitor = agentCommand({
   usage: '[flags]',
   examples: [
     ['Show more than the agent writes to its own log', '-log-level=debug'],
-    ['Print JSON for other programs', '-log-json'],
+    ['Print machine-readable JSON', '-log-json'],
   ],
   flags: {
     'log-level': { kind: 'text', value: 'LEVEL', help: 'trace, debug, info, warn or error (default info)' },

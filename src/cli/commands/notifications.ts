@@ -18,15 +18,15 @@ function problemsOf({ Name, Error, Blocked, Warnings = [], LastSkipped }: Notifi
 }
 
 export const notificationsList = agentCommand({
-  purpose: 'Lists the watches of the type health_changes that the leader runs, and their problems.',
+  purpose: 'Lists the health_changes watches that the leader runs, and their problems.',
   usage: '[flags]',
-  examples: [['Check that alarms get through', '']],
+  examples: [['Check that alerts are delivered', '']],
   flags: { datacenter: clusterFlags.datacenter },
   errorPrefix: 'Error listing the watches',
   async run({ args, api, cli }) {
     if (args.length > 0) throw new CliError(`Unexpected argument "${args[0]}"`)
     const watches = await api.get<readonly NotificationStatus[]>(path)
-    if (watches.length === 0) return cli.print('The leader has no watch of the type health_changes\n')
+    if (watches.length === 0) return cli.print('The leader has no health_changes watch\n')
     const rows = watches.map((each) => [
       each.Name,
       each.Format,
@@ -46,16 +46,16 @@ export const notificationsList = agentCommand({
 
 export const notificationsTest = agentCommand({
   purpose:
-    'Has the leader send a trial message, and prints the answer. Exits with 2 if a receiver does not accept it.',
+    'Makes the leader send a test message, and prints the response. Exits with 2 if a receiver does not accept it.',
   usage: '[flags] [WATCH]',
   examples: [
-    ['Try the receivers of all watches', ''],
+    ['Test the receivers of all watches', ''],
     ['Try one', 'on-call'],
   ],
   flags: { datacenter: clusterFlags.datacenter },
-  errorPrefix: 'Error sending a trial message',
+  errorPrefix: 'Error sending a test message',
   async run({ args, api, cli }) {
-    if (args.length > 1) throw new CliError(`Expected at most one name of a watch, got ${args.length}`)
+    if (args.length > 1) throw new CliError(`Expected at most one watch name, got ${args.length}`)
     const { body } = await api.send('POST', `${path}/test`, { query: { name: args[0] } })
     const trials = api.read<readonly NotificationTrial[]>(body)
     for (const { Name, Receiver, Accepted, Answer } of trials) {

@@ -32,7 +32,7 @@ interface PersonToken {
 const callbackPath = '/oidc/callback'
 /** Servers accept a state for this long. */
 const waitMinutes = 10
-const foreign = 'This is not the address at which this login ends.'
+const foreign = 'This is not the callback URL for this login.'
 
 export async function logInWithBrowser(
   { api, cli }: { readonly api: AgentApi; readonly cli: CliEnvironment },
@@ -86,7 +86,7 @@ function webUrl(text: string): URL {
   const url = URL.parse(text)
   if (url && /^https?:$/.test(url.protocol)) return url
   throw new CliError(
-    `Error logging in: the agent answered with ${JSON.stringify(text)}, which is no web page`,
+    `Error logging in: the agent responded with ${JSON.stringify(text)}, which is not a web page`,
   )
 }
 
@@ -151,7 +151,7 @@ function grantIn(parameters: URLSearchParams): object {
       .filter(Boolean)
       .join(': ')
       .replaceAll(/\p{Cc}+/gu, ' ')
-    throw new CliError(`Error logging in: the identity provider answered with ${reason}`)
+    throw new CliError(`Error logging in: the identity provider responded with ${reason}`)
   }
   return { State: parameters.get('state'), Code: parameters.get('code'), ...(issuer && { Iss: issuer }) }
 }

@@ -17,11 +17,15 @@ const flagTable = {
     value: 'WEIGHT',
     help: 'Weight while a check warns (default: 1, or 0 with -weight=0)',
   },
-  tag: { kind: 'list', value: 'TAG', help: 'Add a tag, or hide one with !TAG; repeat for more' },
-  meta: { kind: 'list', value: 'KEY=VALUE', help: 'Set metadata, or hide it with KEY=; repeat for more' },
+  tag: { kind: 'list', value: 'TAG', help: 'Add a tag, or hide one with !TAG; can be repeated' },
+  meta: { kind: 'list', value: 'KEY=VALUE', help: 'Set metadata, or hide it with KEY=; can be repeated' },
   maintenance: { kind: 'text', value: 'REASON', help: 'Put the instances into maintenance mode' },
-  reason: { kind: 'text', value: 'TEXT', help: 'Why, for the list of overrides' },
-  ttl: { kind: 'text', value: 'DURATION', help: 'Remove what this command sets after so long, e.g. 2h' },
+  reason: { kind: 'text', value: 'TEXT', help: 'Reason, shown in the list of overrides' },
+  ttl: {
+    kind: 'text',
+    value: 'DURATION',
+    help: 'Remove what this command sets after this duration, e.g. 2h',
+  },
   remove: { kind: 'text', value: 'PARTS', help: 'Remove "all", or some of maintenance,weights,tags,meta' },
   datacenter: clusterFlags.datacenter,
 } as const
@@ -33,7 +37,10 @@ export const servicesOverride = agentCommand({
     'Changes weights, tags, metadata or maintenance of instances on any host; without a change, lists the overrides.',
   usage: '[flags]',
   examples: [
-    ['Give the canaries little traffic', '-name=web -with-tag=canary -weight=5 -reason="release 2.1"'],
+    [
+      'Send a small share of traffic to the canaries',
+      '-name=web -with-tag=canary -weight=5 -reason="release 2.1"',
+    ],
     ['Add a tag to one instance for an hour', '-node=host-3 -id=web-1 -tag=debug -ttl=1h'],
     ['Return to the registered weights', '-name=web -remove=weights'],
     ['List all overrides', ''],

@@ -9,7 +9,7 @@ const flags = {
   'data-dir': {
     kind: 'list',
     value: 'FOLDER',
-    help: 'Data directory of a surviving server whose agent is stopped; repeat for more',
+    help: 'Data directory of a surviving server whose agent is stopped; can be repeated',
   },
   datacenter: {
     kind: 'text',
@@ -115,7 +115,7 @@ function describe({ found, servers, missing, suffices }: Plan): string {
     ...rows,
   ])
   if (suffices) {
-    return `${table}\nThese servers are a majority, so the cluster needs no recovery. Start their agents.\n`
+    return `${table}\nThese servers form a quorum, so the cluster needs no recovery. Start their agents.\n`
   }
   const [best] = found as [RaftData, ...RaftData[]]
   return (

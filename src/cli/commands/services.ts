@@ -38,14 +38,14 @@ export const servicesRegister = agentCommand({
     'named-port': {
       kind: 'list',
       value: 'NAME=PORT',
-      help: 'A port with a name, instead of -port; repeat for more. The first is the default',
+      help: 'A port with a name, instead of -port; can be repeated. The first is the default',
     },
-    tag: { kind: 'list', value: 'TAG', help: 'A tag; repeat for more' },
-    meta: { kind: 'list', value: 'KEY=VALUE', help: 'Metadata; repeat for more' },
+    tag: { kind: 'list', value: 'TAG', help: 'A tag; can be repeated' },
+    meta: { kind: 'list', value: 'KEY=VALUE', help: 'Metadata; can be repeated' },
     'tagged-address': {
       kind: 'list',
       value: 'NAME=ADDRESS:PORT',
-      help: 'Additional address with a name, such as wan; repeat for more',
+      help: 'Additional address with a name, such as wan; can be repeated',
     },
     kind: { kind: 'text', value: 'KIND', help: 'Kind of service, for proxies and gateways' },
     datacenter,

@@ -7,10 +7,10 @@ import { CliError } from '../cli-error.ts'
 const path = '/v1/health/silence'
 
 export const notificationsSilence = agentCommand({
-  purpose: 'Holds back new notifications about a service or a node; without a change, lists the silences.',
+  purpose: 'Silences new notifications for a service or node; without a change, lists the silences.',
   usage: '[flags]',
   examples: [
-    ['No alarms about a service for two hours', '-service=shop -ttl=2h -reason="database migration"'],
+    ['Silence alerts for a service for two hours', '-service=shop -ttl=2h -reason="database migration"'],
     ['End the silence of a node now', '-node=host-3 -remove'],
     ['List all silences', ''],
   ],
@@ -18,7 +18,7 @@ export const notificationsSilence = agentCommand({
     service: { kind: 'text', value: 'NAME', help: 'The service, with its sidecars' },
     node: { kind: 'text', value: 'NAME', help: 'The node, with its instances' },
     ttl: { kind: 'text', value: 'DURATION', help: 'How long the silence lasts, e.g. 2h; at most 720h' },
-    reason: { kind: 'text', value: 'TEXT', help: 'Why, for the list of silences' },
+    reason: { kind: 'text', value: 'TEXT', help: 'Reason, shown in the list of silences' },
     remove: { kind: 'boolean', help: 'End the silence now' },
     datacenter: clusterFlags.datacenter,
   },

@@ -17,7 +17,7 @@ import type { CliEnvironment } from '../environment.ts'
 const flagTable = { ...scheduleFlags, ...storeFlags, ...clusterFlags }
 
 const command = agentCommand({
-  purpose: 'Takes backups at an interval, in a folder or an S3-compatible store, and verifies each.',
+  purpose: 'Takes backups at an interval, in a directory or an S3-compatible store, and verifies each.',
   usage: '[flags]',
   examples: [
     ['Back up every hour, and keep 30 backups', '-local-path=/var/backups/consul'],

@@ -178,7 +178,7 @@ async function verify(file: string, format: string | undefined): Promise<Archive
     let first: Buffer | undefined
     for await (const chunk of state) first ??= chunk
     if (format === 'consul' && first && !isConsulSnapshot(first)) {
-      throw new Error('the server that answered cannot write the format of Consul; upgrade it to 0.3.0')
+      throw new Error("the server that answered cannot write Consul's format; upgrade it to 0.3.0")
     }
     return meta
   } catch (error) {

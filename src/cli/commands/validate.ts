@@ -22,7 +22,7 @@ export const validate: Command = {
     purpose: 'Checks configuration files and reports every error in them.',
     usage: '[flags] FILE_OR_FOLDER...',
     examples: [
-      ['Check a folder before the agent loads it', '/etc/consul.d'],
+      ['Check a directory before the agent loads it', '/etc/consul.d'],
       ['Check two paths in a script', '-quiet agent.hcl services'],
     ],
     flags: { 'Flags of this command': flags },

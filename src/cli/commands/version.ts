@@ -16,7 +16,7 @@ export const version: Command = {
     purpose:
       'Prints the version of this program and its runtime, and the Consul version it is compatible with.',
     usage: '[flags]',
-    examples: [['Print JSON for other programs', '-format=json']],
+    examples: [['Print machine-readable JSON', '-format=json']],
     flags: { 'Flags of this command': flags },
   },
   async run(argv, cli) {

@@ -30,7 +30,7 @@ const subjectFlags = {
   tag: {
     kind: 'list',
     value: 'TAG',
-    help: 'Only instances with this tag, for type service; repeat for more',
+    help: 'Only instances with this tag, for type service; can be repeated',
   },
   passingonly: { kind: 'text', value: 'true|false', help: 'Only healthy instances, for type service' },
   state: { kind: 'text', value: 'STATE', help: 'Only checks in this state, for type checks' },

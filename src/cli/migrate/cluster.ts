@@ -57,7 +57,7 @@ export class Cluster {
       flags: { ...flags, 'http-addr': address },
       environment,
       errorPrefix,
-      remedy: 'give the address of an agent that runs',
+      remedy: 'specify the address of a running agent',
     })
     this.#agents.set(address, agent)
     return agent

@@ -13,7 +13,7 @@ export class Consul extends Cluster {
     const self = await super.self(address)
     if (isConsul(self)) return self
     throw new CliError(
-      `The agent at ${address} is Proconsul. Give the address of a Consul agent; to copy another cluster of Proconsul, use snapshot save and restore`,
+      `The agent at ${address} is Proconsul. Give the address of a Consul agent; to copy another Proconsul cluster, use snapshot save and restore`,
     )
   }
 

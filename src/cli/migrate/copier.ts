@@ -57,10 +57,10 @@ export class Copier {
     const own = (this.#copied ?? content).addedTo(current)
     if (own.length === 0) return
     const when = this.#copied
-      ? 'Programs wrote to the new cluster during the migration, or another migration runs'
+      ? 'Clients wrote to the new cluster during the migration, or another migration is running'
       : 'The new cluster contains data that Consul does not have'
     throw new TargetNotEmptyError(
-      `${when}: ${namesText(own)}.\nNothing was overwritten. To replace it, also if it is an older copy, add -force.`,
+      `${when}: ${namesText(own)}.\nNothing was overwritten. To replace it, even if it is an older copy, add -force.`,
     )
   }
 

@@ -60,7 +60,7 @@ function* aboutSettings({ consul, datacenters, members }: Facts): Iterable<Findi
   }
   if (LeaveOnTerm) {
     const text =
-      'Because of leave_on_terminate, servers of Consul leave when they are stopped, and the last one keeps accepting writes. End them with SIGKILL'
+      'Because of leave_on_terminate, Consul servers leave when they are stopped, and the last one keeps accepting writes. Stop them with SIGKILL'
     yield find('solve', text)
   }
   if (datacenters.length > 1) {

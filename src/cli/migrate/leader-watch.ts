@@ -120,7 +120,7 @@ export class LeaderWatch {
     await this.#status(address).catch(async (error: Error) => {
       const onItsHost = 'this command on its host, with the address http://127.0.0.1:8500'
       if ((await presenceOf(leader)) !== 'running') {
-        const sentence = `The leader of Consul, ${leader}, does not answer. If it runs, start ${onItsHost}`
+        const sentence = `The Consul leader, ${leader}, is not responding. If it is running, start ${onItsHost}`
         throw new TransientCliError(sentence)
       }
       const Kind = this.#hasLed ? TransientCliError : CliError

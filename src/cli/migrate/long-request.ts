@@ -32,7 +32,7 @@ export async function longRequest(
     return body
   } catch (error) {
     if (!lost.signal.aborted) throw error
-    throw new TransientCliError(`The agent at ${agent.address} no longer answers`)
+    throw new TransientCliError(`The agent at ${agent.address} is no longer responding`)
   } finally {
     done.abort()
   }

@@ -20,7 +20,7 @@ export class Progress {
 
   copied(content: Content, beganMs: number): void {
     this.#copiedMs = beganMs
-    this.#state(`In step with Consul: ${countsText(content)}`)
+    this.#state(`In sync with Consul: ${countsText(content)}`)
   }
 
   observed({ verdict, status }: View, isInStep: boolean): void {
@@ -36,7 +36,7 @@ export class Progress {
         const running = [...verdict.running, ...verdict.unknown.map((each) => `${each} (no answer)`)]
         const advice =
           verdict.unknown.length > 0
-            ? ' If those without an answer are stopped, start again with -others-stopped.'
+            ? ' If the unresponsive servers are stopped, start again with -others-stopped.'
             : ''
         return this.tell(
           `Consul has no leader. It can elect one while these servers run, so the last copy waits: ${running.join(', ')}.${advice}`,
@@ -44,7 +44,7 @@ export class Progress {
       }
       case 'uncertain':
         return this.tell(
-          'All other servers of Consul are stopped, but one of them may have been the leader after this one, and have newer ' +
+          'All other Consul servers are stopped, but one of them may have been the leader after this one, and have newer ' +
             'data. Start them again, wait until there is a leader, and stop all but the leader.',
         )
       case 'final':
@@ -74,11 +74,11 @@ export class Progress {
 
 function switchAdvice(leader: string, others: readonly string[]): string {
   return (
-    'Everything is copied, and changes follow. Programs can still use Consul.\n' +
+    'Everything is copied, and changes follow. Clients can still use Consul.\n' +
     `To switch, stop Consul on ${others.join(' and ')}, and keep the leader running, ${leader}.`
   )
 }
 
 const singleAdvice =
-  'Everything is copied, and changes follow. Consul has a single server, which accepts writes until it ends. ' +
-  'To switch, let a second server of Consul join, wait until it votes, and stop it again.'
+  'Everything is copied, and changes follow. Consul has a single server, which accepts writes until it stops. ' +
+  'To switch, let a second Consul server join, wait until it votes, and stop it again.'

@@ -49,7 +49,7 @@ export class Survey {
     const recordsOf = <Row extends Stamped>({ name }: TableRef<Row>): readonly Row[] =>
       (this.#declared.get(name) ?? []) as Row[]
     return [
-      ...about(this.#refusedServices, 'different', 'Agents refuse these services when they register again'),
+      ...about(this.#refusedServices, 'different', 'Agents reject these services when they register again'),
       ...this.#ofFeatures.flatMap((findings) => findings(recordsOf, this.#proxies)),
       ...about(
         [...this.#syncedNodes],

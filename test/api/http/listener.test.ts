@@ -433,7 +433,7 @@ test('a file that is too long to be sent to the next leader again is reported as
   }
   expect(await restore(1)).toBe('500 node is not the leader')
   expect(await restore(65)).toBe(
-    '500 the leader changed during the restore, and this agent can only send archives of up to 64 MiB again; ' +
+    '500 the leader changed during the restore, and this agent can only resend archives of up to 64 MiB; ' +
       'restore the snapshot again, which is safe',
   )
 })

@@ -136,7 +136,7 @@ test('a copy that arrived although its answer was lost is not mistaken for the d
   await eventually('a copy of the newest value', () => valueOf(ours, 'a') === '3')
   consulLeads = false
   const { code, stderr } = await moved
-  expect(stderr).toContain('Trying again: Error asking the new cluster')
+  expect(stderr).toContain('Trying again: Error querying the new cluster')
   expect(code).toBe(0)
 })
 
@@ -147,7 +147,7 @@ test('what somebody else wrote to the new cluster is named and not overwritten',
   set(consul, 'a', '2')
   const { code, stderr } = await moved
   expect(code).toBe(1)
-  expect(stderr).toContain('Programs wrote to the new cluster during the migration')
+  expect(stderr).toContain('Clients wrote to the new cluster during the migration')
   expect(stderr).toContain('key mine')
   expect([valueOf(ours, 'mine'), valueOf(ours, 'a')]).toEqual(['x', '1'])
 })
@@ -213,7 +213,7 @@ test('an election in Consul does not end the command, neither at its beginning n
   await eventually('the next copy', () => valueOf(ours, 'a') === '2')
   consulLeads = false
   const { code, stderr } = await moved
-  const sentence = 'Trying again: Error asking Consul: Unexpected response code: 500 (No cluster leader)'
+  const sentence = 'Trying again: Error querying Consul: Unexpected response code: 500 (No cluster leader)'
   expect(stderr.split(sentence)).toHaveLength(3)
   expect(code).toBe(0)
 })
@@ -225,14 +225,14 @@ test('a mistake ends the command at once', async () => {
   expect(await migrate()).toEqual({
     code: 1,
     stdout: '',
-    stderr: 'Error asking Consul: Unexpected response code: 403 (Permission denied)\n',
+    stderr: 'Error querying Consul: Unexpected response code: 403 (Permission denied)\n',
   })
   const address = `${consul.address},${ours.address}`
   const { code, stderr } = await migrate({}, consul.address)
   expect([code, stderr]).toEqual([1, expect.stringContaining('is Consul too')])
   await consul.stop()
   expect((await runWith(['migrate', '-copy', `-http-addr=${ours.address}`, address])).stderr).toMatch(
-    /^Error asking Consul: no answer from an agent at .*; give the address of an agent that runs\n$/,
+    /^Error querying Consul: no answer from an agent at .*; specify the address of a running agent\n$/,
   )
 })
 
@@ -244,7 +244,7 @@ test('a request ends when the host of its agent is gone', async () => {
   const flags = { 'http-addr': `127.0.15.6:${(silent.address() as AddressInfo).port}` }
   const agent = new AgentApi({ flags, environment: {}, errorPrefix: 'Error' })
   const asked = longRequest(agent, { method: 'GET', path: '/v1/snapshot' }, { everyMs: 5, questions: 2 })
-  await expect(asked).rejects.toThrow(/^The agent at .* no longer answers$/)
+  await expect(asked).rejects.toThrow(/^The agent at .* is no longer responding$/)
 })
 
 test('Ctrl-C ends the command and leaves both clusters as they are', async () => {

@@ -88,7 +88,7 @@ test('what must be solved first comes first', async () => {
   const found = texts(findingsOf(facts))
   expect(found.slice(0, 4)).toEqual([
     expect.stringContaining('Consul 1.8.7 only saves the first auth method') as unknown,
-    expect.stringContaining('End them with SIGKILL') as unknown,
+    expect.stringContaining('Stop them with SIGKILL') as unknown,
     'solve: domain is consul. in Consul and corp. in the new cluster: make them equal: ',
     'solve: acl.default_policy is deny in Consul and allow in the new cluster: make them equal: ',
   ])
@@ -122,7 +122,7 @@ test('records that would be refused here are named with the reason', async () =>
   add(authMethods, { name: 'aws', type: 'aws-iam', ...stamp })
   add(authMethods, { name: 'sso', type: 'oidc', maxTokenTtlMs: 0, ...stamp })
   expect(texts(survey.end().findings())).toEqual([
-    expect.stringMatching(/^different: Agents refuse .*: s on n: Invalid Service Meta/) as unknown,
+    expect.stringMatching(/^different: Agents reject .*: s on n: Invalid Service Meta/) as unknown,
     expect.stringMatching(/^lost: auth methods of types .*: aws \(aws-iam\)$/) as unknown,
     expect.stringMatching(/^different: New tokens .* 8 hours.*: sso$/) as unknown,
     expect.stringMatching(/^different: These policies .*: misspelt: .*kye/) as unknown,

@@ -18,7 +18,7 @@ const authMethod: RecordKind<AuthMethod> = {
   path,
   listPath: '/v1/acl/auth-methods',
   byName: '/',
-  deletes: 'Its binding rules go with it, and so do the tokens that it gave out.',
+  deletes: 'Its binding rules and the tokens that it issued are deleted too.',
   text: authMethodText,
   listText: authMethodsText,
 }
@@ -57,7 +57,7 @@ const content = {
 type ContentValues = FlagValues<typeof content>
 
 export const authMethodCreate = recordCommand({
-  purpose: 'Creates an auth method, with which programs or people exchange their credentials for a token.',
+  purpose: 'Creates an auth method, which lets applications or users exchange their credentials for a token.',
   usage: '-name=NAME -type=TYPE [flags]',
   examples: [
     [
@@ -70,7 +70,7 @@ export const authMethodCreate = recordCommand({
         '-kubernetes-service-account-jwt="$JWT"',
     ],
     ['For programs with a JWT', '-type=jwt -name=ci -config=@ci.json -max-token-ttl=1h'],
-    ['For people with an account at an identity provider', '-type=oidc -name=sso -config=@sso.json'],
+    ['For users with an account at an identity provider', '-type=oidc -name=sso -config=@sso.json'],
   ],
   flags: {
     type: { kind: 'text', value: 'TYPE', help: 'jwt, kubernetes or oidc' },
@@ -90,7 +90,7 @@ export const authMethodCreate = recordCommand({
 export const authMethodUpdate = recordCommand({
   purpose: 'Changes an auth method. Omitted fields keep their values.',
   usage: '-name=NAME [flags]',
-  examples: [['Let its tokens last for an hour', '-name=k8s -max-token-ttl=1h']],
+  examples: [['Make its tokens expire after an hour', '-name=k8s -max-token-ttl=1h']],
   flags: {
     name: { kind: 'text', value: 'NAME', help: 'Name of the auth method' },
     ...content,

@@ -13,7 +13,7 @@ const bindingRule: RecordKind<BindingRule> = {
   path,
   listPath: '/v1/acl/binding-rules',
   ids: 'rule',
-  deletes: 'Tokens that it gave out stay as they are.',
+  deletes: 'Tokens that were already issued are not affected.',
   text: bindingRuleText,
   listText: bindingRulesText,
 }
@@ -68,9 +68,9 @@ export const bindingRuleCreate = recordCommand({
 export const bindingRuleUpdate = recordCommand({
   purpose: 'Changes a binding rule. Omitted fields keep their values.',
   usage: '-id=ID [flags]',
-  examples: [['Give it to everybody who logs in', `-id=6e1f -selector=''`]],
+  examples: [['Apply it to everyone who logs in', `-id=6e1f -selector=''`]],
   flags: {
-    id: { kind: 'text', value: 'ID', help: 'ID of the binding rule, or its first characters' },
+    id: { kind: 'text', value: 'ID', help: 'ID of the binding rule, or a unique prefix' },
     ...content,
     'no-merge': { kind: 'boolean', help: 'Clear omitted fields' },
   },

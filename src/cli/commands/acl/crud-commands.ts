@@ -33,7 +33,7 @@ type WhichFlags = Readonly<Partial<Record<keyof RecordRef, Flag & { readonly kin
 function whichFlags({ noun, ids, byName }: RecordKind<never>): WhichFlags {
   return {
     ...(ids && {
-      id: { kind: 'text', value: 'ID', help: `ID of the ${noun}, or its first characters` },
+      id: { kind: 'text', value: 'ID', help: `ID of the ${noun}, or a unique prefix` },
     }),
     ...(byName && { name: { kind: 'text', value: 'NAME', help: `Name of the ${noun}` } }),
   } as const
@@ -104,4 +104,4 @@ function usageOf(kind: RecordKind<never>): string {
 }
 
 const example = ({ byName }: RecordKind<never>): readonly [string, string] =>
-  byName ? ['By its name', '-name=shop'] : ['By the beginning of its id', '-id=6e1f']
+  byName ? ['By its name', '-name=shop'] : ['By an ID prefix', '-id=6e1f']

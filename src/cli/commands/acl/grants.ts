@@ -13,31 +13,31 @@ export const grantFlags = {
   'policy-id': {
     kind: 'list',
     value: 'ID',
-    help: 'ID of a policy, or its first characters; repeat for more',
+    help: 'ID of a policy, or a unique prefix; can be repeated',
   },
-  'policy-name': { kind: 'list', value: 'NAME', help: 'Name of a policy; repeat for more' },
+  'policy-name': { kind: 'list', value: 'NAME', help: 'Name of a policy; can be repeated' },
   'service-identity': {
     kind: 'list',
     value: 'NAME[:DC,DC]',
-    help: 'Grant the permissions that this service needs, in these datacenters or in all; repeat for more',
+    help: 'Grant the permissions that this service needs, in these datacenters or in all; can be repeated',
   },
   'node-identity': {
     kind: 'list',
     value: 'NAME:DC',
-    help: 'Grant the permissions that the agent of this node needs; repeat for more',
+    help: 'Grant the permissions that the agent of this node needs; can be repeated',
   },
 } as const satisfies FlagTable
 
 /** Only tokens have roles. */
 export const roleFlags = {
-  'role-id': { kind: 'list', value: 'ID', help: 'ID of a role, or its first characters; repeat for more' },
-  'role-name': { kind: 'list', value: 'NAME', help: 'Name of a role; repeat for more' },
+  'role-id': { kind: 'list', value: 'ID', help: 'ID of a role, or a unique prefix; can be repeated' },
+  'role-name': { kind: 'list', value: 'NAME', help: 'Name of a role; can be repeated' },
 } as const satisfies FlagTable
 
 const variable = {
   kind: 'list',
   value: 'NAME:VALUE',
-  help: 'Variable of the templated policy; repeat for more',
+  help: 'Variable of the templated policy; can be repeated',
 } as const
 
 export const templateFlags = {
@@ -151,7 +151,7 @@ function templatedPolicy(name: string, variables: Readonly<Record<string, unknow
   if (unknown !== undefined) throw new CliError(`${name} has no variable ${unknown}; there is only Name`)
   const [value] = Object.values(variables)
   if (value === undefined) return { TemplateName: name }
-  if (typeof value !== 'string') throw new CliError(`the variable Name of ${name} must be a text`)
+  if (typeof value !== 'string') throw new CliError(`the variable Name of ${name} must be a string`)
   return { TemplateName: name, TemplateVariables: { Name: value } }
 }
 

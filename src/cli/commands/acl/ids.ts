@@ -39,7 +39,7 @@ export async function wholeId(api: AgentApi, kind: IdKind, typed: string): Promi
   const found = all.map(({ ID, AccessorID }) => AccessorID ?? ID ?? '').filter((id) => id.startsWith(typed))
   if (found.length > 1) {
     throw new CliError(
-      `Partial ${name} ID is not unique: ${found.length} begin with ${typed}; give more of it`,
+      `Partial ${name} ID is not unique: ${found.length} begin with ${typed}; use a longer prefix`,
     )
   }
   if (found[0] === undefined) throw new CliError(`No such ${name} ID with prefix: ${typed}`)

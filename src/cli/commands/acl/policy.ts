@@ -15,7 +15,7 @@ const policy: RecordKind<Policy> = {
   listPath: '/v1/acl/policies',
   ids: 'policy',
   byName: '/name/',
-  deletes: 'Tokens and roles that have it lose what it allowed.',
+  deletes: 'Tokens and roles that use it lose its permissions.',
   text: policyText,
   listText: policiesText,
 }
@@ -30,7 +30,7 @@ const content = {
   'valid-datacenter': {
     kind: 'list',
     value: 'NAME',
-    help: 'Datacenter in which the policy applies (default: all); repeat for more',
+    help: 'Datacenter in which the policy applies (default: all); can be repeated',
   },
 } as const satisfies FlagTable
 
@@ -64,7 +64,7 @@ export const policyUpdate = recordCommand({
     ['Replace its rules', '-name=shop -rules=@shop.hcl'],
   ],
   flags: {
-    id: { kind: 'text', value: 'ID', help: 'ID of the policy, or its first characters' },
+    id: { kind: 'text', value: 'ID', help: 'ID of the policy, or a unique prefix' },
     name: { kind: 'text', value: 'NAME', help: 'Name of the policy, or its new name with -id' },
     ...content,
     'no-merge': { kind: 'boolean', help: 'Clear omitted fields' },

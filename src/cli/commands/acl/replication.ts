@@ -26,7 +26,7 @@ export const replication = recordCommand({
   find: ({ api }) => api.get<Status>('/v1/acl/replication'),
   text(status) {
     if (!status.Enabled)
-      return 'Nothing is copied: this is the primary datacenter, or access control is off there'
+      return 'Nothing is replicated: this is the primary datacenter, or access control is off there'
     const lines = pairLines(
       [
         ['Running', status.Running],

@@ -23,7 +23,7 @@ const role: RecordKind<Role> = {
   listPath: '/v1/acl/roles',
   ids: 'role',
   byName: '/name/',
-  deletes: 'Tokens that have it lose what it allowed.',
+  deletes: 'Tokens that use it lose its permissions.',
   text: roleText,
   listText: rolesText,
 }
@@ -33,7 +33,7 @@ const description = { kind: 'text', value: 'TEXT', help: 'Description of the rol
 export const roleCreate = recordCommand({
   purpose: 'Creates a role, which grants the same policies to several tokens.',
   usage: '-name=NAME [flags]',
-  examples: [['For the programs of a team', '-name=shop -policy-name=shop -service-identity=shop-api']],
+  examples: [["For a team's applications", '-name=shop -policy-name=shop -service-identity=shop-api']],
   flags: {
     name: { kind: 'text', value: 'NAME', help: 'Name of the new role' },
     description,
@@ -69,7 +69,7 @@ export const roleUpdate = recordCommand({
     ['Replace all its policies', '-id=6e1f -no-merge -name=shop -policy-name=metrics'],
   ],
   flags: {
-    id: { kind: 'text', value: 'ID', help: 'ID of the role, or its first characters' },
+    id: { kind: 'text', value: 'ID', help: 'ID of the role, or a unique prefix' },
     name: { kind: 'text', value: 'NAME', help: 'New name of the role' },
     description,
     ...grantFlags,

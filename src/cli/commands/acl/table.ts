@@ -6,7 +6,7 @@ export const aclCommands: Readonly<Record<string, Entry>> = {
     load: async () => (await import('../login.ts')).login,
   },
   logout: {
-    purpose: 'Delete the token of a login',
+    purpose: 'Delete a token created by login',
     load: async () => (await import('../logout.ts')).logout,
   },
   'acl bootstrap': {

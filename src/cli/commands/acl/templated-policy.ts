@@ -8,9 +8,9 @@ import { policyText } from './text.ts'
 type Template = TemplatedPolicy & { readonly Description: string }
 
 export const templatedPolicyList = recordCommand({
-  purpose: 'Lists the templated policies, which contain rules for common programs.',
+  purpose: 'Lists the templated policies, which contain rules for common use cases.',
   usage: '[flags]',
-  examples: [['With their rules, for programs', '-format=json']],
+  examples: [['With their rules, for scripts', '-format=json']],
   flags: {},
   errorPrefix: 'Failed to retrieve the templated policies list',
   find: ({ api }) => api.get<Readonly<Record<string, Template>>>('/v1/acl/templated-policies'),

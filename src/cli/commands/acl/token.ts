@@ -26,9 +26,9 @@ const which = {
   'accessor-id': {
     kind: 'text',
     value: 'ID',
-    help: 'Accessor ID of the token, or its first characters; anonymous is the token for requests without one',
+    help: 'Accessor ID of the token, or a unique prefix; anonymous is the token for requests without one',
   },
-  id: { kind: 'text', value: 'ID', help: 'Older name of -accessor-id' },
+  id: { kind: 'text', value: 'ID', help: 'Legacy alias for -accessor-id' },
 } as const satisfies FlagTable
 
 const description = { kind: 'text', value: 'TEXT', help: 'Description of the token' } as const
@@ -208,7 +208,7 @@ export const tokenList = recordCommand({
 export const tokenDelete = agentCommand({
   purpose: 'Deletes a token. Requests with it fail from then on.',
   usage: '-accessor-id=ID',
-  examples: [['By the beginning of its id', '-accessor-id=b6b85']],
+  examples: [['By an ID prefix', '-accessor-id=b6b85']],
   flags: { ...which, ...clusterFlags },
   errorPrefix: 'Error deleting token',
   async run({ flags, args, api, cli }) {

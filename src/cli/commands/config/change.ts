@@ -22,17 +22,16 @@ const commonFlags = {
 const labelOf = (entry: EntryName): string => printable(entryLabel(entry))
 
 export const write = agentCommand({
-  purpose:
-    'Creates or replaces configuration entries from files in HCL or JSON: all of them in one step, or none.',
+  purpose: 'Creates or replaces config entries from files in HCL or JSON, atomically.',
   usage: '[flags] FILE|FOLDER|- ...',
   examples: [
     ['Write one entry', 'web.hcl'],
-    ['Write all entries in a folder, whatever their order', 'mesh/'],
+    ['Write all entries in a directory, in any order', 'mesh/'],
   ],
   flags: commonFlags,
   errorPrefix: 'Error writing config entry',
   async run({ flags, args, api, cli }) {
-    if (args.length === 0) throw new CliError("Must provide a file, a folder, or '-' for standard input")
+    if (args.length === 0) throw new CliError("Must provide a file, a directory, or '-' for standard input")
     const entries = await readEntryFiles(args, cli)
     const cas = casOf(flags, entries)
     const [only, second] = entries as readonly [EntryFile, ...EntryFile[]]
@@ -50,11 +49,11 @@ export const write = agentCommand({
 })
 
 export const remove = agentCommand({
-  purpose: 'Deletes configuration entries: all of them in one step, or none.',
+  purpose: 'Deletes config entries, atomically.',
   usage: '[flags] -kind=KIND -name=NAME | FILE|FOLDER ...',
   examples: [
     ['Delete one entry', '-kind=service-router -name=web'],
-    ['Delete the entries that the files in a folder define', 'mesh/'],
+    ['Delete the entries that the files in a directory define', 'mesh/'],
   ],
   flags: {
     kind: { kind: 'text', value: 'KIND', help: 'The kind, such as service-defaults' },
@@ -62,7 +61,7 @@ export const remove = agentCommand({
     filename: {
       kind: 'list',
       value: 'FILE',
-      help: 'A file or folder with entries, instead of -kind and -name; can be repeated',
+      help: 'A file or directory with entries, instead of -kind and -name; can be repeated',
     },
     ...commonFlags,
   },

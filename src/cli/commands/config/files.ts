@@ -42,7 +42,7 @@ function filesAt(place: string): readonly string[] {
   if (place === '-' || !loading(() => statSync(place)).isDirectory()) return [place]
   const names = loading(() => readdirSync(place)).filter((name) => /^[^.].*\.(?:hcl|json)$/i.test(name))
   if (names.length === 0)
-    throw new CliError(`Failed to load data: the folder ${place} has no .hcl or .json files`)
+    throw new CliError(`Failed to load data: the directory ${place} has no .hcl or .json files`)
   return names.toSorted().map((name) => join(place, name))
 }
 

@@ -12,7 +12,7 @@ const kindFlag = {
 } as const
 
 export const read = agentCommand({
-  purpose: 'Prints a configuration entry as JSON.',
+  purpose: 'Prints a config entry as JSON.',
   usage: '[flags] -kind=KIND -name=NAME',
   examples: [['Show the defaults of a service', '-kind=service-defaults -name=web']],
   flags: {
@@ -29,7 +29,7 @@ export const read = agentCommand({
 })
 
 export const list = agentCommand({
-  purpose: 'Prints the names of the configuration entries of one kind.',
+  purpose: 'Prints the names of the config entries of one kind.',
   usage: '[flags] -kind=KIND',
   examples: [
     ['List the services with routes', '-kind=service-router'],

@@ -3,19 +3,19 @@ import type { Entry } from '../../command-table.ts'
 /** The commands below `config`. */
 export const configCommands: Readonly<Record<string, Entry>> = {
   'config write': {
-    purpose: 'Create or replace configuration entries, all in one step',
+    purpose: 'Create or replace config entries atomically',
     load: async () => (await import('./change.ts')).write,
   },
   'config read': {
-    purpose: 'Print a configuration entry',
+    purpose: 'Print a config entry',
     load: async () => (await import('./read.ts')).read,
   },
   'config list': {
-    purpose: 'List the configuration entries of a kind',
+    purpose: 'List the config entries of a kind',
     load: async () => (await import('./read.ts')).list,
   },
   'config delete': {
-    purpose: 'Delete configuration entries, all in one step',
+    purpose: 'Delete config entries atomically',
     load: async () => (await import('./change.ts')).remove,
   },
 }

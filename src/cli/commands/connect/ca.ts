@@ -11,7 +11,7 @@ import { printWarnings } from '../../warnings.ts'
 const path = '/v1/connect/ca/configuration'
 
 export const getConfig = agentCommand({
-  purpose: 'Prints the configuration of the certificate authority as JSON, without its private key.',
+  purpose: 'Prints the CA configuration as JSON, without the private key.',
   usage: '[flags]',
   examples: [['Save it, to change it', '> ca.json']],
   flags: clusterFlags,
@@ -22,10 +22,9 @@ export const getConfig = agentCommand({
 })
 
 export const setConfig = agentCommand({
-  purpose:
-    'Replaces the configuration of the certificate authority. Another key or type of key rotates the root.',
+  purpose: 'Replaces the CA configuration. A different key or key type rotates the root.',
   usage: '[flags] -config-file=FILE',
-  examples: [['Apply a changed file of get-config', '-config-file=ca.json']],
+  examples: [['Apply the edited output of get-config', '-config-file=ca.json']],
   flags: {
     'config-file': { kind: 'text', value: 'FILE', help: 'JSON with Provider and Config; required' },
     'force-without-cross-signing': {

@@ -18,16 +18,16 @@ import { agentCommand, type Command } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
 
 const ownFlags = {
-  method: { kind: 'text', value: 'METHOD', help: 'Ask about an HTTP request with this method (default GET)' },
+  method: { kind: 'text', value: 'METHOD', help: 'Explain an HTTP request with this method (default GET)' },
   path: {
     kind: 'text',
     value: 'PATH',
-    help: 'Ask about an HTTP request for this path and query (default /)',
+    help: 'Explain an HTTP request for this path and query (default /)',
   },
   header: {
     kind: 'list',
     value: 'NAME:VALUE',
-    help: 'Ask about an HTTP request with this header; repeat for more',
+    help: 'Explain an HTTP request with this header; can be repeated',
   },
   format: { kind: 'text', value: 'FORMAT', help: 'pretty (default) or json' },
 } as const
@@ -38,11 +38,11 @@ const answerWithinMs = 30_000
 
 const command = agentCommand({
   purpose:
-    'Tells whether one service can reach another through the mesh, and if not, why. The exit code is 0 if it can, 1 if all or some calls fail, and 2 if that is unknown or after an error.',
+    'Reports whether one service can reach another through the mesh, and if not, why. The exit code is 0 if it can, 1 if all or some calls fail, and 2 if that is unknown or after an error.',
   usage: '[flags] SOURCE DESTINATION',
   examples: [
-    ['Why does web not reach db?', 'web db'],
-    ['Ask about one HTTP request', '-method=PUT -path=/cart web shop'],
+    ['Find out why web cannot reach db', 'web db'],
+    ['Explain a specific HTTP request', '-method=PUT -path=/cart web shop'],
   ],
   flags: ownFlags,
   errorPrefix: 'Error explaining the connection',

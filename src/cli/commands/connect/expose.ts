@@ -22,18 +22,18 @@ const quoted = JSON.stringify
 
 export const expose = agentCommand({
   purpose:
-    'Offers a service on a port of an ingress gateway, and adds the intention that allows the gateway to call it.',
+    'Exposes a service on a port of an ingress gateway, and adds the intention that allows the gateway to call it.',
   usage: '[flags] -ingress-gateway=NAME -service=NAME -port=PORT',
-  examples: [['Offer db on port 8888 of the gateway edge', '-ingress-gateway=edge -service=db -port=8888']],
+  examples: [['Expose db on port 8888 of the gateway edge', '-ingress-gateway=edge -service=db -port=8888']],
   flags: {
     'ingress-gateway': { kind: 'text', value: 'NAME', help: 'Name of the gateway; required' },
-    service: { kind: 'text', value: 'NAME', help: 'Service to offer; required' },
+    service: { kind: 'text', value: 'NAME', help: 'Service to expose; required' },
     port: { kind: 'number', value: 'PORT', help: 'Port of the listener; required' },
     protocol: { kind: 'text', value: 'PROTOCOL', help: 'Protocol of the service (default tcp)' },
     host: {
       kind: 'list',
       value: 'NAME',
-      help: 'Host name of HTTP requests for the service; repeat for more',
+      help: 'Host name of HTTP requests for the service; can be repeated',
     },
     datacenter: clusterFlags.datacenter,
   },

@@ -18,8 +18,8 @@ import type { CliEnvironment } from '../../environment.ts'
 import { askAgent } from './envoy/agent-port.ts'
 
 const identityFlags = {
-  service: { kind: 'text', value: 'NAME', help: 'The service that the program is in the mesh' },
-  'cert-dir': { kind: 'text', value: 'FOLDER', help: 'Folder for the certificate files of that service' },
+  service: { kind: 'text', value: 'NAME', help: 'Service identity of the application in the mesh' },
+  'cert-dir': { kind: 'text', value: 'FOLDER', help: "Directory for that service's certificate files" },
 } as const satisfies FlagTable
 
 const bootstrapFlags = {
@@ -27,12 +27,12 @@ const bootstrapFlags = {
   'grpc-addr': {
     kind: 'text',
     value: 'ADDRESS',
-    help: 'gRPC port of the agent, also with https:// or unix://; also CONSUL_GRPC_ADDR (default: ask the agent)',
+    help: "The agent's gRPC address, optionally with https:// or unix://; also CONSUL_GRPC_ADDR (default: query the agent)",
   },
   'grpc-ca-file': {
     kind: 'text',
     value: 'FILE',
-    help: 'PEM file with the authorities of the gRPC port; also CONSUL_GRPC_CACERT (default: -ca-file)',
+    help: 'PEM file with CA certificates for the gRPC port; also CONSUL_GRPC_CACERT (default: -ca-file)',
   },
 } as const satisfies FlagTable
 
@@ -42,10 +42,10 @@ const retryMs = 1_000
 
 export const grpcBootstrap = agentCommand({
   purpose:
-    'Prints the file with which gRPC libraries find services through xds:///NAME. It contains the token.',
+    'Prints the bootstrap file that gRPC libraries use to find services through xds:///NAME. It contains the token.',
   usage: '[flags]',
   examples: [
-    ['For a program that calls registered services', '> xds.json'],
+    ['For an application that calls registered services', '> xds.json'],
     ['For the service web, with mutual TLS', '-service=web -cert-dir=certs > xds.json'],
   ],
   flags: bootstrapFlags,
@@ -62,10 +62,10 @@ export const grpcBootstrap = agentCommand({
 
 export const grpcCertificates = agentCommand({
   purpose:
-    'Writes the certificate files of a service for gRPC libraries, and keeps them fresh until it is stopped.',
+    'Writes the certificate files of a service for gRPC libraries, and renews them until it is stopped.',
   usage: '-service=NAME -cert-dir=FOLDER [flags]',
-  examples: [['Keep the files of web fresh', '-service=web -cert-dir=certs']],
-  flags: { ...identityFlags, once: { kind: 'boolean', help: 'Write the files once, and end' } },
+  examples: [['Keep the files for web up to date', '-service=web -cert-dir=certs']],
+  flags: { ...identityFlags, once: { kind: 'boolean', help: 'Write the files once and exit' } },
   errorPrefix: 'Error querying Consul agent',
   async run({ flags, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
@@ -136,7 +136,7 @@ async function agentPort(
   if (scheme.toLowerCase() === 'http') return { target, tls: undefined }
   if (!caFile)
     throw new CliError(
-      `The gRPC port ${url} uses TLS: name the authority of its certificate with -grpc-ca-file or CONSUL_GRPC_CACERT`,
+      `The gRPC port ${url} uses TLS: specify its CA with -grpc-ca-file or CONSUL_GRPC_CACERT`,
     )
   const certFile = flags['client-cert'] || environment['CONSUL_CLIENT_CERT']
   const keyFile = flags['client-key'] || environment['CONSUL_CLIENT_KEY']

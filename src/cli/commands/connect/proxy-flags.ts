@@ -16,7 +16,7 @@ export const proxyFlags = {
   upstream: {
     kind: 'list',
     value: 'NAME:[HOST:]PORT',
-    help: 'With -service: offer a service, or NAME.query, on this port; repeat for more',
+    help: 'With -service: expose a service, or NAME.query, on this port; can be repeated',
   },
   listen: { kind: 'text', value: 'ADDRESS', help: 'With -service: accept callers on this host and port' },
   'service-addr': {
@@ -28,7 +28,7 @@ export const proxyFlags = {
   'register-id': {
     kind: 'text',
     value: 'SUFFIX',
-    help: 'With -register: ends the ID, to tell proxies apart',
+    help: 'With -register: ID suffix that distinguishes proxies',
   },
   'metrics-addr': {
     kind: 'text',
@@ -38,7 +38,7 @@ export const proxyFlags = {
   'drain-timeout': {
     kind: 'duration',
     value: 'DURATION',
-    help: 'How long open connections may go on after a signal to stop (default 10s)',
+    help: 'How long open connections may continue after a stop signal (default 10s)',
   },
   'log-level': { kind: 'text', value: 'LEVEL', help: 'trace, debug, info, warn or error (default info)' },
   'log-json': { kind: 'boolean', help: 'Write the log as JSON' },

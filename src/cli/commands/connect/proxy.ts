@@ -24,7 +24,7 @@ export const proxy = agentCommand({
     ['Run the sidecar of the instance web-1', '-sidecar-for=web-1'],
     ['Reach db on port 9191, as the service web', '-service=web -upstream=db:9191'],
     [
-      'Offer a local service in the mesh',
+      'Expose a local service in the mesh',
       '-service=db -listen=:21000 -service-addr=127.0.0.1:5432 -register',
     ],
   ],

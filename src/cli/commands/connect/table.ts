@@ -11,11 +11,11 @@ export const connectCommands: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./envoy/envoy.ts')).envoy,
   },
   'connect explain': {
-    purpose: 'Tell whether one service can reach another, and why not',
+    purpose: 'Check whether one service can reach another, and why not',
     load: async () => (await import('./explain.ts')).explain,
   },
   'connect expose': {
-    purpose: 'Offer a service on a port of an ingress gateway',
+    purpose: 'Expose a service on a port of an ingress gateway',
     load: async () => (await import('./expose.ts')).expose,
   },
   'connect grpc-bootstrap': {
@@ -23,11 +23,11 @@ export const connectCommands: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./grpc.ts')).grpcBootstrap,
   },
   'connect grpc-certificates': {
-    purpose: 'Keep the certificate files of a gRPC program fresh',
+    purpose: 'Write and renew the certificate files of a gRPC application',
     load: async () => (await import('./grpc.ts')).grpcCertificates,
   },
   'connect ca get-config': {
-    purpose: 'Print the configuration of the certificate authority',
+    purpose: 'Print the CA configuration',
     load: async () => (await import('./ca.ts')).getConfig,
   },
   'connect ca set-config': {

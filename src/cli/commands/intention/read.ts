@@ -7,7 +7,7 @@ import { placeOf, root, summaryOf, timeText, type IntentionJson } from './text.t
 
 const checkConnection = agentCommand({
   purpose:
-    'Tell whether one service may connect to another. The exit code is 0 if so, 1 if not, and 2 after an error.',
+    'Check whether one service may connect to another. The exit code is 0 if so, 1 if not, and 2 after an error.',
   usage: '[flags] SOURCE DESTINATION',
   examples: [['Check whether web may connect to db', 'intention check web db']],
   flags: clusterFlags,
@@ -86,7 +86,7 @@ export const list = agentCommand({
 })
 
 export const match = agentCommand({
-  purpose: 'List the intentions that concern a service, in the order in which they count.',
+  purpose: 'List the intentions that match a service, in order of precedence.',
   usage: '[flags] SERVICE',
   examples: [
     ['Who may call db', 'intention match db'],

@@ -7,13 +7,13 @@ export const intentionCommands: Readonly<Record<string, Entry>> = {
     load: async () => (await import('./write.ts')).create,
   },
   'intention check': {
-    purpose: 'Tell whether one service may connect to another',
+    purpose: 'Check whether one service may connect to another',
     load: async () => (await import('./read.ts')).check,
   },
   'intention get': { purpose: 'Print an intention', load: async () => (await import('./read.ts')).get },
   'intention list': { purpose: 'List intentions', load: async () => (await import('./read.ts')).list },
   'intention match': {
-    purpose: 'List the intentions that concern a service',
+    purpose: 'List the intentions that match a service',
     load: async () => (await import('./read.ts')).match,
   },
   'intention delete': {

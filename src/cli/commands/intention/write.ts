@@ -17,7 +17,7 @@ const createFlags = {
     kind: 'boolean',
     help: 'Replace the intention with the same source and destination, if there is one',
   },
-  meta: { kind: 'list', value: 'KEY=VALUE', help: 'Metadata of the intention; repeat for more' },
+  meta: { kind: 'list', value: 'KEY=VALUE', help: 'Metadata of the intention; can be repeated' },
   file: { kind: 'boolean', help: 'The arguments are JSON files with one intention each' },
   datacenter: clusterFlags.datacenter,
 } as const

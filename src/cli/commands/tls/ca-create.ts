@@ -6,25 +6,25 @@ import { CliError } from '../../cli-error.ts'
 import { checkName, saveNew, validityOf } from './new-files.ts'
 
 const flags = {
-  days: { kind: 'number', value: 'DAYS', help: 'How long the authority is valid (default 1825)' },
+  days: { kind: 'number', value: 'DAYS', help: 'How long the CA is valid (default 1825)' },
   domain: {
     kind: 'text',
     value: 'DOMAIN',
-    help: 'Domain of the cluster, as in the configuration of the agents (default consul)',
+    help: 'Domain of the cluster, as configured on the agents (default consul)',
   },
   'common-name': {
     kind: 'text',
     value: 'NAME',
-    help: 'Name of the authority (default: Proconsul Agent CA and a random number)',
+    help: 'Name of the CA (default: Proconsul Agent CA and a random number)',
   },
   'name-constraint': {
     kind: 'boolean',
-    help: 'Restrict the authority to certificates for the domain of the cluster and localhost',
+    help: "Restrict the CA to certificates for the cluster's domain and localhost",
   },
   'additional-name-constraint': {
     kind: 'list',
     value: 'DOMAIN',
-    help: 'With -name-constraint, another domain, such as that of the web UI; repeat for more',
+    help: 'With -name-constraint, another domain, such as that of the web UI; can be repeated',
   },
   'cluster-id': { kind: 'text', value: 'ID', help: 'Add the SPIFFE ID of this cluster to the certificate' },
 } as const satisfies FlagTable
@@ -35,7 +35,7 @@ export const caCreate: Command = {
       'Creates a certificate authority for the agents: DOMAIN-agent-ca.pem and DOMAIN-agent-ca-key.pem.',
     usage: '[flags]',
     examples: [
-      ['Create an authority in the current folder', ''],
+      ['Create a CA in the current directory', ''],
       [
         'Create one that signs for the cluster and its web UI only',
         '-name-constraint -additional-name-constraint=ui.example.com',

@@ -9,29 +9,29 @@ import { CliError } from '../../cli-error.ts'
 import { checkName, saveNew, validityOf } from './new-files.ts'
 
 const flags = {
-  server: { kind: 'boolean', help: 'For an agent that is a server' },
-  client: { kind: 'boolean', help: 'For an agent that is a client' },
-  cli: { kind: 'boolean', help: 'For commands and other clients of the HTTP API' },
+  server: { kind: 'boolean', help: 'For a server agent' },
+  client: { kind: 'boolean', help: 'For a client agent' },
+  cli: { kind: 'boolean', help: 'For the CLI and other HTTP API clients' },
   dc: { kind: 'text', value: 'NAME', help: 'Datacenter of the agent (default dc1)' },
   domain: {
     kind: 'text',
     value: 'DOMAIN',
-    help: 'Domain of the cluster, as in the configuration of the agents (default consul)',
+    help: 'Domain of the cluster, as configured on the agents (default consul)',
   },
-  node: { kind: 'text', value: 'NAME', help: 'With -server, also certify the name of this node' },
+  node: { kind: 'text', value: 'NAME', help: 'With -server, also include this node name in the certificate' },
   days: { kind: 'number', value: 'DAYS', help: 'How long the certificate is valid (default 365)' },
   'additional-dnsname': {
     kind: 'list',
     value: 'NAME',
-    help: 'Another host name, such as that of the web UI; repeat for more',
+    help: 'Another host name, such as that of the web UI; can be repeated',
   },
-  'additional-ipaddress': { kind: 'list', value: 'IP', help: 'Another IP address; repeat for more' },
+  'additional-ipaddress': { kind: 'list', value: 'IP', help: 'Another IP address; can be repeated' },
   ca: {
     kind: 'text',
     value: 'FILE',
-    help: 'Certificate of the authority (default DOMAIN-agent-ca.pem)',
+    help: 'CA certificate (default DOMAIN-agent-ca.pem)',
   },
-  key: { kind: 'text', value: 'FILE', help: 'Key of the authority (default DOMAIN-agent-ca-key.pem)' },
+  key: { kind: 'text', value: 'FILE', help: 'CA private key (default DOMAIN-agent-ca-key.pem)' },
 } as const satisfies FlagTable
 
 type Values = FlagValues<typeof flags>
@@ -46,7 +46,7 @@ const serverWarning = `==> WARNING: Server Certificates grants authority to beco
 export const certCreate: Command = {
   help: {
     purpose:
-      'Creates a certificate and its key in the current folder, signed by the authority of tls ca create.',
+      'Creates a certificate and its key in the current directory, signed by the CA from tls ca create.',
     usage: '-server|-client|-cli [flags]',
     examples: [
       ['Create a certificate for a server', '-server'],
@@ -92,7 +92,7 @@ export const certCreate: Command = {
     cli.print(`==> Using ${ca} and ${key}\n==> Saved ${certFile}\n==> Saved ${keyFile}\n`)
     const { validTo } = authority.certificate
     if (Date.parse(validTo) < notAfter.getTime()) {
-      cli.printError(`==> WARNING: the authority expires before this certificate, on ${validTo}`)
+      cli.printError(`==> WARNING: the CA expires before this certificate, on ${validTo}`)
     }
     return 0
   },
@@ -143,7 +143,7 @@ function readAuthority(ca: string, key: string) {
     throw error
   }
   throw new CliError(
-    `Error reading CA: the certificate in ${ca} is not that of an authority; name another with -ca`,
+    `Error reading CA: the certificate in ${ca} is not a CA certificate; specify another with -ca`,
   )
 }
 

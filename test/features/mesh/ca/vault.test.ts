@@ -183,7 +183,7 @@ test('agents of 0.4.0 keep the cluster from changing to Vault, and one that join
   const reply = await ask(world.server, 'POST /v1/internal/connect/ca/sign', {
     body: world.sent[0]?.body ?? '',
   })
-  expect(reply).toMatchObject({ status: 400, text: expect.stringContaining('upgrade the agent') })
+  expect(reply).toMatchObject({ status: 400, text: expect.stringContaining('upgrade the requesting agent') })
 })
 
 test('servers of 0.4.0 in other datacenters count too, but only for the primary one', () => {

@@ -42,7 +42,7 @@ export async function findAgentPort(
   if (!(isSocket ? hasOwn : scheme.toLowerCase() === 'https')) return { place, tls: undefined }
   if (!hasAuthorities)
     throw new CliError(
-      `The gRPC port ${url} uses TLS: name the authority of its certificate with -grpc-ca-file or CONSUL_GRPC_CACERT`,
+      `The gRPC port ${url} uses TLS: specify its CA with -grpc-ca-file or CONSUL_GRPC_CACERT`,
     )
   const certFile = flags['client-cert'] || environment['CONSUL_CLIENT_CERT']
   const keyFile = flags['client-key'] || environment['CONSUL_CLIENT_KEY']
@@ -93,7 +93,7 @@ export async function askAgent(
   const reason =
     status === 200
       ? 'The agent has no open gRPC port; start it with -grpc-port=8502'
-      : 'The token may not ask the agent for its gRPC port; name it with -grpc-addr'
+      : "The token is not allowed to read the agent's gRPC port; specify it with -grpc-addr"
   cli.printError(`${reason}. ${client} will try localhost:8502`)
   return 'localhost:8502'
 }

@@ -120,7 +120,7 @@ async function readProxy(id: string, api: AgentApi): Promise<AgentService> {
   if (served.includes(service.Kind ?? '')) return service
   const is = service.Kind
     ? `has the kind ${service.Kind}, which is not supported`
-    : `is no proxy; use -sidecar-for=${id}`
+    : `is not a proxy; use -sidecar-for=${id}`
   throw new CliError(`The service ${JSON.stringify(id)} ${is}`)
 }
 

@@ -92,7 +92,7 @@ function bindConfig(
     isIP(ip) !== 0 && !isAnyAddress(ip) && (isLoopback(ip) || host.addresses.some((own) => own.ip === ip))
   if (lan.host && !canBind(lan))
     throw new CliError(
-      `-address=${lan.host} is not an address of this host; correct it, or say with -bind-address where the gateway listens`,
+      `-address=${lan.host} is not an address of this host; correct it, or set the listen address with -bind-address`,
     )
   return canBind(lan) && canBind(wan)
     ? { envoy_gateway_no_default_bind: true, envoy_gateway_bind_tagged_addresses: true }

@@ -34,7 +34,7 @@ export function checkVersion(program: string): string | undefined {
   const { stdout, error } = spawnSync(program, ['--version'], { encoding: 'utf8', timeout: 30_000 })
   if (error) throw new CliError(`Cannot run ${program}: ${error.message}`)
   const version = /\/(\d+\.\d+\.\d+)/.exec(stdout)?.[1]
-  if (version === undefined) return `${program} does not tell its version; starting it anyway`
+  if (version === undefined) return `${program} does not report its version; starting it anyway`
   const minor = (text = ''): number => text.split('.', 2).reduce((sum, part) => sum * 1_000 + Number(part), 0)
   const [newest, oldest] = [envoyVersions[0], envoyVersions.at(-1)]
   if (minor(version) >= minor(oldest) && minor(version) <= minor(newest)) return undefined
@@ -74,7 +74,7 @@ function setStandardInput(text: string): void {
     if (writeSync(0, text, 0) !== Buffer.byteLength(text)) throw new Error('it is incomplete')
   } catch (error) {
     throw new CliError(
-      `Cannot pass the configuration to Envoy: ${(error as Error).message}; set TMPDIR to a writable folder`,
+      `Cannot pass the configuration to Envoy: ${(error as Error).message}; set TMPDIR to a writable directory`,
     )
   }
 }

@@ -60,7 +60,7 @@ export function readBootstrapConfig(
     })
   const statsTags: unknown[] = [config['envoy_stats_tags'] ?? []].flat()
   if (!statsTags.every((tag) => typeof tag === 'string'))
-    throw invalid('envoy_stats_tags', statsTags, 'a list of texts such as "team=shop"')
+    throw invalid('envoy_stats_tags', statsTags, 'a list of strings such as "team=shop"')
   return {
     prometheus: address('envoy_prometheus_bind_addr'),
     stats: address('envoy_stats_bind_addr'),
