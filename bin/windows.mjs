@@ -49,7 +49,7 @@ process.env.UV_THREADPOOL_SIZE = '16'
 const compiled = process.env.PROCONSUL_COMPILE_CACHE || (cache && join(cache, 'proconsul'))
 if (compiled) process.env.NODE_COMPILE_CACHE = compiled
 
-// The console tells the program too, and it would be killed if this process ended first.
+// The console signals the child too, and it would be killed if this process ended first.
 for (const name of ['SIGINT', 'SIGBREAK', 'SIGHUP']) process.on(name, () => {})
 const args = [...flags, first('src/cli/main.ts', 'dist/proconsul.js'), ...process.argv.slice(2)]
 spawn(packaged ?? process.execPath, args, { stdio: 'inherit' }).on('exit', (code) => process.exit(code ?? 1))

@@ -55,7 +55,7 @@ export interface ConditionRow {
 /** A member of `/v1/agent/services`. */
 export interface LocalService {
   ID: string
-  /** Only in Proconsul. Why the catalog refuses it. */
+  /** Only in Proconsul: why the catalog rejects it. */
   SyncError?: string
 }
 
@@ -65,7 +65,7 @@ export interface ServiceSummary {
   Tags: string[] | null
   Nodes: string[] | null
   InstanceCount: number
-  /** Of the instances that a search has found. */
+  /** The ID of the first instance that matched the search. */
   FirstID?: string
   ChecksPassing: number
   ChecksWarning: number
@@ -74,7 +74,7 @@ export interface ServiceSummary {
   InstanceHealth?: Record<Status, number>
   /** Failed instances that protection keeps in use. */
   InstancesProtected?: number
-  /** Of a proxy or a gateway. */
+  /** Set for a proxy or a gateway. */
   Kind?: string
   /** The service of a proxy, if all its instances have the same. */
   ProxyFor?: string
@@ -277,7 +277,7 @@ export interface KeyVersion {
   Flags: string
   /** Base64. */
   Value: string | null
-  /** Of the current version, if a session holds the key. */
+  /** Set on the current version if a session holds the key. */
   LockedAt?: string
   /** The token that wrote it. Missing if there was none, or if the reader may not know. */
   Author?: Author
@@ -372,7 +372,7 @@ export interface Timeline {
   Checks?: { CheckID: string; Status: RecordedStatus }[]
   State: State
   StateSince: string
-  /** Only of a service. */
+  /** Only set for a service. */
   Instances?: Record<
     'Total' | 'Healthy' | 'Passing' | 'Warning' | 'Critical' | 'Starting' | 'Maintenance',
     number

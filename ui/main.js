@@ -47,7 +47,7 @@ const datacenters = new Live(
   pageUntil(new AbortController().signal, settleDatacenter),
   10_000,
 )
-/** Of the datacenter shown. @type {Live<Cluster>} */
+/** The cluster state of the datacenter being shown. @type {Live<Cluster>} */
 let cluster
 let clusterAt = 'nowhere'
 let leavingCluster = new AbortController()

@@ -126,7 +126,7 @@ export class Client {
     try {
       return (await this.agent.self({ unref: true })).Meta?.['zone'] ?? ''
     } catch (error) {
-      // Without this permission, all zones are alike. After other errors, the next caller asks again.
+      // Without this permission, all zones are alike. After other errors, the next caller retries.
       if (!(error instanceof ApiError) || isPassing(error)) this.#zone = undefined
       return ''
     }

@@ -5,7 +5,7 @@ import type { Registration, ServiceOptions } from './registration/registration.t
 import { onStop } from './registration/signals.ts'
 import { backoff, pause } from './transport/pause.ts'
 
-/** What the plugin uses of a Fastify instance. */
+/** The part of a Fastify instance that the plugin uses. */
 export interface FastifyLike {
   readonly server: ServerLike
   addHook(name: 'onListen' | 'preClose' | 'onClose', run: () => Promise<void>): unknown

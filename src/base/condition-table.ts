@@ -3,14 +3,14 @@
  * Codes never change.
  */
 
-/** `action`: an operator must do something. `notice`: it is worth knowing, and usually ends by itself. */
+/** `action`: an operator must do something. `notice`: informational, and usually clears on its own. */
 export type Severity = 'action' | 'notice'
 
 export interface ConditionKind {
   readonly severity: Severity
   readonly meaning: string
   readonly remedy: string
-  /** An outage of the servers raises it too. The leader does not report it for such an outage. */
+  /** A server outage also raises this condition, so the leader does not report it for such an outage. */
   readonly followsOutage: boolean
 }
 

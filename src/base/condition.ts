@@ -2,7 +2,7 @@ import type { conditionTable } from './condition-table.ts'
 
 export type ConditionCode = keyof typeof conditionTable
 
-/** Something that is wrong with an agent now, and ends by itself when its cause does. */
+/** A current problem on an agent, which clears automatically when its cause is gone. */
 export interface Condition<Code extends ConditionCode = ConditionCode> {
   readonly code: Code
   /** Names the thing, the value and the remedy. */

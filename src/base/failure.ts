@@ -1,8 +1,8 @@
-/** The token of callers that send none has this accessor id, as in Consul. */
+/** The accessor ID of the anonymous token, as in Consul. */
 export const anonymousAccessorId = '00000000-0000-0000-0000-000000000002'
 
 /**
- * All errors that users can cause or meet, as a closed catalogue. Bugs of ours are not in it; see `invariant`. `status` is
+ * All errors that users can cause or encounter. Internal bugs are not listed here; see `invariant`. `status` is
  * the HTTP status, and the text is shown to the caller. Codes never change. Texts may change, except for those that
  * clients of Consul match and those listed in `error-code.ts`.
  */
@@ -245,10 +245,10 @@ export const failures = {
 export type FailureCode = keyof typeof failures
 type Details<C extends FailureCode> = Parameters<(typeof failures)[C]['say']>
 
-/** An expected failure. Users see its message, and logs also contain its cause. */
 /** Messages quote values, and a key may have been pasted into any field. It may be cut off, and escaped as JSON. */
 const privateKey = /(PRIVATE KEY-----)(?:[\w+/=\s]|\\+[nrt/])+(?:-----END[ A-Z]*-*)?/gi
 
+/** An expected failure. Users see its message, and logs also contain its cause. */
 export class RegistryError extends Error {
   override readonly name = 'RegistryError'
   readonly code: FailureCode

@@ -21,7 +21,7 @@ const replicationIndex = {
 } as const
 
 /**
- * Where Consul has the same one, it has the same name, so that its dashboards and alerts keep
+ * Metrics that also exist in Consul have the same name, so that existing dashboards and alerts keep
  * working. Durations are in milliseconds unless the name says otherwise.
  */
 export const coreMetrics = {

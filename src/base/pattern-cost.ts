@@ -15,7 +15,7 @@ const units = {
   mergedRange: 0.01,
 } as const
 
-/** Of the largest classes. */
+/** The number of ranges in the largest Unicode classes. */
 const unicodeRanges = 700
 const lastFoldedCodePoint = 0x1_e9_43
 /** The parser refuses more. */
@@ -29,7 +29,7 @@ const tokens = new RegExp(
 )
 const ranges = new RegExp(`(${member}|.)(?:-(${escape}|[^\\]]))?`, 'gsu')
 
-/** What a part of an expression compiles to. */
+/** The compiled size of a part of an expression. */
 interface Size {
   readonly instructions: number
   /** Instructions that test a class of Unicode. */

@@ -35,14 +35,14 @@ const units = {
   step: 0.02,
 } as const
 
-/** All programs together. Those that were dropped are compiled again when they are needed. */
+/** The total for all compiled expressions. Evicted ones are recompiled on demand. */
 const programsBytesMax = 32 * 1_048_576
 /** The states of one automaton. With more it starts again, or gives up. */
 const statesBytesMax = 2 * 1_048_576
-/** What compiling leaves in memory. */
+/** The memory that a compiled expression retains, per unit of cost. */
 const bytesPerUnit = 150
 
-/** Those that have a program, by their source. Oldest first. */
+/** The compiled patterns, keyed by source, oldest first. */
 const loaded = processLocal(() => ({ patterns: new Map<string, LoadedPattern>(), bytes: 0 }))
 
 /** Throws `pattern.malformed`, or `limits.too-costly` before compiling. */

@@ -1,4 +1,4 @@
-/** Ends what a function started. */
+/** Stops whatever the function that returned it has started. */
 export type Stop = () => void
 
 /** Combines several into one, which calls them in reverse order. */

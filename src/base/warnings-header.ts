@@ -2,7 +2,7 @@
 
 export const warningsHeader = 'X-Proconsul-Warnings'
 
-/** Reverse proxies often take 4 kB for all headers of an answer. */
+/** Reverse proxies often take 4 kB for all response headers. */
 const bytesMax = 2_900
 const lengthMax = 450
 

@@ -27,7 +27,7 @@ export const reachFlags = {
   ...tlsFlags,
 } as const satisfies FlagTable
 
-/** For commands whose answer comes from the servers. */
+/** For commands whose response comes from the servers. */
 export const clusterFlags = {
   datacenter: { kind: 'text', value: 'NAME', help: "Datacenter to query (default: the agent's)" },
   stale: { kind: 'boolean', help: 'Allow any server to respond, even without a leader' },
@@ -49,7 +49,7 @@ export interface ApiCall {
   readonly query?: Query
   readonly body?: string | Uint8Array
   readonly headers?: Readonly<Record<string, string>>
-  /** This status is a valid answer too, beside 200. */
+  /** A status that counts as success, in addition to 200. */
   readonly accept?: number
   /** Aborted when the result is no longer needed. */
   readonly signal?: AbortSignal
@@ -61,7 +61,7 @@ interface AgentApiOptions {
   readonly errorPrefix: string
   /** No token is sent. */
   readonly isAnonymous?: boolean
-  /** What to do if there is no agent. */
+  /** The advice to print if no agent is reachable. */
   readonly remedy?: string
 }
 
@@ -108,7 +108,7 @@ export class AgentApi {
     return this.#client.address
   }
 
-  /** Whether it answers at all, also if it rejects the question. */
+  /** Whether the agent responds at all, even with an error. */
   answers(signal: AbortSignal): Promise<boolean> {
     return this.#client.request('GET', '/v1/agent/self', { signal }).then(
       () => true,
@@ -122,13 +122,13 @@ export class AgentApi {
     return this.read(body)
   }
 
-  /** Sends JSON, and returns that of a 200. */
+  /** Sends JSON, and returns the JSON body of a 200 response. */
   async put<T>(path: string, json: unknown): Promise<T> {
     const { body } = await this.send('PUT', path, { body: exactText(json) })
     return this.read(body)
   }
 
-  /** The JSON of an answer. Throws a `CliError` if it is not JSON: then it does not come from an agent. */
+  /** Parses a JSON response. Throws a `CliError` if it is not JSON: then it does not come from an agent. */
   read<T>(body: Buffer): T {
     try {
       return parseExact(body.toString()) as T
@@ -168,7 +168,7 @@ export class AgentApi {
     }
   }
 
-  /** For files: streams the request body and the body of the answer. Throws as `send` does. */
+  /** For files: streams the request and response bodies. Throws as `send` does. */
   async transfer(
     method: string,
     path: string,

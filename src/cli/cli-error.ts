@@ -2,7 +2,7 @@
 export class CliError extends Error {
   override readonly name = 'CliError'
   readonly exitCode: number
-  /** Of the error with which an agent answered. */
+  /** The error code from the agent's response. */
   readonly errorCode: string | undefined
 
   constructor(sentence: string, exitCode = 1, errorCode?: string) {
@@ -15,7 +15,7 @@ export class CliError extends Error {
 /** The same request may succeed later, or at another agent. */
 export class TransientCliError extends CliError {}
 
-/** The one to show after several agents were asked: if any may pass, trying again makes sense. */
+/** Picks the error to show after several agents failed: if any error is transient, a retry makes sense. */
 export function primaryError(problems: readonly unknown[]): unknown {
   return problems.find((each) => each instanceof TransientCliError) ?? problems[0]
 }

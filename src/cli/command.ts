@@ -10,7 +10,7 @@ export interface Help {
   /** Follows the name of the command. */
   readonly usage: string
   readonly examples: readonly (readonly [task: string, line: string])[]
-  /** By the heading above them. */
+  /** Flags, grouped by their heading in the help. */
   readonly flags: Readonly<Record<string, FlagTable>>
 }
 
@@ -31,7 +31,7 @@ export interface AgentCommand<F extends FlagTable> extends Omit<Help, 'flags'> {
   readonly flags: F
   /** Begins the error message when the agent does not respond or rejects the request. */
   readonly errorPrefix: string
-  /** No token is sent, whatever flags and environment say. */
+  /** No token is sent, regardless of flags and environment. */
   readonly isAnonymous?: true
   /** Resolves with the exit code, 0 by default. Throws a `CliError` to end with an error message. */
   run(call: Call<F>): Promise<number | void>

@@ -127,7 +127,7 @@ function candidates(host: Host, ofFamily: (ip: string) => boolean): HostAddress[
 
 export const isPrivate = ({ ip }: Pick<HostAddress, 'ip'>): boolean => isIn(inside, ip)
 
-/** Only reachable for programs on the same host. */
+/** Only reachable from the same host. */
 export const isLoopback = (ip: string): boolean => isIn(loopback, ip)
 
 const describe = (addresses: readonly HostAddress[]): string =>

@@ -11,7 +11,7 @@ export interface FeatureSettings<S extends Section = Section> {
   readonly fields: S
   /** The types of `watches` that the feature reads and runs. The core skips them. */
   readonly watchTypes?: readonly string[]
-  /** What `validate` tells about a valid configuration, such as further ports that it opens. */
+  /** What `validate` reports about a valid configuration, such as additional ports that it opens. */
   readonly notes?: (config: AgentConfig) => readonly string[]
   /** Fields of `DebugConfig` that need more than the value of one field. */
   readonly debug?: (config: AgentConfig) => DebugFields

@@ -48,7 +48,7 @@ const socketSettings = {
 }
 
 export const httpSettings = {
-  /** Unix domain sockets that serve HTTP to programs on this host. */
+  /** Unix domain sockets that serve HTTP to clients on this host. */
   sockets: httpSockets,
   socketRights: rule(socketSettings, socketRights),
   headers: setting('http_config.response_headers', {
@@ -140,7 +140,7 @@ const waitMsMax = setting('max_query_time', {
 
 /** Settings for the handlers of the API. */
 export const apiSettings = {
-  /** How long blocking queries wait, and how stale answers may be, unless the request says otherwise. */
+  /** How long blocking queries wait, and how stale responses may be, unless the request says otherwise. */
   queries: {
     defaultWaitMs: setting('default_query_time', {
       kind: 'duration',
@@ -197,7 +197,7 @@ function headers(pairs: Pairs, { problems }: Resolver): Pairs {
   return Object.fromEntries(given.map(([name, value]) => [spelled(name), value]))
 }
 
-/** A socket keeps what the process gives it for each field that is missing. */
+/** For each missing field, a socket keeps the process's default. */
 interface SocketRights {
   readonly user?: string
   readonly group?: string

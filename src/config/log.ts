@@ -5,7 +5,7 @@ import { rule, setting, type Resolved } from './setting.ts'
 
 /** Rotated files carry a timestamp in their names, as in `consul-1608199829163000000.log`. */
 export interface LogFileConfig {
-  /** As typed; a folder if it ends with a slash. */
+  /** The path as the user typed it; a directory if it ends with a slash. */
   readonly path: string
   /** A new file begins after this many bytes, or this much time. */
   readonly bytesMax: number

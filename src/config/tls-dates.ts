@@ -18,7 +18,7 @@ export type Stage = 'not yet valid' | 'expired' | (typeof warningDays)[number]
 
 const dayMs = 86_400_000
 
-/** The certificates that this agent presents to others, and the authorities that issued them. */
+/** The certificates that this agent presents to others, and the CAs that issued them. */
 export function datedCertificates(
   { certFile = '', caFile, caPath }: TlsRules,
   { certificate = '', authorities }: TlsSettings,

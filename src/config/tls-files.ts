@@ -11,7 +11,7 @@ import type { TlsRules } from './tls.ts'
 const crypto = () => getBuiltinModule('node:crypto')
 
 export interface TlsFiles {
-  /** Undefined while neither a certificate nor authorities are configured, or if there are problems. */
+  /** Undefined while neither a certificate nor CAs are configured, or if there are problems. */
   readonly settings: TlsSettings | undefined
   /** One sentence for each unusable file. */
   readonly problems: readonly string[]

@@ -1,4 +1,4 @@
-/** Checks whether agents with the same authorities would accept the certificate of this one. */
+/** Checks whether agents with the same CAs would accept this agent's certificate. */
 import { X509Certificate } from 'node:crypto'
 import { handshakeWithItself, type Role } from '../base/tls/self-check.ts'
 import type { TlsSettings } from '../ports/tls.ts'
@@ -7,7 +7,7 @@ import { contextOptions } from '../rpc/tls-options.ts'
 import type { TlsConfig } from './tls.ts'
 
 /**
- * Only warnings, because other agents may trust other authorities than this one. `settings` are those of
+ * Only warnings, because other agents may trust different CAs. `settings` are those of
  * `config.internalRpc`.
  */
 export async function trustWarnings(config: TlsConfig, settings: TlsSettings | undefined): Promise<string[]> {
@@ -36,7 +36,7 @@ export async function trustWarnings(config: TlsConfig, settings: TlsSettings | u
 interface Subject {
   readonly role: Role
   readonly own: X509Certificate
-  /** The setting with the authorities, and its value. */
+  /** The setting that lists the CAs, and its value. */
   readonly trusted: string
 }
 

@@ -187,7 +187,7 @@ function addOnce(texts: string[], text: string): void {
 
 const report = ({ problems }: Resolver, problem: string): void => addOnce(problems, problem)
 
-/** Verifying others needs an authority, and being verified needs a certificate. */
+/** Verifying others needs a CA, and being verified needs a certificate. */
 function checkTrust(
   resolver: Resolver,
   section: 'internal_rpc' | 'https',

@@ -1,4 +1,4 @@
-/** The log of an agent: lines for people, or JSON with the keys of Consul's log. */
+/** The agent's log: human-readable lines, or JSON with Consul's keys. */
 import { pino, type Logger as Pino } from 'pino'
 import { RegistryError } from '../base/failure.ts'
 import { colorLevel } from './colored-lines.ts'

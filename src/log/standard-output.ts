@@ -3,7 +3,7 @@ import { LineWriter } from '../base/files/line-writer.ts'
 import { writeWhileRead } from './unread.ts'
 
 /**
- * Writes an agent's output without blocking, and drops what is not taken. Node.js itself writes to files synchronously, so
+ * Writes an agent's output without blocking, and drops what is not consumed. Node.js itself writes to files synchronously, so
  * a frozen disk would stop an agent whose output is redirected to a file.
  */
 export function openOutput(

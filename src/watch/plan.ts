@@ -1,5 +1,5 @@
 /**
- * Compares the answers to repeated queries and returns the changes.
+ * Compares the responses to repeated queries and returns the changes.
  * Pure: the caller sends the queries and waits.
  */
 import { ReplyError } from '../base/reply-error.ts'
@@ -14,7 +14,7 @@ export interface WatchAnswer {
 }
 
 export interface WatchUpdate {
-  /** Index of the answer, passed to handlers as `CONSUL_INDEX`. */
+  /** Index of the response, passed to handlers as `CONSUL_INDEX`. */
   readonly index: string
   /** JSON. */
   readonly payload: string
@@ -45,7 +45,7 @@ export class WatchPlan {
     this.#subject = subject
   }
 
-  /** Returns undefined if nothing changed. Throws if the answer is an error. */
+  /** Returns undefined if nothing changed. Throws if the response is an error. */
   take({ status, index: given, body }: WatchAnswer): WatchUpdate | undefined {
     const subject = this.#subject
     // The services of an agent have a hash instead.
@@ -63,7 +63,7 @@ export class WatchPlan {
     return { index, payload }
   }
 
-  /** Every answer contains all events that the agent remembers. */
+  /** Every response contains all events that the agent has retained. */
   #takeEvents(index: string, payload: string): WatchUpdate | undefined {
     const events = JSON.parse(payload) as readonly EventJson[]
     const unseen = events.slice(events.findIndex(({ ID }) => ID === this.#lastEvent) + 1)

@@ -1,4 +1,4 @@
-/** The requests of a watch, and the form in which its handler receives the answers. */
+/** The requests of a watch, and the form in which its handler receives the responses. */
 import type { Subject, Watch } from '../config/watches.ts'
 import { exactText, parseExact } from '../base/syntax/exact-json.ts'
 import { keyPath } from '../base/rules/key-path.ts'

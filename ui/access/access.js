@@ -110,7 +110,7 @@ export function accessHome(page) {
     title: say('access'),
     draw() {
       if (hasAccessControl() === false) return [heading(say('access')), h('p.empty', say('accessIsOff'))]
-      // Not earlier, because the agent would answer 401 if access control is off.
+      // Not earlier, because the agent would return 401 if access control is off.
       if (hasAccessControl() && secret() !== '' && !self) {
         self = new Live('/v1/acl/token/self', page)
         findings = new Live('/v1/internal/acl/denials', { ...page, questions: [] }, 5_000)

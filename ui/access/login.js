@@ -11,7 +11,7 @@ import { Providers } from './providers.js'
 
 /** @import { Page } from '../parts/live.js' */
 
-/** The view that the reader asked for. Never one of another site. */
+/** The view that the user requested. Never a URL on another site. */
 const nextView = () => (parameter('next').startsWith(root) ? parameter('next') : undefined)
 
 export class Login {
@@ -26,7 +26,7 @@ export class Login {
   }
 
   draw() {
-    // Not earlier, because the agent would answer 401 if access control is off.
+    // Not earlier, because the agent would return 401 if access control is off.
     if (hasAccessControl()) this.#providers ??= new Providers(this.#page)
     const providers = this.#providers
     const hasProviders = Boolean(providers?.methods?.length)

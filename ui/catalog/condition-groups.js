@@ -31,7 +31,7 @@ export const outdatedNodes = (groups) =>
   new Set(groups.flatMap(({ code, nodes }) => (freezing.has(code) ? nodes : [])))
 
 /**
- * A new leader has not heard all client agents yet, so a code that an incomplete answer lacks has not ended.
+ * A new leader has not heard all client agents yet, so a code that is missing from an incomplete response has not cleared.
  *
  * @param {readonly ConditionRow[]} rows @param {readonly ConditionRow[]} earlier @returns {readonly ConditionRow[]}
  */

@@ -1,4 +1,4 @@
-/** Who reads a service or a key, and who asks for services that do not exist. */
+/** The consumers of a service or key, and the clients that query missing services. */
 import { inDatacenter, nodeLink, serviceLink } from '../parts/addresses.js'
 import { clusterNow } from '../parts/clock.js'
 import { h } from '../parts/dom.js'
@@ -33,7 +33,7 @@ export class Consumers {
     this.#redraw = page.redraw
   }
 
-  /** Nothing if the agents cannot tell, or the reader may not know. @param {number} [index] of the key's current version */
+  /** Empty if agents report no consumers or access is denied. @param {number} [index] of the key's current version */
   draw(index = 0) {
     this.#index = index
     const all = this.#live.value

@@ -36,7 +36,7 @@ export function addressOf({ Node: node, Service: { Address: address, Port: port 
   return `${address || node.Address}${port ? `:${port}` : ''}`
 }
 
-/** What a search finds. @param {Instance} instance */
+/** Returns the text that a search matches against. @param {Instance} instance */
 export function textOfInstance(instance) {
   const { Node: node, Service: service } = instance
   const meta = Object.entries(service.Meta ?? {}).map(([name, value]) => `${name}=${value}`)

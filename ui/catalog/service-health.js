@@ -30,12 +30,12 @@ export class ServiceHealth {
     return [this.summaries, this.#timelines.source]
   }
 
-  /** Only the timelines tell that a service is gone, or just starts. */
+  /** Only the timelines show that a service is gone or starting. */
   get known() {
     return this.summaries.known && this.#timelines.known
   }
 
-  /** The same list until an answer changes. @param {readonly Check[] | undefined} failing */
+  /** The same list until a response changes. @param {readonly Check[] | undefined} failing */
   listed(failing) {
     const from = /** @type {const} */ ([this.summaries.value, this.#timelines.all, failing])
     if (!this.#last?.from.every((answer, place) => answer === from[place]))

@@ -60,7 +60,7 @@ export class Traffic {
     return isWhole ? undefined : { chain, splits: start.Splits ?? [] }
   }
 
-  /** Says for whom the shares by weight hold, and what the mesh does instead. */
+  /** Explains which clients the weighted shares apply to, and what the mesh does instead. */
   #routingNotice() {
     const routing = this.#routing
     if (!routing) return false

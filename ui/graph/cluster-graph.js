@@ -23,7 +23,7 @@ import { healthMark, linkOf, nameOf, reasonOf } from './wording.js'
  * @import { Part } from './selection.js'
  */
 
-/** A larger graph opens with what is in trouble, if anything is. */
+/** A larger graph opens filtered to problems, if there are any. */
 const verticesAtOnceMax = 15
 /** A picture of more is a strip that nobody can read, so they are folded into groups. */
 const verticesReadableMax = 40

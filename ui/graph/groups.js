@@ -10,7 +10,7 @@
 const groupsMax = 28
 /** A service without relatives keeps its own box if this many call it. */
 const busyCallersMin = 5
-/** Of the ranges of the alphabet, for services that fit no group. */
+/** Limits for the alphabetical ranges, which hold services that fit no group. */
 const range = { sizeMin: 8, reserved: 2 }
 
 /** @type {WeakMap<Calls, readonly Group[]>} */

@@ -24,7 +24,7 @@ export class Layouts {
   #kept = new Map()
   /** @type {Worker | undefined} */
   #worker
-  /** What the worker is busy with. */
+  /** The request that the worker is processing. */
   #pending = ''
   #redraw
 

@@ -14,7 +14,7 @@ import { groupsOf } from './groups.js'
 const callersMax = { around: 10, overview: 6 }
 /** Up to this many calls, all are drawn. */
 const edgesUnfoldedMax = 30
-/** So many boxes fit one column of a window. */
+/** The number of boxes that fit in one column of the window. */
 const rowsMax = 12
 const looks = ['critical', 'warning', 'passing']
 

@@ -17,7 +17,7 @@ import { actionTexts, trafficLine } from './traffic-lines.js'
  * @typedef {{ look: string, title: Child, detail?: Child }} Line
  */
 
-/** Of an open group. A search finds the others. */
+/** The maximum number of events shown in an expanded group. A search finds the others. */
 const similarMax = 200
 
 export class EventList {

@@ -21,7 +21,7 @@ import { hostOf } from '../catalog/listed.js'
 
 /** Similar events within this time share a row. */
 const groupMs = 60_000
-/** The servers look this far back to tell flapping. */
+/** The servers look this far back to detect flapping. */
 const flappingMs = 600_000
 /** Fewer keys keep their own rows, because their names matter. */
 const groupedKeysMin = 5
@@ -69,7 +69,7 @@ function trafficEvent(change) {
   return { ...momentOf(change, id), kind: 'traffic', change }
 }
 
-/** Maintenance by an override is told once, with its author. @param {readonly HealthChange[]} health @param {readonly TrafficChange[]} traffic */
+/** Maintenance by an override is shown once, with its author. @param {readonly HealthChange[]} health @param {readonly TrafficChange[]} traffic */
 function withoutOverrides(health, traffic) {
   const told = new Set(
     traffic.flatMap(({ Kind, Fields, Index, Node }) =>
@@ -187,7 +187,7 @@ export function grouped(events) {
   })
 }
 
-/** What a search finds. @param {Event} event */
+/** Returns the text that a search matches against. @param {Event} event */
 export function textOf(event) {
   if (event.kind === 'leaders') return event.node
   if (event.kind === 'keys') return [event.edit.Key, ...Object.values(event.edit.Author ?? {})].join(' ')

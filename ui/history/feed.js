@@ -39,7 +39,7 @@ export class Feed {
     return [this.#health, this.#traffic, this.#keys, this.#leaders].filter((source) => source !== undefined)
   }
 
-  /** All requests have an answer or a refusal. */
+  /** All requests have succeeded or been rejected. */
   get known() {
     return this.sources.every(({ known, refusal }) => known || refusal !== '')
   }
@@ -53,7 +53,7 @@ export class Feed {
     return this.#leaders?.value ?? []
   }
 
-  /** The same object until an answer changes. */
+  /** The same object until a response changes. */
   get value() {
     const sources = {
       health: this.#health.value,

@@ -59,7 +59,7 @@ export class Timelines {
     return this.#live
   }
 
-  /** There is an answer or a refusal. */
+  /** The request has succeeded or been rejected. */
   get known() {
     return this.#live.known || this.#live.refusal !== ''
   }

@@ -85,7 +85,7 @@ export function kvFolder(page, folder) {
   }
 }
 
-/** What the names in a folder do not tell. */
+/** Information about a folder that its key names do not provide. */
 class Contents {
   #page
   #folder
@@ -103,7 +103,7 @@ class Contents {
     this.#entries = optional(`/v1/internal/ui/folder?prefix=${encodeURIComponent(folder)}`, page, 5_000)
   }
 
-  /** Also those in its folders. The first search loads them. */
+  /** Includes the keys in subfolders, which the first search loads. */
   allKeys() {
     this.#allKeys ??= optional(`/v1/kv/${encodeKey(this.#folder)}?keys`, this.#page, 30_000)
     return this.#allKeys.value

@@ -17,7 +17,7 @@ function failure(name, timeline) {
   return { name, timeline, severity: 100 * count('c') + count('w') }
 }
 
-/** Of a service and its proxies. @param {Listed} service */
+/** The worst last day among a service and its proxies. @param {Listed} service */
 const worstDay = (service) =>
   [service, ...service.proxies]
     .flatMap(({ timeline }) => (timeline ? failure(service.Name, timeline) : []))

@@ -13,7 +13,7 @@ import { reloadAt } from './focus.js'
  * @typedef {Readonly<Record<keyof typeof english, Text>>} Translation
  */
 
-/** By tag, with their own names. */
+/** The native name of each language, by language tag. */
 export const languages = { en: 'English', zh: '中文' }
 const place = 'proconsul-language'
 

@@ -64,7 +64,7 @@ export class Live {
   isIncomplete = false
   /** The last request got no response. */
   isUnanswered = false
-  /** Of the last response. @type {Headers | undefined} */
+  /** The headers of the last response. @type {Headers | undefined} */
   headers
   #question
   #isForLeader

@@ -33,7 +33,7 @@ export function countStates(items, stateOfItem) {
   return counts
 }
 
-/** Starting and maintenance are no failures. @param {State} state */
+/** Starting and maintenance are not failures. @param {State} state */
 export const isFailure = (state) => rankOf(state) < rankOf('starting')
 
 /** It takes no traffic, although it should. Only this is red. @param {State} state */

@@ -17,7 +17,7 @@ import { endlessLinesIn } from './streams.ts'
 
 /** Registrations with an agent can be repeated: they describe the result. */
 const repeatable = { isRepeatable: true }
-/** Statuses that say how healthy a service is. */
+/** Statuses that describe a service's health. */
 const health = { accept: [429, 503] }
 
 type Members = { readonly wan?: boolean }

@@ -31,7 +31,7 @@ export interface ServiceOptions extends ReadOptions {
   readonly tags?: readonly string[] | undefined
   /** The metadata that their nodes must have. */
   readonly nodeMeta?: Metadata | undefined
-  /** Sorts by the distance to this node; `_agent` is that of the agent. */
+  /** Sorts by the distance to this node; `_agent` means the agent's node. */
   readonly near?: string | undefined
 }
 
@@ -111,7 +111,7 @@ export class Catalog extends Endpoints {
     return this.read(path`/v1/catalog/key-consumers/${key}`, options, { decode: consumersIn<KeyConsumer> })
   }
 
-  /** Who has asked for services that have no instance. Only in Proconsul. */
+  /** Lists the consumers that queried services with no instances. Only in Proconsul. */
   missingServices(options?: ReadOptions): Read<Consumers<Consumer & { readonly Service: string }>> {
     return this.read(path`/v1/catalog/missing-services`, options, {
       decode: consumersIn<Consumer & { readonly Service: string }>,
@@ -126,7 +126,7 @@ export class Catalog extends Endpoints {
     return this.read(path`/v1/catalog/overrides`, { ...options, query })
   }
 
-  /** Drains or reweighs instances on any host. Parts that it leaves out stay; a list applies at once. Only in Proconsul. */
+  /** Drains or reweighs instances on any host. Omitted parts are unchanged; a list is applied atomically. Only in Proconsul. */
   setOverride(
     change: OverrideChange | readonly OverrideChange[],
     options?: RequestOptions,

@@ -26,7 +26,7 @@ export interface StreamedKey extends KeyRecord {
   readonly Previous?: KeyRecord | null
 }
 
-/** The server says every 15 s that it is still there. */
+/** The server sends a heartbeat every 15 s. */
 const silenceMs = 45_000
 
 export class ChangeStreams extends Endpoints {

@@ -53,7 +53,7 @@ function bytesOf(body: unknown): string | Uint8Array {
   return typeof body === 'string' || body instanceof Uint8Array ? body : JSON.stringify(body)
 }
 
-/** Some endpoints answer with nothing, or with a sentence. */
+/** Some endpoints return an empty body or plain text. */
 function isJson(body: Buffer): boolean {
   return /^\s*(?:[[{"\d]|true|false|null)/.test(body.toString('latin1', 0, 16))
 }

@@ -183,7 +183,7 @@ export class Sessions extends Endpoints {
 }
 
 export interface EventOptions extends RequestOptions {
-  /** Regular expressions that say which agents receive the event. */
+  /** Regular expressions that select which agents receive the event. */
   readonly node?: string | undefined
   readonly service?: string | undefined
   readonly tag?: string | undefined

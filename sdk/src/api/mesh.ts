@@ -127,7 +127,7 @@ export class Connect extends Endpoints {
     })
   }
 
-  /** Those that apply to a service, under its name. */
+  /** Returns the intentions that apply to a service, keyed by its name. */
   matchIntentions(
     by: 'source' | 'destination',
     name: string,
@@ -136,7 +136,7 @@ export class Connect extends Endpoints {
     return this.read(
       path`/v1/connect/intentions/match`,
       { ...options, query: { by, name, ...options.query } },
-      // Agents answer null for a name without intentions.
+      // Agents return null for a name without intentions.
       {
         decode: (body) =>
           Object.fromEntries(

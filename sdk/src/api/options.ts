@@ -1,10 +1,10 @@
 import type { QueryParameters } from '../transport/query.ts'
 
-/** What every request accepts. */
+/** Options that every request accepts. */
 export interface RequestOptions {
-  /** Default: that of the client. */
+  /** Defaults to the client's setting. */
   readonly datacenter?: string | undefined
-  /** Default: that of the client. */
+  /** Defaults to the client's setting. */
   readonly token?: string | undefined
   readonly signal?: AbortSignal | undefined
   readonly timeoutMs?: number | undefined

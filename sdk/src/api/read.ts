@@ -12,7 +12,7 @@ export interface Reply<T> {
   /** How long ago the server that answered heard from the leader. */
   readonly lastContactMs: number | undefined
   readonly hasLeader: boolean
-  /** The agent left out data that the token may not read. It does not say so to callers without a token. */
+  /** The agent omitted data that the token cannot read. This is not reported to callers without a token. */
   readonly isFiltered: boolean
 }
 

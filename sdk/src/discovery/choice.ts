@@ -64,7 +64,7 @@ export class Choice<One extends Place = Instance> {
     return best
   }
 
-  /** It could not be reached. */
+  /** Backs off from a host that could not be reached. */
   rest(host: string): void {
     this.#restsUntil.set(host, this.#nowMs() + restMs)
   }

@@ -5,7 +5,7 @@ import { Choice } from './choice.ts'
 import type { Instance } from './instance.ts'
 import type { FindOptions } from './watch.ts'
 
-/** After an error that does not pass by itself, such as a missing permission. */
+/** After a permanent error, such as a missing permission. */
 const retryMs = 5_000
 
 interface PoolOptions extends FindOptions {

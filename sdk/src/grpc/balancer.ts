@@ -14,7 +14,7 @@ export const balancingConfig = (config: BalancerConfig): { readonly [name: strin
   [name]: config,
 })
 
-/** As the registry writes it. */
+/** Formats an endpoint's address the way the registry does. */
 const hostOf = ({ addresses: [address] }: experimental.Endpoint): string =>
   address ? experimental.subchannelAddressToString(address) : ''
 
@@ -114,7 +114,7 @@ class Balancer implements experimental.LoadBalancer {
     else if (inState(states.TRANSIENT_FAILURE).length === all.length) {
       this.#fail(`none of ${all.length} instances can be reached; last error: ${this.#lastError}`)
     } else this.#helper.updateState(states.CONNECTING, new experimental.QueuePicker(this), null)
-    // A connection that was lost is opened again at once, not with the next call.
+    // A connection that was lost is reopened immediately, not on the next call.
     for (const { leaf } of inState(states.IDLE)) leaf.exitIdle()
   }
 

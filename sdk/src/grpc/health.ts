@@ -1,4 +1,4 @@
-/** The standard health service, `grpc.health.v1.Health`, which agents and load balancers ask. */
+/** The standard health service, `grpc.health.v1.Health`, which agents and load balancers query. */
 import {
   status as codes,
   type Server,
@@ -58,7 +58,7 @@ export class HealthService {
     server.addService(definition, { check: this.#check, watch: this.#watch })
   }
 
-  /** Tells everyone who asks that the server is shutting down. */
+  /** Reports to all health checks that the server is shutting down. */
   stop(): void {
     this.#state = states.stopping
     for (const call of this.#watchers) {

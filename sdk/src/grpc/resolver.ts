@@ -31,7 +31,7 @@ export function consulChannel({ client, repeatable = [] }: ChannelSettings = {})
   return {
     ...(client && { [clientOption]: client }),
     'grpc.service_config': JSON.stringify(config),
-    // Otherwise grpc-js sends the name of the service to the proxy in `https_proxy`, and never asks our resolver.
+    // Otherwise grpc-js sends the name of the service to the proxy in `https_proxy`, and never calls our resolver.
     'grpc.enable_http_proxy': 0,
   }
 }

@@ -17,7 +17,7 @@ export interface GrpcServiceOptions extends Omit<ServiceOptions, 'server'> {
   readonly services?: readonly string[] | undefined
 }
 
-/** Adds the standard health service, listens, and registers the service. The agent asks for its health every 10 s. */
+/** Adds the standard health service, listens, and registers the service. The agent checks its health every 10 s. */
 export async function startAndRegister(server: Server, options: GrpcServiceOptions): Promise<Registration> {
   const { client = new Client(), host = '0.0.0.0', port = 0, services = [], ...service } = options
   const credentials = options.credentials ?? ServerCredentials.createInsecure()

@@ -9,7 +9,7 @@ import { noInstance, ServicePools } from './pools.ts'
 type Done = (error: Error | null, stream: Duplex) => void
 type Connect = (options: ClientRequestArgs) => Duplex | null | undefined
 
-/** A host that disappeared answers nothing. Then another instance gets the request. */
+/** A host that has disappeared never responds, so the request goes to another instance. */
 const connectMs = 10_000
 /** Busy connections never end by themselves, and new instances would get no requests. */
 const reuseMs = 10_000
@@ -28,7 +28,7 @@ function expectingBytes(socket: Duplex): Duplex {
   const { _handle: handle } = socket as { _handle?: { hasPendingRead?: () => boolean } | null }
   if (!handle) return socket
   handle.hasPendingRead = () => false
-  // The check protects later requests on a kept connection.
+  // The check protects later requests on a keep-alive connection.
   setImmediate(() => delete handle.hasPendingRead)
   return socket
 }
@@ -46,7 +46,7 @@ class Connections {
     this.#pools = new ServicePools(client, () => this.#closeUnused())
   }
 
-  /** False if the name is not that of a service. */
+  /** False if the host name is not a service name. */
   open(connect: Connect, options: ClientRequestArgs, done: Done): boolean {
     const pool = this.#pools.find(options.host ?? '')
     if (!pool) return false
@@ -139,7 +139,7 @@ export function serviceAgent({ client = new Client(), ...options }: ServiceAgent
   return withServices(new HttpAgent({ keepAlive: true, ...options }), client, 'connect')
 }
 
-/** Whoever names an authority wants it checked, whatever `NODE_TLS_REJECT_UNAUTHORIZED` says. */
+/** A caller that specifies a CA expects verification, regardless of `NODE_TLS_REJECT_UNAUTHORIZED`. */
 class VerifyingAgent extends HttpsAgent {
   override createConnection(
     options: RequestOptions & Pick<HttpsAgentOptions, 'secureContext'>,

@@ -9,7 +9,7 @@ const repeatable = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'])
 /** How many pieces `fetch` may read before it has a connection. */
 const keptMax = 8
 
-/** A stream as the body of requests. Only its beginning is kept, so it cannot be sent again after that. */
+/** A streamed request body. Only its beginning is buffered, so it cannot be resent once more has been read. */
 class Upload {
   isGone = false
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>

@@ -33,7 +33,7 @@ interface Place {
   cursor: number
   /** The `ModifyIndex` of each key; undefined if the caller continues a watch that another process began. */
   known: Map<string, number> | undefined
-  /** Attempts that failed since the last answer. */
+  /** Attempts that failed since the last response. */
   failures: number
   hadAnswer: boolean
 }

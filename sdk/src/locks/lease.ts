@@ -1,7 +1,7 @@
 /**
  * When the holder of a lock must stop. `proconsul lock` uses this file too, so it imports nothing of the client.
  *
- * A session ends at once when its node fails or leaves, and the holder cannot be told. Only the lock delay keeps others out then.
+ * A session is invalidated as soon as its node fails or leaves, without notice to the holder. Only the lock delay keeps others out.
  * So a holder relies on a renewal only for a lease, which ends early enough to stop within that delay.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -37,7 +37,7 @@ interface Lease {
   readonly leaseMs: number
   /** By `performance.now()`, before the session was requested. */
   readonly beganMs: number
-  /** Resolves with whether the session exists. Rejects if no server can tell. */
+  /** Resolves with whether the session exists. Rejects if no server can confirm it. */
   readonly renew: (signal: AbortSignal) => Promise<boolean>
 }
 

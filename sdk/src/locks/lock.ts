@@ -1,4 +1,4 @@
-/** Locks that exclude each other with those of Consul's clients and of `proconsul lock`. */
+/** Locks that are compatible with Consul's clients and with `proconsul lock`. */
 import type { Client } from '../client.ts'
 import { isPassing } from '../api/read.ts'
 import { ApiError, isServerFault } from '../transport/errors.ts'
@@ -92,7 +92,7 @@ export class Lock {
   }
 }
 
-/** Rejects if no agent answers at first, because its address may be wrong. Later outages only prolong the wait. */
+/** Rejects if no agent responds at first, because its address may be wrong. Later outages only prolong the wait. */
 export function acquire(client: Client, key: string, options: LockOptions): Promise<Lock> {
   return waitFor(client, key, { ...options, hadSession: false })
 }

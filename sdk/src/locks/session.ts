@@ -49,7 +49,7 @@ export class HeldSession {
 
   async end(): Promise<void> {
     this.#unwanted.abort()
-    // The session ends by itself if nobody can be told.
+    // If no agent is reachable, the session expires on its own.
     await this.#client.session.destroy(this.id, { timeoutMs: this.#leaseMs }).catch(this.#client.problem)
   }
 
@@ -73,5 +73,5 @@ export class LockLostError extends Error {
   }
 }
 
-/** Who holds a lock, for people who look at the key. */
+/** Identifies the lock holder to operators who inspect the key. */
 export const ownName = (): string => `${hostname()} (process ${process.pid})`

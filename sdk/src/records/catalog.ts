@@ -40,9 +40,9 @@ export interface Service {
   readonly ID: string
   readonly Service: string
   readonly Tags: readonly string[] | null
-  /** Empty: that of the node. */
+  /** If empty, the node's address applies. */
   readonly Address: string
-  /** With `Ports`, the default one. */
+  /** The default port, if the service has `Ports`. */
   readonly Port: number
   readonly Ports?: readonly NamedPort[]
   readonly Meta: Metadata | null
@@ -331,7 +331,7 @@ export interface OverrideChange {
 /** Who set a part of an override, when and why. */
 export interface OverrideOrigin {
   readonly AccessorID: string
-  /** Of the token. Empty without `acl:read`. */
+  /** The token's description. Empty without `acl:read`. */
   readonly Description: string
   readonly Reason: string
   readonly SetAt: string

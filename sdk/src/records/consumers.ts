@@ -1,11 +1,11 @@
-/** A program that reads a service or key. */
+/** A client that reads a service or key. */
 export interface Consumer {
-  /** The agent that it asked. Empty if that is unknown, or in another datacenter. */
+  /** The agent that it queried. Empty if that is unknown, or in another datacenter. */
   readonly Node: string
   readonly Address: string
   /** Its token. Empty without access control. */
   readonly AccessorID: string
-  /** `agent` stands for some program behind an agent that does not report its readers. */
+  /** `agent` stands for an unknown client behind an agent that does not report its consumers. */
   readonly Via: 'http' | 'stream' | 'dns' | 'watch' | 'xds' | 'agent'
   /** The service that a proxy or a gRPC library acts for. Only with `xds`. */
   readonly Caller?: string
@@ -17,7 +17,7 @@ export interface Consumer {
 }
 
 export interface KeyConsumer extends Consumer {
-  /** The index of the last answer that it got. */
+  /** The index of the last response that it received. */
   readonly Index: number
   readonly UpToDate: boolean
   /** It read the key through this prefix. */

@@ -15,7 +15,7 @@ export interface KeyRecord {
   readonly ModifyIndex: number
 }
 
-/** A value, decoded when you ask for it. */
+/** A value that is decoded on demand. */
 class StoredValue {
   readonly #base64: string
 
@@ -74,7 +74,7 @@ export interface KeyAuthor {
   readonly Description: string
 }
 
-/** What a key was at some time. */
+/** A past version of a key. */
 export class KeyVersion extends StoredValue implements Omit<VersionRecord, 'Value'> {
   readonly ModifyIndex: number
   readonly Flags: number

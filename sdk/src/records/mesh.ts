@@ -29,7 +29,7 @@ export interface Intention extends IntentionRule, Indexes {
   /** A service, or `*`. */
   readonly SourceName: string
   readonly DestinationName: string
-  /** Of the intentions that match a call, only the one with the highest counts. */
+  /** If several intentions match a call, the one with the highest precedence applies. */
   readonly Precedence: number
   readonly Meta?: Metadata
 }
@@ -178,7 +178,7 @@ export interface ChainOverrides extends MeshRecord {
 }
 
 export interface CaConfiguration extends MeshRecord {
-  /** `consul`, the built-in authority, or `vault`. */
+  /** `consul`, the built-in CA, or `vault`. */
   readonly Provider: string
   /** Such as `LeafCertTTL`, or a `VaultCaConfig`. Another key, type of key or root in Vault rotates the root. */
   readonly Config: MeshRecord
@@ -246,7 +246,7 @@ export interface Explanation {
   }[]
 }
 
-/** The connection of an Envoy or a gRPC program to its agent. */
+/** The connection of an Envoy or a gRPC application to its agent. */
 export interface XdsStream extends MeshRecord {
   readonly ProxyID: string
   readonly Service: string

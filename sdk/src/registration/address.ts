@@ -15,7 +15,7 @@ interface AgentPlace {
   readonly outward: string | undefined
 }
 
-/** Empty: that of the agent's node, which is this host. */
+/** Defaults to the address of the agent's node, which is this host. */
 export async function ownAddress(client: Client, listensOn = ''): Promise<string> {
   const { node, outward } = await locateAgent(client)
   if (!isAny(listensOn)) {

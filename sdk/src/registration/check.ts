@@ -5,7 +5,7 @@ import type { CheckDefinition } from '../records/catalog.ts'
  *
  * - `'tcp'`: it connects to the port every 10 s
  * - `'/health'`: it sends an HTTP request to this path every 10 s, and expects a status from 200 to 299
- * - `'grpc'`: it asks the standard health service of gRPC every 10 s
+ * - `'grpc'`: it queries the standard gRPC health service every 10 s
  * - a function: it runs in this process every 10 s, and fails by throwing an error
  * - an object: a check in the words of Consul, such as `{ HTTP: 'http://10.0.0.4:7000/', Interval: '5s' }`
  * - `false`: no check

@@ -9,7 +9,7 @@ export interface ServerLike {
   once?(event: 'listening' | 'error', run: (error?: Error) => void): unknown
   on?(event: 'connection', run: (socket: SocketLike) => void): unknown
   prependListener?(event: 'request', run: (request: unknown, response: ResponseLike) => void): unknown
-  /** Asks clients to use other instances from now on. Default: `Connection: close` in every answer. */
+  /** Asks clients to use other instances from now on. Default: `Connection: close` in every response. */
   sendClientsAway?(): void
 }
 
@@ -39,7 +39,7 @@ export async function listeningAddress(
   return listeningAddress(server)
 }
 
-/** Both sides closing a connection at once would lose a request, so the clients close it. */
+/** Both sides closing a connection simultaneously would lose a request, so the clients close it. */
 export function sendClientsAway(server: ServerLike): void {
   if (server.sendClientsAway) return server.sendClientsAway()
   server.prependListener?.('request', (_, response) => {
@@ -79,7 +79,7 @@ export async function closeServer(
       server.closeIdleConnections?.()
       endUnused()
     }
-    // Connections become idle again after each answer.
+    // Connections become idle again after each response.
     const idle = setInterval(endIdle, 50)
     // It fails if it was closed already.
     server.close(() => {

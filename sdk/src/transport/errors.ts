@@ -27,10 +27,10 @@ export class UnconfirmedRefusal extends ApiError {}
 export const isServerFault = (error: unknown): boolean =>
   error instanceof UnconfirmedRefusal || (error instanceof ApiError && error.status >= 500)
 
-/** No answer from the agent. */
+/** The agent did not respond. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError'
-  /** That of the system, such as `ECONNREFUSED`. */
+  /** The system error code, such as `ECONNREFUSED`. */
   readonly code: string | undefined
   /** Whether it is certain that the agent has not received the request. */
   readonly isUnsent: boolean
@@ -62,7 +62,7 @@ const unsent = new Set([
   'ENOENT',
 ])
 
-/** In the words of Consul, and of Proconsul 0.1.0. */
+/** Recognises errors by their text, for Consul and Proconsul 0.1.0. */
 const texts: readonly (readonly [RegExp, string])[] = [
   [/No cluster leader/, 'raft.no-leader'],
   [/node is not the leader/, 'raft.not-leader'],

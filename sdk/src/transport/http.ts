@@ -8,7 +8,7 @@ import { backoff, pause } from './pause.ts'
 import { queryText, type QueryParameters } from './query.ts'
 import { targetOf, tlsOf, tokenOf, type ClientSettings, type Target } from './settings.ts'
 
-/** Otherwise an intermediate authority in `ca` is only trusted together with its root. Needs Node.js 20.18 or 22.9. */
+/** Otherwise an intermediate CA in `ca` is only trusted together with its root. Needs Node.js 20.18 or 22.9. */
 const anyListedAuthority = { allowPartialTrustChain: true }
 
 export interface HttpRequest {
@@ -21,14 +21,14 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | undefined
   /** Carrying it out twice does no harm. Default: only `GET`. */
   readonly isRepeatable?: boolean | undefined
-  /** Statuses other than 200 that are answers, not errors. */
+  /** Statuses other than 200 that are valid results, not errors. */
   readonly accept?: readonly number[] | undefined
-  /** How long the agent may wait for changes before it answers. */
+  /** How long the agent may wait for changes before it responds. */
   readonly waitMs?: number | undefined
   readonly timeoutMs?: number | undefined
-  /** Undefined: as the client's settings say. */
+  /** Defaults to the client's setting. */
   readonly retryMs?: number | undefined
-  /** The process may end before the answer arrives. */
+  /** The process may end before the response arrives. */
   readonly unref?: boolean | undefined
 }
 
@@ -119,7 +119,7 @@ export class Http {
     return new ConnectionError(this.target.address, cause)
   }
 
-  /** Sends a request once. The body of the answer is a stream, and nothing limits how long it takes. */
+  /** Sends a request once. The response body is a stream with no timeout. */
   async open(request: HttpRequest): Promise<http.IncomingMessage> {
     const response = await this.#send(request)
     const { statusCode: status = 0, headers } = response

@@ -8,7 +8,7 @@ export async function pause(ms: number, signal?: AbortSignal, unref = false): Pr
   })
 }
 
-/** Up to 50 ms, 100 ms, 200 ms and so on, at most 2 s. Random, so that clients do not all return at once. */
+/** Up to 50 ms, 100 ms, 200 ms and so on, at most 2 s. Jitter keeps clients from all retrying together. */
 export function backoff(attempt: number): number {
   return Math.min(2_000, 50 * 2 ** Math.min(attempt, 10)) * (0.5 + Math.random() / 2)
 }

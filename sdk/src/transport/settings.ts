@@ -9,11 +9,11 @@ export interface ClientSettings {
   readonly address?: string | undefined
   /** Default: `CONSUL_HTTP_TOKEN`, or the content of `CONSUL_HTTP_TOKEN_FILE`. A function can renew it. */
   readonly token?: string | (() => string) | undefined
-  /** Default: that of the agent. */
+  /** Defaults to the agent's. */
   readonly datacenter?: string | undefined
   /** For `https://`. Default: `CONSUL_CACERT`, `CONSUL_CLIENT_CERT`, `CONSUL_CLIENT_KEY` and the other variables. */
   readonly tls?: TlsSettings | undefined
-  /** How long the agent may take to answer a request. Default: 30 s. Waiting for changes does not count. */
+  /** How long the agent may take to respond. Default: 30 s. Waiting for changes does not count. */
   readonly timeoutMs?: number | undefined
   /** How long to repeat a request that failed and can safely be repeated. Default: 10 s; 0: never. */
   readonly retryMs?: number | undefined

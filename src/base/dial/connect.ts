@@ -27,7 +27,7 @@ export function connectAddress(destination: Destination): Socket {
   return connect(destination)
 }
 
-/** Resolves with the first connection to any address of the host. The caller must listen for its errors at once. */
+/** Resolves with the first connection to any address of the host. The caller must listen for its errors immediately. */
 export function dial(
   destination: Destination,
   { signal, lookup: find = lookup }: DialOptions = {},
@@ -75,7 +75,7 @@ async function addressesOf(destination: Destination, find: Lookup): Promise<read
   return [...inTurn, ...others.slice(preferred.length)].map((host) => ({ ...destination, host }))
 }
 
-/** That of the first address, unless this host cannot use its family. A lack of descriptors says nothing about the target. */
+/** Prefers the first address's error, unless this host cannot use its family. Running out of descriptors is not the target's fault. */
 function mostTelling(errors: readonly NodeJS.ErrnoException[]): Error {
   const unusable = ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT']
   return (errors.find(lacksDescriptor) ??

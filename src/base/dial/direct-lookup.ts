@@ -19,7 +19,7 @@ export interface ResolverFiles {
 const rereadMs = 5_000
 const cached = processLocal(() => ({ untilMs: -Infinity, lookup: undefined as DirectLookup | undefined }))
 
-/** Empty if only `getaddrinfo` can tell. */
+/** Empty if only `getaddrinfo` can resolve the name. */
 export async function lookupDirectly(name: string): Promise<readonly string[]> {
   const { platform, env } = process
   if (platform !== 'linux' || env['LOCALDOMAIN'] || env['RES_OPTIONS'] || env['HOSTALIASES']) return []
@@ -84,7 +84,7 @@ export class DirectLookup {
     this.#ndots = Number(ndots?.slice('ndots:'.length) ?? 1)
   }
 
-  /** Stops at a source that may know the name, and that only `getaddrinfo` can ask. */
+  /** Stops at a source that may know the name, and that only `getaddrinfo` can query. */
   async find(given: string): Promise<readonly string[]> {
     const name = given.toLowerCase()
     const bare = name.replace(/\.$/, '')

@@ -37,7 +37,7 @@ export interface DescriptorSources {
 
 export interface DescriptorCount {
   readonly limit: number
-  /** Undefined if the system does not tell. */
+  /** Undefined if the system does not report it. */
   readonly open: number | undefined
 }
 

@@ -1,11 +1,11 @@
 import type { StatsFs } from 'node:fs'
 import { constants } from 'node:os'
 
-/** What `statfs` reports. */
+/** The fields of `statfs` that are used here. */
 export type DiskStats = Pick<StatsFs, 'bsize' | 'blocks' | 'bavail'> & Partial<Pick<StatsFs, 'frsize'>>
 
 export interface DiskSpace {
-  /** What this user may use of it. */
+  /** The free space that is available to this user. */
   readonly freeBytes: number
   readonly totalBytes: number
 }

@@ -14,7 +14,7 @@ const stalledMs = 5_000
 const failureVisibleMs = 60_000
 
 export interface LineTarget {
-  /** For messages. */
+  /** The name used in error messages. */
   readonly name: string
   /** The open file. */
   readonly descriptor: () => number

@@ -4,7 +4,7 @@ import { open, rm } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { system } from '../system/system.ts'
 
-// Half the processor time of `node:fs/promises`, which matters when a thousand services register at once.
+// Half the processor time of `node:fs/promises`, which matters when a thousand services register concurrently.
 const [rename, writeFile] = [promisify(renameThen), promisify(writeFileThen)]
 
 /** Only its owner may read a file, unless `mode` says otherwise. */

@@ -45,7 +45,7 @@ export class WriteQueue {
     return this.#threads.run(() => this.#watch(path, write))
   }
 
-  /** For callers that must answer: rejects as soon as the disk stalls, while the work goes on. */
+  /** For callers that must respond: rejects as soon as the disk stalls, while the write continues. */
   unlessStalled<T>(work: () => Promise<T>): Promise<T> {
     if (this.isStalled) return Promise.reject(this.#stallError())
     return new Promise((resolve, reject) => {

@@ -53,7 +53,7 @@ export class HttpClient {
     return this.#run(new Exchange(request, this.#connections))
   }
 
-  /** Cancels the running requests, and closes the kept connections. */
+  /** Cancels the running requests, and closes the keep-alive connections. */
   close(): void {
     for (const exchange of this.#running) exchange.cancel()
     this.#connections.close()

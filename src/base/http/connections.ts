@@ -1,4 +1,4 @@
-/** Decides how a request reaches its server: directly or through a proxy, on a new connection or a kept one. */
+/** Decides how a request reaches its server: directly or through a proxy, on a new or a reused connection. */
 import type { Agent, AgentOptions, OutgoingHttpHeaders, RequestOptions } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
 import type { Lookup } from '../dial/lookup.ts'
@@ -15,13 +15,13 @@ export type ClientTls = Trust &
   >
 
 export interface ConnectionSettings {
-  /** For `https://…`. A function gets the host of each request and redirect. Default: the authorities of the system. */
+  /** For `https://…`. A function gets the host of each request and redirect. Default: the system's CAs. */
   readonly tls?: ClientTls | ((host: string) => ClientTls) | undefined
   /** Keeps connections for later requests, until `close`. */
   readonly keepAlive?: boolean
-  /** Has the variables that name proxies. Default: that of the process. With `{}`, every connection is direct. */
+  /** The proxy environment variables. Defaults to the process's environment. With `{}`, every connection is direct. */
   readonly environment?: Readonly<Record<string, string | undefined>>
-  /** For every host, whatever the environment says. */
+  /** Overrides the proxy environment variables for every host. */
   readonly proxy?: Proxy | undefined
   /** A Unix socket or named pipe, in the place of the URL's host. */
   readonly socketPath?: string | undefined
@@ -33,13 +33,13 @@ export interface ConnectionSettings {
 export interface Hop {
   readonly url: URL
   readonly method: string
-  /** With the query. */
+  /** Includes the query string. */
   readonly path: string
   /** Lower-case names. */
   readonly headers: OutgoingHttpHeaders
 }
 
-/** As in Go. */
+/** The same keep-alive settings as in Go. */
 const kept: AgentOptions = { keepAlive: true, keepAliveMsecs: 15_000, timeout: 90_000 }
 
 /** Agents that keep nothing, which all clients can share. */

@@ -38,7 +38,7 @@ export interface HttpRequest {
 /** There is no complete response. The message does not name the URL, which may hold a secret. */
 export class HttpError extends Error {
   readonly code: string | undefined
-  /** Those of the last redirect. */
+  /** The URL after the last redirect. */
   readonly url: URL
   readonly method: string
   readonly proxy: Proxy | undefined
@@ -70,7 +70,7 @@ export class Exchange {
   #body: RequestBody | undefined
   #proxy: Proxy | undefined
   #failure: Error | undefined
-  /** Ends what is under way. */
+  /** Cancels the step that is in progress. */
   #interrupt: ((error: Error) => void) | undefined
 
   /** Throws if the URL is invalid. */
@@ -169,7 +169,7 @@ export class Exchange {
     } catch (error) {
       dialing.abort()
       outgoing.destroy()
-      // The server may have closed a kept connection just as the request left. Each attempt uses up one of them.
+      // The server may have closed a keep-alive connection just as the request was sent. Each attempt uses up one of them.
       const wasStale = outgoing.reusedSocket && /^(?:ECONNRESET|EPIPE)$/.test((error as HttpError).code ?? '')
       if (wasStale && (method === 'GET' || method === 'HEAD') && !isStream(this.#body)) return this.#send(hop)
       throw error

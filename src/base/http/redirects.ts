@@ -14,7 +14,7 @@ export interface Redirect {
 /** With false, the redirect is the response. An error fails the request. */
 export type RedirectRule = (redirect: Redirect) => boolean
 
-/** As Go's client. */
+/** Follows every redirect, like Go's HTTP client. */
 export const anyRedirect: RedirectRule = () => true
 
 /** For writes whose success must mean that the body has arrived. */

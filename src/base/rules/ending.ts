@@ -1,10 +1,10 @@
-/** Why an instance leaves the catalog, as told by whoever removes it. */
+/** Why an instance leaves the catalog, as reported by whoever removes it. */
 
 export const endingCauses = ['crashed', 'failing', 'stopped'] as const
 
 export interface Ending {
   readonly cause: (typeof endingCauses)[number]
-  /** A sentence for people. */
+  /** A human-readable sentence. */
   readonly output: string
   readonly exitCode?: number
 }

@@ -1,4 +1,4 @@
-/** Makes names from other people safe to print. */
+/** Makes untrusted names safe to print. */
 
 /** A terminal executes these, or they reorder or break the line. */
 const control = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu

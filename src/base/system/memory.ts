@@ -21,7 +21,7 @@ export function memoryLimitBytes(): number {
   return Math.min(getHeapStatistics().heap_size_limit, 0.75 * hostMemoryBytes())
 }
 
-/** Of the container, if there is one. */
+/** The container's memory limit if there is one, otherwise the host's memory. */
 export const hostMemoryBytes = (): number => Math.min(process.constrainedMemory() || Infinity, totalmem())
 
 /** `timesFree`: it may hold this multiple of what is free. That is less for objects, because a full heap ends the process. */

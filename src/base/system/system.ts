@@ -32,7 +32,7 @@ export interface Files {
   restrictFolder(path: string): void
   /** Where modes have no effect, this puts an empty file at `path` that other users cannot read. */
   preparePrivateFile(path: string): void
-  /** Returns the folder in which programs keep the settings of a user. */
+  /** Returns the directory for per-user application settings. */
   configFolder(environment: Environment, home: string): string
 }
 

@@ -1,9 +1,9 @@
-/** Reserves the memory of large answers that clients have not read yet. */
+/** Reserves the memory of large responses that clients have not read yet. */
 import type { RegistryError } from '../failure.ts'
 import { memory, type Release } from './memory.ts'
 import { processLocal } from './process-local.ts'
 
-/** Shorter answers are never refused. */
+/** Shorter responses are never rejected. */
 export const countedBytesMin = 131_072
 /** The piece of a long text that is being encoded. */
 const streamBytes = 262_144

@@ -14,7 +14,7 @@ import type { Argv, Environment, Files, Network, Programs, ServiceState, System 
 export interface Machine {
   readonly environment: Environment
   spawn(command: string, args: readonly string[], options: SpawnOptions): ChildProcess
-  /** Runs a program to its end. */
+  /** Runs a program and waits for it to exit. */
   run(argv: Argv): { readonly isSuccess: boolean; readonly output: string }
   onExit(run: () => void): void
 }

@@ -1,5 +1,5 @@
 /**
- * The TLS servers, clients and contexts of Node.js, with two corrections: every listed authority is a trust anchor, and only an
+ * The TLS servers, clients and contexts of Node.js, with two corrections: every listed CA is a trust anchor, and only an
  * option turns verification off, never `NODE_TLS_REJECT_UNAUTHORIZED`. The linter keeps other folders from creating their own.
  */
 import { getBuiltinModule } from 'node:process'

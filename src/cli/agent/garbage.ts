@@ -29,7 +29,7 @@ export async function collectGarbageAfter<T>(start: Promise<T>): Promise<T> {
   return started
 }
 
-/** V8 frees the buffers of answers when its heap is full, and knows nothing of the container. */
+/** V8 frees response buffers when its heap is full, and knows nothing of the container. */
 export function collectGarbageWhenTight(): void {
   const hostBytes = hostMemoryBytes()
   if (process.platform !== 'linux') return

@@ -15,7 +15,7 @@ interface ReloaderParts {
   readonly readAgain: () => Loaded
 }
 
-/** Fast enough for people, and cheap for a few files. */
+/** Responsive enough for operators, and cheap for a few files. */
 const pollIntervalMs = 1_000
 
 export class Reloader {

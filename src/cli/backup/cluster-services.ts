@@ -12,7 +12,7 @@ export interface Instance {
 
 const requestsMax = 8
 
-/** Undefined if the cluster cannot tell, which must not keep anybody from restoring it. */
+/** Undefined if the cluster cannot list them, which must not prevent a restore. */
 export async function listClusterServices(api: AgentApi): Promise<readonly Instance[] | undefined> {
   const found: Instance[] = []
   try {

@@ -6,7 +6,7 @@ import { judge, type BackupStatus, type Judgement } from './status.ts'
 interface Entry {
   readonly api: AgentApi
   readonly service: string
-  /** Of the metrics. */
+  /** The address of the metrics endpoint. */
   readonly address: { readonly host: string; readonly port: number } | undefined
   /** The agent removes an instance that was not heard of for so long; 0: never. */
   readonly deregisterAfterMs: number

@@ -1,4 +1,4 @@
-/** Signed requests to one bucket, which are repeated after temporary failures as S3 asks. */
+/** Signed requests to one bucket, which are retried after transient failures, as S3 recommends. */
 import { createHash } from 'node:crypto'
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
@@ -38,7 +38,7 @@ const attemptsMax = 5
 /** The longest pause after the first failure. It doubles each time. */
 const backoffMs = 400
 const idleMs = 60_000
-/** Of lists and errors. */
+/** The maximum size of a listing or an error response. */
 const textBytesMax = 64 * 1_048_576
 /** AWS replaces temporary credentials at least five minutes before they expire. */
 const credentialsAgeMsMax = 60_000

@@ -22,7 +22,7 @@ interface Job {
   readonly contest: Contest
   readonly registration: Registration
   readonly status: BackupStatus
-  /** So many failures in a row leave the job to another instance. */
+  /** The number of consecutive failures after which another instance takes over. */
   readonly maxFailures: number
   report(line: string): void
 }

@@ -1,6 +1,6 @@
 import type { Bytes } from '../../archive/encryption.ts'
 
-/** Where backups are kept. All methods reject with a reason. */
+/** Where backups are stored. All methods reject with a reason. */
 export interface BackupStore {
   /** For messages: `/var/backups` or `s3://backups/consul-snapshot`. */
   readonly place: string
@@ -25,7 +25,7 @@ export function timeOf(name: string): number | undefined {
   return digits === undefined ? undefined : Number(digits)
 }
 
-/** Only backups, the newest first. */
+/** Drops names that are not backups, and sorts the rest newest first. */
 export function newestFirst(names: readonly string[]): readonly string[] {
   return names.filter((name) => timeOf(name) !== undefined).toSorted((a, b) => (a < b ? 1 : -1))
 }

@@ -19,7 +19,7 @@ export interface Backup {
   readonly takenMs: number
   /** The backup contains the state after this entry of the Raft log. */
   readonly index: number
-  /** In the store. */
+  /** The size of the backup in the store. */
   readonly bytes: number
 }
 

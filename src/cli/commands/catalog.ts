@@ -57,7 +57,7 @@ export const catalogNodes = agentCommand({
   },
 })
 
-/** The answer has one entry for each instance of the service. */
+/** The response has one entry for each instance of the service. */
 function unique(nodes: readonly Row[]): Row[] {
   return [...new Map(nodes.map((node) => [node.Node, node])).values()]
 }

@@ -82,7 +82,7 @@ export const kvImport = agentCommand({
 
 type Decoded = Omit<Entry, 'value'> & { readonly value: Buffer }
 
-/** Every write waits for the disks of the servers, which save those that arrive together at once. */
+/** Every write waits for the servers' disks, and servers batch concurrent writes. */
 const atOnceMax = 32
 /** Servers reject writes while too many bytes wait for their disks. */
 const atOnceBytesMax = 4_194_304

@@ -65,7 +65,7 @@ async function runForever({ plan, intervalMs, flags, cli }: Schedule): Promise<v
   const { 'max-failures': maxFailures = 3, 'deregister-after': deregisterAfterMs = 72 * 3_600_000 } = flags
   if (maxFailures < 0) throw new CliError(`-max-failures=${maxFailures}: expected 0 or more`)
   if (flags.datacenter) throw new CliError('-datacenter: only possible with -interval=0')
-  // Needs no permission, and shows whether an agent answers. After a boot, it may still be looking for a server, and answer 500.
+  // Needs no permission, and shows whether an agent responds. After a boot, it may still be looking for a server, and return 500.
   await api.send('GET', '/v1/status/leader', { accept: 500 })
   const status = newStatus(intervalMs)
   const address = flags['metrics-addr'] ? parseMetricsAddress(flags['metrics-addr']) : undefined

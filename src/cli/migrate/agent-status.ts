@@ -1,4 +1,4 @@
-/** What an agent says about itself in `/v1/agent/self`. Pure. */
+/** What an agent reports about itself in `/v1/agent/self`. Pure. */
 
 export interface AgentSelf {
   readonly Config: {
@@ -12,7 +12,7 @@ export interface AgentSelf {
 
 export interface RaftServer {
   readonly id: string
-  /** Of the server port, such as `10.0.0.1:8300`. */
+  /** The address of the server port, such as `10.0.0.1:8300`. */
   readonly address: string
 }
 
@@ -24,7 +24,7 @@ export interface ServerStatus {
   readonly leaderAddress: string
   /** Changes with every write. */
   readonly index: number
-  /** Of the last leader whose entries it has. */
+  /** The term of the server's last log entry. */
   readonly lastTerm: number
   /** Whether all committed writes are in its state. */
   readonly isSettled: boolean

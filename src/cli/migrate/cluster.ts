@@ -4,7 +4,7 @@ import { AgentApi, type reachFlags } from '../agent-api.ts'
 import type { AgentSelf } from './agent-status.ts'
 
 export interface ClusterOptions {
-  /** Of any agents, as typed. At least one. */
+  /** One or more agent addresses, as the user typed them. */
   readonly addresses: readonly string[]
   readonly flags: FlagValues<Omit<typeof reachFlags, 'http-addr'>>
   readonly environment: Readonly<Record<string, string | undefined>>
@@ -12,7 +12,7 @@ export interface ClusterOptions {
   readonly errorPrefix: string
 }
 
-/** Of a request that a healthy agent answers at once, even if its host is busy. */
+/** The timeout for a request that a healthy agent serves immediately, even on a busy host. */
 const answerMs = 10_000
 
 export class Cluster {
@@ -30,7 +30,7 @@ export class Cluster {
     return this.#reach.addresses.join(',')
   }
 
-  /** Of all agents that are known, those that were given first. */
+  /** The addresses of all known agents, starting with those that the user gave. */
   get addresses(): readonly string[] {
     return [...new Set([...this.#reach.addresses, ...this.#servers])]
   }
@@ -67,7 +67,7 @@ export class Cluster {
     return this.ask(address, '/v1/agent/self')
   }
 
-  /** The answer to a short question. */
+  /** Returns the response to a quick request. */
   async ask<T>(address: string, path: string): Promise<T> {
     const agent = this.agentAt(address)
     const { body } = await agent.send('GET', path, { signal: AbortSignal.timeout(answerMs) })

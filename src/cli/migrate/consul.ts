@@ -17,7 +17,7 @@ export class Consul extends Cluster {
     )
   }
 
-  /** The first agent that answers. */
+  /** The first agent that responds. */
   async find(): Promise<{ readonly address: string; readonly self: AgentSelf }> {
     const problems: unknown[] = []
     for (const address of this.addresses) {
@@ -30,7 +30,7 @@ export class Consul extends Cluster {
     throw primaryError(problems)
   }
 
-  /** Of a client agent, only the leader is known. */
+  /** Returns a server's status, or only the leader if the address is a client agent. */
   async status(address: string): Promise<ServerStatus | { readonly leads: false; leaderAddress: string }> {
     const status = serverStatusOf(await this.self(address))
     if (status) return status

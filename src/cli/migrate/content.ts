@@ -16,11 +16,11 @@ export class Content {
   readonly #counts = new Map<Part, number>()
   readonly #nowMs: number
   readonly #parts: readonly Part[]
-  /** What only people and programs write. Agents register their hosts again, and locks and sessions end by themselves. */
+  /** Data that only users and applications write. Agents re-register their hosts, and locks and sessions expire. */
   readonly #ownParts: ReadonlySet<Part>
   #host: ListedRecord[] = []
 
-  /** `nowMs` tells which records have expired. */
+  /** `nowMs` determines which records have expired. */
   constructor(tables: readonly Table[], nowMs: number) {
     const ageOf = (table: Table): number => commandsOf(table)[0]?.number ?? Number.MAX_SAFE_INTEGER
     const lasting = tables.filter(({ migrate }) => !migrate?.isTransient)
@@ -84,12 +84,12 @@ export class Content {
     return this.#hashes.size === other.#hashes.size && this.#notIn(other).length === 0
   }
 
-  /** What `copy` lacks or has differently. */
+  /** Returns the records that are missing or different in `copy`. */
   missingIn(copy: Content): readonly string[] {
     return this.#notIn(copy).map(shown)
   }
 
-  /** What people or programs wrote to `copy` after it was one. */
+  /** Returns what users or applications wrote to `copy` after it was made. */
   addedTo(copy: Content): readonly string[] {
     const isOwn = (name: string): boolean => this.#ownParts.has(name.split('\0', 1)[0] as Part)
     return copy.#notIn(this).filter(isOwn).map(shown)
@@ -100,7 +100,7 @@ export class Content {
     return differing.map(([name]) => name)
   }
 
-  /** Nodes belong to their agents, or to people and programs. */
+  /** Nodes belong to their agents, or to users and applications. */
   #endHost(): void {
     const isAgent = this.#host.some(isOfAgent)
     for (const { type, record } of this.#host) {
@@ -136,5 +136,5 @@ function comparable(value: unknown): unknown {
   return Object.fromEntries(fields.toSorted(compareKeys).map(([name, each]) => [name, comparable(each)]))
 }
 
-/** As people call it, such as `key config/port`. */
+/** The name shown to users, such as `key config/port`. */
 const shown = (name: string): string => name.replace('\0', ' ')

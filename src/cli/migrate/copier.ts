@@ -46,7 +46,7 @@ export class Copier {
     return content
   }
 
-  /** What the new cluster lacks or has differently. */
+  /** Returns the records that are missing or different in the new cluster. */
   async missing(content: Content): Promise<readonly string[]> {
     return content.missingIn(await this.#current())
   }

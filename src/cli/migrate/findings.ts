@@ -90,7 +90,7 @@ function* aboutRecords({ survey, omissions }: Facts): Iterable<Finding> {
 
 type Setting = string | boolean | undefined
 
-/** Settings that must be the same on both sides, because programs and tokens depend on them. */
+/** Settings that must be the same on both sides, because applications and tokens depend on them. */
 const common: readonly (readonly [setting: string, read: (self: AgentSelf) => Setting])[] = [
   ['datacenter', ({ Config }) => Config.Datacenter],
   ['domain', ({ DebugConfig }) => DebugConfig?.['DNSDomain'] as Setting],

@@ -7,7 +7,7 @@
  */
 import type { ServerStatus } from './agent-status.ts'
 
-/** `unknown`: no answer, so it may have stopped, or be unreachable from here. */
+/** `unknown`: no response, so it may have stopped, or be unreachable from here. */
 export type Presence = 'running' | 'stopped' | 'unknown'
 
 export interface Observation {

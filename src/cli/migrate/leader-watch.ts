@@ -6,7 +6,7 @@ import type { ServerStatus } from './agent-status.ts'
 import { LastServer, type Presence, type Verdict } from './last-server.ts'
 
 export interface View {
-  /** Of the HTTP API of the observed server. */
+  /** The HTTP API address of the observed server. */
   readonly address: string
   readonly status: ServerStatus
   readonly verdict: Verdict

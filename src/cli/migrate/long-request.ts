@@ -8,10 +8,10 @@ export interface LongRequest extends Omit<ApiCall, 'accept' | 'signal'> {
   readonly path: string
 }
 
-/** After so many short questions without any answer, each after this time. */
+/** Gives up after this many unanswered probes, sent at this interval. */
 const silence = { everyMs: 10_000, questions: 6 }
 
-/** Resolves with the body. Rejects with a `TransientCliError` if the agent no longer answers other questions either. */
+/** Resolves with the body. Rejects with a `TransientCliError` if the agent no longer responds to other requests either. */
 export async function longRequest(
   agent: AgentApi,
   { method, path, ...call }: LongRequest,

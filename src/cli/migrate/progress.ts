@@ -52,7 +52,7 @@ export class Progress {
     }
   }
 
-  /** A sentence that is not repeated until another one was told. */
+  /** Prints a message, unless it is the same as the previous one. */
   tell(sentence: string): void {
     if (sentence === this.#told) return
     this.#told = sentence

@@ -1,4 +1,4 @@
-/** What `snapshot restore` tells about an archive, which it reads as a stream. */
+/** What `snapshot restore` reports about an archive, which it reads as a stream. */
 import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
 import type { Finding } from '../../archive/finding.ts'
 import { openArchive } from '../../archive/read-archive.ts'

@@ -12,7 +12,7 @@ const rejectionsMax = 30
 
 interface Limits {
   readonly attemptsMax?: number | undefined
-  /** So many rejections at the beginning are a mistake. */
+  /** This many rejections at startup indicate a mistake in the command. */
   readonly firstRejectionsMax?: number
 }
 
@@ -44,7 +44,7 @@ export class RetryPolicy {
     return Math.min(pauseMsMax, firstBackoffMs * 2 ** (this.#failures - 1))
   }
 
-  /** Repeats it until it succeeds. `tell` gets each reason for trying again. */
+  /** Retries until it succeeds. `tell` receives the reason for each retry. */
   async repeat<T>(attempt: () => Promise<T>, tell: (reason: string) => void): Promise<T> {
     for (;;) {
       try {

@@ -10,14 +10,14 @@ export interface RecordKind<One> {
   /** `policy`; begins the sentence about a deleted one as `Policy`. */
   readonly noun: string
   readonly plural: string
-  /** Of one record; an id or a name follows. */
+  /** The API path for a single record; an ID or a name is appended. */
   readonly path: string
   readonly listPath: string
   /** Undefined for those without an id. */
   readonly ids?: IdKind
   /** Below `path`, for those that have a name; the name follows. */
   readonly byName?: '/' | '/name/'
-  /** What happens to others when one is deleted. */
+  /** Help text on the side effects of deleting a record. */
   readonly deletes: string
   text(one: One, withMeta: boolean): string
   listText(all: readonly One[], withMeta: boolean): string

@@ -21,10 +21,10 @@ export interface TemplatedPolicy {
   readonly Datacenters?: readonly string[]
 }
 
-/** What tokens and roles are made of. */
+/** The permissions that tokens and roles can have. */
 export interface Grants {
   readonly Policies?: readonly Link[]
-  /** Only tokens have some. */
+  /** Only tokens have roles. */
   readonly Roles?: readonly Link[]
   readonly ServiceIdentities?: readonly ServiceIdentity[]
   readonly NodeIdentities?: readonly NodeIdentity[]

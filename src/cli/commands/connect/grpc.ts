@@ -70,7 +70,7 @@ export const grpcCertificates = agentCommand({
   async run({ flags, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     const { service, folder } = identityOf(flags)
-    // A script that waits for the files gets an error at once, and not retries.
+    // A script that waits for the files gets an immediate error instead of retries.
     if (flags.once) await api.get(`/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`)
     const write = (line: string): void => cli.print(line)
     const log = openLog({

@@ -54,7 +54,7 @@ export const caCreate: Command = {
     const { createCertificate } = await import('../../../rpc/certificate.ts')
     const { publicKey, privateKey } = newKeyPair()
     const serialNumber = randomBytes(16)
-    // Programs tell authorities apart by name.
+    // TLS libraries distinguish CAs by name.
     const name = { CN: values['common-name'] || `Proconsul Agent CA ${serialNumber.toString('hex')}` }
     const certificate = createCertificate({
       subject: name,
