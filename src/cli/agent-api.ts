@@ -191,8 +191,8 @@ export class AgentApi {
 
   #expectDone({ status, headers }: Pick<ApiResponse, 'status' | 'headers'>, body: Buffer): void {
     if (status === 200) return
-    const said = body.toString().trim()
-    const sentence = `${this.#errorPrefix}: Unexpected response code: ${status}${said && ` (${said})`}${remedyForOlder(said)}${remedyForRedirect(headers.location)}`
+    const bodyText = body.toString().trim()
+    const sentence = `${this.#errorPrefix}: Unexpected response code: ${status}${bodyText && ` (${bodyText})`}${remedyForOlder(bodyText)}${remedyForRedirect(headers.location)}`
     const Kind = status >= 500 || status === 429 ? TransientCliError : CliError
     throw new Kind(sentence, 1, headers['x-proconsul-error']?.toString())
   }
@@ -253,7 +253,7 @@ function readToken(file: string): string {
 }
 
 /** Consul and older releases refuse newer requests with texts that do not name the cause. */
-function remedyForOlder(said: string): string {
-  if (!said.includes(expiryGuard) && !said.includes('not a recognized HTTP API endpoint')) return ''
+function remedyForOlder(bodyText: string): string {
+  if (!bodyText.includes(expiryGuard) && !bodyText.includes('not a recognized HTTP API endpoint')) return ''
   return '\nThe agent or its servers may run Consul or an older Proconsul. Upgrade them, or choose another agent with -http-addr.'
 }

@@ -21,8 +21,8 @@ export function settleNodeId({ dataDir, nodeId }: Pick<AgentConfig, 'dataDir' | 
     mkdirSync(dataDir, { recursive: true, mode: 0o750 })
     system.files.restrictFolder(dataDir)
     const file = join(dataDir, 'node-id')
-    const kept = readKept(file)
-    if (kept !== undefined && (nodeId ?? kept) === kept) return kept
+    const storedId = readStoredId(file)
+    if (storedId !== undefined && (nodeId ?? storedId) === storedId) return storedId
     const id = nodeId ?? randomUUID()
     // An incomplete ID after a power failure would prevent the agent from starting.
     replaceFileSync(file, id)
@@ -32,7 +32,7 @@ export function settleNodeId({ dataDir, nodeId }: Pick<AgentConfig, 'dataDir' | 
   }
 }
 
-function readKept(file: string): string | undefined {
+function readStoredId(file: string): string | undefined {
   let text: string
   try {
     text = readFileSync(file, 'utf8').trim().toLowerCase()

@@ -75,11 +75,12 @@ function hasFlags(text: string): Test {
   if (unknown !== undefined)
     refuse('flag', unknown, new Set([...interfaceFlags, 'down', ...Object.keys(traits)]))
   const flags = wanted.filter((word) => interfaceFlags.has(word))
-  const asked = wanted.flatMap((word) => traits[word] ?? [])
+  const requested = wanted.flatMap((word) => traits[word] ?? [])
   const asksFlags = flags.length > 0 || wanted.includes('down')
   // As in go-sockaddr, either all flags or one property must match.
   return (address) =>
-    (asksFlags && flags.every((flag) => address.flags.includes(flag))) || asked.some((test) => test(address))
+    (asksFlags && flags.every((flag) => address.flags.includes(flag))) ||
+    requested.some((test) => test(address))
 }
 
 function hasType(text: string): Test {

@@ -16,12 +16,12 @@ export const size =
   innerWidth < 720
     ? { width: 156, height: 52, gap: 44, isNarrow: true }
     : { width: 184, height: 52, gap: 84, isNarrow: false }
-const keptMax = 8
+const cachedMax = 8
 
 export class Layouts {
   hasFailed = false
   /** @type {Map<string, Layout>} */
-  #kept = new Map()
+  #cached = new Map()
   /** @type {Worker | undefined} */
   #worker
   /** The request that the worker is processing. */
@@ -40,8 +40,8 @@ export class Layouts {
     const task = { ids: vertices.map(({ ID }) => ID), pairs: edges.map(({ From, To }) => [From, To]), size }
     if (isRing) return ringLayout(task)
     const key = JSON.stringify(task)
-    if (!this.#kept.has(key) && key !== this.#pending) this.#start(key, task)
-    return this.#kept.get(key)
+    if (!this.#cached.has(key) && key !== this.#pending) this.#start(key, task)
+    return this.#cached.get(key)
   }
 
   /** @param {string} key @param {Task} task */
@@ -65,9 +65,9 @@ export class Layouts {
 
   /** @param {string} key @param {Layout} layout */
   #keep(key, layout) {
-    const [oldest = ''] = this.#kept.keys()
-    if (this.#kept.size >= keptMax) this.#kept.delete(oldest)
-    this.#kept.set(key, layout)
+    const [oldest = ''] = this.#cached.keys()
+    if (this.#cached.size >= cachedMax) this.#cached.delete(oldest)
+    this.#cached.set(key, layout)
     this.#pending = ''
   }
 }

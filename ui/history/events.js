@@ -71,12 +71,12 @@ function trafficEvent(change) {
 
 /** Maintenance by an override is shown once, with its author. @param {readonly HealthChange[]} health @param {readonly TrafficChange[]} traffic */
 function withoutOverrides(health, traffic) {
-  const told = new Set(
+  const reported = new Set(
     traffic.flatMap(({ Kind, Fields, Index, Node }) =>
       Kind === 'override' && Fields[0] === 'Maintenance' ? `${Index} ${Node}` : [],
     ),
   )
-  return health.filter(({ Kind, Index, Node }) => Kind !== 'maintenance' || !told.has(`${Index} ${Node}`))
+  return health.filter(({ Kind, Index, Node }) => Kind !== 'maintenance' || !reported.has(`${Index} ${Node}`))
 }
 
 /** The event of a node names the services that it affects. They get no events of their own. @param {readonly HealthChange[]} changes */

@@ -53,8 +53,8 @@ export class Listing {
 
   /** @param {string} label @param {() => void} redraw @param {keyof typeof usualStates} [kind] whose states the rows have */
   constructor(label, redraw, kind = 'checks') {
-    const asked = parameter('status').split(',')
-    const meant = kind === 'services' ? asked.flatMap((status) => ofStatus[status] ?? status) : asked
+    const requested = parameter('status').split(',')
+    const meant = kind === 'services' ? requested.flatMap((status) => ofStatus[status] ?? status) : requested
     this.#statuses = new Set(states.filter((state) => meant.includes(state)))
     this.#usual = usualStates[kind]
     this.#label = label

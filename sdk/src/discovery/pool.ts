@@ -90,7 +90,7 @@ export class ServicePool {
 
   async #follow(client: Client, { select, ...options }: PoolOptions, known: () => void): Promise<void> {
     const { signal } = this.#end
-    const tell = (failure?: unknown): void => {
+    const settle = (failure?: unknown): void => {
       this.#failure = failure
       this.#isKnown = true
       known()
@@ -101,10 +101,10 @@ export class ServicePool {
         for await (const instances of client.watchService(this.name, { unref: true, ...options, signal })) {
           this.#choice.update(select ? instances.filter(select) : instances, await client.zone())
           this.#exists = instances.length > 0
-          tell()
+          settle()
         }
       } catch (error) {
-        tell(error)
+        settle(error)
         if (signal.aborted) return
         client.problem(error)
         await pause(retryMs, signal, true).catch(() => {})

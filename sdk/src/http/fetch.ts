@@ -7,13 +7,13 @@ import { noInstance, ServicePools } from './pools.ts'
 const repeatable = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'])
 
 /** How many pieces `fetch` may read before it has a connection. */
-const keptMax = 8
+const bufferedMax = 8
 
 /** A streamed request body. Only its beginning is buffered, so it cannot be resent once more has been read. */
 class Upload {
   isGone = false
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>
-  readonly #kept: ReturnType<ReadableStreamDefaultReader<Uint8Array>['read']>[] = []
+  readonly #buffered: ReturnType<ReadableStreamDefaultReader<Uint8Array>['read']>[] = []
 
   constructor(source: ReadableStream<Uint8Array>) {
     this.#reader = source.getReader()
@@ -24,11 +24,11 @@ class Upload {
     const body = new ReadableStream<Uint8Array>(
       {
         pull: async (controller) => {
-          if (place === keptMax) {
+          if (place === bufferedMax) {
             this.isGone = true
-            this.#kept.length = 0
+            this.#buffered.length = 0
           }
-          const next = this.isGone ? this.#reader.read() : (this.#kept[place] ??= this.#reader.read())
+          const next = this.isGone ? this.#reader.read() : (this.#buffered[place] ??= this.#reader.read())
           place += 1
           const { done, value } = await next
           if (done) controller.close()

@@ -53,11 +53,11 @@ export async function keepLease(
     await sleep(waitMs, undefined, { signal: unwanted }).catch(() => {})
     if (unwanted.aborted) return undefined
     if (leftMs() === 0) return `its session could not be renewed for ${leaseMs} ms${refusal}`
-    const askedMs = performance.now()
+    const requestedMs = performance.now()
     const timeout = AbortSignal.timeout(Math.ceil(leftMs()))
     try {
       if (!(await renew(AbortSignal.any([unwanted, timeout])))) return 'its session has ended'
-      sureUntilMs = askedMs + leaseMs
+      sureUntilMs = requestedMs + leaseMs
       refusal = ''
       waitMs = leftMs() / 2
     } catch (error) {

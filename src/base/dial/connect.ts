@@ -54,7 +54,7 @@ export function dial(
     const socket = connectAddress(next)
     const fail = (error: Error): void => {
       errors[at] = error
-      if (Object.keys(errors).length === all.length) end(mostTelling(errors))
+      if (Object.keys(errors).length === all.length) end(mostInformative(errors))
       else attemptNext(all)
     }
     attempts.push(socket.on('error', fail).once('connect', () => end(socket.off('error', fail))))
@@ -76,7 +76,7 @@ async function addressesOf(destination: Destination, find: Lookup): Promise<read
 }
 
 /** Prefers the first address's error, unless this host cannot use its family. Running out of descriptors is not the target's fault. */
-function mostTelling(errors: readonly NodeJS.ErrnoException[]): Error {
+function mostInformative(errors: readonly NodeJS.ErrnoException[]): Error {
   const unusable = ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT']
   return (errors.find(lacksDescriptor) ??
     errors.find(({ code = '' }) => !unusable.includes(code)) ??

@@ -40,7 +40,7 @@ export interface Hop {
 }
 
 /** The same keep-alive settings as in Go. */
-const kept: AgentOptions = { keepAlive: true, keepAliveMsecs: 15_000, timeout: 90_000 }
+const keepAliveOptions: AgentOptions = { keepAlive: true, keepAliveMsecs: 15_000, timeout: 90_000 }
 
 /** Agents that keep nothing, which all clients can share. */
 const sharedAgents = processLocal(() => new Map<string, Agent>())
@@ -88,7 +88,7 @@ export class Connections {
     const key = `${protocol} ${tunnel?.url ?? ''}`
     const known = this.#agents.get(key)
     if (known) return known
-    const created = await createAgent(protocol, this.#settings.keepAlive ? kept : {}, tunnel)
+    const created = await createAgent(protocol, this.#settings.keepAlive ? keepAliveOptions : {}, tunnel)
     const agent = this.#agents.get(key) ?? created
     this.#agents.set(key, agent)
     return agent

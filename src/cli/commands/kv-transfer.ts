@@ -83,9 +83,9 @@ export const kvImport = agentCommand({
 type Decoded = Omit<Entry, 'value'> & { readonly value: Buffer }
 
 /** Every write waits for the servers' disks, and servers batch concurrent writes. */
-const atOnceMax = 32
+const concurrencyMax = 32
 /** Servers reject writes while too many bytes wait for their disks. */
-const atOnceBytesMax = 4_194_304
+const concurrentBytesMax = 4_194_304
 
 /** If a key is listed twice, the later value must remain, so they are written one after the other. */
 function groupsOf(entries: readonly Decoded[]): readonly (readonly Decoded[])[] {
@@ -94,7 +94,12 @@ function groupsOf(entries: readonly Decoded[]): readonly (readonly Decoded[])[] 
   let bytes = 0
   for (const entry of entries) {
     bytes += entry.value.length
-    if (groups.length === 0 || keys.size === atOnceMax || bytes > atOnceBytesMax || keys.has(entry.key)) {
+    if (
+      groups.length === 0 ||
+      keys.size === concurrencyMax ||
+      bytes > concurrentBytesMax ||
+      keys.has(entry.key)
+    ) {
       groups.push([])
       keys = new Set()
       bytes = entry.value.length

@@ -67,8 +67,8 @@ function subjectFrom(flags: FlagValues<typeof subjectFlags>): Subject {
   if (passingonly !== undefined && !/^(1|0|t|f|true|false)$/i.test(passingonly)) {
     throw new CliError(`-passingonly=${passingonly}: expected true or false`)
   }
-  const asked = { type, key, prefix, service, tag, state, name, service_id: flags['service-id'] }
-  const given = Object.entries(asked).filter(([, value]) => value !== undefined)
+  const watchFields = { type, key, prefix, service, tag, state, name, service_id: flags['service-id'] }
+  const given = Object.entries(watchFields).filter(([, value]) => value !== undefined)
   const passing = passingonly !== undefined && { passingonly: /^(1|t|true)$/i.test(passingonly) }
   try {
     return readSubject({ ...Object.fromEntries(given), ...passing })

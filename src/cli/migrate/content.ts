@@ -23,9 +23,9 @@ export class Content {
   /** `nowMs` determines which records have expired. */
   constructor(tables: readonly Table[], nowMs: number) {
     const ageOf = (table: Table): number => commandsOf(table)[0]?.number ?? Number.MAX_SAFE_INTEGER
-    const lasting = tables.filter(({ migrate }) => !migrate?.isTransient)
+    const persistent = tables.filter(({ migrate }) => !migrate?.isTransient)
     this.#parts = [...coreParts, ...tables.toSorted((a, b) => ageOf(a) - ageOf(b)).map(({ name }) => name)]
-    this.#ownParts = new Set(['key', 'external node', ...lasting.map(({ name }) => name)])
+    this.#ownParts = new Set(['key', 'external node', ...persistent.map(({ name }) => name)])
     this.#nowMs = nowMs
   }
 

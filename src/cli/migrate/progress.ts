@@ -9,7 +9,7 @@ const logEveryMs = 60_000
 
 export class Progress {
   readonly #cli: Pick<CliEnvironment, 'printError' | 'color'>
-  #told = ''
+  #lastMessage = ''
   #loggedMs = -Infinity
   /** When the last copy began. Nothing written before that is missing. */
   #copiedMs = 0
@@ -54,8 +54,8 @@ export class Progress {
 
   /** Prints a message, unless it is the same as the previous one. */
   tell(sentence: string): void {
-    if (sentence === this.#told) return
-    this.#told = sentence
+    if (sentence === this.#lastMessage) return
+    this.#lastMessage = sentence
     this.#cli.printError(`${this.#clear}${sentence}`)
   }
 

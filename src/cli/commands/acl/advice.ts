@@ -39,9 +39,9 @@ export const explain = recordCommand({
     if (!resource) throw new CliError("Missing required '-resource' flag, e.g. -resource=key:shop/a")
     const [, type = resource, name = ''] = /^([^:]*):(.*)$/s.exec(resource) ?? []
     const accessor = flags['accessor-id'] ? await accessorId(api, flags) : undefined
-    const asked = { Resource: type, Segment: name, Access: access, AccessorID: accessor }
-    const { body } = await api.send('POST', '/v1/internal/acl/explain', { body: JSON.stringify(asked) })
-    return { ...asked, ...api.read<Explanation>(body) }
+    const accessQuery = { Resource: type, Segment: name, Access: access, AccessorID: accessor }
+    const { body } = await api.send('POST', '/v1/internal/acl/explain', { body: JSON.stringify(accessQuery) })
+    return { ...accessQuery, ...api.read<Explanation>(body) }
   },
   text({ Resource, Segment, Access, Allow, Policy, Rule }) {
     const what = `${Resource}:${Access}${Segment === '' ? '' : ` on ${JSON.stringify(Segment)}`}`

@@ -51,12 +51,12 @@ const command = agentCommand({
     if (args.length !== 2 || !source || !destination)
       throw new CliError("Error: give the flags and then two services, such as 'connect explain web db'")
     const { format = 'pretty', method, path, header } = flags
-    const asked = { source, destination, method, path, header }
-    const question = checked(asked)
+    const parameters = { source, destination, method, path, header }
+    const question = checked(parameters)
     if (format !== 'pretty' && format !== 'json')
       throw new CliError(`-format=${format}: expected pretty or json`)
     const hasToken = Boolean(tokenOf(flags as FlagValues<typeof reachFlags>, cli.environment))
-    const explanation = (await askAgent(api, asked)) ?? (await explainHere(api, question, hasToken))
+    const explanation = (await askAgent(api, parameters)) ?? (await explainHere(api, question, hasToken))
     cli.print(format === 'json' ? `${JSON.stringify(explanation, undefined, 2)}\n` : asText(explanation))
     return exitCodes[explanation.Verdict]
   },
@@ -73,18 +73,18 @@ export const explain: Command = {
     }),
 }
 
-function checked(asked: ExplainArguments): Question {
+function checked(parameters: ExplainArguments): Question {
   try {
-    return questionOf(asked, '-')
+    return questionOf(parameters, '-')
   } catch (error) {
     throw new CliError((error as Error).message)
   }
 }
 
 /** Undefined if the agent lacks the endpoint, as Consul's does. */
-async function askAgent(api: AgentApi, asked: ExplainArguments): Promise<ExplanationJson | undefined> {
+async function askAgent(api: AgentApi, parameters: ExplainArguments): Promise<ExplanationJson | undefined> {
   const { status, body } = await api.send('GET', explainPath, {
-    query: { ...asked },
+    query: { ...parameters },
     accept: 404,
     signal: AbortSignal.timeout(answerWithinMs),
   })
