@@ -85,7 +85,7 @@ test('a token without agent:read gets the usual port, with a warning', async () 
   const { json, stderr } = await envoy('-proxy-id=web-proxy', {
     'GET /v1/agent/self': [403, 'Permission denied'],
   })
-  expect(stderr).toContain('name it with -grpc-addr')
+  expect(stderr).toContain('specify it with -grpc-addr')
   expect(json).toMatchObject({
     static_resources: { clusters: [clusterAt('local_agent', at('127.0.0.1', 8502))] },
   })

@@ -183,7 +183,7 @@ describe('an invalid setting is rejected with an error message:', () => {
     ],
     [
       'watches = [{ type = "connect_proxy_config", args = ["a"] }]',
-      /Unsupported watch type: connect_proxy_config; known are .*connect_roots, connect_leaf, agent_service/,
+      /Unsupported watch type: connect_proxy_config; expected one of .*connect_roots, connect_leaf, agent_service/,
     ],
     ['watches = [{ type = "connect_leaf", args = ["a"] }]', /Must specify the service/],
     ['watches = [{ type = "agent_service", args = ["a"] }]', /Must specify the service_id/],

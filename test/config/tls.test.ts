@@ -156,7 +156,7 @@ describe('files', () => {
     const cases: [Partial<TlsRules>, RegExp][] = [
       [{ caFile: '/no/ca.pem' }, /^ca_file "\/no\/ca\.pem" cannot be read: the file does not exist; correct/],
       [{ caPath: '/no', caFile: undefined }, /^ca_path "\/no" cannot be read: the file does not exist/],
-      [{ certFile: folder }, /^cert_file ".*" cannot be read: this is a folder/],
+      [{ certFile: folder }, /^cert_file ".*" cannot be read: this is a directory/],
       [{ certFile: good.key }, /^cert_file ".*": it contains a private key and no certificate/],
       [
         { certFile: file('der', Buffer.of(0x30, 0x82)) },
