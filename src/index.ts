@@ -56,7 +56,7 @@ export async function startAgent(
   const { node } = process.versions
   if (Number.parseInt(node, 10) < 24) {
     throw new Error(
-      `startAgent needs Node.js 24 or newer, and this is ${node}. The command proconsul brings its own`,
+      `startAgent needs Node.js 24 or newer, and this is ${node}. The proconsul command bundles its own`,
     )
   }
   const { startEmbedded } = await import('./embedded.ts')

@@ -53,7 +53,7 @@ export class Lifecycle {
   /** Rejects `ended`, so that the owner of the agent stops it. */
   readonly onFatal = (error: Error): void => {
     const isRestart = isFailure(error, 'raft.diverged')
-    this.#tools.log.error(isRestart ? error.message : 'the agent cannot go on', isRestart ? {} : { error })
+    this.#tools.log.error(isRestart ? error.message : 'the agent cannot continue', isRestart ? {} : { error })
     this.#ended.reject(error)
   }
 

@@ -15,13 +15,13 @@ export function conditions(): readonly Condition[] {
   const found: Condition[] = []
   const shortage = descriptors.shortage()
   if (shortage) {
-    const message = `${shortageText(shortage.limit)}; refused since the start: ${shortage.refused}`
+    const message = `${shortageText(shortage.limit)}; refused since startup: ${shortage.refused}`
     found.push({ code: 'connections-refused', message })
   }
   const writes = fileWrites.lastFailure()
   if (writes) {
     const problem = `cannot write ${writes.path}: ${writes.reason}`
-    const effect = 'changes of local services, keys and tokens are not saved until it can'
+    const effect = 'changes to local services, keys and tokens are not saved until it can'
     found.push({ code: `files-${writes.kind}`, message: `${problem}; ${effect}; ${remedies[writes.kind]}` })
   }
   const logs = logFailures().map(({ name, reason }) => `cannot write ${name}: ${reason}`)

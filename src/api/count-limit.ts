@@ -35,6 +35,9 @@ export function countConditions(
 ): readonly Condition[] {
   if (count < 0.9 * limit) return []
   return [
-    { code, message: `there are ${count} ${what}, and most tokens can add none beyond ${limit}; ${remedy}` },
+    {
+      code,
+      message: `there are ${count} ${what}, and most tokens cannot add more beyond ${limit}; ${remedy}`,
+    },
   ]
 }

@@ -46,7 +46,7 @@ export async function readable(
 ): Promise<Bytes> {
   const { isEncrypted, whole } = await examine(backup)
   if (!isEncrypted) return whole
-  if (key === undefined) throw new Error(`it is encrypted; name its key with ${keyOption}`)
+  if (key === undefined) throw new Error(`it is encrypted; specify its key with ${keyOption}`)
   const { Decrypter } = await import('age-encryption')
   const decrypter = new Decrypter()
   const { passphraseIdentity } = await import('./passphrase.ts')
@@ -55,7 +55,7 @@ export async function readable(
   decrypter.addIdentity(passphraseIdentity(`\ufeff${key}`))
   return decrypter.decrypt(whole).catch((error: Error) => {
     const isWrongKey = /no identity matched/.test(error.message)
-    throw isWrongKey ? new Error(`it is encrypted with another key than that of ${keyOption}`) : error
+    throw isWrongKey ? new Error(`it is encrypted with a different key than the one in ${keyOption}`) : error
   })
 }
 

@@ -38,5 +38,5 @@ function defaultFault({ Port: port, Ports: ports }: WithPorts): string | undefin
     return `only one port can be marked as default; choose ${JSON.stringify(first.name)} or ${JSON.stringify(second.name)}`
   }
   if (port === 0 || port === first.port) return undefined
-  return `Port ${port} differs from the default one of Ports, ${first.port}; remove Port`
+  return `Port ${port} differs from the default port in Ports, ${first.port}; remove Port`
 }

@@ -108,13 +108,13 @@ export function* configWarnings(config: Config): Texts {
     yield* portWarnings(`${listed}[${quoted(name)}].Port`, valueOf(blockOf(place), 'port'))
   }
   if (valueOf(config, 'max_request_headers_kb'))
-    yield "max_request_headers_kb is not supported by this version, so Envoy's limit of 60 kB holds"
+    yield "max_request_headers_kb is not supported by this version, so Envoy's limit of 60 kB applies"
 }
 
 function* upstreamWarnings(upstream: Upstream): Texts {
   const { localBindAddress, localBindPort, localBindSocketPath: path, config } = upstream
   if (path.startsWith('@') && /[1-7]/.test(upstream.localBindSocketMode))
-    yield `LocalBindSocketMode cannot be set for ${quoted(path)}, which Envoy takes for an abstract socket`
+    yield `LocalBindSocketMode cannot be set for ${quoted(path)}, which Envoy treats as an abstract socket`
   if (localBindPort !== 0) yield* addressWarnings('LocalBindAddress', localBindAddress)
   const { mode } = upstream.meshGateway
   if (upstream.destinationType === 'prepared_query' && (mode === 'local' || mode === 'remote'))

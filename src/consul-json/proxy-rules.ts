@@ -27,7 +27,7 @@ export function meshFault(service: ServiceData): string | undefined {
     return connect && !isReachable ? 'Port or SocketPath must be set for a Connect native service' : undefined
   const destination = proxy.destinationServiceName
   if (destination.trim() === '')
-    return 'Proxy.DestinationServiceName must be non-empty for Connect proxy services; name the service that it stands for'
+    return 'Proxy.DestinationServiceName must be non-empty for Connect proxy services; name the service that it represents'
   if (destination === '*')
     return 'Proxy.DestinationServiceName must not be a wildcard for Connect proxy services; name one service'
   if (connect) return 'A Proxy cannot also be Connect Native, only typical services; remove Connect.Native'

@@ -110,7 +110,7 @@ export class ConsulPort implements OtherProtocol {
         this.#acceptor.refuse(socket, `it did not transfer a snapshot: ${error.message}`)
       serveSnapshot(socket, this.#parts.handler).catch(refuse)
     } else if (type === types.grpc) this.#admitGrpc(socket)
-    else this.#acceptor.refuse(socket, `it uses a protocol of Consul that is not supported (${type})`)
+    else this.#acceptor.refuse(socket, `it uses an unsupported Consul protocol (${type})`)
   }
 
   #serveCalls(socket: Socket): void {

@@ -62,11 +62,11 @@ async function readRequest(
   const reader = new ValueReader(1)
   for (;;) {
     const { done, value: chunk } = await chunks.next()
-    if (done) throw new Malformed('the request for a snapshot is incomplete')
+    if (done) throw new Malformed('the snapshot request is incomplete')
     reader.add(chunk)
     const values = reader.next()
     if (values) return { args: fieldsOf(values[0]), archive: rest(reader.rest, chunks) }
-    if (reader.rest.length > requestBytesMax) throw new Malformed('the request for a snapshot is too long')
+    if (reader.rest.length > requestBytesMax) throw new Malformed('the snapshot request is too long')
   }
 }
 

@@ -47,7 +47,7 @@ export class NameRights {
     if (this.#parts.registry || this.#refusal || nowMs - this.#queriedAtMs < inUseMs) this.#check(nowMs)
     const refusal = this.#refusal
     if (!refusal || refusal instanceof UnconfirmedError) return []
-    const problem = `DNS answers SERVFAIL, because its token is refused: ${refusal.message}`
+    const problem = `DNS answers SERVFAIL, because its token is rejected: ${refusal.message}`
     return [{ code: 'token-refused', message: `${problem}; set acl.tokens.dns to a valid token` }]
   }
 

@@ -62,7 +62,8 @@ export class Copy<T> {
 
   /** Takes a reply without a usable value, and returns its error. Undefined if the caller must decode and `accept` it. */
   reject(reply: ApiReply, nowMs: number): Error | undefined {
-    if (isBehind(reply, this.index)) return this.fail(new Error('the server has no leader, and older data'))
+    if (isBehind(reply, this.index))
+      return this.fail(new Error('the server has no leader, and its data is older'))
     if (reply.status === 200 || (reply.status === 404 && this.#rules.mayBeAbsent)) return undefined
     const error = new ReplyError(reply)
     const is = this.#meaningOf(error, reply, nowMs)

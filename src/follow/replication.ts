@@ -73,8 +73,8 @@ export class Replication implements Replicator {
       ([reason, tables]) => `${tables.map(({ name }) => name).join(', ')}: ${reason}`,
     )
     const seconds = Math.round((nowMs - Math.min(...stalled.map(({ sinceMs }) => sinceMs))) / 1_000)
-    const problem = `for ${seconds} s, changes in the primary datacenter ${this.#primary} have not arrived, not even denies`
-    const remedy = 'check acl.tokens.replication, and the way to its servers'
+    const problem = `for ${seconds} s, changes in the primary datacenter ${this.#primary} have not arrived, including changes that deny access`
+    const remedy = 'check acl.tokens.replication, and connectivity to its servers'
     return [...conditions, { code: 'replication-stalled', message: [problem, ...reasons, remedy].join('; ') }]
   }
 }

@@ -72,7 +72,7 @@ export class SharedReplicas {
     this.#failing.add(replica)
     if (this.#logged.has(error) || this.#logged.size >= loggedMax) return
     this.#logged.add(error)
-    this.#log.warn('cannot read remote data; the last answer stays in use', { subject, error })
+    this.#log.warn('cannot read remote data; still using the last response', { subject, error })
   }
 
   /** Returns true if it was the last replica that failed. */

@@ -35,7 +35,7 @@ export function checkServerName(name: string, certificate: PeerCertificate): Err
   const subject = { ...certificate.subject, CN: '' }
   if (checkServerIdentity(name, { ...certificate, subject }) === undefined) return undefined
   const names = certificate.subjectaltname ?? 'none, and a common name does not count'
-  return new Error(`its certificate is not for ${name}; its alternative names are ${names}`)
+  return new Error(`its certificate is not for ${name}; its subject alternative names are ${names}`)
 }
 
 /** `name` is undefined without `verify_server_hostname`. */

@@ -2,7 +2,7 @@
 import type { Logger } from '../base/logger.ts'
 import { ConnectionWarnings } from './refusals.ts'
 
-const mayRefuse = 'it may not accept the certificate of this agent, and its log says why'
+const mayRefuse = 'it may not accept the certificate of this agent, and its log has the reason'
 
 /** gRPC passes on only the text of an error. */
 const causes: readonly (readonly [said: RegExp, cause: string])[] = [
@@ -10,20 +10,23 @@ const causes: readonly (readonly [said: RegExp, cause: string])[] = [
   [/altnames/, 'its certificate is for another agent'],
   [
     /unable to (?:get|verify)|self-signed certificate in/,
-    'its certificate was issued by an unknown authority; compare ca_file, or the gossip keys',
+    'its certificate was issued by an unknown CA; compare ca_file, or the gossip keys',
   ],
   [
     /self-signed certificate/,
-    "its certificate is self-signed, or has the same subject as its authority; run 'proconsul validate' there",
+    "its certificate is self-signed, or has the same subject as its CA; run 'proconsul validate' there",
   ],
-  [/certificate has expired/, 'its certificate or an authority has expired'],
+  [/certificate has expired/, 'its certificate or a CA certificate has expired'],
   [/certificate is not yet valid/, 'its certificate is not valid yet; compare the clocks of both hosts'],
   [/certificate purpose/, "its certificate is not for servers; run 'proconsul validate' there"],
   [/certificate signature failure/, 'its certificate has an invalid signature'],
   [/wrong version number|packet length too long/, 'it does not use TLS'],
-  [/alert protocol version/, 'it accepts none of our versions of TLS; see tls_min_version'],
+  [/alert protocol version/, 'it accepts none of our TLS versions; see tls_min_version'],
   [/:SSL routines:[^:]*:([^:]+):/, '$1'],
-  [/before secure TLS connection/, 'it closed the connection during the TLS handshake; its log may say why'],
+  [
+    /before secure TLS connection/,
+    'it closed the connection during the TLS handshake; its log may have the reason',
+  ],
   [/Error: (.*(?:certificate|subtree|constraint).*?)(?:\. Resolution note.*)?$/, '$1'],
 ]
 

@@ -64,19 +64,19 @@ export function clientOf(socket: TLSSocket): string {
 }
 
 const causes: Readonly<Record<string, string>> = {
-  UNABLE_TO_GET_ISSUER_CERT: 'it showed no certificate',
-  ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: 'it showed no certificate',
+  UNABLE_TO_GET_ISSUER_CERT: 'it presented no certificate',
+  ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: 'it presented no certificate',
   ERR_SSL_HTTP_REQUEST: 'it does not use TLS',
   ERR_SSL_WRONG_VERSION_NUMBER: 'it does not use TLS',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its certificate was issued by an unknown authority',
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its certificate was issued by an unknown authority',
-  DEPTH_ZERO_SELF_SIGNED_CERT: 'its certificate is self-signed, or has the same subject as its authority',
-  SELF_SIGNED_CERT_IN_CHAIN: 'its certificate was issued by an unknown authority',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its certificate was issued by an unknown CA',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its certificate was issued by an unknown CA',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'its certificate is self-signed, or has the same subject as its CA',
+  SELF_SIGNED_CERT_IN_CHAIN: 'its certificate was issued by an unknown CA',
   CERT_SIGNATURE_FAILURE: 'its certificate has an invalid signature',
   CERT_HAS_EXPIRED: 'its certificate has expired',
   CERT_NOT_YET_VALID: 'its certificate is not valid yet; compare the clocks of both hosts',
   INVALID_PURPOSE: 'its certificate is not for clients, which need clientAuth and digitalSignature',
-  ERR_SSL_UNSUPPORTED_PROTOCOL: 'it offers only older versions of TLS; see tls_min_version',
+  ERR_SSL_UNSUPPORTED_PROTOCOL: 'it offers only older TLS versions; see tls_min_version',
   ERR_SSL_NO_SHARED_CIPHER: 'it supports none of our cipher suites; see tls_cipher_suites',
   ERR_SSL_NO_SUITABLE_SIGNATURE_ALGORITHM: 'it expects a configured certificate, and this agent has none',
   ERR_TLS_HANDSHAKE_TIMEOUT: 'it did not finish the TLS handshake in time',
@@ -84,7 +84,7 @@ const causes: Readonly<Record<string, string>> = {
   ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: 'it does not accept our certificate',
   ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED: 'our certificate has expired',
   ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN: 'it does not accept our certificate',
-  ECONNRESET: 'it closed the connection during the TLS handshake; its log may say why',
+  ECONNRESET: 'it closed the connection during the TLS handshake; its log may have the reason',
 }
 
 /** Explains an error code of Node.js or OpenSSL to operators. */

@@ -127,13 +127,13 @@ export class TlsGate {
     const { admitNewcomer } = this.#parts
     if (nameOf(socket).startsWith(newcomer)) {
       if (admitNewcomer) return this.#inTurn(socket, admitNewcomer)
-      return this.#refuse(socket, 'it asks for a certificate, and auto_encrypt.allow_tls is not set here')
+      return this.#refuse(socket, 'it requests a certificate, and auto_encrypt.allow_tls is not set here')
     }
     const origin = this.#authenticate(socket)
     if (typeof origin === 'string') return this.#refuse(socket, origin)
     if (origin.how === 'gossip key') this.#addIssuers(origin)
     if (socket.alpnProtocol === false) {
-      this.#parts.log.debug('an agent has shown its new certificate', { client: socket.remoteAddress })
+      this.#parts.log.debug('an agent has presented its new certificate', { client: socket.remoteAddress })
       return void socket.end()
     }
     this.#admit(socket, origin)

@@ -97,7 +97,7 @@ export class ConsulAgents {
   }
 }
 
-const notAccepted = 'it is an agent of Consul; to accept these, set accept_consul_agents = true'
-const noCertificate = 'it is an agent of Consul without a certificate, and verify_incoming is set here'
+const notAccepted = 'it is a Consul agent; to accept these, set accept_consul_agents = true'
+const noCertificate = 'it is a Consul agent without a certificate, and verify_incoming is set here'
 const notMember =
-  'it is an agent of Consul without a certificate, and gossip knows no live member with its address'
+  'it is a Consul agent without a certificate, and gossip knows no live member with its address'

@@ -267,7 +267,7 @@ test('the log is streamed from the requested level on, until the client disconne
     .slice(1)
   expect(more).toEqual(Array.from({ length: 1_024 }, () => 'more'))
   expect(JSON.parse(missing)).toMatchObject({
-    '@message': expect.stringMatching(/^6 lines are missing here/),
+    '@message': expect.stringMatching(/^6 lines were dropped/),
   })
   const end = lines?.next()
   cancellation.cancel()

@@ -112,7 +112,7 @@ describe('other datacenters', () => {
 
 test.each([
   ['GET', '?relay-factor=6', 'Invalid relay-factor: Relay factor must be in range: [0, 5]'],
-  ['GET', '?relay-factor=x', 'Error parsing relay factor: "x" is no number'],
+  ['GET', '?relay-factor=x', 'Error parsing relay factor: "x" is not a number'],
   ['GET', '?local-only=x', 'Error parsing local-only: "x" is neither true nor false'],
   ['POST', '?local-only=1', 'Invalid use of local-only: local-only can only be set for list requests'],
 ])('%s %s is rejected', async (method, query, reason) => {

@@ -62,7 +62,7 @@ test.each([
   [{ Ports: [{ ...http, Port: 0 }] }, 'Ports.Port must be non-zero'],
   [{ Ports: [{ ...http, Port: 65_536 }] }, '65536'],
   [{ Ports: Array(1_025).fill(http) }, 'at most 1024'],
-  [{ Port: 9090, Ports }, 'Port 9090 differs from the default one'],
+  [{ Port: 9090, Ports }, 'Port 9090 differs from the default port'],
 ])('invalid ports are refused: %#', async (fields, reason) => {
   const { api } = registryWorld()
   const Service = { Service: 'api', ...fields }

@@ -111,7 +111,7 @@ function stateWith(type: number, fields: Fields): Buffer {
 
 test('records of unknown types are named, because something would be missing without them', () => {
   expect(() => convert(stateWith(99, {}))).toThrow('records of type 99, which only Consul Enterprise has')
-  expect(() => convert(stateWith(50, {}))).toThrow('records of type 50, which only a newer release')
+  expect(() => convert(stateWith(50, {}))).toThrow('records of type 50, which only a newer Consul release')
 })
 
 test('a token with rules of its own gets a policy in which every name is a prefix', () => {

@@ -76,10 +76,10 @@ test.each([
   set('lost')
   const restore = (...args: string[]): Promise<Outcome> => runWith(['snapshot', 'restore', reach(), ...args])
   expect((await restore(file)).stderr).toBe(
-    'Error opening snapshot file: it is encrypted; name its key with -encryption-key-file\n',
+    'Error opening snapshot file: it is encrypted; specify its key with -encryption-key-file\n',
   )
   expect((await restore(keyFile('another long passphrase', 'other'), file)).stderr).toMatch(
-    /^Error opening snapshot file: it is encrypted with another key/,
+    /^Error opening snapshot file: it is encrypted with a different key/,
   )
   expect(registry.state.kv('now').run().value?.value?.toString()).toBe('lost')
   expect(await restore(key, file)).toMatchObject({ code: 0, stdout: 'Restored snapshot\n' })

@@ -38,7 +38,7 @@ const words: readonly (readonly [theirs: RegExp, ours: RegExp])[] = [
   [/^failed to decompress snapshot: (EOF|gzip)/, /^failed to decompress snapshot: (unexpected EOF|gzip)/],
   [/^error broadcasting event: user event exceeds/, /^user event exceeds configured limit of 512 bytes/],
   [/^agent: No node found with name ''/, /^agent: No node found with name 'absent.dc1'$/],
-  [/^Error parsing relay factor: strconv/, /^Error parsing relay factor: "x" is no number$/],
+  [/^Error parsing relay factor: strconv/, /^Error parsing relay factor: "x" is not a number$/],
   [/^Error parsing local-only: strconv/, /^Error parsing local-only: "x" is neither true nor false$/],
   [/^Selector "Nope" is not valid$/, /: Selector "Nope" is not valid$/],
 ]

@@ -76,7 +76,7 @@ test('a client serves HTTPS with its names, and loses its access when allow_tls 
   await eventually('the server has its state again', () => server.put('/v1/kv/colour', 'green'))
   await eventually('the server refuses the certificate', async () => {
     await ask('')
-    return server.output.includes('its certificate was issued by an unknown authority')
+    return server.output.includes('its certificate was issued by an unknown CA')
   })
   expect((await ask('')).status).toBe(500)
 })

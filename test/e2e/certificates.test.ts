@@ -71,8 +71,8 @@ test('only agents with a valid certificate can connect', async () => {
   onTestFailed(() => console.log(cluster.output()))
   await hasSecret(server, showing(ofClients), 'gold')
   const strangers = {
-    'it showed no certificate': showing(undefined),
-    'its certificate was issued by an unknown authority': showing(other.issue('stranger', clientNames)),
+    'it presented no certificate': showing(undefined),
+    'its certificate was issued by an unknown CA': showing(other.issue('stranger', clientNames)),
     'its certificate has expired': showing(own.issue('expired', { ...clientNames, days: -1 })),
     'its certificate is not for clients': showing(own.issue('web', { ...clientNames, uses: 'serverAuth' })),
     'it does not use TLS': plainText,

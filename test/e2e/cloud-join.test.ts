@@ -46,7 +46,7 @@ test('an agent joins instances with a tag, whatever else is in the list', async 
   })
   for (const warning of [
     'unknown provider "awz"; expected aws, azure, gce, k8s',
-    'answered with status 503: RequestLimitExceeded',
+    'returned status 503: RequestLimitExceeded',
   ])
     await eventually(`the log says: ${warning}`, () => client.output.includes(warning))
   const self = await client.api.request('GET', '/v1/agent/self')

@@ -99,9 +99,9 @@ test('one that founds a second cluster gets no requests, refuses them once it kn
     )
   }
   await first.api.request('PUT', `/v1/agent/join/${alone.host}`)
-  await eventually('it yields', async () => (await twoClustersAt(alone))?.includes('refuses requests'))
+  await eventually('it yields', async () => (await twoClustersAt(alone))?.includes('rejects requests'))
   await eventually('the others report it', async () => (await twoClustersAt(first))?.includes(alone.name))
-  await expect(alone.put('/v1/kv/lost')).rejects.toThrow('has founded an empty cluster')
+  await expect(alone.put('/v1/kv/lost')).rejects.toThrow('has bootstrapped an empty cluster')
   expect(await verdictsOf(alone)).toEqual(['unknown', 'unknown', 'unknown'])
   await untilRight(client)
 

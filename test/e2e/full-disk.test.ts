@@ -117,6 +117,6 @@ describe.skipIf(!isMounted)('on a full disk', () => {
     rmSync(ballast)
     await eventually('it accepts a write', () => write().then(() => true))
     await expectAcknowledged('raw')
-    expect(server.output).toContain('the disk of the Raft log has space again')
+    expect(server.output).toContain('the Raft log disk has space again')
   })
 })

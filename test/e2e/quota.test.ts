@@ -69,7 +69,9 @@ function instances(node: string): object[] {
 test('a server with a small heap refuses instances, values and huge requests, and starts again', async () => {
   const server = await startSingle(11, { program: programWithHeap(128) })
   expect(await untilRefused((at) => server.put('/v1/txn', instances(`host-${at}`)))).toMatch(quotaError)
-  expect(server.output).toMatch(/WARN.*will be refused at the quota.*follows the memory of server single/)
+  expect(server.output).toMatch(
+    /WARN.*will be refused at the quota.*is derived from the memory of server single/,
+  )
   await expect(server.put('/v1/kv/big', value)).rejects.toThrow(quotaError)
   expect(await gauge(server, 'state.used_bytes')).toBeGreaterThan(21 * MiB)
   expect(await gauge(server, 'state.quota_bytes')).toBeLessThan(24 * MiB)
@@ -102,7 +104,7 @@ test.skipIf(!isMounted)('a small disk lowers the quota, and deletes make room ag
   const server = await startSingle(12, { dataDir: join(disk, 'data') })
   const error = await untilRefused((at) => server.put(`/v1/kv/big/${at}`, value))
   expect(error).toMatch(quotaError)
-  expect(error).toContain('follows the free disk space of server single')
+  expect(error).toContain('is derived from the free disk space of server single')
   await server.api.request('DELETE', '/v1/kv/big/', { query: 'recurse' })
   await server.put('/v1/kv/big/again', value)
 })

@@ -103,7 +103,7 @@ describe.skipIf(mounted.length < 3)('with 6 MiB of state', () => {
         async () => (await conditionsOf(server)).join() === 'quota-exceeded',
         60_000,
       )
-    const handovers = (): number => cluster.output().split('handing over the leadership').length
+    const handovers = (): number => cluster.output().split('transferring leadership because').length
     const before = handovers()
     await expect(client.put('/v1/kv/refused', 'x')).rejects.toThrow('507 state quota exceeded')
     await expect(owners.catalog.add('new', 'new-1')).rejects.toThrow('507 state quota exceeded')

@@ -122,5 +122,5 @@ test('one write wakes all blocking queries, and a stop answers those that wait a
   const waiting = await wait()
   const [answers] = await Promise.all([Promise.all(waiting), agent.kill('SIGTERM')])
   expect(new Set(answers.map(String))).toEqual(new Set([value]))
-  expect(agent.output).not.toMatch(/did not finish|has ended with its connections/)
+  expect(agent.output).not.toMatch(/did not finish|its connections were closed/)
 })

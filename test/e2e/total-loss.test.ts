@@ -199,7 +199,7 @@ test('a single server starts from an encrypted snapshot of Consul, and gives no 
     await single.kill()
   })
   await single.start()
-  await says(single, 'it is encrypted with another key than that of bootstrap_snapshot_key_file')
+  await says(single, 'it is encrypted with a different key than the one in bootstrap_snapshot_key_file')
   await expect(single.get('/v1/catalog/services?stale')).rejects.toThrow(
     'No cluster leader: bootstrap_snapshot cannot be used on single',
   )
@@ -214,5 +214,5 @@ test('a single server starts from an encrypted snapshot of Consul, and gives no 
   await single.put('/v1/agent/reload')
   const keys = await eventually('it answers', () => single.get<string[]>('/v1/kv/?keys&stale'))
   expect(keys.length).toBeGreaterThan(0)
-  await says(single, 'the snapshot has tokens, but access control is disabled here')
+  await says(single, 'the snapshot has tokens, but ACLs are disabled here')
 })

@@ -126,7 +126,7 @@ test('certificates of the root and of another intermediate are refused', async (
   await hasSecret(server, await showing('ours'), 'gold')
   for (const authority of ['root', 'sibling'])
     expect(await readSecret(server, await showing(authority))).toBe('nothing')
-  await eventually('the log says why', () => server.output.includes('issued by an unknown authority'))
+  await eventually('the log says why', () => server.output.includes('issued by an unknown CA'))
 })
 
 test('validate reports a certificate that ca_file does not trust', async () => {

@@ -54,7 +54,7 @@ test('a message that is too long is refused when it is announced', async () => {
   await call.write(prefix(100_001))
   expect(await call.ended).toEqual({
     code: status.RESOURCE_EXHAUSTED,
-    details: 'a message may have 100000 bytes, and this one has 100001',
+    details: 'a message may have at most 100000 bytes, and this one has 100001',
   })
 })
 

@@ -103,7 +103,7 @@ test('a new key replaces the old one without closing connections, except those o
 
   for (const each of [ring, ours]) each.set(1, 2)
   for (const each of [ring, ours]) each.set(2, 1)
-  await eventually('the new certificate is shown', () => lines.some((line) => line.includes('has shown')))
+  await eventually('the new certificate is shown', () => lines.some((line) => line.includes('has presented')))
   for (const each of [ring, ours]) each.set(2)
   await eventually('the thief has lost the connection', () => outcomes.length > 0)
   expect(outcomes).toEqual(['thief lost'])
@@ -142,7 +142,7 @@ test('with verify_server_hostname, only servers receive requests and replicate',
   await expect(ask(linkWith(credentialsOf({ tls: stranger })))).rejects.toThrow()
   await expect(ask(linkWith(plainText))).rejects.toThrow()
   await expect(ask(linkWith(caller(1)))).rejects.toThrow()
-  await eventually('the log says why', () => lines.some((line) => line.includes('by an unknown authority')))
+  await eventually('the log says why', () => lines.some((line) => line.includes('by an unknown CA')))
 })
 
 test('a client that poses as a server receives no requests', async () => {
@@ -233,7 +233,7 @@ test('an intermediate authority admits its own agents, and both sides log why it
   expect(await served(withSettings(issuing.settingsFor('client.dc1.consul')))).toBe('ok')
   for (const relative of [root, sibling])
     await expect(ask(linkWith(withSettings(ofRelative(relative, 'client.dc1.consul'))))).rejects.toThrow()
-  await logged('refused a connection to the server port: its certificate was issued by an unknown authority')
+  await logged('refused a connection to the server port: its certificate was issued by an unknown CA')
   await logged(
     'no TLS connection to a server: it closed the connection after the handshake; it may not accept',
   )
@@ -243,17 +243,17 @@ const longAgo = { notBefore: new Date(0), notAfter: new Date(1_000) }
 const asServer = (more: Partial<CertificateRequest>): TlsSettings =>
   issuing.settingsFor('server.dc1.consul', {}, more)
 test.each([
-  ['its certificate was issued by an unknown authority', ofRelative(sibling, 'server.dc1.consul')],
-  ['its certificate was issued by an unknown authority; compare', ofRelative(root, 'server.dc1.consul')],
-  ['its certificate or an authority has expired', asServer(longAgo)],
+  ['its certificate was issued by an unknown CA', ofRelative(sibling, 'server.dc1.consul')],
+  ['its certificate was issued by an unknown CA; compare', ofRelative(root, 'server.dc1.consul')],
+  ['its certificate or a CA certificate has expired', asServer(longAgo)],
   ['its certificate is not for server.dc1.consul', issuing.settingsFor('server.dc2.consul')],
   ['its certificate is not for servers', asServer({ purposes: ['client'] })],
   [
-    'its certificate is not for server.dc1.consul; its alternative names are DNS:db,',
+    'its certificate is not for server.dc1.consul; its subject alternative names are DNS:db,',
     asServer({ dnsNames: ['db'] }),
   ],
   [
-    'its certificate is not for server.dc1.consul; its alternative names are none',
+    'its certificate is not for server.dc1.consul; its subject alternative names are none',
     asServer({ dnsNames: [] }),
   ],
 ])('a caller refuses a server and logs: %s', async (reason, settings) => {

@@ -15,7 +15,7 @@ export function findLeader(
   const request = apiRequest('GET', '/v1/status/leader')
   const answers = servers.map(async (server) => {
     if (namesItself(server, await link.request(server.address, request))) return server
-    throw new Error(`${server.node} does not lead`)
+    throw new Error(`${server.node} is not the leader`)
   })
   const first = Promise.any(answers).catch(() => undefined)
   return withTimeout(clock, answerMsMax, first).finally(() => request.cancellation.cancel())

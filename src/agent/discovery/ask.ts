@@ -58,7 +58,7 @@ export async function askCloud(
 
 export function noAnswer(url: string, error: unknown): Error {
   const { message, code } = error as NodeJS.ErrnoException
-  return new Error(`no answer from ${new URL(url).origin}: ${message || code}`, { cause: error })
+  return new Error(`no response from ${new URL(url).origin}: ${message || code}`, { cause: error })
 }
 
 /** The provider answered, but not with success. */
@@ -67,7 +67,7 @@ export class StatusError extends Error {
 
   constructor(url: string, { status, text }: CloudReply) {
     const { origin, pathname } = new URL(url)
-    super(`${origin}${pathname} answered with status ${status}${explanationIn(text)}`)
+    super(`${origin}${pathname} returned status ${status}${explanationIn(text)}`)
     this.status = status
   }
 }
@@ -84,7 +84,7 @@ export async function jsonFrom<T>(world: CloudWorld, request: CloudRequest): Pro
   try {
     return JSON.parse(text) as T
   } catch {
-    throw new Error(`${new URL(request.url).origin} did not answer with JSON`)
+    throw new Error(`${new URL(request.url).origin} did not return JSON`)
   }
 }
 

@@ -79,7 +79,8 @@ async function fromProfile(
     return keys
   if (dependents.includes(name)) fail('is its own source_profile, and has no keys')
   if (role) {
-    if (profile['mfa_serial']) fail('asks for an MFA code, which nobody can enter; use another profile')
+    if (profile['mfa_serial'])
+      fail('requires an MFA code, which the agent cannot prompt for; use another profile')
     const source =
       profile['web_identity_token_file'] ||
       (await sourceOf(profile, [...dependents, name], context)) ||
@@ -159,5 +160,5 @@ async function assumeRole(
   const sent = isWeb ? request : await signed(request, { service: 'sts', region, credentials: source })
   const response = new XMLParser({ parseTagValue: false }).parse(await textFrom(world, sent)) as StsResponse
   const issued = response[`${action}Response`]?.[`${action}Result`]?.Credentials
-  return credentialsIn(issued ?? {}, `STS, asked for the role ${role_arn},`)
+  return credentialsIn(issued ?? {}, `STS (role ${role_arn})`)
 }

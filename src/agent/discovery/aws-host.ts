@@ -31,7 +31,7 @@ export async function fromInstance(world: CloudWorld): Promise<AwsCredentials> {
 
 function ofRole({ AccessKeyId, SecretAccessKey, Token }: Temporary): AwsCredentials {
   const found = complete(AccessKeyId, SecretAccessKey, Token)
-  if (!found) throw new Error('the role of this host has no credentials')
+  if (!found) throw new Error('the IAM role of this host has no credentials')
   return found
 }
 
@@ -42,10 +42,10 @@ export async function regionFor(world: CloudWorld): Promise<string> {
     const region = TaskARN?.split(':')[3]
     if (region) return region
   }
-  const read = await openMetadata(world, 'set the option region')
+  const read = await openMetadata(world, 'set the region option')
   const identity = await read('/latest/dynamic/instance-identity/document')
   const { region } = JSON.parse(identity) as { readonly region?: string }
-  if (!region) throw new Error('the region of this host is unknown; set the option region')
+  if (!region) throw new Error('the region of this host is unknown; set the region option')
   return region
 }
 
@@ -62,8 +62,8 @@ async function openMetadata(world: CloudWorld, remedy: string): Promise<(path: s
   return (path) =>
     textFrom(world, { url: endpoint + path, headers, isDirect: true }).catch((error: Error) => {
       const needsToken = token === undefined && error instanceof StatusError && error.status === 401
-      const advice = needsToken ? 'for a container, raise the hop limit of the instance to 2' : remedy
-      error.message = `the metadata service of AWS: ${error.message}; ${advice}`
+      const advice = needsToken ? "for a container, raise the instance's hop limit to 2" : remedy
+      error.message = `the AWS metadata service: ${error.message}; ${advice}`
       throw error
     })
 }

@@ -73,7 +73,7 @@ async function addressesOfInstances(caller: Caller): Promise<readonly string[]> 
     const headers = { 'Content-Type': 'application/x-www-form-urlencoded; charset=utf-8' }
     const text = await textFrom(caller.world, await requestTo(caller, 'ec2', { headers, body }))
     const { DescribeInstancesResponse: page } = parser.parse(text) as Instances
-    if (!page) throw new Error('EC2 did not answer with a list of instances')
+    if (!page) throw new Error('EC2 did not return a list of instances')
     const instances = itemsOf(page.reservationSet).flatMap(({ instancesSet }) => itemsOf(instancesSet))
     found.push(...instances.flatMap((instance) => addressesOf(instance, addr_type)))
     nextToken = page.nextToken ?? ''

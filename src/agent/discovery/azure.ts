@@ -26,7 +26,7 @@ type Options = CloudSearch['options']
 export const findAddresses: FindAddresses = async (options, world) => {
   const { endpoint = 'https://management.azure.com', tag_name, tag_value } = options
   const subscription = options['subscription_id'] ?? world.environment['ARM_SUBSCRIPTION_ID']
-  if (!subscription) throw new Error('set the option subscription_id or ARM_SUBSCRIPTION_ID')
+  if (!subscription) throw new Error('set the subscription_id option or ARM_SUBSCRIPTION_ID')
   const headers = { Authorization: `Bearer ${await accessToken(options, endpoint, world)}` }
   const found: string[] = []
   let url = `${endpoint}/subscriptions/${encodeURIComponent(subscription)}${pathOf(options)}`
@@ -115,7 +115,7 @@ async function assertionOf({ client, url }: Application, file: string): Promise<
   const certificate = (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [])
     .map((each) => new X509Certificate(each))
     .find((each) => each.checkPrivateKey(key))
-  if (!certificate) throw new Error(`${file}: the key belongs to none of its certificates`)
+  if (!certificate) throw new Error(`${file}: the key matches none of the certificates in the file`)
   const x5t = createHash('sha1').update(certificate.raw).digest('base64url')
   return new SignJWT({ iss: client, sub: client, aud: url, jti: randomUUID() })
     .setProtectedHeader({ alg: 'RS256', typ: 'JWT', x5t })

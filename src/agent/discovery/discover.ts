@@ -30,7 +30,7 @@ export const findAll: FindAll = async (retryJoin, failed, world = realEnvironmen
       try {
         const { findAddresses } = await providers[provider]()
         const addresses = await findAddresses(options, world)
-        if (addresses.length === 0) failed(`${provider} has no running agent that matches`)
+        if (addresses.length === 0) failed(`${provider} has no matching running agent`)
         return addresses.map((address) => (isIPv6(address) ? `[${address}]` : address))
       } catch (error) {
         failed(`${provider}: ${(error as Error).message}`)

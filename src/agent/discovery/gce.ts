@@ -110,7 +110,7 @@ async function grantOf(account: Account, url: string): Promise<Record<string, st
     return { grant_type: 'refresh_token', client_id, client_secret, refresh_token }
   }
   if (!client_email || !private_key) {
-    throw new Error(`credentials of type ${type} are not supported; use those of a service account`)
+    throw new Error(`credentials of type ${type} are not supported; use service account credentials`)
   }
   const assertion = await new SignJWT({ scope })
     .setProtectedHeader({ alg: 'RS256', typ: 'JWT' })

@@ -81,7 +81,7 @@ async function readList(list: string): Promise<readonly Source[]> {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     }
   }
-  if (sources.length === 0) throw new Error(`KUBECONFIG=${list} names no file that exists`)
+  if (sources.length === 0) throw new Error(`KUBECONFIG=${list} names no existing file`)
   return sources
 }
 
@@ -229,7 +229,7 @@ async function fromPlugin({ file, fields }: Entry, cluster: Fields, world: Cloud
 
 async function fromPod(world: CloudWorld): Promise<Cluster> {
   const account = await readPodAccount(world)
-  if (!account) throw new Error('set the option kubeconfig: this agent does not run in a pod')
+  if (!account) throw new Error('set the kubeconfig option: this agent does not run in a pod')
   const { server, ca, token } = account
   return { server, headers: { Authorization: `Bearer ${token}` }, tls: trusting(ca) }
 }

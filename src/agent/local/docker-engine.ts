@@ -115,7 +115,7 @@ export async function askEngine<T>(address: EngineAddress, request: EngineReques
     return JSON.parse(text) as T
   } catch {
     // The message of the parser quotes the text, which may hold the secrets of a container.
-    throw new Error(`the answer to ${request.path} is not JSON`)
+    throw new Error(`the response to ${request.path} is not JSON`)
   }
 }
 

@@ -33,7 +33,7 @@ export function reportCoordinate({ pool, catalog, clock, random, log }: Reporter
     const { status, body } = await catalog(apiRequest('PUT', '/v1/coordinate/update', update))
     // The next report follows soon and is more accurate.
     if (status !== 200)
-      log.debug('the servers did not accept the coordinate of this node', { reason: body.toString() })
+      log.debug("the servers did not accept this node's network coordinate", { reason: body.toString() })
   }
   schedule()
   return () => cancelTimer()

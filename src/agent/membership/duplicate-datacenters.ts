@@ -125,7 +125,7 @@ export class DuplicateDatacenters {
     const [asked, ...ignored] = living.map(({ text }) => text)
     this.#parts.log.warn(
       'two clusters have the same -datacenter, and only one of them is used; stop the other, or rename it ' +
-        'as docs/datacenters.md says',
+        'as described in docs/datacenters.md',
       { datacenter, asked, ignored: ignored.join('; ') },
     )
   }

@@ -29,7 +29,7 @@ export function describeSnapshots(servers: Pick<Known, 'alive'>): string | undef
       .toSorted()
       .join(', ')
   if (groups.has(noDigest.unusable))
-    return `bootstrap_snapshot cannot be used on ${namesWith(noDigest.unusable)}; the log there says why`
+    return `bootstrap_snapshot cannot be used on ${namesWith(noDigest.unusable)}; see the log there for the reason`
   if (groups.has(undefined) && groups.size > 1)
     return `bootstrap_snapshot is set on some servers, but not on ${namesWith(undefined)}; set it on all of them or on none`
   if (groups.has(noDigest.reading))
@@ -56,7 +56,7 @@ function describeRestore(servers: Known): string | undefined {
   const alive = servers.alive()
   if (alive.length === 0 || alive.some(({ cluster, snapshot }) => cluster !== '' || !snapshot))
     return undefined
-  return 'the servers have not restored their bootstrap_snapshot yet; the log of their leader says more'
+  return "the servers have not restored their bootstrap_snapshot yet; see the leader's log for details"
 }
 
 /** Whether these servers include a cluster, or all servers that are expected to form one. */

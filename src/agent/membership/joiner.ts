@@ -55,7 +55,7 @@ export function keepJoining(
     const found = await find(retryJoin, (reason) => reasons.push(reason))
     const reason = reasons.join('; ')
     if (found.length === 0) throw new Error(reason)
-    if (reason !== '' && reason !== missed) log.error('could not search for agents in a cloud', { reason })
+    if (reason !== '' && reason !== missed) log.error('cloud auto-join could not discover agents', { reason })
     missed = reason
     return found
   }

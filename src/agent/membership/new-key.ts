@@ -105,7 +105,7 @@ function useWhenKnown(
   const alive = () => pool.members().filter(({ status }) => status === 'alive')
   const behind = (): string[] => alive().flatMap(({ name, tags }) => (tags[keyTag] === digest ? [] : [name]))
   const fingerprint = ring.withheld().get(key.reveal())
-  log.info('the new gossip key is installed, and used as soon as all members have it', {
+  log.info('the new gossip key is installed, and will be used as soon as all members have it', {
     missing: behind(),
     ...(fingerprint !== undefined && { fingerprint }),
   })
@@ -120,7 +120,9 @@ function useWhenKnown(
   }
   const forgetPool = pool.onEvent(look)
   const cancelTimer = clock.after(waitMsMax, () => {
-    log.warn('these members did not get the new gossip key in time, and lose contact', { members: behind() })
+    log.warn('these members did not get the new gossip key in time, and will lose contact', {
+      members: behind(),
+    })
     void use()
   })
   // The operator can end the wait with `keyring -use`.

@@ -22,7 +22,7 @@ const tag = 'outdated'
 
 /** By the value of the tag. */
 const reasons = {
-  token: 'the catalog refuses a token',
+  token: 'the catalog rejects a token',
   link: 'gossip works, but requests to the servers fail',
 } as const
 
@@ -54,7 +54,7 @@ export function announceOutdatedHealth(parts: Parts): Stop {
     try {
       pool.setTags(lasting ? { ...others, [tag]: lasting } : others)
     } catch (error) {
-      log.warn('cannot tell the servers that the health of this node is out of date', { error })
+      log.warn("cannot notify the servers that this node's health status is stale", { error })
     }
   }
   let cancel = clock.after(pollMs, poll)
@@ -82,7 +82,7 @@ export function outdatedHealth(
     return names.length > 0 ? `${names.slice(0, namesMax).join(', ')}${more} (${reason})` : []
   })
   if (groups.length === 0) return []
-  const problem = `the catalog may show an old health for ${groups.join(' and for ')}`
-  const message = `${problem}, so failures there can go unnoticed; see the log of each such agent`
+  const problem = `the catalog may show a stale health status for ${groups.join(' and for ')}`
+  const message = `${problem}, so failures there can go unnoticed; see the logs of those agents`
   return [{ code: 'health-outdated', message, affected: [...byNode.keys()].toSorted() }]
 }

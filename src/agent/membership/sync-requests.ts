@@ -79,7 +79,7 @@ export class AgentQueries {
     void pool
       .query({ name: this.#name, payload, nodes: [...asked.keys()] }, { onAnswer })
       .catch((error: unknown) =>
-        log.warn('could not ask agents about their node', { query: this.#name, error }),
+        log.warn('could not ask agents to sync their nodes', { query: this.#name, error }),
       )
       .then(() => asked.forEach((attempts, node) => this.#enqueue(node, attempts - 1)))
   }

@@ -116,7 +116,7 @@ function parse(payload: Buffer): Readonly<Record<string, unknown>> {
 
 function isMeant(event: ReceivedEvent, { pool, local }: FeedParts): boolean {
   const { nodeFilter, serviceFilter, tagFilter } = event
-  const budget = new Budget('the filters of the event take too long')
+  const budget = new Budget('the event filters take too long')
   try {
     if (nodeFilter && !compilePattern(nodeFilter, budget).foundIn(pool.self().name, budget)) return false
     if (!serviceFilter) return true

@@ -56,11 +56,11 @@ export class WatchRunner {
 
 async function run({ handler }: Watch, update: WatchUpdate, log: Logger): Promise<void> {
   try {
-    log.debug('ran the handler of a watch', {
+    log.debug('ran a watch handler', {
       index: update.index,
       output: await runHandler(handler, update),
     })
   } catch (error) {
-    log.error('the handler of a watch failed', { index: update.index, reason: (error as Error).message })
+    log.error('a watch handler failed', { index: update.index, reason: (error as Error).message })
   }
 }

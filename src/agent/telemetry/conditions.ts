@@ -66,7 +66,7 @@ function changeLogger(clock: Clock, log: Logger): (found: readonly Condition[]) 
     for (const code of announced) {
       if (found.some((each) => each.code === code)) continue
       announced.delete(code)
-      log.info('the condition has ended', { condition: code })
+      log.info('the condition has cleared', { condition: code })
     }
   }
 }

@@ -9,7 +9,7 @@ const warnShare = 0.8
 /** After a warning, the share must fall below this before there can be another. */
 const calmShare = 0.7
 const remedy =
-  'the agent ends at 100%. Give its host or container more memory, or set --max-old-space-size in PROCONSUL_NODE_OPTIONS'
+  'the agent exits at 100%. Give its host or container more memory, or set --max-old-space-size in PROCONSUL_NODE_OPTIONS'
 
 /** Missing in the types of Node.js. */
 interface Collection extends PerformanceEntry {
@@ -45,7 +45,7 @@ export class HeapWatch {
     if (share < warnShare || this.#hasWarned) return
     this.#hasWarned = true
     const percent = Math.round(share * 100)
-    this.#log.warn(`the memory for objects is ${percent}% full; ${remedy}`, {
+    this.#log.warn(`the JavaScript heap is ${percent}% full; ${remedy}`, {
       used: inMegabytes(usedBytes),
       limit: inMegabytes(limitBytes),
     })
@@ -57,14 +57,14 @@ export function warnOfInheritedLimit(log: Logger): void {
   // The executable for Windows always has the default.
   if (options === '' || process.execArgv.includes(defaultHeapOption)) return
   log.warn(
-    `NODE_OPTIONS sets the memory for objects, which a later release will ignore; set PROCONSUL_NODE_OPTIONS=${options} instead`,
+    `NODE_OPTIONS sets the heap size, which a later release will ignore; set PROCONSUL_NODE_OPTIONS=${options} instead`,
   )
 }
 
 /** The returned function stops this. */
 export function watchHeapLimit(metrics: Metrics, log: Logger): () => void {
   const { limitBytes } = useNow()
-  log.info('memory for objects', { limit: inMegabytes(limitBytes) })
+  log.info('JavaScript heap', { limit: inMegabytes(limitBytes) })
   const watch = new HeapWatch(log)
   metrics.gauge('runtime.heap_limit_bytes', () => limitBytes)
   metrics.gauge('runtime.live_bytes', () => watch.liveBytes || undefined)

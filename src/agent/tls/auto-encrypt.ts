@@ -173,7 +173,8 @@ export class AutoEncrypt implements TlsSource {
       const reply = await link.request(address, request).catch((error: Error) => error)
       if (reply instanceof Error) problems.push({ server, warning: unreachable, reason: reply.message })
       else if (reply.status !== 200) {
-        const warning = reply.status === 403 ? denied(node) : 'got no certificate from a server; retrying'
+        const warning =
+          reply.status === 403 ? denied(node) : 'could not obtain a certificate from a server; retrying'
         problems.push({ server, warning, reason: reply.body.toString() })
       } else {
         const certificate = reply.body.toString()
@@ -226,7 +227,7 @@ const wrongClock =
   'a server issued a certificate that is not valid now; compare its clock with that of this host'
 
 const unreachable =
-  'got no certificate from a server; it must be reachable, have a certificate that ca_file trusts, and set auto_encrypt.allow_tls'
+  'could not obtain a certificate from a server; it must be reachable, have a certificate that ca_file trusts, and set auto_encrypt.allow_tls'
 
 const denied = (node: string): string =>
   `a server denied this agent a certificate; give it a token with node:write on "${node}", with ` +

@@ -118,7 +118,7 @@ async function check(
   const caller = await callerOf(secret)
   if (!caller || caller.authorizer.allows('node', 'write', node)) return
   throw failure('access.refused', {
-    reason: `the token of this agent lacks permission 'node:write' on "${node}"`,
+    reason: `this agent's token lacks permission 'node:write' on "${node}"`,
   })
 }
 

@@ -37,8 +37,8 @@ const freeUnitsPerRow = 50
 const remedy = 'use fewer conditions and simpler regular expressions, or send several requests'
 const tooCostly = {
   compiling: `the filter takes too long to compile; ${remedy}`,
-  row: `the filter takes too long for one row of the answer; ${remedy}`,
-  rows: `the filter takes too long for all rows of the answer; ${remedy}`,
+  row: `the filter takes too long for one row of the result; ${remedy}`,
+  rows: `the filter takes too long for all rows of the result; ${remedy}`,
 }
 
 /**

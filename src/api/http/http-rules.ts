@@ -31,7 +31,7 @@ export const defaultRules: HttpRules = {
 }
 
 export const headersTooLarge = (bytesMax: number): string =>
-  `the address and headers of a request are limited to ${bytesMax} bytes (http_config.max_header_bytes)`
+  `the request URL and headers are limited to ${bytesMax} bytes (http_config.max_header_bytes)`
 
 interface Caller {
   readonly method: string

@@ -157,6 +157,6 @@ const tooManyAtOnce = errorReply(
   new RegistryError(
     'api.busy',
     429,
-    `${pipelinedMax} requests of this connection are already waiting for their responses; open another connection`,
+    `${pipelinedMax} requests on this connection are already waiting for their responses; open another connection`,
   ),
 )

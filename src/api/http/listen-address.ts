@@ -6,7 +6,7 @@ import type { SocketRights } from './socket-file.ts'
 export type ListenAddress = Address | { readonly file: string; readonly rights: SocketRights }
 
 const listenProblems: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'another program uses it; stop that program, or choose another port with -http-port',
+  EADDRINUSE: 'another process is using it; stop that process, or choose another port with -http-port',
   EACCES: 'this user may not use the port; choose one above 1023 with -http-port',
   EADDRNOTAVAIL: 'this host does not have the address; set one of its addresses with -client',
 }
@@ -15,7 +15,7 @@ const listenProblems: Readonly<Record<string, string>> = {
 const fileProblems: Readonly<Record<string, string>> = {
   EADDRINUSE:
     'a file with this name exists and is not a socket; remove it, or choose another name in addresses.http',
-  EACCES: 'its folder must exist and be writable by this user',
+  EACCES: 'its directory must exist and be writable by this user',
 }
 
 export function cannotListen(

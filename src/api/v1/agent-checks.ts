@@ -96,7 +96,7 @@ export async function run(context: OwnerContext, { rest: id, rights }: Call): Pr
   requireOwner(context, rights, before)
   const name = JSON.stringify(id)
   if (withoutProbe.has(before.type)) {
-    const reason = `Check ${name} has the type ${before.type} and probes nothing; only checks with an Interval can be run`
+    const reason = `Check ${name} has the type ${before.type} and has no probe; only checks with an Interval can be run`
     throw failure('api.bad-request', { reason })
   }
   const result = await local.runCheck(id)

@@ -54,6 +54,6 @@ async function* linesOf(
 }
 
 function missingLine(count: number, { json }: LogOptions): string {
-  const sentence = `${count} lines are missing here, because they were not read fast enough`
+  const sentence = `${count} lines were dropped because they were not read fast enough`
   return `${json ? JSON.stringify({ '@level': 'warn', '@message': sentence }) : sentence}\n`
 }

@@ -12,7 +12,7 @@ export function endingOf(query: QueryString, serviceId: string): Ending | undefi
   const cause = endingCauses.find((each) => each === given)
   if (!cause) throw badRequest(`invalid cause ${JSON.stringify(given)}; use crashed, failing or stopped`)
   if (serviceId === '')
-    throw badRequest('only an instance has a cause; give its ServiceID, or leave the cause out')
+    throw badRequest('only an instance has a cause; give its ServiceID, or omit the cause')
   if (output.length > endingOutputLengthMax)
     throw badRequest(`output has ${output.length} characters; shorten it to ${endingOutputLengthMax}`)
   if (code === '') return { cause, output }

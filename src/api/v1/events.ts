@@ -18,7 +18,7 @@ const eventHeader = 'x-proconsul-event'
 export function fire({ registry }: RegistryContext, { rest, query, request }: Call): ApiReply {
   refuseForeign(request, registry.datacenter)
   if (rest === '') throw failure('api.bad-request', { reason: 'Missing name' })
-  const budget = new Budget('the filters of the event take too long to compile; simplify them')
+  const budget = new Budget('the event filters take too long to compile; simplify them')
   const event: UserEvent = {
     id: request.headers[eventHeader] ?? registry.newId(),
     name: rest,

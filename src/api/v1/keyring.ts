@@ -82,7 +82,7 @@ function requireKey(row: PoolJson, fingerprint: string): PoolJson {
   if (row.Error !== undefined || missing === 0) return row
   const reason =
     `${missing}/${row.NumNodes} nodes lack this key, and gossip does not send a key that came from encrypt; ` +
-    `set encrypt there and reload, or go on without them with keyring -use=${fingerprint}`
+    `set encrypt there and reload, or continue without them with keyring -use=${fingerprint}`
   return { ...row, Error: reason }
 }
 
@@ -156,7 +156,7 @@ function relayFactorOf(query: QueryString): number {
   const given = query.first('relay-factor')
   if (!given) return 0
   if (!/^[+-]?\d+$/.test(given))
-    throw badRequest(`Error parsing relay factor: ${JSON.stringify(given)} is no number`)
+    throw badRequest(`Error parsing relay factor: ${JSON.stringify(given)} is not a number`)
   const factor = Number(given)
   if (factor >= 0 && factor <= 5) return factor
   throw badRequest('Invalid relay-factor: Relay factor must be in range: [0, 5]')

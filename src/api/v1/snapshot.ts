@@ -35,7 +35,7 @@ export async function saveSnapshot(context: RegistryContext, call: Call): Promis
   const notes: ArchiveParts['notes'] = () => {
     const words = formatLosses(state.losses())
     // Consul's agents always get this format, and cannot tell their user.
-    if (words) log.warn('a snapshot for Consul leaves out what Consul cannot store', { omitted: words })
+    if (words) log.warn('a snapshot in Consul format omits data that Consul cannot store', { omitted: words })
     return { Omitted: state.losses(), Needs: state.needs() }
   }
   return { ...emptyReply, headers, stream: writeArchive({ meta, state, nowMs, notes }) }
@@ -53,7 +53,7 @@ function minorOf(version: string | undefined, forConsul: boolean): number {
   const [, major, minor] = (/^v?(\d+)\.(\d+)(?:\.\d+)?$/.exec(version) ?? []).map(Number)
   if (forConsul && major !== undefined && major > 1) return Infinity
   if (forConsul && major === 1 && minor !== undefined && minor >= 8) return minor
-  const reason = `?consul-version needs format=consul and a release from 1.8 on, such as 1.12; got ${JSON.stringify(version)}`
+  const reason = `?consul-version needs format=consul and release 1.8 or later, such as 1.12; got ${JSON.stringify(version)}`
   throw failure('api.bad-request', { reason })
 }
 
@@ -70,12 +70,12 @@ export async function restoreSnapshot({ registry, log }: RegistryContext, call: 
   const content = inOurFormat(registry.state.schema.tables, state, omit, meta.Index)
   const { index: appliedIndex, losses } = await registry.restore(content, { author: call.rights.author })
   if (omissions.length > 0) {
-    log.warn('restored a snapshot of Consul without the records that are not supported', {
+    log.warn('restored a Consul snapshot, skipping unsupported records', {
       omitted: countsInWords(omissions),
     })
   }
   const omitted = formatLosses(losses)
   if (omitted === '') return { ...emptyReply, appliedIndex }
-  log.warn('restored a snapshot without what needs a higher format level', { omitted })
+  log.warn('restored a snapshot, skipping data that needs a higher format level', { omitted })
   return { ...emptyReply, headers: { 'X-Proconsul-Omitted': omitted }, appliedIndex }
 }

@@ -164,7 +164,7 @@ export class Conversion {
       case types.peering:
         return this.#omit({ type: 'peering', name: '', data: plain(value) })
     }
-    const origin = type >= enterpriseFrom ? 'Consul Enterprise' : 'a newer release of Consul'
+    const origin = type >= enterpriseFrom ? 'Consul Enterprise' : 'a newer Consul release'
     throw damaged(`it contains records of type ${type}, which only ${origin} has`)
   }
 

@@ -70,7 +70,7 @@ export class CertificatePort implements OtherProtocol {
     const { credentials, refusal } = this.#parts
     const reason = credentials.settings?.certificate ? refusal() : 'this server has no certificate itself'
     if (reason !== undefined) {
-      this.#refusals.add(socket.remoteAddress ?? '', `it asks for a certificate, and ${reason}`)
+      this.#refusals.add(socket.remoteAddress ?? '', `it requests a certificate, and ${reason}`)
       return void socket.destroy()
     }
     if (start.length > 1) socket.unshift(start.subarray(1))

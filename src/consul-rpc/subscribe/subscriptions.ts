@@ -82,7 +82,7 @@ export class Subscriptions {
 
   #internalError(error: unknown): SubscriptionError {
     this.#log.error('internal error in a subscription of a Consul agent', { error })
-    return new SubscriptionError(status.INTERNAL, 'internal error; the log of the server has details')
+    return new SubscriptionError(status.INTERNAL, "internal error; see the server's log for details")
   }
 
   /** Returns when the subscription is cancelled. */
@@ -124,7 +124,7 @@ export class Subscriptions {
     if (isBehind(accepted(first), known))
       throw new SubscriptionError(
         status.UNAVAILABLE,
-        'this server has no leader, and older data than the agent',
+        "this server has no leader, and its data is older than the agent's",
       )
     let view = viewIn(feed, first)
     for (const event of await opening(view, first, known)) await write(call, event)

@@ -3,18 +3,18 @@ import { setting } from '../../config/setting.ts'
 
 export const cacheSettings = featureSettings({
   name: 'cache',
-  title: 'The cache of client agents',
+  title: 'Client agent cache',
   fields: {
     services: setting('cache.services', {
       kind: 'list',
-      help: 'Services to keep in the cache before anybody asks for them; a name may end in `*`',
+      help: 'Services to load into the cache before they are first requested; a name may end in `*`',
       example: '["db", "payments-*"]',
       reloads: true,
       only: 'clients',
       convert(patterns, resolver, key) {
         for (const pattern of patterns.filter((each) => each === '' || each.slice(0, -1).includes('*'))) {
           resolver.problems.push(
-            `${key}: expected a name, or the start of one followed by *, got ${JSON.stringify(pattern)}`,
+            `${key}: expected a name, or a prefix followed by *, got ${JSON.stringify(pattern)}`,
           )
         }
         return patterns

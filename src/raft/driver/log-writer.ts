@@ -74,7 +74,7 @@ export class LogWriter {
     conditions.begin(
       'disk-stalled',
       `a write to the Raft log has not completed for ${((this.#ticks * tickMs) / 1_000).toFixed(1)} s; ` +
-        'check the disk of the data directory; this server resumes by itself',
+        'check the disk of the data directory; this server resumes automatically',
     )
   }
 

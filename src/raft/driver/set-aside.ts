@@ -28,7 +28,7 @@ export class SetAside {
   /** `idle` resolves when nothing else uses the stores. */
   begin(loss: Loss, idle: Promise<unknown>): void {
     this.#work = idle.then(() => this.#run(loss)).catch(this.#parts.onFatal)
-    this.#report(loss, 'it answers nothing from its own state, and sets its files aside')
+    this.#report(loss, 'it serves nothing from its own state, and sets its files aside')
     this.#parts.onDiverged?.()
   }
 

@@ -275,7 +275,7 @@ export class DiskLog implements LogStore {
     const { facts } = this.#metadata
     // LevelDB would do without its newest writes.
     if (facts?.format === 1 && !(await databaseFiles(this.#folder)).some((path) => path.endsWith('.log'))) {
-      throw damaged(this.#folder, 'the journal of LevelDB is missing')
+      throw damaged(this.#folder, 'the LevelDB journal is missing')
     }
     const database = await this.#openDatabase()
     const record = await database.get(identityKey)
@@ -295,7 +295,7 @@ export class DiskLog implements LogStore {
     }
     const { node, cluster } = this.#identity
     if (cluster === undefined) {
-      const remedy = 'choose the folder of a server that belongs to a cluster'
+      const remedy = 'choose the data directory of a server that belongs to a cluster'
       throw unusable(this.#folder, 'it is empty', remedy)
     }
     const identity = { format: newestFormat, node, cluster }

@@ -23,7 +23,7 @@ export function unknownEntryType(folder: string): RegistryError {
 export function explained(folder: string, error: Error): RegistryError {
   const reason = (error.cause ?? error) as NodeJS.ErrnoException
   const { code } = reason
-  const message = isOverQuota(reason) ? 'the quota of the disk is used up' : reason.message
+  const message = isOverQuota(reason) ? 'the disk quota is exhausted' : reason.message
   if (code === 'LEVEL_LOCKED') {
     const remedy = 'stop that process, or choose another data directory'
     return unusable(folder, 'another process is using it', remedy)
@@ -32,17 +32,19 @@ export function explained(folder: string, error: Error): RegistryError {
   if (code === 'ENOSPC' || isOverQuota(reason) || message.includes('No space left')) {
     return unusable(folder, message, 'free some disk space, then restart this server; no data was lost')
   }
-  return unusable(folder, message, 'check that the folder is readable and writable, and that the disk works')
+  return unusable(
+    folder,
+    message,
+    'check that the directory is readable and writable, and that the disk works',
+  )
 }
 
 /** For a write that can be repeated if it only lacked disk space or a file descriptor. */
 export function explainedForRetry(folder: string, error: Error): RegistryError {
   const shortage = systemShortage(error)
   if (shortage === undefined) return explained(folder, error)
-  const reason = isOverQuota(error) ? 'the quota of the disk is used up' : error.message
+  const reason = isOverQuota(error) ? 'the disk quota is exhausted' : error.message
   const remedy =
-    shortage === 'disk-full'
-      ? 'free some disk space'
-      : 'raise the limit of open files (LimitNOFILE, ulimit -n)'
-  return withShortage(unusable(folder, reason, `${remedy}; this server resumes by itself`), shortage)
+    shortage === 'disk-full' ? 'free some disk space' : 'raise the open file limit (LimitNOFILE, ulimit -n)'
+  return withShortage(unusable(folder, reason, `${remedy}; this server resumes automatically`), shortage)
 }

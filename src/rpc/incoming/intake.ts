@@ -69,7 +69,7 @@ export class Intake {
       if (this.#arrivedBytes < prefixBytes) at += chunk.copy(this.#prefix, this.#arrivedBytes, at)
       const hasPrefix = this.#arrivedBytes + at - start >= prefixBytes
       if (hasPrefix && this.#prefix[0] !== 0)
-        return this.end(status.UNIMPLEMENTED, 'compressed messages are not supported; switch compression off')
+        return this.end(status.UNIMPLEMENTED, 'compressed messages are not supported; disable compression')
       this.announcedBytes = hasPrefix ? this.#prefix.readUInt32BE(1) : 0
       const missing = prefixBytes + this.announcedBytes - this.#arrivedBytes
       at = Math.min(chunk.length, start + missing)
@@ -142,7 +142,7 @@ export function withinLimits({ messageBytesMax, arrivingBytesMax }: MessageLimit
       if (counted === 0) return void arriving.delete(intake)
       arriving.add(intake)
       if (intake.announcedBytes > messageBytesMax) {
-        const reason = `a message may have ${messageBytesMax} bytes, and this one has ${intake.announcedBytes}`
+        const reason = `a message may have at most ${messageBytesMax} bytes, and this one has ${intake.announcedBytes}`
         return intake.end(status.RESOURCE_EXHAUSTED, reason)
       }
       if (arrivingBytes <= arrivingBytesMax) return

@@ -74,7 +74,7 @@ export class BootstrapSnapshot {
 
   conditions(): readonly Condition[] {
     if (!this.isAwaited() || this.#isFormed()) return []
-    const waiting = 'this server gives no data until the cluster has restored its bootstrap_snapshot'
+    const waiting = 'this server serves no data until the cluster has restored its bootstrap_snapshot'
     return [{ code: 'awaiting-snapshot', message: this.#problem() ?? waiting }]
   }
 
@@ -179,14 +179,14 @@ export class BootstrapSnapshot {
       log.info('restoring bootstrap_snapshot', fields)
       const { losses } = await registry.restore(agreed(snapshot), { metadata })
       this.#awaitedAtMs = clock.nowMs()
-      log.info('restored bootstrap_snapshot; the cluster is open', fields)
+      log.info('restored bootstrap_snapshot; the cluster is serving requests', fields)
       const [unsupported, tooNew] = [snapshot.omitted(), formatLosses(losses)]
       if (unsupported)
-        log.warn('restored a snapshot of Consul without the records that are not supported', {
+        log.warn('restored a Consul snapshot, skipping unsupported records', {
           omitted: unsupported,
         })
       if (tooNew)
-        log.warn('restored a snapshot without what needs a higher format level', { omitted: tooNew })
+        log.warn('restored a snapshot, skipping data that needs a higher format level', { omitted: tooNew })
     })
     this.#warnOfAccess()
   }
@@ -196,7 +196,7 @@ export class BootstrapSnapshot {
     const hasTokens = state.access.all('tokens').run().value.length > 1
     if (hasTokens && !hasAccessControl)
       log.warn(
-        'the snapshot has tokens, but access control is disabled here, so everybody may read and change everything; set acl.enabled',
+        'the snapshot has tokens, but ACLs are disabled here, so anyone can read and change everything; set acl.enabled',
       )
     if (!hasTokens && hasAccessControl)
       log.warn(

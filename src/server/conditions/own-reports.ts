@@ -14,7 +14,7 @@ export function onlyOwnReports(next: ApiHandler, servers: Servers): ApiHandler {
     const reporter = reporterOf(request)
     const certificate = reporter && request.peer?.certificate?.()
     if (!reporter || !certificate || mayReport(certificate, reporter, servers)) return next(request)
-    const reason = `the certificate of this agent is not that of the node ${JSON.stringify(reporter.node)}`
+    const reason = `the certificate of this agent does not belong to node ${JSON.stringify(reporter.node)}`
     return Promise.resolve(replyOf(failure('access.refused', { reason })))
   }
 }

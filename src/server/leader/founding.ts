@@ -18,7 +18,7 @@ export function foundCluster(
 ): Job {
   const { state } = registry
   return {
-    purpose: 'write the first records of the cluster',
+    purpose: "write the cluster's initial records",
     async run() {
       if (state.metadata('cluster-id') === undefined) {
         await registry.write({ type: 'set-metadata', key: 'quota-floor', value: formatFloor(noFloor) })

@@ -28,7 +28,7 @@ export function expireKeys({ registry, clock }: ExpiryParts): LeaderTask {
   const time = new AwakeTime(clock, stepMsMax)
   let deadlines = new KeyDeadlines(state)
   return {
-    purpose: 'delete keys that have expired',
+    purpose: 'delete expired keys',
     async run() {
       const nowMs = time.nowMs()
       if (deadlines.restores !== state.restores) deadlines = new KeyDeadlines(state)

@@ -47,7 +47,7 @@ export class SessionKeeper {
 
   task(): LeaderTask {
     return {
-      purpose: 'end sessions and lock delays',
+      purpose: 'expire sessions and lock delays',
       // Lock delays may be shorter than the polling interval.
       topics: [lockDelaysTopic],
       start: () => {

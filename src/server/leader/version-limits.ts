@@ -16,7 +16,7 @@ interface Parts {
 /** `own` is what this server wants to keep. */
 export function limitVersions({ registry, pool }: Parts, own: VersionLimits): Job {
   return {
-    purpose: 'set the limits for versions of keys',
+    purpose: 'set the key version limits',
     onMember: ({ member }) => serverOf(member) !== undefined,
     async run(pass) {
       const { versionLimits: current, formatLevel } = registry.state

@@ -36,12 +36,12 @@ export function handoverTask(parts: HandoverParts): () => Stop {
 
   const reasonAgainst = ({ id, capacity }: ServerMember): string | undefined => {
     if (lacksSpace(capacity)) return 'this server lacks space for the state'
-    return clocks.isWrong(id) ? 'the clock of this server is wrong' : undefined
+    return clocks.isWrong(id) ? "this server's clock is wrong" : undefined
   }
 
   const due = (): Handover | undefined => {
     // Such a leader cannot judge the others.
-    if (gossip.takeHandover()) return { reason: 'the gossip of this server lacks most voters' }
+    if (gossip.takeHandover()) return { reason: "most voters are missing from this server's gossip pool" }
     const own = servers.byId(nodeId)
     const reason = own && reasonAgainst(own)
     if (!reason) return undefined
@@ -58,16 +58,14 @@ export function handoverTask(parts: HandoverParts): () => Stop {
     if (!handover) return
     const { reason, to } = handover
     notBeforeMs = clock.nowMs() + pauseMs
-    log.warn(`handing over the leadership, because ${reason}`, to && { to: to.node })
+    log.warn(`transferring leadership because ${reason}`, to && { to: to.node })
     await operator.transferLeadership(to?.id)
   }
 
   return () => {
     const look = (): void => {
       cancel = clock.after(lookEveryMs, look)
-      handOver().catch((error: Error) =>
-        log.warn('could not hand over the leadership', { reason: error.message }),
-      )
+      handOver().catch((error: Error) => log.warn('could not transfer leadership', { reason: error.message }))
     }
     let cancel = clock.after(lookEveryMs, look)
     return () => cancel()

@@ -14,7 +14,7 @@ export function countedUsage(usage: StateUsage, { bytes }: Quota): StateUsage {
 
 export function describeUse(usage: StateUsage, quota: Quota): string {
   const { recordBytes, historyBytes } = countedUsage(usage, quota)
-  const history = `${formatBytes(historyBytes)} of them for versions of keys and tombstones`
+  const history = `${formatBytes(historyBytes)} of them for key versions and tombstones`
   const limit = quota.bytes === Infinity ? '' : ` of its quota of ${formatBytes(quota.bytes)}`
   return `the state uses ${formatBytes(recordBytes + historyBytes)}${limit} (${history})`
 }
@@ -31,7 +31,7 @@ export function shortageOf(
       : (['memory', `give it more memory, or stop it and run ${forceLeave(server)}`] as const)
   const message =
     `the ${part} of this server ${room}, and ${use}; ${remedy}. Until then this server ` +
-    'counts as unhealthy, and leaves the leadership to one with more room'
+    'counts as unhealthy, and yields leadership to a server with more capacity'
   return { code: `${part}-short`, message }
 }
 
@@ -46,8 +46,8 @@ export function describeRemedy(
     return `The disk of server ${fullServer} is nearly full, so the state must not grow: free some space there`
   }
   const origin = {
-    memory: `The quota follows the memory of server ${server}: give it more memory`,
-    disk: `The quota follows the free disk space of server ${server}: free some space there`,
+    memory: `The quota is derived from the memory of server ${server}: give it more memory`,
+    disk: `The quota is derived from the free disk space of server ${server}: free some space there`,
     upgrade: `The quota was raised above the capacity of server ${server} at an upgrade: give it more memory and disk space`,
     setting: `The quota is ${setting} of server ${server}: raise it`,
   }[source]
@@ -55,7 +55,7 @@ export function describeRemedy(
     ...(absent.includes(server) ? [`run ${forceLeave(server)} if it is gone for good`] : []),
     ...(source === 'setting' || absent.length === 0
       ? []
-      : [`start ${absent.join(', ')} if that has more room`]),
+      : [`start ${absent.join(', ')} if that has more capacity`]),
     ...(source === 'setting' ? [] : [`set ${setting} on all servers`]),
     ...(canDelete ? ['delete keys and services'] : []),
   ]

@@ -43,7 +43,7 @@ export class AgeMonitor {
     const { leader, sinceLeaderMs = Infinity } = this.#sources.raft.status()
     if (leader === undefined || sinceLeaderMs < this.#limitMs) return []
     const message =
-      'this server has a leader but does not keep up with its writes, so its stale answers are old; check its disk and ' +
+      'this server has a leader but does not keep up with its writes, so its stale reads are out of date; check its disk and ' +
       'the network between the servers, also for large packets (MTU)'
     return [{ code: 'lagging', message }]
   }

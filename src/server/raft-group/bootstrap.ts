@@ -135,7 +135,9 @@ async function formCluster(
   for (const [at, { node, address }] of found.entries()) {
     if (answers[at] !== undefined || silent.has(node)) continue
     silent.add(node)
-    log.info(`no cluster yet: ${node} does not answer at ${address}; if that lasts, check this port and TLS`)
+    log.info(
+      `no cluster yet: ${node} does not answer at ${address}; if this persists, check this port and TLS`,
+    )
   }
   if (answers.includes(undefined) || raft.hasState()) return raft.hasState()
   const founders = isAlone ? found.filter(isSelf) : found

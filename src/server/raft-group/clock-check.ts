@@ -69,8 +69,8 @@ export class ClockCheck {
       .map(([id, offsetMs]) => `${describe(offsetMs)} that of ${this.#parts.servers.nameOf(id) ?? id}`)
     if (distances.length === 0) return []
     const outcome = isWrong
-      ? 'correct it. Until then this server leaves the leadership to others, and postpones deleting what has expired'
-      : 'no majority agrees on the time, so tokens, silences and overrides may end too early; correct the clocks'
+      ? 'correct it. Until then this server yields leadership to other servers and postpones deleting expired data'
+      : 'no majority agrees on the time, so tokens, silences and overrides may expire too early; correct the clocks'
     const message = `the clock of this server is ${distances.toSorted().join(', and ')}; ${outcome}`
     return [{ code: 'clock-differs', message }]
   }

@@ -43,9 +43,12 @@ export async function resign(raft: RaftServer, servers: ServerDirectory, log: Lo
     await raft.readBarrier(majorityMsMax)
     await Promise.race([raft.transferLeadership(successorOf(raft, servers)), lostMajority.promise])
   } catch (error) {
-    log.info('could not transfer leadership; the other servers will elect a leader if a majority runs', {
-      error,
-    })
+    log.info(
+      'could not transfer leadership; the other servers will elect a leader if a majority is running',
+      {
+        error,
+      },
+    )
   } finally {
     forget()
   }

@@ -72,7 +72,7 @@ export class GossipRepair {
     const { servers } = this.#parts
     const unseen = this.#voters().filter(({ id }) => !this.#isSeen(id))
     const names = unseen.map(({ id, address }) => servers.nameOf(id) ?? address).join(', ')
-    const problem = `this server leads, but its gossip does not have ${names} as alive, so it marks no node as failed`
+    const problem = `this server is the leader, but its gossip pool does not list ${names} as alive, so it marks no node as failed`
     const remedy =
       'check the gossip port (8301, UDP and TCP) and the gossip key, or run proconsul join ADDRESS here'
     return [{ code: 'gossip-lacks-voters', message: `${problem}; ${remedy}` }]
@@ -115,7 +115,7 @@ export class GossipRepair {
       this.#stopJoining = undefined
     }
     if (addresses.length === 0 || this.#stopJoining || clock.nowMs() - this.#missing.sinceMs < graceMs) return
-    log.warn('gossip lacks voters of the Raft group; trying to join them', { addresses })
+    log.warn('some Raft voters are missing from the gossip pool; trying to join them', { addresses })
     this.#stopJoining = keepJoining(
       { pool, isJoined: () => lacking().length === 0, clock, log, giveUp: () => {} },
       { ...this.#joining, retryJoin: [...addresses, ...this.#joining.retryJoin], retryMax: 0 },

@@ -50,7 +50,7 @@ export function warnOfLeaderLoss({
     return [
       {
         code: 'no-leader',
-        message: `this server has no leader${lack}, so its stale answers are old; ${cutOff} ${remedy}`,
+        message: `this server has no leader${lack}, so its stale reads are out of date; ${cutOff} ${remedy}`,
       },
     ]
   }

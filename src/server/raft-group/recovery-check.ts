@@ -45,7 +45,7 @@ export async function checkRecovery(parts: RecoveryParts, listed: Configuration)
   if (lastIndex === 0 && !snapshot && !hard.loss && !existsSync(join(dataDir, 'raft', 'damaged'))) {
     await disk.close()
     const reason =
-      `${file}: this server has no Raft data, so it would found an empty cluster; remove the file here, and run ` +
+      `${file}: this server has no Raft data, so it would bootstrap an empty cluster; remove the file here, and run ` +
       "'proconsul operator raft recover' on a server that has the data; this one then joins it"
     throw failure('agent.cannot-start', { reason })
   }
@@ -53,7 +53,7 @@ export async function checkRecovery(parts: RecoveryParts, listed: Configuration)
   if (!(await hasLeaderElsewhere(parts, group, listed))) return true
   await rm(file, { force: true })
   log.warn(
-    'removed peers.json without applying it, because servers that it leaves out have a leader; stop whatever ' +
+    'removed peers.json without applying it, because servers that it omits have a leader; stop whatever ' +
       'writes the file, or stop those servers first if you mean to continue without them',
   )
   return false

@@ -72,9 +72,9 @@ test('addr_type selects public addresses and those of IPv6', async () => {
 test('an empty answer and a refused request are reported with their reason', async () => {
   const cloud = await MockCloud.start(host, () => page([]))
   const find = () => cloud.find(`${search} ${keys} endpoint=${cloud.origin}`)
-  expect(await find()).toEqual({ addresses: [], failures: ['aws has no running agent that matches'] })
+  expect(await find()).toEqual({ addresses: [], failures: ['aws has no matching running agent'] })
   cloud.answer = () => ({ status: 503, body: refusal('RequestLimitExceeded', 'Request limit exceeded.') })
-  const said = 'answered with status 503: RequestLimitExceeded: Request limit exceeded.'
+  const said = 'returned status 503: RequestLimitExceeded: Request limit exceeded.'
   expect(await find()).toEqual({ addresses: [], failures: [`aws: ${cloud.origin}/ ${said}`] })
 })
 
@@ -225,9 +225,9 @@ test.each([403, 404, 405, undefined])('a token request that ends with %s leads t
 
 test('IMDSv1 can be forbidden, and an instance that refuses it is explained', async () => {
   const { cloud, use } = await account(() => ({ status: 403, body: '' }))
-  expect(await use({ AWS_EC2_METADATA_V1_DISABLED: 'true' })).toContain('answered with status 403')
+  expect(await use({ AWS_EC2_METADATA_V1_DISABLED: 'true' })).toContain('returned status 403')
   cloud.answer = ({ method }) => ({ status: method === 'PUT' ? 403 : 401, body: '' })
-  expect(await use()).toContain('raise the hop limit')
+  expect(await use()).toContain("raise the instance's hop limit")
 })
 
 test("the file with a container's token has priority over the variable", async () => {

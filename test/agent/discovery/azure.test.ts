@@ -60,16 +60,14 @@ test('empty answers, throttling, expired secrets and foreign pages are reported 
     const search = `provider=azure ${account} tag_name=a tag_value=b endpoint=${cloud.origin}`
     return (await cloud.find(search, { AZURE_AUTHORITY_HOST: cloud.origin })).failures[0]
   }
-  expect(await find()).toBe('azure has no running agent that matches')
+  expect(await find()).toBe('azure has no matching running agent')
   page = { value: [], nextLink: 'http://127.0.104.99/' }
   expect(await find()).toBe('azure: the next page is at http://127.0.104.99/')
   page = { status: 429, body: { error: { code: 'TooManyRequests', message: 'Wait 17 seconds.' } } }
-  expect(await find()).toContain('answered with status 429: TooManyRequests: Wait 17 seconds.')
+  expect(await find()).toContain('returned status 429: TooManyRequests: Wait 17 seconds.')
   const expired = { error: 'invalid_client', error_description: 'AADSTS7000222: The secret is expired.' }
   cloud.answer = () => ({ status: 401, body: expired })
-  expect(await find()).toContain(
-    'answered with status 401: invalid_client: AADSTS7000222: The secret is expired.',
-  )
+  expect(await find()).toContain('returned status 401: invalid_client: AADSTS7000222: The secret is expired.')
 })
 
 test('a container app uses its identity, and null means empty', async () => {

@@ -70,13 +70,13 @@ test('empty answers, throttling and revoked credentials are reported with their 
     const search = `provider=gce project_name=shop tag_value=a credentials_file=${file} endpoint=${cloud.origin}`
     return (await cloud.find(search)).failures[0]
   }
-  expect(await find()).toBe('gce has no running agent that matches')
+  expect(await find()).toBe('gce has no matching running agent')
   const error = { code: 403, message: 'Quota exceeded', errors: [{ reason: 'rateLimitExceeded' }] }
   cloud.answer = ({ path }) => (path === '/token' ? { access_token: 't' } : { status: 403, body: { error } })
-  expect(await find()).toContain('answered with status 403: rateLimitExceeded: Quota exceeded')
+  expect(await find()).toContain('returned status 403: rateLimitExceeded: Quota exceeded')
   const revoked = { error: 'invalid_grant', error_description: 'Token has been expired or revoked.' }
   cloud.answer = () => ({ status: 400, body: revoked })
   expect(await find()).toContain(
-    '/token answered with status 400: invalid_grant: Token has been expired or revoked.',
+    '/token returned status 400: invalid_grant: Token has been expired or revoked.',
   )
 })

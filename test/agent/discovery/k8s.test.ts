@@ -58,11 +58,9 @@ test('empty answers, throttling, expired tokens and unusable files are reported 
   const find = async (file: string): Promise<string | undefined> =>
     (await cloud.find('provider=k8s', { KUBECONFIG: file })).failures[0]
   const usual = cloud.write('config', kubeconfig(cloud.origin))
-  expect(await find(usual)).toBe('k8s has no running agent that matches')
+  expect(await find(usual)).toBe('k8s has no matching running agent')
   cloud.answer = () => ({ status: 429, body: 'Too many requests, please try again later.' })
-  expect(await find(usual)).toBe(
-    `k8s: ${cloud.origin}/api/v1/namespaces/default/pods answered with status 429`,
-  )
+  expect(await find(usual)).toBe(`k8s: ${cloud.origin}/api/v1/namespaces/default/pods returned status 429`)
   cloud.answer = () => ({
     status: 401,
     body: {
@@ -73,12 +71,12 @@ test('empty answers, throttling, expired tokens and unusable files are reported 
       code: 401,
     },
   })
-  expect(await find(usual)).toContain('answered with status 401: Unauthorized: token has expired')
+  expect(await find(usual)).toContain('returned status 401: Unauthorized: token has expired')
   expect(
     await find(cloud.write('exec', kubeconfig(cloud.origin, '{ exec: { command: ./absent } }'))),
   ).toContain('the credential plugin ./absent failed (ENOENT)')
   expect(await find(cloud.write('empty', ''))).toContain('has no current context')
-  expect((await cloud.find('provider=k8s')).failures[0]).toContain('set the option kubeconfig')
+  expect((await cloud.find('provider=k8s')).failures[0]).toContain('set the kubeconfig option')
 })
 
 test('an agent in a pod uses the account and authority that Kubernetes gives it', async () => {

@@ -41,13 +41,13 @@ test('a refused token needs no gossip, because the leader has the report', () =>
   const nodes = ['host-1', 'server-1'].map((node) => ({ node, isServer: node === 'server-1', message: '' }))
   expect(
     outdatedHealth(pool, [{ code: 'catalog-refuses', severity: 'action', nodes }])[0]?.message,
-  ).toContain('for host-1 (the catalog refuses a token)')
+  ).toContain('for host-1 (the catalog rejects a token)')
 })
 
 test('an agent of Consul whose results are refused is named while it is alive', () => {
   const pool = { members: () => [member('old', {}), member('dead', {}, 'failed')] }
   expect(outdatedHealth(pool, [], ['old', 'dead'])[0]?.message).toContain(
-    'for old (the catalog refuses a token)',
+    'for old (the catalog rejects a token)',
   )
 })
 
@@ -55,7 +55,7 @@ test('servers of 0.5.0 learn from gossip that the catalog keeps refusing the tok
   const { world, pool, after } = aClient('0.5.0')
   world.isRefused = true
   expect(after(20)).toEqual([])
-  expect(after(600)).toEqual([expect.stringContaining('for host-1 (the catalog refuses a token)')])
+  expect(after(600)).toEqual([expect.stringContaining('for host-1 (the catalog rejects a token)')])
   world.isRefused = false
   expect(after(2)).toEqual([])
   expect([pool.self().tags, world.changes]).toEqual([{ role: 'node' }, 2])

@@ -45,7 +45,7 @@ test('a condition is logged at most once a minute, and not at all if its source 
     current = current.length > 0 ? [] : [{ code: 'files-full', message: 'full' }]
     clock.advance(2_000)
   }
-  expect(lines).toEqual(['full', 'the condition has ended', 'full', 'the condition has ended'])
+  expect(lines).toEqual(['full', 'the condition has cleared', 'full', 'the condition has cleared'])
   stop()
   expect(clock.pending).toBe(0)
 })

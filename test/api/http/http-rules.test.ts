@@ -151,7 +151,7 @@ describe('a file in place of an address', () => {
 
   test('needs a folder', async () => {
     await expect(serve({ file: join(folder, 'nowhere/agent.sock'), rights })).rejects.toThrow(
-      'agent.sock: its folder must exist and be writable by this user',
+      'agent.sock: its directory must exist and be writable by this user',
     )
   })
 

@@ -121,8 +121,8 @@ test('with verifyIncoming, only clients with a valid certificate of the authorit
   const served = await serve(new ChangingSource(settingsWith(own, { verifyIncoming: true })))
   expect(await statusFor(clientOf(served, read(authority.issue('good'))))).toBe(200)
   const refused = [
-    [{}, /^127\.\d.*: .* showed no certificate/],
-    [read(stranger.issue('stranger')), /^127\.\d.*: .* unknown authority/],
+    [{}, /^127\.\d.*: .* presented no certificate/],
+    [read(stranger.issue('stranger')), /^127\.\d.*: .* unknown CA/],
     [read(authority.issue('expired', { days: -1 })), /has expired/],
     [read(authority.issue('wrong', { uses: 'serverAuth' })), /not for clients/],
   ] as const

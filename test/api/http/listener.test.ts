@@ -410,14 +410,14 @@ test('a port in use causes an error with the remedy', async () => {
   await once(other, 'listening')
   const { port } = other.address() as { port: number }
   await expect(startListener({ routes, handler: async () => reply('') }, { host, port })).rejects.toThrow(
-    `the HTTP API cannot listen on ${host}:${port}: another program uses it`,
+    `the HTTP API cannot listen on ${host}:${port}: another process is using it`,
   )
 })
 
 test('a socket in a missing folder causes an error that does not mention ports', async () => {
   const place = { file: '/nowhere/agent.sock', rights: {} }
   await expect(startListener({ routes, handler: async () => reply('') }, place)).rejects.toThrow(
-    'the HTTP API cannot listen on /nowhere/agent.sock: its folder must exist and be writable by this user',
+    'the HTTP API cannot listen on /nowhere/agent.sock: its directory must exist and be writable by this user',
   )
 })
 

@@ -214,7 +214,8 @@ async function foundSecondCluster(run: Run, server: Host, forMs: number, unnotic
   const hasFounded = server.output.some((line) => line.includes('cluster formed'))
   await run.world.sleep(unnoticedMs)
   await run.cluster.servers[1]?.ask(`PUT /v1/agent/join/${server.address}`)
-  if (hasFounded) await expectAdvice(run, server, /refuses requests; stop it, remove bootstrap_expect = 1/)
+  if (hasFounded)
+    await expectAdvice(run, server, /(refuses|rejects) requests; stop it, remove bootstrap_expect = 1/)
   await run.world.sleep(unnoticedMs / 2)
   await stopAndEmpty([server])
   for (const setting of [...Object.keys(mistaken), 'bootstrap_expect']) delete server.config[setting]

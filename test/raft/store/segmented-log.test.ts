@@ -261,6 +261,6 @@ test('a write waits for a few syncs at most, even if it needs a new file', async
 
 test('an exceeded quota is explained like a full disk', () => {
   expect(explained('/data/raft', overQuota).message).toMatch(
-    /: the quota of the disk is used up; free some disk space/,
+    /: the disk quota is exhausted; free some disk space/,
   )
 })

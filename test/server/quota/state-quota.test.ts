@@ -136,8 +136,8 @@ describe('at the quota', () => {
   test('the error names the numbers, the server and the remedy', async () => {
     const leader = await full()
     await expect(leader.write(put('more', 200_000))).rejects.toThrow(
-      'state quota exceeded: the state uses 4 MiB of its quota of 4 MiB (0 bytes of them for versions of keys and ' +
-        'tombstones), and this write would add 196 KiB. The quota follows the memory of server a: give it more ' +
+      'state quota exceeded: the state uses 4 MiB of its quota of 4 MiB (0 bytes of them for key versions and ' +
+        'tombstones), and this write would add 196 KiB. The quota is derived from the memory of server a: give it more ' +
         'memory, or set limits.state_max_size on all servers, or delete keys and services',
     )
     expect(leader.usedBytes).toBeLessThanOrEqual(4 * MiB)

@@ -104,7 +104,7 @@ export class ConsulFiles {
   }
 
   #report(services: Registered['services'], checks: Registered['checks']): void {
-    this.#log.info('imported the registrations of Consul on this host', {
+    this.#log.info('imported the Consul registrations on this host', {
       services: services.map(({ id }) => id),
       checks: checks.map(({ data }) => data.id),
     })

@@ -86,7 +86,7 @@ export class RegistrationSaver {
       try {
         await files?.[`${kind}s`].save(id, () => compose(kind, id))
       } catch (error) {
-        const reason = `${kind} "${id}" could not be saved and would be lost at a restart: ${(error as Error).message}`
+        const reason = `${kind} "${id}" could not be saved and would be lost on restart: ${(error as Error).message}`
         throw failure('api.failed', { reason })
       }
     }

@@ -54,7 +54,7 @@ export class StateJournal {
     // A process that was killed may leave an incomplete line at the end.
     const damaged = lines.slice(0, -1).filter((line) => !this.#take(line)).length
     if (damaged > 0) {
-      this.#log.warn('some saved check results were damaged; those checks start again', {
+      this.#log.warn('some saved check results were damaged; those checks start from their initial status', {
         file: this.#path,
         lines: damaged,
       })
@@ -137,7 +137,7 @@ export class StateJournal {
   #logFailure(error: unknown): void {
     if (this.#failing) return
     this.#failing = true
-    this.#log.warn('could not save the results of checks; a restart would restore old ones', {
+    this.#log.warn('could not save check results; a restart would restore old ones', {
       file: this.#path,
       error,
     })

@@ -70,7 +70,7 @@ export class HttpThreads {
     } catch (error) {
       await pool.stop()
       const { message } = error as Error
-      const reason = `a thread for HTTP cannot start; lower performance.http_threads: ${message}`
+      const reason = `an HTTP thread cannot start; lower performance.http_threads: ${message}`
       throw failure('agent.cannot-start', { reason })
     }
     return pool
@@ -151,7 +151,9 @@ export class HttpThreads {
 
   #replaceSoon(reason: string): void {
     const { clock, log } = this.#parts
-    log.error('a thread for HTTP has ended with its connections; another takes its place', { error: reason })
+    log.error('an HTTP thread exited and its connections were closed; starting a replacement', {
+      error: reason,
+    })
     const cancel = clock.after(restartMs, () => {
       this.#restarts.delete(cancel)
       try {
@@ -168,7 +170,7 @@ export class HttpThreads {
     this.#hasWarned = true
     const sentence =
       'cannot move a connection to a thread, so the main thread serves it; ' +
-      'performance.http_threads needs the Node.js that Proconsul brings'
+      'performance.http_threads needs the Node.js bundled with Proconsul'
     this.#parts.log.warn(sentence, { error })
   }
 }

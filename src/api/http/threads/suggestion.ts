@@ -32,8 +32,8 @@ export function suggestThreads(
       const isFull = busyMs - before.busyMs >= fullShare * (clock.nowMs() - sinceMs)
       if (!isFull || idleCores < idleCoresMin) return void (cancelTimer = wait())
       const sentence =
-        'the main thread of this server was full for a minute while other cores were idle; ' +
-        'if programs use its HTTP API directly, set performance.http_threads'
+        'the main thread of this server was saturated for a minute while other cores were idle; ' +
+        'if applications use its HTTP API directly, set performance.http_threads'
       log.info(sentence, { suggested: Math.min(Math.floor(idleCores), suggestedMax) })
     })
   }

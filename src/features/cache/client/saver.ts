@@ -45,7 +45,7 @@ export class Saver {
     const { cache, file, clock, log } = this.#parts
     try {
       const text = await withTimeout(clock, diskMsMax, readFile(file, 'utf8'))
-      if (text === undefined) throw new Error(`the disk did not answer within ${diskMsMax} ms`)
+      if (text === undefined) throw new Error(`the disk did not respond within ${diskMsMax} ms`)
       restoreCache(cache, text, this.#fileParts())
       log.info('read the cache from disk', { entries: cache.size, bytes: cache.bytes })
       this.#saveIn(refreshMs)

@@ -57,6 +57,6 @@ export function cacheConditions(parts: StatusParts): readonly Condition[] {
   const age = ageMs(lost, clock)
   if (age < outdatedMs) return []
   const problem = `no server confirms the cache (${cache.lastFailure})`
-  const effect = `this agent answers from ${lost.length} entries that are up to ${Math.round(age / 1_000)} s old`
+  const effect = `this agent is serving ${lost.length} entries that are up to ${Math.round(age / 1_000)} s old`
   return [{ code: 'cache-outdated', message: `${problem}, so ${effect}; check the servers and the network` }]
 }

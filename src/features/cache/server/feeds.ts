@@ -76,7 +76,7 @@ export class Feeds {
     const viewer = rights && !source.isOpenTo(rights) ? rights : undefined
     const key = `${viewer?.id ?? ''}\0${subject}`
     if (this.subscriptions >= subscriptionsMax || (this.size >= feedsMax && !this.#all.has(key))) {
-      const reason = `caches already follow ${this.subscriptions} subjects on this server, ${this.size} different ones`
+      const reason = `caches already follow ${this.subscriptions} subjects on this server, ${this.size} of them distinct`
       throw failure('api.busy', { reason })
     }
     const shared = this.#all.get(key) ?? this.#open(key, new Feed(subject, source, viewer))

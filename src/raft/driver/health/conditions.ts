@@ -4,9 +4,9 @@ import type { Condition } from '../../../base/condition.ts'
 import type { ConditionCode as Code } from '../types.ts'
 
 const endings: Readonly<Record<Code, string>> = {
-  'disk-slow': 'the disk of the Raft log is no longer slow',
-  'disk-stalled': 'the disk of the Raft log responds again',
-  'disk-full': 'the disk of the Raft log has space again',
+  'disk-slow': 'the Raft log disk is no longer slow',
+  'disk-stalled': 'the Raft log disk is responding again',
+  'disk-full': 'the Raft log disk has space again',
   'out-of-files': 'the Raft log can open files again',
   'majority-stalled': 'writes no longer wait for a majority of the servers',
   repairing: 'the Raft data of this server is repaired',

@@ -45,7 +45,7 @@ export class CloneCheck {
   conditions(): readonly Condition[] {
     if (this.#twin === undefined) return []
     const message =
-      `the server at ${this.#twin} has the node ID of this one and its place in the cluster, so this one answers ` +
+      `the server at ${this.#twin} has the node ID of this one and its place in the cluster, so this one serves ` +
       'nothing from its old data; stop it, or move its data directory aside and start it with a name of its own'
     return [{ code: 'cloned', message }]
   }

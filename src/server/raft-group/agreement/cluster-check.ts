@@ -159,7 +159,7 @@ export class ClusterCheck {
 }
 
 const foundedEmpty =
-  'this server has founded an empty cluster beside an older one, so it refuses requests; stop it, remove ' +
+  'this server has bootstrapped an empty cluster alongside an older one, so it rejects requests; stop it, remove ' +
   'bootstrap_expect = 1, move its data directory aside, and start it with the other servers in retry_join'
 
 /** When the cluster was formed, in seconds since 1970. Its first root certificate was created then. */

@@ -34,7 +34,7 @@ export class DivergedFiles {
     const folders = this.#names.map((name) => join(this.#folder, name)).join(', ')
     const message =
       `this server had data that contradicted the cluster's, and keeps it in ${folders}; it may hold writes that the ` +
-      'cluster lacks; get them back as "Diverged servers" in docs/recovery.md describes, then remove the folder'
+      'cluster lacks; recover them as described under "Diverged servers" in docs/recovery.md, then remove the directory'
     return [{ code: 'diverged-files', message }]
   }
 

@@ -58,7 +58,7 @@ export class StateCheck {
     const verdict = this.#verdict
     if (!verdict || verdict.is === 'agreed') return []
     const outcome = this.isOutvoted
-      ? 'they are a majority, so it answers nothing from its state; it replaces that only once an hour; check its memory and its release'
+      ? 'they are a majority, so it serves nothing from its state; it replaces its state at most once an hour; check its memory and its release'
       : 'no majority agrees, so nothing is changed; start all servers, and see "Diverged servers" in docs/recovery.md'
     return [{ code: 'state-differs', message: `${this.#describe(verdict)}; ${outcome}` }]
   }

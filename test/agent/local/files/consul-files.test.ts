@@ -218,7 +218,7 @@ test('the log lists imported and rejected registrations', async () => {
     odd: 'json: unknown field "Quic"',
   })
   expect(lines).toContainEqual([
-    'imported the registrations of Consul on this host',
+    'imported the Consul registrations on this host',
     { services: ['web-1'], checks: ['page'] },
   ])
   const ours = (await readdir(join(dataDir, 'checks'))).find((name) => name.endsWith('.json')) ?? ''

@@ -259,7 +259,7 @@ test('an instance that the quota refused is sent again when its predecessor is r
 
 test.each([
   [false, 'this node is up to date in the catalog again'],
-  [true, 'the catalog answers again, but refuses some changes of this node'],
+  [true, 'the catalog is reachable again, but rejects some changes to this node'],
 ])('after an outage, the log says whether changes are still refused: %s', async (isOverQuota, expected) => {
   const lines: string[] = []
   const note = (sentence: string): void => void lines.push(sentence)
@@ -290,7 +290,7 @@ test.each(['while it runs', 'before it starts'])(
     catalog.isAgentTokenGone = true
     await clock.advanceUntil(() => agent.catalogSync.conditions().length > 0, 1_000)
     expect(agent.catalogSync.conditions()).toEqual([
-      { code: 'catalog-refuses', message: expect.stringContaining('token of this agent (ACL not found)') },
+      { code: 'catalog-refuses', message: expect.stringContaining("this agent's token (ACL not found)") },
     ])
     agent.updateCheck('service:web', 'critical', '')
     await agent.settled()
@@ -308,7 +308,7 @@ test('a result that no token may write is a condition', async () => {
   catalog.isAgentTokenGone = true
   agent.updateCheck('service:web', 'passing', '')
   await agent.settled()
-  expect(agent.catalogSync.conditions()[0]?.message).toContain('refuses check service:web (ACL not found)')
+  expect(agent.catalogSync.conditions()[0]?.message).toContain('rejects check service:web (ACL not found)')
   await agent.stop()
 })
 

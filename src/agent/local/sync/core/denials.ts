@@ -82,7 +82,7 @@ export class Denials {
           isUnlisted && token !== ''
             ? 'register it with a valid token'
             : "register it with a valid token, or give this agent one with 'proconsul acl set-agent-token agent TOKEN'"
-        const message = `the catalog refuses ${name}${more} (${reason}), ${isUnlisted ? 'so nobody finds it' : effect}; ${remedy}`
+        const message = `the catalog rejects ${name}${more} (${reason}), ${isUnlisted ? 'so it cannot be discovered' : effect}; ${remedy}`
         return { code: isUnlisted ? 'registration-refused' : 'catalog-refuses', message }
       },
     )
@@ -107,17 +107,17 @@ export class Denials {
   /** `refusal`: undefined if the catalog accepted the change. Returns true if the token may only be late. */
   note({ change, token }: SentChange, refusal: Refusal | undefined, isUnlisted = false): boolean {
     let mayBeLate = false
-    const remedy = isOverQuota(refusal) ? 'this agent sends it again later' : remedyFor(change)
+    const remedy = isOverQuota(refusal) ? 'this agent will retry later' : remedyFor(change)
     for (const name of namesOf(change)) {
       const before = this.#denied.get(name)
       if (refusal === undefined) {
-        if (this.#denied.delete(name)) this.#log.info('the catalog accepts this now', { change: name })
+        if (this.#denied.delete(name)) this.#log.info('the catalog now accepts this change', { change: name })
         continue
       }
       // The numbers in the message of the quota change all the time.
       const isKnown = isOverQuota(refusal) ? isOverQuota(before) : before?.reason === refusal.reason
       if (!isKnown)
-        this.#log.warn(`the catalog refuses this change; ${remedy}`, { change: name, reason: refusal.reason })
+        this.#log.warn(`the catalog rejects this change; ${remedy}`, { change: name, reason: refusal.reason })
       mayBeLate = isUnlisted && refusal.code === 'bad-token' && !before
       this.#denied.set(name, { ...refusal, token, isUnlisted, mayBeLate })
     }

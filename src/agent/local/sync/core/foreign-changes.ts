@@ -33,7 +33,7 @@ export function reportForeign(log: SyncLog, { local, before, changes }: Comparis
   }
   if (changed?.length) {
     log.info(
-      'reverting changes to this node in the catalog; to make lasting changes, use /v1/agent/service/register',
+      'reverting changes to this node in the catalog; to make permanent changes, use /v1/agent/service/register',
       { corrected: changed },
     )
   }

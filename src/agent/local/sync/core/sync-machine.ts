@@ -116,10 +116,10 @@ export class SyncMachine {
   }
 
   conditions(): readonly Condition[] {
-    const effect = 'so it may show a wrong health for this node'
+    const effect = 'so it may show the wrong health status for this node'
     const { isDenialLasting, readDenial } = this.#schedule
     if (!isDenialLasting) return this.#denials.conditions(effect)
-    const message = `the catalog refuses the token of this agent (${readDenial?.reason}), ${effect}; run 'proconsul acl set-agent-token agent TOKEN'`
+    const message = `the catalog rejects this agent's token (${readDenial?.reason}), ${effect}; run 'proconsul acl set-agent-token agent TOKEN'`
     return [{ code: 'catalog-refuses', message }]
   }
 
@@ -306,7 +306,8 @@ export class SyncMachine {
     if (hadWarned && !refusal) {
       const refused = this.#denials.reasons().size
       if (refused === 0) this.#log.info('this node is up to date in the catalog again')
-      else this.#log.info('the catalog answers again, but refuses some changes of this node', { refused })
+      else
+        this.#log.info('the catalog is reachable again, but rejects some changes to this node', { refused })
     }
     if (isAnswered) this.#emit({ kind: 'settled', version: this.#passVersion })
   }
