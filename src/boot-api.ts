@@ -1,4 +1,4 @@
-/** Assembles what programs on the host talk to: HTTP, watches and DNS. */
+/** Assembles the interfaces that local applications use: the HTTP API, watches and DNS. */
 import type { Host } from './agent/host.ts'
 import { membershipsOf, type Pools } from './agent/membership/pools.ts'
 import type { Network } from './agent/network.ts'
@@ -35,7 +35,7 @@ interface ApiParts {
   readonly network: Pick<Network, 'servers' | 'certificates' | 'autoEncrypt'>
   readonly routes: RouteTable
   readonly role: Role
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
   readonly self: AgentContext['self']
   readonly pools: Pools
@@ -121,7 +121,7 @@ function agentApi({ config, tools, routes, role, self, pools, host, used }: ApiP
   })
 }
 
-/** Undefined if this agent cannot tell when an answer changes. */
+/** Undefined if this agent cannot detect when a response changes. */
 function leaseSource({ role, tokens }: ApiParts, reloads: Listeners): LeaseSource | undefined {
   const { registry, server, control } = role
   if (!registry || !server || (control && !control.followsState)) return undefined

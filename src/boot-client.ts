@@ -1,4 +1,4 @@
-/** Assembles what only client agents have, and says what both roles provide. */
+/** Assembles the parts that only client agents have, and defines the interface that both roles implement. */
 import { Forwarder } from './agent/client/forwarder.ts'
 import { shareReads } from './agent/client/sharing/share-reads.ts'
 import type { Pools } from './agent/membership/pools.ts'
@@ -26,7 +26,7 @@ export interface RoleParts {
   readonly network: Network
   readonly resources: Resources
   readonly routes: RouteTable
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly access: AgentAccess | undefined
   readonly onFatal: (error: Error) => void
 }
@@ -35,7 +35,7 @@ export interface RoleParts {
 export interface Role {
   /** Answers requests for the registry: a server from its state, a client agent by asking a server. */
   readonly handler: ClassifiedHandler
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly control: AccessControl | undefined
   /** What the features of this role add to the agent. */
   readonly features: readonly FeatureOnAgent[]

@@ -1,4 +1,4 @@
-/** Opens the features that every agent may use. Those that give the core something of their own are called by name. */
+/** Opens the features that any agent may use. Features that provide something specific to the core are called by name. */
 import type { DnsObserver } from './dns/responder.ts'
 import type { AgentAccess } from './features/acl/on-agent.ts'
 import { openConsumers } from './features/consumers/on-agent.ts'
@@ -9,9 +9,9 @@ import type { ConditionSource } from './ports/conditions.ts'
 import type { AgentSelf } from './ports/self.ts'
 
 export interface AgentFeatures extends Required<Pick<AgentSelf, 'selfFields'>> {
-  /** In the order of their start. */
+  /** The features in use, in start order. */
   readonly used: readonly FeatureOnAgent[]
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly access: AgentAccess | undefined
   readonly dnsObserver: DnsObserver | undefined
   readonly xdsObserver: XdsObserver | undefined

@@ -1,7 +1,7 @@
 /**
- * The way of a request through an agent: all its layers, outermost first. A request enters the list at its source and
- * goes down until a layer answers it. A layer that the configuration does not need is left out, unless a reload can
- * switch it on. A layer that must see every read also handles the lease of the request (`ports/lease.ts`).
+ * The path of a request through an agent: all its layers, outermost first. A request enters the list at its source and goes down
+ * until a layer answers it. A layer that the configuration does not need is left out, unless a reload can switch it on. A layer
+ * that must see every read also handles the lease of the request (`ports/lease.ts`).
  */
 import { omitUnchanged } from './agent/client/sharing/unchanged.ts'
 import { withExplanation } from './agent/membership/formation.ts'
@@ -27,18 +27,18 @@ interface AgentParts {
   readonly config: Pick<AgentConfig, 'nodeName' | 'datacenter' | 'translateWanAddrs'>
   readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics'>
   readonly servers: Pick<ServerDirectory, 'alive' | 'foreign'>
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
   /** Answers the routes about this agent itself. */
   readonly agentApi: ClassifiedHandler
-  /** From `fromPrograms` of the features, in their order. */
+  /** The `fromPrograms` layers of the features, in feature order. */
   readonly fromPrograms?: Layers
 }
 
-/** Where the requests of each source enter. */
+/** The entry point for each source of requests. */
 export type EntryPoints = Readonly<Record<'http' | 'watches' | 'dns', ClassifiedHandler>>
 
-/** On every agent. `role` continues with the list of a server or of a client agent. */
+/** The layers of every agent. `role` continues with the server layers or the client agent layers. */
 export function agentLayers(
   { config, tools, servers, tokens, agentApi, fromPrograms = [] }: AgentParts,
   role: ClassifiedHandler,
@@ -73,7 +73,10 @@ export function ownLayers(tokens: AgentTokens | undefined, role: ClassifiedHandl
   return stack([ownToken(tokens, 'agent')], role)
 }
 
-/** Then, on a server. Requests of other agents enter here. It receives its layers, because client agents do not load them. */
+/**
+ * The layers that follow on a server; requests from other agents enter here. They are passed in because client agents do not load
+ * their code.
+ */
 export function serverLayers(server: ServerLayers, registryApi: ClassifiedHandler): ClassifiedHandler {
   return stack(
     [
@@ -91,11 +94,11 @@ export function serverLayers(server: ServerLayers, registryApi: ClassifiedHandle
 interface ClientParts {
   readonly hasAccessControl: boolean
   readonly cache: Layer
-  /** Lets equal reads share their questions to the servers. */
+  /** Coalesces identical reads into one request to the servers. */
   readonly sharing: Layer
 }
 
-/** Or, on a client agent. */
+/** The layers that follow on a client agent. */
 export function clientLayers(
   { hasAccessControl, cache, sharing }: ClientParts,
   forwarder: ClassifiedHandler,
@@ -111,7 +114,7 @@ function stack(layers: Layers, innermost: ClassifiedHandler): ClassifiedHandler 
 
 const forProgram: Layer = (next) => (request) => next({ ...request, isForProgram: true })
 
-/** Gives this token of the agent to requests that bring none. */
+/** Adds the agent's token for this purpose to requests that carry no token. */
 function ownToken(tokens: AgentTokens | undefined, purpose: TokenPurpose): Layer | undefined {
   return tokens && ((next) => withToken(next, () => tokens.get(purpose)))
 }

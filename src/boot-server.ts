@@ -1,4 +1,4 @@
-/** Assembles what only servers have. */
+/** Assembles the parts that only servers have. */
 import { certificateIssuer } from './agent/tls/client-authority.ts'
 import { createRegistryApi, elsewhere } from './api/index.ts'
 import type { Shutdown } from './base/shutdown.ts'

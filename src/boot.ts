@@ -1,4 +1,4 @@
-/** Assembles an agent, in the order of its start. The files `boot*.ts` only connect parts and hold no rules. */
+/** Assembles an agent in startup order. The `boot*.ts` files only wire parts together and contain no logic of their own. */
 import { Departure } from './agent/departure.ts'
 import { startHost } from './agent/host.ts'
 import { Lifecycle, type RunningAgent, type StartAgent } from './agent/lifecycle.ts'

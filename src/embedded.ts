@@ -1,4 +1,4 @@
-/** Starts agents for programs; `src/index.ts` is what they see. */
+/** Starts agents that are embedded in an application. `src/index.ts` is the public interface. */
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -42,10 +42,10 @@ async function start(
   const levels = { level: config.logLevel, areaLevels: config.areaLogLevels }
   const log = openLog({ levels, json: config.logJson, isColored: false, write, copies: [] })
   for (const warning of warnings) log.warn(warning)
-  // There are no files to read again.
+  // An embedded agent has no configuration files to reload.
   const agent = await startAgent(config, log, async () => {})
   const address = `http://${httpAddress(config)}`
-  // Other clusters may need further agents first.
+  // Only a dev agent waits until it is ready: other clusters may need more agents first.
   if (flags.includes('-dev')) await Promise.race([untilReady(address, config.acl), agent.ended])
   return embedded(agent, address)
 }

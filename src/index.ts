@@ -1,11 +1,11 @@
 /**
- * `import { startAgent } from 'proconsul'`: an agent inside a Node.js process, for tests and small services. Programs depend on
- * this file, so later releases only add to it.
+ * `import { startAgent } from 'proconsul'`: an agent inside a Node.js process, for tests and small services. Applications depend
+ * on this file, so later releases only add to it.
  */
 
 /** Settings with the names and values of a configuration file in JSON; docs/configuration.md lists all of them. */
 export interface AgentSettings {
-  /** Where the data are kept. Without it, the agent is the only server of a cluster in memory. */
+  /** The data directory. Without one, the agent runs as the only server of an in-memory cluster. */
   readonly data_dir?: string
   readonly node_name?: string
   readonly datacenter?: string
@@ -17,7 +17,7 @@ export interface AgentSettings {
   readonly encrypt?: string
   readonly log_level?: 'trace' | 'debug' | 'info' | 'warn' | 'error'
   readonly node_meta?: Readonly<Record<string, string>>
-  /** -1 disables one. In memory, those that you leave out are any free ones, and DNS and gRPC are disabled. */
+  /** -1 disables a port. For an in-memory agent, omitted ports default to free ones, and DNS and gRPC are disabled. */
   readonly ports?: {
     readonly http?: number
     readonly https?: number
@@ -32,23 +32,23 @@ export interface AgentSettings {
 }
 
 export interface AgentOptions {
-  /** Receives the lines of the log, each with its line break. Default: they are discarded. */
+  /** Receives each log line, including its line break. By default, the log is discarded. */
   readonly log?: (line: string) => void
 }
 
 export interface EmbeddedAgent {
-  /** Of the HTTP API, such as `http://127.0.0.1:8500`. */
+  /** The address of the HTTP API, such as `http://127.0.0.1:8500`. */
   readonly address: string
   /** Resolves when the agent has stopped; rejects if it cannot continue. */
   readonly ended: Promise<void>
-  /** Leaves the cluster for good, and stops. */
+  /** Leaves the cluster permanently and stops the agent. */
   leave(): Promise<void>
   /** Stops without leaving the cluster. The agent continues when it is started again with the same `data_dir`. */
   stop(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** Resolves when the agent answers requests, and in memory also has a leader. Several agents can run in one process. */
+/** Resolves when the agent serves requests and, if it runs in memory, has a leader. Several agents can run in one process. */
 export async function startAgent(
   settings: AgentSettings = {},
   options: AgentOptions = {},

@@ -2,7 +2,7 @@ import type { Access, Authorizer, Resource } from '../ports/access.ts'
 import { grants, type Rule } from './rule.ts'
 import { merge, RuleSet } from './rule-set.ts'
 
-/** What holds where no rule does. It never grants `acl`. */
+/** The policy that applies where no rule matches. It never grants `acl`. */
 export type DefaultPolicy = 'allow' | 'deny'
 
 interface PoolSettings {

@@ -1,4 +1,4 @@
-/** Policies that every cluster has, and the tokens that have fixed ids. */
+/** Policies that every cluster has, and the tokens that have fixed IDs. */
 
 export interface BuiltInPolicy {
   readonly id: string
@@ -7,7 +7,7 @@ export interface BuiltInPolicy {
   readonly rules: string
 }
 
-/** Ids that begin like this cannot be chosen by users. */
+/** IDs that begin like this cannot be chosen by users. */
 export const reservedIdPrefix = '00000000-0000-0000-0000-0000000000'
 
 export const managementPolicyId = `${reservedIdPrefix}01`

@@ -2,7 +2,7 @@ import type { Access, Resource } from '../ports/access.ts'
 import { isPlain, stronger, type Rule } from './rule.ts'
 import { RuleTable } from './rule-table.ts'
 
-/** The rules of several policies together. Each question returns the rule that decides; undefined: the default policy. */
+/** The rules of several policies together. Each lookup returns the rule that decides; undefined: the default policy. */
 export class RuleSet {
   readonly #tables: ReadonlyMap<Resource, RuleTable>
 

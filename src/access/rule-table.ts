@@ -2,15 +2,15 @@ import { compareText } from '../base/order.ts'
 import type { Access } from '../ports/access.ts'
 import { grants, type Rule } from './rule.ts'
 
-/** The rules for one resource. Each question returns the rule that decides; undefined if none does. */
+/** The rules for one resource. Each lookup returns the rule that decides; undefined if none does. */
 export class RuleTable {
   readonly #exact = new Map<string, Rule>()
-  /** Sorted by name. A prefix stands before everything that begins with it. */
+  /** Sorted by name. A prefix sorts before everything that begins with it. */
   readonly #prefixes: readonly Rule[]
-  /** For each prefix where the next shorter one is that it begins with; -1 if there is none. */
+  /** For each prefix, the position of the longest other prefix that it starts with; -1 if there is none. */
   readonly #outer: Int32Array
   readonly #sorted: readonly Rule[]
-  /** Asked with every list that is read. */
+  /** Cached, because it is needed for every list that is read. */
   readonly #forAll = new Map<Access, Rule | undefined>()
 
   /** At most one rule for each name, and one for each prefix. */
@@ -29,7 +29,7 @@ export class RuleTable {
     return this.#exact.get(name) ?? this.#longestPrefix(name)
   }
 
-  /** For all names that begin with `prefix` together: any rule that refuses one of them decides. */
+  /** For all names that begin with `prefix` together: any rule that rejects one of them decides. */
   forAllBelow(access: Access, prefix: string): Rule | undefined {
     if (prefix !== '') return this.#weakestBelow(access, prefix)
     if (!this.#forAll.has(access)) this.#forAll.set(access, this.#weakestBelow(access, prefix))

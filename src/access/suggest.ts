@@ -1,4 +1,4 @@
-/** Writes the smallest policy that allows what somebody did. */
+/** Writes the smallest policy that allows a recorded set of accesses. */
 import { compareKeys, compareText } from '../base/order.ts'
 import type { Access, Use } from '../ports/access.ts'
 import { grants, headOf, isPlain, stronger, type Level, type Rule } from './rule.ts'
@@ -22,7 +22,7 @@ export function suggestPolicy(uses: Iterable<Use>): string {
     .join('\n')
 }
 
-/** Says the same with fewer uses, and more than that if they are still more than `max`. */
+/** Expresses the same accesses with fewer uses, and generalizes them if there are still more than `max`. */
 export function condense(uses: readonly Use[], max: number): readonly Use[] {
   const byResource = Map.groupBy(uses.map(neededRule), ({ resource }) => resource)
   const rules = [...byResource.values()].flatMap(essential)

@@ -14,9 +14,9 @@ export function findToken(
 }
 
 export interface GrantedPolicy {
-  /** Of a policy, or words for what the rules follow from. */
+  /** The policy name, or a description of where the rules come from. */
   readonly name: string
-  /** As in a policy. */
+  /** The rules in policy syntax. */
   readonly rules: string
   /** Undefined for rules that follow from an identity or a template. */
   readonly record: PolicyRecord | undefined
@@ -24,7 +24,7 @@ export interface GrantedPolicy {
 
 interface PolicyContext {
   readonly access: AccessReader
-  /** Only what is valid there counts. */
+  /** Only policies and identities that are valid in this datacenter count. */
   readonly datacenter: string
 }
 

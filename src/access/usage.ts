@@ -19,9 +19,9 @@ import { condense } from './suggest.ts'
 /** `acl` covers tokens and snapshots. */
 const protectedResources: readonly Resource[] = ['acl', 'keyring']
 
-/** The tokens that were used last. */
+/** The number of most recently used tokens that are tracked. */
 const tokensMax = 4_096
-/** Of one token. After that, uses of similar names become one. */
+/** The maximum number of uses per token. Beyond that, uses of similar names are merged. */
 const usesMax = 1_000
 const denialsMax = 1_000
 
@@ -35,7 +35,7 @@ export interface TokenUsage {
 interface Seen {
   uses: Map<string, Use>
   readonly denials: Map<string, Permission & { count: number }>
-  /** Kinds of permissions whose denial was told. */
+  /** The kinds of permission whose denial has been reported. */
   readonly told: Set<string>
 }
 
@@ -49,7 +49,7 @@ export class Usage implements UsageRecord {
     this.#tell = tell
   }
 
-  /** The same caller, with the rights of trial mode. */
+  /** The same caller, with the permissions of trial mode. */
   observed(caller: Caller): Caller {
     const known = this.#callers.get(caller)
     if (known) return known
@@ -73,7 +73,7 @@ export class Usage implements UsageRecord {
     )
   }
 
-  /** Everything so far, which is then forgotten. */
+  /** Returns and clears everything recorded so far. */
   take(): readonly TokenUsage[] {
     const busy = [...this.#byToken].filter(([, { uses }]) => uses.size > 0)
     return busy.map(([accessorId, seen]) => {
@@ -84,7 +84,7 @@ export class Usage implements UsageRecord {
     })
   }
 
-  /** What another agent saw. */
+  /** Adds the usage that another agent has recorded. */
   add({ accessorId, uses, denials }: TokenUsage): void {
     for (const use of uses) this.note(accessorId, use)
     for (const { count, ...permission } of denials) this.noteDenial(accessorId, permission, count)
@@ -126,7 +126,7 @@ const keyOf = ({ resource, access, name, isBelow = false }: Use): string =>
   `${resource} ${access} ${isBelow} ${name}`
 
 class ObservedAuthorizer implements Authorizer {
-  /** Tokens share no answers, for each is to be seen using them. */
+  /** Unique per token, so that tokens share no cached responses and each one's use is recorded. */
   readonly id: string
   readonly #accessorId: string
   readonly #real: Authorizer
@@ -145,7 +145,7 @@ class ObservedAuthorizer implements Authorizer {
 
   allowsAllBelow(resource: Resource, access: Access, prefix: string): boolean {
     const isAllowed = this.#real.allowsAllBelow(resource, access, prefix)
-    // Other questions only ask whether each record of an answer must be checked. We want to see them.
+    // Other permission checks only determine whether each record must be checked individually, which trial mode needs to see.
     if (resource !== 'key') return isAllowed && protectedResources.includes(resource)
     if (!isAllowed && access !== 'write') return false
     return this.#decide(isAllowed, { resource, access, name: prefix, isBelow: true })

@@ -1,6 +1,6 @@
 /**
- * The configuration in the field `DebugConfig` of `/v1/agent/self`: under our own names, and under the names and
- * types of Consul. Programs use the latter to find out where an agent listens and what it supports.
+ * The configuration in the field `DebugConfig` of `/v1/agent/self`: under our own names, and under the names and types of Consul.
+ * Clients use the latter to find out where an agent listens and what it supports.
  */
 import { formatAddress } from '../base/net/address.ts'
 import { schemaKey, type AgentConfig } from '../config/config.ts'
@@ -12,7 +12,7 @@ import { consulVersion } from '../base/version.ts'
 export function debugConfigOf(config: AgentConfig, nodeId: string): DebugFields {
   const { fields, features } = config[schemaKey]
   const shown = withoutSecrets(config) as AgentConfig
-  // `TLS` has the same.
+  // Omits `tls`, because the `TLS` field has the same content.
   const { tls: _, ...others } = shown
   const ours = Object.entries(others).map(([key, value]) => [
     key.charAt(0).toUpperCase() + key.slice(1),
@@ -28,7 +28,7 @@ export function debugConfigOf(config: AgentConfig, nodeId: string): DebugFields 
   ])
 }
 
-/** What the entries of the settings declare. */
+/** Returns the debug fields that the setting declarations specify. */
 function declared(section: Section, values: object): DebugFields[] {
   return Object.entries(section).flatMap(([name, part]) => {
     const value = Reflect.get(values, name) as object

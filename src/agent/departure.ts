@@ -1,4 +1,4 @@
-/** How an agent leaves the cluster: for good, or for a restart. */
+/** How an agent leaves the cluster, either permanently or for a restart. */
 import { failure } from '../base/failure.ts'
 import { restartGraceMs } from '../gossip/index.ts'
 import type { LocalServices } from './local/local-services.ts'
@@ -36,8 +36,8 @@ export class Departure {
   }
 
   /**
-   * The same after a signal, which does not say whether the agent will return. Rejects with `agent.needed`, without
-   * having started, unless the leader has removed this server from the group.
+   * Like `leave`, but after a signal, which does not indicate whether the agent will return. Rejects with `agent.needed`, without
+   * having started, unless the leader has removed this server from the Raft group.
    */
   async leaveOnSignal(): Promise<void> {
     const { server, pools } = this.#parts
@@ -51,7 +51,7 @@ export class Departure {
     await server?.prepareStop(pools.lan, false)
   }
 
-  /** Call before a stop after which the agent returns at once. Its services then stay available meanwhile. */
+  /** Call before a stop that is followed by an immediate restart. The agent's services stay available in the meantime. */
   async announceRestart(): Promise<void> {
     const { server, pools, local } = this.#parts
     local.prepareRestart(restartGraceMs)

@@ -1,4 +1,4 @@
-/** Starts what an agent does for its own host: services and checks, its coordinate, and events. */
+/** Starts the agent's host-level work: local services and checks, its network coordinate, and events. */
 import type { Shutdown } from '../base/shutdown.ts'
 import { currentBoot } from '../base/system/boot.ts'
 import type { AgentConfig } from '../config/config.ts'
@@ -27,7 +27,7 @@ interface HostParts {
   readonly pool: GossipPool
   /** Sends requests to the registry, with the agent's token. */
   readonly catalog: ApiHandler
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
   /** Undefined on a client agent. */
   readonly server: Pick<OwnServer, 'onNewLeader'> | undefined

@@ -23,8 +23,8 @@ export interface RunningAgent {
    */
   reconfigure(config: AgentConfig): Promise<void>
   /**
-   * Leaves the cluster for good and stops the agent. Rejects with `agent.needed`, and keeps running, if it is a
-   * server that the leader has not removed.
+   * Leaves the cluster permanently and stops the agent. Rejects with `agent.needed`, and keeps running, if it is a server that the
+   * leader has not removed.
    */
   leave(): Promise<void>
   /** Whether a leave has begun, also through the API. In that case `leave` resolves when it is complete. */

@@ -57,7 +57,7 @@ export async function openNetwork(
 
 interface GossipParts extends NetworkParts {
   readonly network: Network
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
   /** ID of the cluster whose data this agent stores, if any. */
   readonly clusterId: () => string | undefined

@@ -1,4 +1,4 @@
-/** What this process lacks at the moment: file descriptors, or a disk that takes its writes. */
+/** Reports what this process currently lacks: file descriptors, or a writable disk. */
 import { descriptors, shortageText } from '../base/files/descriptors.ts'
 import { logFailures } from '../base/files/line-writer.ts'
 import { fileWrites, type WriteFailure } from '../base/files/write-queue.ts'
@@ -10,7 +10,7 @@ const remedies: Readonly<Record<WriteFailure['kind'], string>> = {
   failing: 'check the disk and the permissions',
 }
 
-/** Empty if all is well. Each condition ends by itself when its cause does. */
+/** Empty if all is well. Each condition clears automatically when its cause is gone. */
 export function conditions(): readonly Condition[] {
   const found: Condition[] = []
   const shortage = descriptors.shortage()

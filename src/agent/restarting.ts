@@ -1,7 +1,4 @@
-/**
- * A server that has set its data aside starts again within its process. So no cache, watch or stream outlives the state
- * that it came from.
- */
+/** A server that has set its data aside restarts in-process, so that no cache, watch or stream outlives the state it came from. */
 import { isFailure } from '../base/failure.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { RunningAgent, StartAgent } from './lifecycle.ts'

@@ -18,7 +18,7 @@ export interface StatsSources {
   readonly server: Pick<OwnServer, 'status' | 'quota'> | undefined
   readonly local: Pick<LocalAgent, 'services' | 'checks'>
   readonly certificates: Pick<Certificates, 'expiresMs' | 'warnings'>
-  /** Of a server's data directory. */
+  /** The disk that holds a server's data directory. */
   readonly disk: Pick<DiskWatch, 'freeBytes' | 'warning'> | undefined
   readonly conditions: Pick<Conditions, 'current'>
 }

@@ -11,7 +11,7 @@ export interface Call {
   /** The decoded part of the path after the route's pattern: a key, a name or an ID. */
   readonly rest: string
   readonly rights: Rights
-  /** Learns the query that `read` answers from. */
+  /** Called with the query from which `read` builds its response. */
   readonly onQuery?: (query: Query<unknown>) => void
 }
 
@@ -26,6 +26,6 @@ export function callOf(request: ClassifiedRequest, rights: Rights = allRights): 
   }
 }
 
-/** Whose turn the work for this call takes in a queue. */
+/** The queue owner to which this call's work is attributed, for fair scheduling. */
 export const ownerOf = ({ rights, request }: Call): string =>
   `${rights.accessorId} ${request.caller?.remoteAddress}`

@@ -6,7 +6,7 @@ import type { Condition, ConditionCode } from '../base/condition.ts'
 import type { Rights } from './rights.ts'
 
 interface Write {
-  /** How many records there are afterwards, at most. */
+  /** An upper bound on the number of records after the write. */
   readonly count: number
   readonly isUrgent: () => boolean
 }
@@ -22,7 +22,7 @@ export function countMaxFor(limit: number, rights: Rights, { count, isUrgent }: 
 }
 
 interface Count {
-  /** In the plural. */
+  /** The name of the records, in the plural. */
   readonly what: string
   readonly count: number
   readonly limit: number

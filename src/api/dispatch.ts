@@ -15,7 +15,7 @@ import type { RouteTable } from './routing/route-table.ts'
 export interface DispatchParts {
   readonly routes: RouteTable
   readonly log: Logger
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly access?: AccessControl | undefined
 }
 
@@ -56,7 +56,7 @@ function logFailure(log: Logger, request: ApiRequest, error: unknown): void {
   log.error('internal error while handling a request', { method, path, error })
 }
 
-/** Its reader only notices that the stream breaks. */
+/** Logs errors of a streamed body, because the client only sees the stream break. */
 async function* withLog(
   stream: AsyncIterable<Buffer>,
   log: Logger,

@@ -23,7 +23,7 @@ export function loggableUrl(
     ? path
     : withoutSecrets(start === undefined ? path : `${start}${hidden}`, request, mayHaveSecretIds)
   if (query === '') return shownPath
-  // An identity provider sends the browser here with the code of a login.
+  // An identity provider sends the browser here with an authorization code.
   if (/\/oidc\/callback\/?$/.test(path)) return `${shownPath}?${hidden}`
   return `${shownPath}?${withoutSecrets(query.split('&').map(withoutValue).join('&'), request, mayHaveSecretIds)}`
 }

@@ -4,7 +4,7 @@ import { ownPart } from '../base/own-text.ts'
 
 /** The parameters after `?`, decoded as Go's `url.ParseQuery` does. Repeated names are allowed. */
 export class QueryString {
-  /** name, value, name, value, … */
+  /** The parameters as a flat list: name, value, name, value, … */
   readonly #parts: readonly string[]
 
   /** Takes the text, or decoded names and values in turn. Throws if a percent sign is not followed by two digits. */
@@ -32,7 +32,7 @@ export class QueryString {
     return this.#parts.filter((_, at) => at % 2 === 1 && this.#parts[at - 1] === name)
   }
 
-  /** Whether it has no parameter but these. */
+  /** Whether the query has no parameters other than these. */
   hasOnly(names: ReadonlySet<string>): boolean {
     return this.#parts.every((part, at) => at % 2 === 1 || names.has(part))
   }

@@ -23,7 +23,7 @@ export interface RegistryApiParts extends DispatchParts {
   readonly addressOwnerAt: RegistryContext['addressOwnerAt']
   /** The handlers of the features that run on this server. */
   readonly features?: readonly Handlers<RegistryContext>[]
-  /** Only counts while access control is enabled. */
+  /** Only counts while ACLs are enabled. */
   readonly defaultPolicy?: 'allow' | 'deny'
   /** Memory for encoded answers. */
   readonly answerBytesMax?: number

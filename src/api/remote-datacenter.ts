@@ -30,7 +30,7 @@ function namedInBody(body: Buffer, local: string): string | undefined {
   return found && !found.every(isLocal) ? decodeBody(body, readDatacenter).Datacenter : undefined
 }
 
-/** Has the primary datacenter answer a request for records that all datacenters share. */
+/** Forwards a request for records that all datacenters share to the primary datacenter. */
 export async function askInPrimary(
   servers: OtherServers,
   primary: string,
@@ -42,8 +42,8 @@ export async function askInPrimary(
 }
 
 /**
- * The same request, without the datacenter for which it was sent here. Requests that name none are not changed, so that
- * two datacenters that take each other for the primary one do not forward them forever.
+ * The same request, without the datacenter for which it was sent here. Requests that name none are not changed, so that two
+ * datacenters that each consider the other the primary do not forward them forever.
  */
 function fromHere(request: ClassifiedRequest): ClassifiedRequest {
   const { scope } = request

@@ -50,9 +50,7 @@ export function notAllowed(method: string, allowed: readonly string[]): ApiReply
   return errorReply(failure('api.wrong-method', { method }), { Allow: allowed.join(',') })
 }
 
-/**
- * Status 307, because after a 301 many clients send a GET or no body, and take the response for that of their write.
- */
+/** Status 307, because after a 301 many clients send a GET or no body, and mistake the response for the result of their write. */
 export function movedReply(path: string, query: string): ApiReply {
   return { ...emptyReply, status: 307, headers: { Location: query === '' ? path : `${path}?${query}` } }
 }

@@ -25,16 +25,16 @@ export interface AccessControl {
   readonly nodeName: string
   /** Listing keys needs the access `list` for the prefix (`acl.enable_key_list_policy`). */
   readonly isListingRestricted: boolean
-  /** Index of the last log entry that the rights are based on; undefined if they come from another agent. */
+  /** Index of the last log entry that the permissions are based on; undefined if they come from another agent. */
   readonly applied?: () => number
-  /** The rights of stored tokens follow from the state of this server alone, and their use is not recorded. */
+  /** The permissions of stored tokens depend only on this server's state, and their use is not recorded. */
   readonly followsState?: boolean
 }
 
-/** Programs that can work without access control go on after this answer. */
+/** Clients that can work without ACLs continue after this error. */
 export const aclDisabled = (): RegistryError => failure('api.disabled', { reason: 'ACL support disabled' })
 
-/** Go's spelling. */
+/** The header name has Go's capitalisation. */
 const omission = { 'X-Consul-Results-Filtered-By-Acls': 'true' }
 
 const nobody: Caller = {
@@ -63,17 +63,17 @@ export class Rights {
     this.#caller = caller
   }
 
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   get authorizer(): Authorizer | undefined {
     return this.#caller?.authorizer
   }
 
-  /** Identifies the caller's token. Undefined if access control is disabled. */
+  /** Identifies the caller's token. Undefined if ACLs are disabled. */
   get accessorId(): string | undefined {
     return this.#caller?.accessorId
   }
 
-  /** The caller, as versions of keys, overrides, silences and changes of traffic name it. Undefined if access control is disabled. */
+  /** The caller as recorded in key versions, overrides, silences and traffic changes. Undefined if ACLs are disabled. */
   get author(): Author | undefined {
     return this.#caller && authorFrom(this.#caller.accessorId, this.#caller.description)
   }
@@ -121,7 +121,7 @@ export class Rights {
     throw this.refusal(resource, access, prefix)
   }
 
-  /** The rights for another request, such as the same one with another token. */
+  /** The permissions for another request, such as the same one with another token. */
   async of(request: ClassifiedRequest): Promise<Rights> {
     if (!this.#control) return this
     const rights = new Rights(this.#control, request)
@@ -138,8 +138,8 @@ export class Rights {
   }
 
   /**
-   * Unknown permissions are no denial: programs take status 403 as final, and drop what they have. Questions about the agent
-   * itself are the exception, because there a 403 tells them that it runs.
+   * Unknown permissions are not reported as a denial, because clients treat status 403 as final and drop their data. Requests
+   * about the agent itself are the exception: there, a 403 tells clients that the agent is running.
    */
   refusal(resource: Resource, access: Access, name = ''): Error {
     if (this.#caller?.isUnresolved && resource !== 'agent') return failure('access.unresolved')
@@ -147,7 +147,7 @@ export class Rights {
     return failure('access.denied', { token, permission: `${resource}:${access}`, name })
   }
 
-  /** Whether the state has changed since the rights were looked up. */
+  /** Whether the state has changed since the permissions were looked up. */
   get areOutdated(): boolean {
     return this.#control !== undefined && this.#control.applied?.() !== this.#basis
   }

@@ -7,7 +7,7 @@ export type Importance = 'solve' | 'lost' | 'different'
 export interface Finding {
   readonly importance: Importance
   readonly text: string
-  /** What it applies to. */
+  /** The names of the records that the finding applies to. */
   readonly names: readonly string[]
 }
 

@@ -12,7 +12,7 @@ import { sessionJson } from '../consul-json/session.ts'
 export interface ShownRecord {
   readonly type: string
   readonly bytes: number
-  /** For KVS records. */
+  /** The key, for KVS records. */
   readonly key: string
   /** The fields as JSON. */
   json(): string

@@ -17,7 +17,7 @@ export interface OpenArchive {
 /** Limit for the files other than the state. */
 const smallFileBytesMax = 1_048_576
 
-/** Reads up to the state. Error messages are Consul's, because people search for them. */
+/** Reads up to the state. Error messages are Consul's, because users search for them. */
 export async function openArchive(archive: AsyncIterable<Buffer> | Iterable<Buffer>): Promise<OpenArchive> {
   const gunzip = createGunzip({ chunkSize: chunkBytes })
   // The reader of `gunzip` receives the error too.

@@ -24,7 +24,7 @@ const dataOf = fromBody(checkFields)
 
 const noExpectation: Expectation = { HTTP: '', Method: '', PassingStatuses: [], BodyContains: '' }
 
-/** Fills in the id and the type if the body has none. Throws `api.bad-request` for a definition that cannot pass. */
+/** Fills in the ID and the type if the body has none. Throws `api.bad-request` for a definition that cannot pass. */
 export function checkOf(body: ReturnType<typeof readBody>): CheckData {
   const check = dataOf({ ...body, Status: readStatus(body.Status) })
   const fault = expectationFault({ ...noExpectation, ...check.definition })

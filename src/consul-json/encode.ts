@@ -51,7 +51,7 @@ export function encodeKept<Row>(
   })
 }
 
-/** The same for a list in pages, which may be read several times. */
+/** Like `encodeRows`, for a paged list that may be read several times. */
 export function encodePages<Row>(pages: Iterable<readonly Row[]>, rowText: RowText<Row>): Promise<Encoded> {
   return collect(fromStart(pages, rowText))
 }

@@ -1,6 +1,6 @@
 import type { Member, MemberStatus } from '../ports/membership.ts'
 
-/** Serf's numbers. */
+/** The status numbers that serf uses. */
 const statusNumbers: Readonly<Record<MemberStatus, number>> = {
   none: 0,
   alive: 1,

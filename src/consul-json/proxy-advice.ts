@@ -1,4 +1,4 @@
-/** Settings of a proxy that Envoy rejects, or that stop its calls. `proxy-rules.ts` has what Consul refuses too. */
+/** Settings of a proxy that Envoy rejects, or that stop its calls. `proxy-rules.ts` has what Consul rejects too. */
 import { isIP } from 'node:net'
 import { emptyProxy, proxyKind, type AccessLogs, type Upstream } from '../records/proxy.ts'
 import type { ServiceData } from '../records/service.ts'
@@ -21,10 +21,10 @@ function blockOf(value: unknown): Config {
   return Object.fromEntries([value].flat().filter(isObject).flatMap(Object.entries))
 }
 
-/** Linux has 108 bytes for the path of a socket, with its end. */
+/** Linux has 108 bytes for the path of a socket, including the terminator. */
 const socketBytesMax = 107
 
-/** What no kind of proxy can do. Only new registrations are refused for it. */
+/** Finds settings that no kind of proxy can support. Only new registrations are rejected for them. */
 export function listenerFault(service: ServiceData): string | undefined {
   return listenerFaults(service).next().value
 }

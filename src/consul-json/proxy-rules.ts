@@ -12,7 +12,7 @@ export const loopback = '127.0.0.1'
 
 const quoted = JSON.stringify
 
-/** For the catalog. A `Kind` alone passes, because agents of release 0.3.0 send nothing else. */
+/** For the catalog. A `Kind` alone passes, because 0.3.0 agents send nothing else. */
 export function refuseBadProxy(service: ServiceData): void {
   const reason = service.proxy || service.connect ? meshFault(service) : undefined
   if (reason !== undefined) throw failure('api.failed', { reason })
@@ -127,7 +127,7 @@ function pathsFault(paths: readonly ExposePath[]): string | undefined {
   return undefined
 }
 
-/** The first setting that our agents cannot give its effect, with the reason. Consul's agents serve them all. */
+/** The first setting that our agents do not support, with the reason. Consul agents support them all. */
 export function unsupportedSetting(proxy: ServiceProxy): string | undefined {
   const transparent = 'there are no transparent proxies; list the Upstreams'
   if (proxy.mode === 'transparent') return refused('Proxy.Mode "transparent"', transparent)

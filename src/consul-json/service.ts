@@ -58,7 +58,7 @@ function givenWeights(value: unknown, at?: string): ServiceData['weights'] {
 /** The fields of a service in a request or a file. */
 export const serviceBodyFields = {
   ...bodyFields(serviceFields),
-  // Agents refuse a weight of 0, but not absent weights.
+  // Agents reject a weight of 0, but not absent weights.
   Weights: optional(givenWeights),
   Connect: inCatalog,
   ...each(onlyDefault, 'Namespace', 'Partition'),
@@ -67,7 +67,7 @@ export const serviceBodyFields = {
 
 const dataOf = fromBody(serviceFields)
 
-/** Fills in the id, the port and the weights if the body has none. */
+/** Fills in the ID, the port and the weights if the body has none. */
 export function serviceOf(body: ReadBody<typeof serviceFields>): ServiceData {
   const service = withDefaultPort(dataOf(body))
   const { id, name, weights } = service

@@ -4,7 +4,7 @@ export function uuidFault(id: string): string | undefined {
   return /^.{8}(-.{4}){3}-.{12}$/.test(id) ? hexFault(id) : 'uuid is improperly formatted'
 }
 
-/** The same in the words of Consul's database, which only checks the digits. */
+/** Like `uuidFault`, with the messages of Consul's database, which only checks the digits. */
 export function lookupFault(id: string): string | undefined {
   if (id.length !== 36) return 'UUID must be 36 characters'
   const fault = hexFault(id)

@@ -16,13 +16,13 @@ export interface EntranceParts {
   readonly handshakeMs: number
   /** Resolves with the reason why this host cannot connect; undefined if it can. */
   readonly refusal: (host: string, caller: Authenticity) => Promise<string | undefined>
-  /** The same for the settings alone. Connections are closed when a stricter one is loaded. */
+  /** Like `refusal`, based on the settings alone. Connections are closed when stricter settings are loaded. */
   readonly rule: (caller: Authenticity) => string | undefined
   /** `type` is the byte that selects the protocol. The socket is paused. */
   readonly admit: (socket: Socket, type: number) => void
 }
 
-/** Whether a caller has shown a certificate that we trust. */
+/** Whether a caller has presented a certificate that we trust. */
 export type Authenticity = 'certificate' | 'unknown'
 
 const tlsType = 3

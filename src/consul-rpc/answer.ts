@@ -77,7 +77,7 @@ function serviceOf(method: string): string {
   return method.slice(0, method.lastIndexOf('.'))
 }
 
-/** These words make agents use an older method, if there is one. */
+/** This error text makes agents fall back to an older method, if there is one. */
 function unknownMethod(name: string, methods: Methods): string {
   const isKnownService = Object.keys(methods).some((known) => serviceOf(known) === serviceOf(name))
   return `rpc: can't find ${isKnownService ? 'method' : 'service'} ${name}`

@@ -20,7 +20,7 @@ import type { Call } from './calls.ts'
 
 const names = (text: string): ReadonlySet<string> => new Set([...text.trim().split(/\s+/), ...scopeFields])
 
-/** What the tables in `methods/` read. */
+/** The arguments that the tables in `methods/` read. */
 const used = `
   Datacenter Token MinQueryIndex MaxQueryTime AllowStale RequireConsistent Filter NodeMetaFilters Source
   ID Node Address TaggedAddresses NodeMeta Locality SkipNodeUpdate Service Check Checks ServiceID CheckID State
@@ -35,7 +35,7 @@ const withoutEffect = `
   UseCache MaxAge MustRevalidate StaleIfError MaxStaleDuration AllowNotModifiedResponse NodesOnly
   IncludeLocal IncludeGlobal CreateIndex ModifyIndex`
 
-/** What the methods of the service mesh read. */
+/** The arguments that the service mesh methods read. */
 const ofMesh =
   'MergeCentralConfig MeshGateway Mode UpstreamServiceNames UpstreamIDs Upstreams Legacy Exact Intention ' +
   'EvaluateInDatacenter EvaluateInNamespace EvaluateInPartition OverrideProtocol OverrideConnectTimeout OverrideMeshGateway'
@@ -52,7 +52,7 @@ function namesIn(
 
 const ofCheck = namesIn(check, 'ExposedPort')
 
-/** The fields of records in arguments. The HTTP API refuses unknown fields of the records that are not listed. */
+/** The fields of records in arguments. The HTTP API rejects unknown fields of the records that are not listed. */
 const records: ReadonlyMap<string, Readonly<Record<string, ReadonlySet<string>>>> = new Map(
   Object.entries({
     'Catalog.Register': {
@@ -102,7 +102,7 @@ export function scopeRefusal({ field, name }: Scope): string {
 const reportsMax = 1_024
 const nameLengthMax = 128
 
-/** Logs each unread argument once, and once for each service. Refusing them would lock out newer agents. */
+/** Logs each unread argument once, and once for each service. Rejecting them would lock out newer agents. */
 export function reportingUnread(log: Logger): (call: Call) => void {
   const reported = new Set<string>()
   return (call) => {

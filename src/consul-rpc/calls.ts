@@ -1,4 +1,4 @@
-/** Answers the calls on one stream, one after the other, as Consul's servers do. */
+/** Answers the calls on one stream, one after the other, as Consul servers do. */
 import { Malformed } from '../base/msgpack/malformed.ts'
 import { Cancellation } from '../base/cancellation.ts'
 import {
@@ -49,7 +49,7 @@ interface CallParts {
   readonly refuse: (reason: string) => void
 }
 
-/** With these words, agents ask another server. */
+/** This error text makes agents try another server. */
 const tooMuch = 'rate limit exceeded, try again later or against a different server'
 
 export class Calls implements StreamUser {

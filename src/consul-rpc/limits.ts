@@ -4,7 +4,7 @@ import { heapShare } from '../base/system/heap-share.ts'
 export interface ConsulLimits {
   /** Per connection. An agent needs one for each of its blocking queries. */
   readonly streamsMax: number
-  /** Of all connections together, besides the first ones of each. */
+  /** The limit for all connections combined, not counting the first streams of each. */
   readonly allStreamsMax: number
   readonly callBytesMax: number
   /** Time from the first byte of a call to the last. */

@@ -55,7 +55,7 @@ export class ConsulPort implements OtherProtocol {
   readonly #admitGrpc: (socket: Socket) => void
   readonly #arriving = new MemoryPool('incoming')
   readonly #room: { streams: number }
-  /** Apart, so that calls that were sent ahead do not delay the chunks of other agents. */
+  /** Separate queues, so that pipelined calls do not delay the chunks of other agents. */
   readonly #turns = { chunks: new TurnQueue(), calls: new TurnQueue() }
   readonly #open = new Set<Socket>()
   #isStopped = false

@@ -44,7 +44,7 @@ export async function serveSnapshot(socket: Socket, handler: ApiHandler): Promis
     cancellation,
   })
   socket.setTimeout(silentMs)
-  // Agents read the answer when they have sent the whole archive, even if it was refused.
+  // Agents read the answer when they have sent the whole archive, even if it was rejected.
   await Promise.all([pipeline(Readable.from(bytesOf(reply)), socket), isRestore && skip(archive)])
 }
 

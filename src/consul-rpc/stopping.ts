@@ -5,7 +5,7 @@ import { failure } from '../base/failure.ts'
 import { numberOf } from '../base/msgpack/value.ts'
 import type { Answer, Outcome } from './calls.ts'
 
-/** With these words, agents repeat even writes on another server. */
+/** This error text makes agents retry even writes on another server. */
 const elsewhere: Outcome = { error: failure('raft.no-leader').message }
 
 /** Enough time for an agent to receive the error. */

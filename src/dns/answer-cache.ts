@@ -1,4 +1,4 @@
-/** Caches answers until the data changes that they were made from. */
+/** Caches answers until the data they were built from changes. */
 import { heapShare } from '../base/system/heap-share.ts'
 import { memory, type Cache } from '../base/system/memory.ts'
 import type { Answer } from './answer/answer.ts'
@@ -12,7 +12,7 @@ interface CachedAnswer {
   readonly drop: () => void
 }
 
-/** Per record type. Queries for random names must not fill the memory. */
+/** The limit per record type. Queries for random names must not fill the memory. */
 const answersMax = 2_048
 
 export class AnswerCache implements Cache {
@@ -23,7 +23,7 @@ export class AnswerCache implements Cache {
     [...Object.values(recordType), otherType].map((type) => [type, new Map<string, CachedAnswer>()]),
   )
 
-  /** Those of all types, oldest first. */
+  /** The cached answers of all types, oldest first. */
   readonly #all = new Set<CachedAnswer>()
   readonly #bytesMax: number
   #bytes = 0
@@ -93,7 +93,7 @@ export class AnswerCache implements Cache {
 
 const otherType = 0
 
-/** The objects around the bytes of a record. */
+/** The memory overhead of the objects that wrap a record's bytes. */
 const recordOverhead = 300
 
 /** An estimate. The bytes of rows are kept twice, because of the ring. */

@@ -1,6 +1,6 @@
 /**
- * The names `NAME.LABEL.consul` of a feature. They may also contain a datacenter, or have the form of RFC 2782.
- * Every agent, a server too, follows the path with its DNS token, so the route of the path decides about rights.
+ * The names `NAME.LABEL.consul` of a feature. They may also contain a datacenter, or have the form of RFC 2782. Every agent, a
+ * server too, follows the path with its DNS token, so the route of the path decides about permissions.
  */
 export interface DeclaredName {
   /** In lower case. */

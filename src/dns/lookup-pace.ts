@@ -2,7 +2,7 @@
 import type { Clock } from '../base/clock.ts'
 import { TurnQueue } from '../base/steps.ts'
 
-/** Faster lookups do not count, because a whole batch of them delays others little. */
+/** Faster lookups are not counted, because even a whole batch of them barely delays other work. */
 const costlyMs = 0.5
 /** Costly lookups may take this long in a row, and half of the time in the long run. */
 const burstMs = 20

@@ -8,7 +8,7 @@ interface RightsParts {
   readonly callers: Callers
   /** The secret of the token, which may change. */
   readonly secret: () => string
-  /** On a server. Its state tells the rights once it has caught up, and each new log entry may change them. */
+  /** Set on a server. Its state determines the permissions once it has caught up, and each new log entry may change them. */
   readonly registry?: { readonly state: { readonly applied: number }; isCaughtUp(): boolean } | undefined
   readonly clock: Clock
 }
@@ -66,7 +66,7 @@ export class NameRights {
       const found = this.#parts.callers.of(secret)
       this.#isAsync = found instanceof Promise
       if (!(found instanceof Promise)) return this.#take(found)
-      // Queries wait for the rights of a new token, instead of using those of the previous one.
+      // Queries wait for the permissions of a new token, instead of using those of the previous one.
       if (isNew) this.#take({ authorizer: nothing, isUnresolved: true })
       found.then(
         (caller) => secret === this.#secret && this.#take(caller),
@@ -77,7 +77,7 @@ export class NameRights {
     }
   }
 
-  /** A token that does not exist has no rights to apply. Only a server may answer then, and it refuses. */
+  /** A token that does not exist has no permissions to apply. Only a server may answer then, and it refuses. */
   get isKnown(): boolean {
     return this.#isSettled && !this.#refusal
   }

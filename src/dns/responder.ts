@@ -21,7 +21,7 @@ import type { NameRights } from './name-rights.ts'
 import { Recursor } from './sockets/recursor.ts'
 import type { DnsConfig } from '../config/dns.ts'
 
-/** Learns who asked for what. It runs for every such query, so it must be fast. */
+/** Observes which client queried which name. It runs for every such query, so it must be fast. */
 export type DnsObserver = (sought: QueriedName, sender: string, nowMs: number) => void
 
 export interface ResponderParts {
@@ -34,7 +34,7 @@ export interface ResponderParts {
   readonly random: Random
   readonly metrics: Metrics
   readonly log: Logger
-  /** Undefined while access control is disabled. */
+  /** Undefined while ACLs are disabled. */
   readonly rights?: Pick<NameRights, 'refresh' | 'pending'> | undefined
 }
 
@@ -193,10 +193,7 @@ export class Responder {
     }
   }
 
-  /**
-   * A query must never end the agent, or any client could do that. Only
-   * violated invariants of our data are passed on.
-   */
+  /** A query must never crash the agent, or any client could do that. Only violated invariants of our data are passed on. */
   #logError(error: unknown): void {
     const { log } = this.#parts
     if (error instanceof InvariantViolation) throw error

@@ -28,7 +28,7 @@ export interface DnsParts extends Tools {
   readonly observer?: DnsObserver | undefined
   /** The names that features add. */
   readonly declaredNames: readonly DeclaredName[]
-  /** Determines which names may be answered. Undefined while access control is disabled. */
+  /** Determines which names may be answered. Undefined while ACLs are disabled. */
   readonly access?: { readonly callers: Callers; readonly secret: () => string } | undefined
 }
 
@@ -87,7 +87,7 @@ function source(
 ): Pick<ResponderParts, 'directory' | 'freshnessOf' | 'rights'> {
   if (layer) {
     const directory = layer(far, rights && (() => rights.authorizer))
-    // The layer knows the rights from disk, so queries need not wait for a server to resolve them.
+    // The layer knows the permissions from disk, so queries need not wait for a server to resolve them.
     const unawaited = rights && { refresh: (nowMs?: number) => rights.refresh(nowMs), pending: undefined }
     return { directory, freshnessOf: () => alwaysFresh, rights: unawaited }
   }

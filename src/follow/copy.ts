@@ -1,4 +1,4 @@
-/** What a sequence of replies says about one piece of remote data. */
+/** The state of one piece of remote data, derived from a sequence of replies. */
 import { isUnconfirmed } from '../base/error-code.ts'
 import { ReplyError } from '../base/reply-error.ts'
 import { indexIn, isBehind, isPartial, type ApiReply } from '../ports/request.ts'
@@ -8,11 +8,11 @@ export interface Known<T> {
   readonly value: T
   /** The latest moment at which the value is known to have been current. */
   readonly confirmedAtMs: number
-  /** Permissions have hidden parts of it. Servers do not tell that to callers without a token. */
+  /** ACLs have hidden parts of the value. Servers do not reveal this to callers without a token. */
   readonly isPartial: boolean
 }
 
-/** `absent`: the source says that it does not exist. `denied`: the source refuses the token. */
+/** `absent`: the source says that it does not exist. `denied`: the source rejects the token. */
 export interface Refused {
   readonly is: 'absent' | 'denied'
   readonly error: ReplyError
@@ -34,7 +34,7 @@ export function lastKnown<T>(outcome: Outcome<T>): Known<T> | undefined {
   return outcome.is === 'unknown' ? outcome.last : undefined
 }
 
-/** Whether a value is at hand, but can no longer be followed. */
+/** Whether a value is available, but can no longer be followed. */
 export const isOutdated = (outcome: Outcome<unknown>): boolean =>
   outcome.is === 'unknown' && outcome.last !== undefined
 
@@ -50,7 +50,7 @@ const rejoinMs = 60_000
 
 export class Copy<T> {
   outcome: Outcome<T> = { is: 'unknown', last: undefined, error: undefined }
-  /** Of the last reply that counted; 0 if it had none. */
+  /** The index of the last accepted reply; 0 if it had none. */
   index = 0
   readonly #rules: CopyRules
   /** Since when servers say that they do not know the datacenter. */
@@ -80,7 +80,7 @@ export class Copy<T> {
     this.#unlistedSinceMs = undefined
   }
 
-  /** The last value stays at hand. */
+  /** Records a failure. The last value stays available. */
   fail(error: Error): Error {
     this.outcome = { is: 'unknown', last: lastKnown(this.outcome), error }
     return error

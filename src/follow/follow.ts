@@ -24,7 +24,7 @@ export interface FollowParts {
 }
 
 export interface FollowRequest {
-  /** For messages, such as `the certificate of "web"`. */
+  /** What is followed, for messages, such as `the certificate of "web"`. */
   readonly subject: string
   /** Returns the path and query of the next request, without `index` and `wait`. */
   readonly target: () => string
@@ -94,7 +94,7 @@ export function exponentialBackoff({ min, max }: { min: number; max: number }): 
   return (failures) => Math.min(max, min * 2 ** (failures - 1))
 }
 
-/** Equal requests with equal tokens share one query if they use the same `Follow`. */
+/** Identical requests with equal tokens share one query if they use the same `Follow`. */
 export function createFollow(given: FollowParts): Follow {
   const { handler, clock = systemTimers } = given
   const parts = { ...given, clock, shared: shareQueries(handler) }

@@ -6,7 +6,7 @@ import { isDenial } from '../base/reply-error.ts'
 import type { Stop } from '../base/stop.ts'
 import type { FollowFailure, FollowMonitor } from '../ports/follow-monitor.ts'
 
-/** An election, a change of server and a token that is still being replicated take less. */
+/** Longer than an election, a server switch or the replication of a new token. */
 const graceMs = 15_000
 
 type LastingFailure = FollowFailure & { readonly sinceMs: number }

@@ -7,21 +7,21 @@ import { Replica, type ReplicaQuery } from './replica.ts'
 
 export interface CacheLimits {
   readonly countMax: number
-  /** Of all replies. */
+  /** The size limit for all replies combined. */
   readonly bytesMax: number
 }
 
 interface Cached {
   readonly replica: Replica<unknown>
   readonly attempts: Listeners
-  /** What `#bytes` includes of it. */
+  /** This replica's share of `#bytes`. */
   bytes: number
   readAtMs: number
 }
 
 /** Longer than a blocking query, because a reader that caches the value only reads again when that ends. */
 const idleMsMax = 600_000
-/** For what is polled or has never arrived. Most of that is read only once. */
+/** The idle limit for data that is polled or has never arrived, most of which is read only once. */
 const polledIdleMsMax = 20_000
 const inUseMs = 60_000
 

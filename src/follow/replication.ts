@@ -26,7 +26,7 @@ const waitMs = 60_000
 const backoff = exponentialBackoff({ min: 1_000, max: 10_000 })
 /** While new records exceed the quota, each attempt still copies the revocations. */
 const overQuotaRetryMsMax = 4_000
-/** An election in the primary datacenter takes less. */
+/** Longer than an election in the primary datacenter. */
 const toleratedMs = 30_000
 
 export class Replication implements Replicator {
@@ -113,7 +113,7 @@ class TableCopier<Row> {
     const knownIndex = (): number => (copied.basis === basis() ? status.index : 0)
     const token = (): string => tokens?.get('replication') ?? ''
     const target = (): string => {
-      // Only a round with all rows brings again what was left out.
+      // Only a full round resends the rows that were omitted.
       asked = { basis: basis(), since: copied.isComplete ? knownIndex() : 0 }
       return `${table.path}?since=${asked.since}`
     }

@@ -8,8 +8,8 @@ interface SharedQuery {
 }
 
 /**
- * Sends equal requests with equal headers, and so with equal tokens, only once while they wait. The last caller that
- * cancels also cancels the query. Use it only for blocking queries: any other read must be newer than its caller.
+ * Sends identical requests with equal headers, and so with equal tokens, only once while they wait. The last caller that cancels
+ * also cancels the query. Use it only for blocking queries: any other read must be newer than its caller.
  */
 export function shareQueries(handler: ApiHandler): ApiHandler {
   const queries = new Map<string, SharedQuery>()

@@ -1,4 +1,4 @@
-/** Replicas that live as long as they have subscribers. Equal queries are sent, decoded and held once. */
+/** Replicas that live as long as they have subscribers. Identical queries are sent, decoded and held once. */
 import type { Logger } from '../base/logger.ts'
 import type { Stop } from '../base/stop.ts'
 import type { Follow } from './follow.ts'

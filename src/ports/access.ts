@@ -1,4 +1,4 @@
-/** The rights of callers, according to the rules of Consul's access control. */
+/** The permissions of callers, according to the rules of Consul's access control. */
 
 /** Resources without names, such as `acl` and `operator`, are checked with an empty name. */
 export type Resource =
@@ -51,9 +51,9 @@ export interface UsageRecord {
   }): void
 }
 
-/** The rights of a token. Immutable: if the rights change, the token gets another one. */
+/** The permissions of a token. Immutable: if the permissions change, the token gets another one. */
 export interface Authorizer {
-  /** Equal for equal rights. Answers are cached by this id unless the caller may see everything in them. */
+  /** Equal for equal permissions. Answers are cached by this ID unless the caller may see everything in them. */
   readonly id: string
   allows(resource: Resource, access: Access, name: string): boolean
   /**
@@ -77,7 +77,7 @@ export interface Caller {
   readonly authorizer: Authorizer
   /** By the wall clock. Undefined if the token does not expire. */
   readonly expiresAtMs?: number | undefined
-  /** Everything is denied because no server could tell the rights. An answer filtered by them would be wrong. */
+  /** Everything is denied because no server could resolve the token. An answer filtered by them would be wrong. */
   readonly isUnresolved?: boolean
 }
 
@@ -88,6 +88,6 @@ export interface Callers {
    * Throws or rejects with `access.unknown-token`.
    */
   of(secret: string): Caller | Promise<Caller>
-  /** The present rights of another token, where this server stores it and enforces them. */
+  /** The present permissions of another token, where this server stores it and enforces them. */
   authorizerOf?(accessorId: string): Authorizer | undefined
 }

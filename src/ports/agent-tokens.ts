@@ -23,6 +23,6 @@ export interface AgentTokens {
   isRecovery(secret: string): boolean
   /** Resolves when the token is on disk, if tokens are persisted. An empty secret removes it. */
   set(purpose: TokenPurpose, secret: string): Promise<void>
-  /** Calls `run` in the turn in which a token changes. The returned function ends that. */
+  /** Calls `run` in the turn in which a token changes. The returned function removes the listener. */
   onChange(run: () => void): () => void
 }

@@ -1,13 +1,13 @@
-/** Permission for an HTTP thread to repeat an answer. `src/api/http/threads/DESIGN.md` has the rules. */
+/** Permission for an HTTP thread to cache a response and serve it again. `src/api/http/threads/DESIGN.md` has the rules. */
 import type { Query } from '../state/reader.ts'
 
-/** It comes with a read, and is granted if `cover` is called and `end` is not. Later equal reads then pass no layer. */
+/** A lease accompanies a read, and is granted if `cover` is called and `end` is not. Later identical reads then bypass all layers. */
 export interface Lease {
-  /** The answer follows from this query and the caller's rights alone. Call it in the turn that runs the query. */
+  /** The answer follows from this query and the caller's permissions alone. Call it in the turn that runs the query. */
   cover(terms: LeaseTerms): void
-  /** Nothing is repeated from now on. For a part that must see each read before it is answered. */
+  /** Revokes the lease. For components that must see each read before it is answered. */
   end(): void
-  /** For a part that counts or records reads. It learns of each one shortly after it was answered. */
+  /** For components that count or record reads. `record` is called shortly after each read that was served from the cache. */
   onRepeat(record: (repeat: Repeat) => void): void
 }
 
@@ -15,7 +15,7 @@ export interface LeaseTerms {
   readonly query: Query<unknown>
   /** Otherwise each read waits for a barrier. */
   readonly isStale: boolean
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly accessorId: string | undefined
   /** When the token expires, by the wall clock. */
   readonly expiresAtMs: number | undefined

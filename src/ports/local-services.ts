@@ -8,7 +8,7 @@ export interface TlsTerms {
   /** The expected name in the certificate. If empty, that of the address. */
   readonly serverName: string
   readonly skipVerify: boolean
-  /** The agent's certificate and authorities, if the configuration allows checks to use them. */
+  /** The agent's certificate and CAs, if the configuration allows checks to use them. */
   readonly own?: TlsSettings | undefined
 }
 
@@ -89,8 +89,8 @@ export interface ServiceRegistration {
 }
 
 /**
- * If several checks have the same id, the first applicable result is returned. `renewed` means that only the
- * TTL started again, which the catalog need not know.
+ * If several checks have the same ID, the first applicable result is returned. `renewed` means that only the TTL started again,
+ * which the catalog need not know.
  */
 export const updateOutcomes = ['updated', 'renewed', 'not-ttl', 'unknown'] as const
 export type UpdateOutcome = (typeof updateOutcomes)[number]
@@ -128,9 +128,9 @@ export interface LocalAgent {
   ): Promise<void>
   /** Only an agent has this. */
   readonly table?: ProxyProgress
-  /** Only an agent has this. A heartbeat offers its token, for a registration whose own is refused. */
+  /** Only an agent has this. A heartbeat offers its token, for a registration whose own is rejected. */
   readonly tokens?: { offer(check: CheckData, secret: string): void }
-  /** Also removes its sidecar. Resolves with false if the service does not exist. The history of health shows `ending`. */
+  /** Also removes its sidecar. Resolves with false if the service does not exist. The health history shows `ending`. */
   deregisterService(id: string, ending?: Ending): Promise<boolean>
   registerCheck(check: CheckDefinition, token?: string): Promise<void>
   deregisterCheck(id: string): Promise<boolean>
@@ -141,7 +141,7 @@ export interface LocalAgent {
    * `check web-up`: their tokens lack a permission.
    */
   denials(): ReadonlyMap<string, string>
-  /** Sets the status of a TTL check, for all services that registered one with this id, or `only` for these of them. */
+  /** Sets the status of a TTL check, for all services that registered one with this ID, or `only` for these of them. */
   updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome
   /**
    * Runs a check ahead of its interval, and resolves when the result is `settled`. Resolves with undefined if the check

@@ -6,9 +6,7 @@ export interface GroupOperator {
   health(): GroupHealth
   /** Rejects with `raft.change-refused` if the group could not continue without the server. */
   removePeer(id: string): Promise<void>
-  /**
-   * Resolves when another server is the leader. Without an id, the one with the most complete log is chosen.
-   */
+  /** Resolves when another server is the leader. Without an ID, the one with the most complete log is chosen. */
   transferLeadership(to: string | undefined): Promise<void>
 }
 

@@ -1,4 +1,4 @@
-/** The server part of an agent, as the parts that every agent has see it. */
+/** The server part of an agent, as seen by the components that every agent has. */
 
 /** The gossip pool of the datacenter. */
 export interface Tagged {
@@ -14,7 +14,10 @@ export interface OwnServer {
   status(): ServerStatus
   /** Calls the listener whenever another server, or this one, has become the leader. */
   onNewLeader(listener: () => void): void
-  /** Calls the listener at each change of role, term or leader, and when the state is withheld. The result ends that. */
+  /**
+   * Calls the listener at each change of role, term or leader, and when the state is withheld. The returned function removes the
+   * listener.
+   */
   onChange(listener: () => void): () => void
   /** `bytes` is `Infinity` if there is no quota. */
   quota(): { readonly usedBytes: number; readonly bytes: number }

@@ -37,7 +37,7 @@ export interface RegistryReader {
 
 /** Changes the registry. */
 export interface RegistryWriter {
-  /** Leader only: replicates and applies the command. Rejects with a `raft.…` failure. Versions of keys name the `author`. */
+  /** Leader only: replicates and applies the command. Rejects with a `raft.…` failure. Key versions name the `author`. */
   write(
     command: Command,
     author?: Author,
@@ -46,7 +46,7 @@ export interface RegistryWriter {
   renewSession(id: string): Promise<SessionRecord | undefined>
   /** Leader only. Coordinates are written in batches, after a short time. */
   updateCoordinate(update: NodeCoordinate): void
-  /** Leader only: somebody else than its agent has changed or removed entries of this node. An agent there is told. */
+  /** Leader only: someone other than the node's agent has changed or removed its entries. The node's agent, if any, is notified. */
   noteForeignChange(node: string): void
   /** Wall-clock milliseconds, which are added to commands before they are proposed. */
   nowMs(): number
@@ -94,9 +94,8 @@ export interface RegistryOperator {
   /** Returns the whole current state. */
   snapshot(): StateSnapshot
   /**
-   * Leader only: replaces the state on all servers at once with the content of a snapshot, which may come
-   * from any cluster, or changes nothing. Resolves with the log index of the change, and with what the cluster's
-   * format level could not keep.
+   * Leader only: replaces the state on all servers at once with the content of a snapshot, which may come from any cluster, or
+   * changes nothing. Resolves with the log index of the change, and with what the cluster's format level could not store.
    */
   restore(content: AsyncIterable<Buffer>, options?: RestoreOptions): Promise<Restored>
 }

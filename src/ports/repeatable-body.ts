@@ -22,7 +22,7 @@ export class RepeatableBody implements BodyStream {
     this.#keptBytesMax = keptBytesMax
   }
 
-  /** An earlier reader fails, so that it does not take its part for the whole. */
+  /** An earlier reader fails, so that it does not mistake a partial body for a complete one. */
   async *[Symbol.asyncIterator](): AsyncGenerator<Buffer> {
     const reader = ++this.#readers
     for (let at = 0; ;) {

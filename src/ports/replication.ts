@@ -2,14 +2,14 @@
 import type { ApiReply } from './request.ts'
 
 export interface Replicator {
-  /** Call it before the server leads. The status stays up to date. */
+  /** Call this before the server leads. The status stays up to date. */
   add<Row>(table: ReplicatedTable<Row>): TableStatus
 }
 
 export interface ReplicatedTable<Row> {
-  /** As in Consul's metrics. */
+  /** The table's name as it appears in Consul's metrics. */
   readonly name: 'acl-policies' | 'acl-roles' | 'acl-tokens' | 'config-entries'
-  /** Of the endpoint that takes `?since=` and `?after=`, and blocks. */
+  /** The path of the blocking endpoint that takes `?since=` and `?after=`. */
   readonly path: string
   /** Changes within this time are copied together. */
   readonly intervalMs: number
@@ -30,7 +30,7 @@ export interface ReplicatedTable<Row> {
 }
 
 export interface Page<Row> {
-  /** The ID of the cluster that the index belongs to. Release 0.5.0 does not tell it. */
+  /** The ID of the cluster that the index belongs to. Release 0.5.0 does not report it. */
   readonly cluster?: string
   /** The pages have all rows, so others must be deleted. */
   readonly isWhole: boolean
@@ -45,12 +45,12 @@ export interface Page<Row> {
 
 export interface TableStatus {
   readonly isRunning: boolean
-  /** Of the primary datacenter. All changes up to it are copied. */
+  /** An index of the primary datacenter. All changes up to it have been replicated. */
   readonly index: number
   readonly succeededAtMs: number | undefined
-  /** The latest, also if it is over. */
+  /** The latest failure, even if it has since been resolved. */
   readonly failure: { readonly atMs: number; readonly message: string } | undefined
 }
 
-/** `write` would destroy data that never was a copy. Its message lists the data, and says how to agree. */
+/** `write` would destroy data that never was a copy. Its message lists the data, and explains how to confirm. */
 export class NeedsConsent extends Error {}

@@ -32,22 +32,22 @@ export interface ApiRequest {
    * Undefined if an agent reads the reply itself.
    */
   readonly caller?: Caller
-  /** The agent reads this for a program on its host, in a watch or for xDS. It is not passed on to other agents. */
+  /** The agent reads this for a local application, in a watch or for xDS. It is not passed on to other agents. */
   readonly isForProgram?: true
   /** On a server: the agent that sent the request. It is not passed on to other agents. */
   readonly peer?: Peer
-  /** On a server: an HTTP thread wants to repeat the answer. It is not passed on to other agents. */
+  /** On a server: an HTTP thread wants to cache the response. It is not passed on to other agents. */
   readonly lease?: Lease | undefined
 }
 
 export interface Peer {
-  /** Its IP address; empty if it is unknown. */
+  /** The peer's IP address; empty if it is unknown. */
   readonly address: string
-  /** It runs Consul. */
+  /** The peer is a Consul agent. */
   readonly isLegacy: boolean
-  /** It keeps following the answer until the request is cancelled. */
+  /** The peer keeps following the result until the request is cancelled. */
   readonly isSubscribed?: boolean
-  /** Undefined unless it has shown a valid one. */
+  /** Undefined unless the peer has presented a valid certificate. */
   readonly certificate?: () => PeerCertificate | undefined
 }
 
@@ -76,7 +76,7 @@ export interface ApiReply {
   readonly appliedIndex?: number
   /** Set by the leader for the server that forwarded the write: the leader's term. */
   readonly appliedTerm?: number
-  /** The id of the leader, if the server that was asked has forwarded the request there. */
+  /** The ID of the leader, if the server that was asked has forwarded the request there. */
   readonly leader?: string
 }
 
@@ -107,7 +107,7 @@ export function replyOf(error: unknown): ApiReply {
   return { status, headers, body: Buffer.from(text) }
 }
 
-/** Whether the request was refused before it could change anything, so it can be sent again. */
+/** Whether the request was rejected before it could change anything, so it can be sent again. */
 export function hadNoEffect(reply: ApiReply): boolean {
   const code = codeOf(reply)
   return code === 'raft.no-leader' || code === 'raft.not-leader'
@@ -141,7 +141,7 @@ export function wasWithLeader(reply: ApiReply): boolean {
   return codeOf(reply) === 'raft.not-leader'
 }
 
-/** Whether the request was refused without effect and can still be sent to another server. */
+/** Whether the request was rejected without effect and can still be sent to another server. */
 export function canTryAnotherServer({ stream }: ApiRequest, reply: ApiReply): boolean {
   return hadNoEffect(reply) && !stream?.isSpent
 }

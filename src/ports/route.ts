@@ -50,7 +50,7 @@ export interface RouteFacts {
   readonly coversAllDatacenters?: boolean
   /** The body may contain the datacenter that the request is for. */
   readonly hasDatacenterInBody?: boolean
-  /** Agents of Consul send the results of their checks with it. */
+  /** Consul agents send the results of their checks with it. */
   readonly takesResults?: boolean
   /** A path that ends with the pattern refers to everything below it. */
   readonly isAllWithoutName?: boolean
@@ -68,8 +68,8 @@ export interface RouteFacts {
    */
   readonly scope?: 'partition' | 'cluster'
   /**
-   * Reading it has no effect, and the answer only depends on the state and the request: no chance, no endless stream. So a
-   * client agent may give one answer to several equal reads. Writes ignore this.
+   * Reading it has no effect, and the answer only depends on the state and the request: no randomness and no endless stream. So a
+   * client agent may give one answer to several identical reads. Writes ignore this.
    */
   readonly isShareable?: boolean
   /**
@@ -78,8 +78,8 @@ export interface RouteFacts {
    */
   readonly isCopied?: boolean
   /**
-   * HTTP threads may repeat its answers. The handler must answer through one call of `read`, from nothing but the topics of
-   * its query, or else end the lease of the request. Writes ignore this.
+   * HTTP threads may cache its responses. The handler must answer through one call of `read`, from nothing but the topics of its
+   * query, or else end the lease of the request. Writes ignore this.
    */
   readonly isLeasable?: boolean
   /** The answer lists the instances for the name in the path. Without servers, a client agent corrects its own. */
@@ -92,7 +92,7 @@ export interface RouteFacts {
   readonly changesCatalog?: (request: ApiRequest) => boolean
   /** The answer contains addresses of nodes or services, which `translate_wan_addrs` replaces. */
   readonly hasAddresses?: boolean
-  /** Answers 401 while access control is disabled on the agent that received the request. */
+  /** Answers 401 while ACLs are disabled on the agent that received the request. */
   readonly needsAccessControl?: boolean
   /** It concerns the caller's token itself, so another datacenter must not take a local one for the anonymous token. */
   readonly isAboutToken?: boolean
@@ -101,7 +101,7 @@ export interface RouteFacts {
 }
 
 export interface InstanceList {
-  /** Those of the service itself, those through which the mesh reaches it, or only its gateways. */
+  /** Which instances are listed: the service's own, those through which the mesh reaches it, or only its gateways. */
   readonly of: 'service' | 'mesh' | 'gateways'
   /** Rows have the format of health, not that of the catalog. */
   readonly hasChecks: boolean
@@ -123,7 +123,7 @@ export interface ClassifiedRequest extends ApiRequest {
 
 export type ClassifiedHandler = (request: ClassifiedRequest) => Promise<ApiReply>
 
-/** A step on the way of a request: it answers the request, or passes it to `next`. boot-layers.ts lists them all. */
+/** A step in request handling: it answers the request, or passes it to `next`. boot-layers.ts lists them all. */
 export type Layer = (next: ClassifiedHandler) => ClassifiedHandler
 
 /** Whether requests with this method may change something. */
@@ -136,7 +136,7 @@ export const forwardedHeader = 'x-proconsul-forwarded'
 /** The ID of the cluster that the sender expects. */
 export const clusterHeader = 'x-proconsul-cluster'
 
-/** For a server with `bootstrap_expect = 1`, which founds another cluster when it loses its data, before gossip can tell. */
+/** For a server with `bootstrap_expect = 1`, which bootstraps a new cluster when it loses its data, before gossip can detect that. */
 export const forCluster = (request: ClassifiedRequest, id: string | undefined): ClassifiedRequest =>
   id ? { ...request, headers: { ...request.headers, [clusterHeader]: id } } : request
 
@@ -147,8 +147,8 @@ export const omissionsHeader = 'x-proconsul-omissions'
 export const routedHeader = 'x-proconsul-routed'
 
 /**
- * Set on requests of Consul's agents. They need their records exactly as they sent them, because they register again what
- * differs. External clients cannot set it.
+ * Set on requests of Consul agents. They need their records exactly as they sent them, because they register again what differs.
+ * External clients cannot set it.
  */
 export const exactHeader = 'x-proconsul-exact'
 

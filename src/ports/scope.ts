@@ -14,7 +14,7 @@ export interface RequestScope {
   readonly maxAgeMs: number
   /** Extends `maxAgeMs` while there is no leader. */
   readonly staleIfErrorMs: number
-  /** Why a read must be refused with status 400. Writes ignore it. */
+  /** Why a read must be rejected with status 400. Writes ignore it. */
   readonly refusal: string | undefined
 }
 

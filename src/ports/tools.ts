@@ -4,7 +4,7 @@ import type { Metrics } from '../base/metrics.ts'
 import type { Random } from '../base/random.ts'
 import type { FollowMonitor } from './follow-monitor.ts'
 
-/** What nearly every running part needs. Tests replace them. */
+/** The utilities that nearly every running component needs. Tests replace them. */
 export interface Tools {
   readonly clock: Clock
   readonly random: Random

@@ -20,10 +20,10 @@ const omitted = { empty: 'omitted' } as const
 const description = field('Description', text)
 /** If empty, the record is valid in all datacenters. */
 const datacenters = field('Datacenters', texts, omitted)
-/** Of the fields that users can change. The leader sets it before it proposes the command. */
+/** A hash of the fields that users can change. The leader sets it before it proposes the command. */
 const hash = field('Hash', base64, { isAssigned: true })
 
-/** Ids of policies or roles. Answers add their current names. */
+/** IDs of policies or roles. Answers add their current names. */
 const links = list(within('ID', text, { ignored: ['Name'] }))
 
 const enterprise = decode.each(decode.onlyDefault, 'Namespace', 'Partition')
@@ -134,7 +134,7 @@ export const token = record(
   },
 )
 
-/** The handler refuses other texts, with Consul's message. */
+/** The handler rejects other texts, with Consul's message. */
 const locality = choice('', 'local', 'global')
 
 export const authMethod = record(

@@ -2,7 +2,7 @@
 import { field, record, stamps, type ObjectOf, type Stamped } from './record.ts'
 import { flag, milliseconds, number, text, type Type } from './types.ts'
 
-/** Settings of users may be of any size. */
+/** Users may set durations of any size. */
 const duration: Type<number> = { ...milliseconds, accepts: number.accepts }
 
 const autopilotFields = {

@@ -51,7 +51,7 @@ const readRequested = object(
   { unknown: 'ignored' },
 )
 
-/** `TTL` only arrives with a snapshot of Consul. */
+/** `TTL` only arrives with a Consul snapshot. */
 const shapes = mapFields<Type<unknown>, Shape>({ ...requested, TTL: milliseconds }, ({ shape }) => shape)
 const shape: Shape = { kind: 'object', fields: shapes }
 const withNanoseconds = toMsgpack(shape)

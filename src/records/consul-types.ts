@@ -1,4 +1,4 @@
-/** The record types in Consul's snapshots that the core converts. Declared tables name their own. */
+/** The record types in Consul snapshots that the core converts. Declared tables name their own. */
 export const coreConsulTypes = {
   registration: 0,
   key: 2,

@@ -43,7 +43,7 @@ const textInJson: Partial<Record<Shape['kind'], Type<unknown>>> = {
   bytes: base64,
 }
 
-/** For replies to Consul's agents. Durations that are numbers already, as those agents sent them, stay exact. */
+/** For replies to Consul agents. Durations that are numbers already, as those agents sent them, stay exact. */
 export function toMsgpack(shape: Shape): Convert {
   return converter(shape, ({ kind }) => {
     const type = textInJson[kind]

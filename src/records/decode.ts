@@ -35,7 +35,7 @@ export function decodeBody<T>(
   throw failure('api.bad-request', { reason: `${errorPrefix}: ${excess}; send less in one request` })
 }
 
-/** The same without limits, for configuration files and stored data, which must stay usable. */
+/** Like `decodeBody` without limits, for configuration files and stored data, which must stay usable. */
 export function decodeTrusted<T>(body: Buffer, read: Reader<T>, errorPrefix: string): T {
   return refusing(errorPrefix, () => {
     if (looksLikeUtf16(body)) throw new DecodeError('this is UTF-16 text; send UTF-8')
@@ -85,7 +85,7 @@ export const flag: Reader<boolean> = (value, at) => {
   return orAbsent(value, at, { zero: false, kind: 'true or false' })
 }
 
-/** `"10s"` or nanoseconds; milliseconds. */
+/** Reads `"10s"` or a number of nanoseconds, and returns milliseconds. */
 export const duration: Reader<number> = (value, at) => {
   if (Number.isFinite(value) || typeof value === 'bigint') return Number(value) / 1e6
   const ms = typeof value === 'string' && value !== '' ? parseDurationMs(value) : undefined
@@ -101,7 +101,7 @@ export function oneOf<T extends string>(known: readonly [T, ...T[]]): Reader<T> 
     known.find((name) => name === value) ?? orAbsent(value || undefined, at, { zero: known[0], kind })
 }
 
-/** As RFC 3339 writes it; milliseconds since 1970. */
+/** Reads an RFC 3339 time, and returns milliseconds since 1970. */
 export const time: Reader<number | undefined> = (value, at) => {
   // oxlint-disable-next-line no-restricted-globals -- converts a given time, and reads no clock
   const ms = typeof value === 'string' ? Date.parse(value) : Number.NaN
@@ -113,8 +113,8 @@ export const time: Reader<number | undefined> = (value, at) => {
 export const ignored: Reader<undefined> = () => undefined
 
 /**
- * Consul Enterprise has namespaces and partitions, and services in different ones may have the same id. Here only the
- * default exists.
+ * Consul Enterprise has namespaces and partitions, and services in different ones may have the same ID. Here only the default
+ * exists.
  */
 export const onlyDefault: Reader<undefined> = (value, at) => {
   if (!value || value === 'default' || at === undefined) return undefined
@@ -268,7 +268,7 @@ function isObject(value: unknown): value is Members {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** In messages. */
+/** The maximum length of a value shown in an error message. */
 const shownMax = 200
 
 function shown(value: unknown): string {

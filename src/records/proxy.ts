@@ -27,7 +27,7 @@ const freeValue: Reader<unknown> = (value, at) => {
 const freeList = listOf(freeValue)
 const anyMembers = dictionary(freeValue)
 
-/** Without members that are null: they mean nothing, and Consul's agents fail when they show them. */
+/** Without members that are null: they mean nothing, and Consul agents fail when they show them. */
 const freeMembers: typeof anyMembers = (value, at) =>
   Object.fromEntries(Object.entries(anyMembers(value, at) ?? {}).filter(([, member]) => member !== null))
 
@@ -80,7 +80,7 @@ export const accessLogs = record(
   snakeCase,
 )
 
-/** Only proxies on Consul's agents have these. */
+/** Only proxies on Consul agents have these. */
 export const envoyExtension = record(
   {
     name: field('Name', text),
@@ -100,7 +100,7 @@ export const upstream = record(
     destinationPartition: field('DestinationPartition', text, omitted),
     destinationPeer: field('DestinationPeer', text, omitted),
     destinationName: field('DestinationName', text),
-    /** Empty means that of the proxy. */
+    /** Empty means the proxy's datacenter. */
     datacenter: field('Datacenter', text),
     /** Empty means 127.0.0.1. */
     localBindAddress: field('LocalBindAddress', text, omitted),
@@ -110,7 +110,7 @@ export const upstream = record(
     localBindSocketMode: field('LocalBindSocketMode', text, omitted),
     config: field('Config', config, omitted),
     meshGateway: field('MeshGateway', meshGateway),
-    /** Consul's agents add such upstreams in transparent mode. They have no local address. */
+    /** Consul agents add such upstreams in transparent mode. They have no local address. */
     centrallyConfigured: field('CentrallyConfigured', flag, omitted),
   },
   { ...snakeCase, ignored: ['IngressHosts'], alsoAccepted: { DestinationPort: unsupported } },
@@ -120,7 +120,7 @@ const proxyRecord = record(
   {
     envoyExtensions: field('EnvoyExtensions', list(envoyExtension), omitted),
     destinationServiceName: field('DestinationServiceName', text, omitted),
-    /** Of the instance on the same agent, if the proxy is its sidecar. */
+    /** The ID of the instance on the same agent, if the proxy is its sidecar. */
     destinationServiceId: field('DestinationServiceID', text, omitted),
     /** Empty means 127.0.0.1. */
     localServiceAddress: field('LocalServiceAddress', text, omitted),

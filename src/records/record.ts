@@ -66,7 +66,7 @@ export interface RecordOptions extends decode.ObjectRules {
   readonly ignored?: readonly string[]
   /** Fields of features that we lack, with the empty value that JSON shows. Requests must leave them empty. */
   readonly unsupported?: Members
-  /** Further fields that requests may have. Their readers can refuse a value; the record keeps none. */
+  /** Further fields that requests may have. Their readers can reject a value; the record keeps none. */
   readonly alsoAccepted?: Readonly<Record<string, decode.Reader<unknown>>>
   /** The names that come first in JSON. The other fields follow as declared, and the unsupported ones last. */
   readonly jsonOrder?: readonly string[]

@@ -76,7 +76,7 @@ export interface ServiceRecord extends ServiceData, Stamped {
   readonly node: string
 }
 
-/** Snapshots of Consul, and those converted from them, have these two fields last. */
+/** Consul snapshots, and those converted from them, have these two fields last. */
 const { socketPath, locality: place, ...others } = serviceFields
 
 export const service = record(
@@ -103,7 +103,7 @@ export function withoutLevel4Fields<T extends Level4Fields>(data: T): Omit<T, ke
   return others
 }
 
-/** Below format level 4, `Proxy` and `Connect` of Consul's agents are only in `asSent`. Returns `data` if nothing is missing. */
+/** Below format level 4, `Proxy` and `Connect` of Consul agents are only in `asSent`. Returns `data` if nothing is missing. */
 export function withSentProxy<T extends ServiceData>(data: T): T {
   if (data.asSent === undefined || data.proxy || data.connect) return data
   const sent = membersOf(parseExact(data.asSent))

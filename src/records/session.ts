@@ -18,7 +18,7 @@ export const sessionFields = {
   behavior: field('Behavior', choice('release', 'delete')),
   /** As written by the client, e.g. `10s`. Empty if the session needs no renewal. */
   ttl: field('TTL', text),
-  /** The check ids as old clients give them. */
+  /** The check IDs as old clients give them. */
   checks: field('Checks', texts, { empty: 'omitted' }),
   nodeChecks: field('NodeChecks', orNil(texts)),
   serviceChecks: field('ServiceChecks', orNil(list(serviceCheck))),

@@ -5,7 +5,7 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls'
 /** Each gossip pool has its own keys, and therefore its own certificates. */
 export type PoolName = 'lan' | 'wan'
 
-/** Contains the node id, because all agents know it and it needs no escaping. */
+/** Contains the node ID, because all agents know it and it needs no escaping. */
 export const agentName = (nodeId: string, pool: PoolName): string => `${nodeId}.${pool}.proconsul`
 
 /** Returns the pool in a name from `agentName`. */
@@ -18,7 +18,7 @@ export function nodeIdOf({ subjectaltname = '' }: PeerCertificate): string | und
   return /^DNS:(.+)\.(?:lan|wan)\.proconsul$/.exec(subjectaltname)?.[1]
 }
 
-/** Hexadecimal. */
+/** Returns the fingerprint in hexadecimal. */
 export function fingerprintOf(publicKey: KeyObject): string {
   return createHash('sha256')
     .update(publicKey.export({ type: 'spki', format: 'der' }))
@@ -27,10 +27,10 @@ export function fingerprintOf(publicKey: KeyObject): string {
 
 export const serverName = (datacenter: string, domain: string): string => `server.${datacenter}.${domain}`
 
-/** Common name of the authority of `auto_encrypt`. Its certificates also serve HTTPS, but are never those of servers. */
+/** Common name of the CA of `auto_encrypt`. Its certificates also serve HTTPS, but are never those of servers. */
 export const clientAuthorityName = 'Proconsul clients'
 
-/** Ignores the common name, to which Node.js falls back: many authorities only control the alternative names. */
+/** Ignores the common name, to which Node.js falls back: many CAs only control the alternative names. */
 export function checkServerName(name: string, certificate: PeerCertificate): Error | undefined {
   const subject = { ...certificate.subject, CN: '' }
   if (checkServerIdentity(name, { ...certificate, subject }) === undefined) return undefined

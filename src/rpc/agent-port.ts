@@ -28,7 +28,7 @@ export interface AgentPortParts {
   readonly grpc: GrpcServer
   /** Serves clients that request a certificate. Undefined if this agent issues none. */
   readonly newcomers?: GrpcServer | undefined
-  /** For agents of Consul. */
+  /** For Consul agents. */
   readonly consul?: OtherProtocol | undefined
   readonly credentials: Credentials
   readonly limits: { readonly rpcConnectionsPerClient: number; readonly rpcHandshakeMs: number }

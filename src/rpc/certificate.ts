@@ -8,13 +8,13 @@ import { signatureOf } from '../base/tls/keys.ts'
 export type CertificateName = Readonly<Partial<Record<keyof typeof nameParts, string>>>
 
 export interface CertificateRequest {
-  /** A certificate stands for its subject. */
+  /** The subject's name, or a certificate whose subject is used. */
   readonly subject: CertificateName | X509Certificate
   /** Public key of the certificate's owner. */
   readonly publicKey: KeyObject
   /** Identifies that key. Derived from it by default. */
   readonly keyId?: ArrayBuffer | undefined
-  /** Name or certificate of the authority. An authority signs its own certificate. */
+  /** Name or certificate of the CA. A CA signs its own certificate. */
   readonly issuer: ({ readonly name: CertificateName } | { readonly certificate: X509Certificate }) & {
     readonly key: KeyObject
   }
@@ -24,11 +24,11 @@ export interface CertificateRequest {
   readonly serialNumber?: Buffer
   /** May sign other certificates. */
   readonly isAuthority?: boolean
-  /** How many further authorities may follow an authority. Any number by default. */
+  /** The maximum number of intermediate CAs below this CA. Unlimited by default. */
   readonly pathLength?: number
-  /** The domains that an authority may sign certificates for. All by default. */
+  /** The domains that a CA may sign certificates for. All by default. */
   readonly permittedDomains?: readonly string[]
-  /** What the certificate may be used for. Ignored for authorities. */
+  /** What the certificate may be used for. Ignored for CAs. */
   readonly purposes?: readonly ('server' | 'client')[]
   readonly dnsNames?: readonly string[]
   readonly ipAddresses?: readonly string[]
@@ -197,10 +197,7 @@ function extension(extnID: string, value: object, importance?: 'critical'): x509
   return new x509.Extension({ extnID, critical: importance === 'critical', extnValue })
 }
 
-/**
- * Returns the key identifier in a certificate. Other programs compute it
- * differently, and OpenSSL requires an exact match.
- */
+/** Returns the key identifier in a certificate. Other tools compute it differently, and OpenSSL requires an exact match. */
 export function ownIdOf(certificate: X509Certificate): ArrayBuffer | undefined {
   const id = contentOf(certificate).extensions?.find(
     ({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier,
@@ -208,7 +205,7 @@ export function ownIdOf(certificate: X509Certificate): ArrayBuffer | undefined {
   return id && AsnConvert.parse(id.extnValue.buffer, x509.SubjectKeyIdentifier).buffer
 }
 
-/** Returns how many further authorities may follow this one; undefined for any number. */
+/** Returns how many further CAs may follow this one; undefined for any number. */
 export function pathLengthOf(certificate: X509Certificate): number | undefined {
   const found = contentOf(certificate).extensions?.find(
     ({ extnID }) => extnID === x509.id_ce_basicConstraints,

@@ -22,10 +22,7 @@ export interface CallTarget {
   /** `host:port` */
   readonly address: string
   readonly datacenter: string
-  /**
-   * The node id of the server, if the caller knows it. Otherwise
-   * gossip determines the server with this address.
-   */
+  /** The node ID of the server, if the caller knows it. Otherwise gossip determines the server with this address. */
   readonly id?: string
 }
 
@@ -74,7 +71,7 @@ export interface CredentialParts {
   readonly identities: Readonly<Record<PoolName, RingIdentity | undefined>>
   /** Whether gossip is encrypted in each direction. Both can differ while a cluster enables encryption. */
   readonly encrypts: { readonly incoming: boolean; readonly outgoing: boolean }
-  /** For handshakes with servers that fail. */
+  /** Logs failed handshakes with servers. */
   readonly log?: Logger
 }
 
@@ -113,7 +110,10 @@ export class Credentials implements PeerCredentials {
     return this.#listeners.add(run)
   }
 
-  /** `run` is called when a trusted server has closed a connection before it was of use, as it does to refuse a certificate. */
+  /**
+   * `run` is called when a trusted server has closed a connection before it could be used, as it does when it rejects a
+   * certificate.
+   */
   onRefused(run: () => void): () => void {
     return this.#refusals.add(run)
   }
@@ -160,7 +160,7 @@ export class Credentials implements PeerCredentials {
     },
   }
 
-  /** Also accepts clients with certificates of this authority. It issues none to servers. */
+  /** Also accepts clients with certificates of this CA. It issues none to servers. */
   trustClients(authority: string): void {
     this.#clientAuthority = authority
     this.#readCertificates()
@@ -176,16 +176,16 @@ export class Credentials implements PeerCredentials {
     return this.#incoming
   }
 
-  /** The same, for callers that do not say whom they mean. */
+  /** Like `incoming`, for callers that do not request a server name. */
   get incomingOptions(): SecureContextOptions | undefined {
     const { settings } = this
     if (!settings) return undefined
     const more = this.#clientAuthority === undefined ? [] : [this.#clientAuthority]
-    // Always given: the authorities of the system would let in anybody with a public certificate.
+    // Always set: the system CAs would admit anyone with a public certificate.
     return { ...contextOptions(settings), ca: [...settings.authorities, ...more] }
   }
 
-  /** Whether callers need one of our gossip keys or a certificate. Members of gossip have no say in this. */
+  /** Whether callers need one of our gossip keys or a certificate. Gossip members cannot influence this. */
   isClosed(): boolean {
     const { identities, encrypts } = this.#parts
     return this.settings?.verifyIncoming === true || (identities.lan !== undefined && encrypts.incoming)

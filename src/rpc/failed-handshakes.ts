@@ -1,4 +1,4 @@
-/** Logs why the TLS handshake with a server failed, because only the caller knows why it refused a certificate. */
+/** Logs why the TLS handshake with a server failed, because only the caller knows why it rejected a certificate. */
 import type { Logger } from '../base/logger.ts'
 import { ConnectionWarnings } from './refusals.ts'
 

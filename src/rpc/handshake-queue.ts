@@ -9,7 +9,7 @@ import { rawSocketOf } from '../base/node-internals/sockets.ts'
 export interface HandshakeLimits {
   /** Handshakes in progress. Their peers may all answer at the same moment, so this bounds the work of one turn. */
   readonly activeMax: number
-  /** A handshake that takes longer is closed if another needs its place, so that silent peers cannot block the port. */
+  /** A handshake that takes longer is closed if another needs its slot, so that silent peers cannot block the port. */
   readonly activeMs: number
   readonly waitingMax: number
 }
@@ -17,8 +17,8 @@ export interface HandshakeLimits {
 export const handshakeLimits: HandshakeLimits = { activeMax: 64, activeMs: 2_000, waitingMax: 8_192 }
 
 /**
- * Node.js accepts one connection per turn. While connections keep arriving, steps are this far apart, so that the turns
- * between them empty the kernel's queue, in which a server cannot be told from other callers.
+ * Node.js accepts one connection per turn. While connections keep arriving, steps are this far apart, so that the turns between
+ * them empty the kernel's queue, in which a server cannot be distinguished from other callers.
  */
 const acceptMs = 5
 
@@ -33,12 +33,12 @@ export interface Handshake {
 export class HandshakeQueue {
   readonly #limits: HandshakeLimits
   readonly #close: (socket: Socket) => void
-  /** Steps that need no free place: those of servers, and the last step of each connection. */
+  /** Steps that need no free slot: those of servers, and the last step of each connection. */
   readonly #urgent: (() => void)[] = []
   /** The newest starts first: in an overload, the callers of the oldest are about to give up. */
   readonly #waiting: Handshake[] = []
   readonly #active = new Map<Socket, NodeJS.Timeout>()
-  /** Those of them that have taken too long, the oldest first. */
+  /** The active handshakes that have taken too long, oldest first. */
   readonly #overdue = new Set<Socket>()
   #isScheduled = false
   #hasArrivals = false
@@ -77,7 +77,7 @@ export class HandshakeQueue {
     this.#schedule()
   }
 
-  /** For a protocol that does not report the end of its handshake: the place becomes free after `afterMs`. */
+  /** For a protocol that does not report the end of its handshake: the slot becomes free after `afterMs`. */
   assumeFinished(socket: Socket, afterMs: number): void {
     if (!this.#active.has(socket)) return
     clearTimeout(this.#active.get(socket))

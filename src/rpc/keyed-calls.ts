@@ -20,7 +20,7 @@ interface KeyedCall {
   readonly name: string
   /** Fingerprint of the server's public key. */
   readonly server: string
-  /** All authorities that have issued a certificate for this public key. */
+  /** All CAs that have issued a certificate for this public key. */
   readonly issuers: Set<string>
   readonly end: (reason: string) => void
 }

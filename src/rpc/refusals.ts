@@ -1,17 +1,17 @@
-/** Logs which clients were refused at a port and why, because only the server knows the reason. */
+/** Logs which clients were rejected at a port and why, because only the server knows the reason. */
 import type { TLSSocket } from 'node:tls'
 import { rawSocketOf } from '../base/node-internals/sockets.ts'
 import type { Logger } from '../base/logger.ts'
 
-/** Clients that are refused usually retry repeatedly, so identical messages are logged once in this time. */
+/** Clients that are rejected usually retry repeatedly, so identical messages are logged once in this time. */
 const quietMs = 60_000
 /** Maximum number of different messages in that time. Further ones are only counted. */
 const linesMax = 20
 
 interface WarningTexts {
-  /** Precedes the reason. */
+  /** The log message that precedes the reason. */
   readonly one: string
-  /** For those that are only counted. */
+  /** The log message for rejections that are only counted. */
   readonly more: string
   /** The name of the field with the other end's address. */
   readonly peer: string

@@ -20,7 +20,7 @@ interface GateParts {
   readonly handshakes: Pick<HandshakeQueue, 'finish'>
   /** Passes the decrypted connection to the gRPC server. */
   readonly admit: (socket: Socket) => void
-  /** The same for clients that request a certificate. Undefined if this agent issues none. */
+  /** Like `admit`, for clients that request a certificate. Undefined if this agent issues none. */
   readonly admitNewcomer?: ((socket: Socket) => void) | undefined
 }
 
@@ -32,7 +32,7 @@ type Origin =
       readonly pool: PoolName
       /** Fingerprint of the agent's public key, which stays the same when the gossip key changes. */
       readonly agent: string
-      /** All authorities that have issued a certificate for this key, on this connection or later ones. */
+      /** All CAs that have issued a certificate for this key, on this connection or later ones. */
       readonly issuers: Set<string>
     }
 

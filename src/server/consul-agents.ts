@@ -1,4 +1,4 @@
-/** Serves agents of Consul, and decides which of them can connect. */
+/** Serves Consul agents, and decides which of them can connect. */
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import {
@@ -23,7 +23,7 @@ const timeoutMs = 5_000
 interface ConsulAgentsParts {
   readonly methods: Methods
   readonly certificates: CertificateApi
-  /** Resolves when they are open. */
+  /** Resolves when the gossip pools are open. */
   readonly pools: Promise<Pools>
   readonly config: AgentConfig
   readonly limits: () => Limits

@@ -1,4 +1,4 @@
-/** Issues certificates to agents of Consul with `auto_encrypt.tls`, from the authority for our own clients. */
+/** Issues certificates to Consul agents with `auto_encrypt.tls`, from the CA for our own clients. */
 import { failure } from '../base/failure.ts'
 import type { CertificateIssuer } from '../consul-rpc/index.ts'
 import type { Registry } from '../ports/registry.ts'
@@ -54,7 +54,7 @@ export function consulIssuer(
       const key = publicKey.export({ type: 'spki', format: 'pem' }).toString()
       const question: CertificateQuestion = { node, publicKey: key, proof: '', https }
       const asked = apiRequest('PUT', '/v1/client-certificate', question)
-      // Agents of Consul cannot prove that they have the gossip key.
+      // Consul agents cannot prove that they have the gossip key.
       const issue = certificates({ provesKey: false, issuerKeyId })
       const { status, body } = await issue({ ...asked, headers: { 'x-consul-token': token } })
       if (status !== 200) throw new Error(body.toString())

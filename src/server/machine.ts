@@ -23,7 +23,7 @@ export function stateMachine(state: StateStore): StateMachine {
   }
 }
 
-/** A command as log entry. It has the time from format level 4, and before that if the state keeps versions of keys. */
+/** A command as log entry. It has the time from format level 4, and before that if the state keeps key versions. */
 export function entryOf(
   command: Command,
   { versionLimits, formatLevel, schema }: Pick<StateReader, 'versionLimits' | 'formatLevel' | 'schema'>,

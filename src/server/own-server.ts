@@ -1,4 +1,4 @@
-/** Shows a server to the rest of its agent, which knows nothing of Raft. */
+/** Exposes a server to the rest of its agent, which knows nothing about Raft. */
 import type { Listeners } from '../base/listeners.ts'
 import { stopAll } from '../base/stop.ts'
 import type { OwnServer, ServerStatus } from '../ports/own-server.ts'

@@ -34,7 +34,7 @@ interface PortParts {
   readonly raft: Pick<RaftServer, 'status'>
   readonly registry: Registry
   readonly answer: ApiHandler
-  /** The same for agents of Consul. */
+  /** The equivalent handler for Consul agents. */
   readonly answerConsul: ApiHandler
   readonly methods: Methods
   readonly certificates: CertificateApi
@@ -66,7 +66,7 @@ export async function openServerPort(parts: PortParts, shutdown: Shutdown): Prom
   shutdown.push(close)
 }
 
-/** Issues certificates to clients, and accepts them as soon as the authority exists. */
+/** Issues certificates to clients, and accepts them as soon as the CA exists. */
 function serveAutoEncrypt({ config, network, registry: { state }, certificates }: PortParts): GrpcServer {
   const trust = (): void => {
     const authority = readClientAuthority(state)

@@ -1,4 +1,4 @@
-/** Agents of Consul report no conditions. So a server notes the results of checks that it has refused them. */
+/** Consul agents report no conditions, so a server tracks the check results that it has rejected from them. */
 import { BoundedMap } from '../base/bounded-map.ts'
 import type { Clock } from '../base/clock.ts'
 import type { ApiHandler, ApiRequest } from '../ports/request.ts'
@@ -14,9 +14,9 @@ interface Refused {
 }
 
 const countMax = 1_024
-/** A token may only be late. */
+/** How long a rejection must persist before it counts, because a token may just be propagating. */
 const lastingMs = 30_000
-/** An agent repeats a refused result with each full sync, and may have moved to another server. */
+/** An agent repeats a rejected result with each full sync, and may have moved to another server. */
 const expiryMs = 300_000
 
 const textOf = (value: unknown): string => (typeof value === 'string' ? value : '')
@@ -31,7 +31,7 @@ export class RefusedResults {
     this.#clock = clock
   }
 
-  /** For the requests of Consul's agents, whose bodies this server has encoded. */
+  /** For the requests of Consul agents, whose bodies this server has encoded. */
   noting(handler: ApiHandler, takesResults: (request: ApiRequest) => boolean): ApiHandler {
     return (request) => {
       if (request.method !== 'PUT' || !takesResults(request)) return handler(request)

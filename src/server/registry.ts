@@ -50,7 +50,7 @@ import { unchangedAt } from './unchanged.ts'
 const restoreMsMax = 30_000
 
 interface RegistryParts {
-  /** Of this server. */
+  /** This server's node ID. */
   readonly nodeId: string
   readonly limits: StateQuotaParts['limits']
   readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics'>
@@ -62,7 +62,7 @@ interface RegistryParts {
   /** Awaited while a new cluster has not restored its `bootstrap_snapshot`. */
   readonly snapshot: { isAwaited(): boolean }
   readonly classify: (request: ApiRequest) => ClassifiedRequest
-  /** Resolves when they are open. */
+  /** Resolves when the gossip pools are open. */
   readonly pools: Promise<Pools>
 }
 
@@ -252,8 +252,8 @@ export class ServerRegistry implements Registry {
   }
 
   /**
-   * An agent that loses the server it used sends its restore again, while the first one may still run here. Raft would
-   * refuse the second.
+   * An agent that loses the server it used sends its restore again, while the first one may still run here. Raft would reject the
+   * second.
    */
   async restore(
     content: AsyncIterable<Buffer>,

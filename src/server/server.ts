@@ -43,7 +43,7 @@ export interface ServerParts<Api extends ServerApi> {
   readonly classify: (request: ApiRequest) => ClassifiedRequest
   /** The other datacenter that a request is for; undefined for our own. */
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
-  /** Puts the layers of a server in their order, around its API. */
+  /** Stacks a server's request layers, in order, around its API. */
   readonly stackLayers: (layers: ServerLayers, api: ClassifiedHandler) => ClassifiedHandler
   /** Called once, before the first request arrives. */
   readonly openApi: (registry: Registry) => Promise<Api>
@@ -56,7 +56,7 @@ export interface ServerApi {
   readonly handler: ClassifiedHandler
   readonly certificates: CertificateApi
   readonly tasks: readonly ServerTasks[]
-  /** Requests of other agents pass it first. */
+  /** The layer that requests from other agents pass through first. */
   readonly fromAgents: Layer
 }
 

@@ -129,7 +129,7 @@ function publishYielding(agreement: RaftGroup['agreement'], pool: GossipPool): S
   return agreement.withholdings.add(() => {
     const { [yieldsTag]: told, ...tags } = pool.self().tags
     if (agreement.yields === (told !== undefined)) return
-    // Client agents are refused anyway.
+    // Client agents are rejected anyway.
     setTagsIfRoom(pool, agreement.yields ? { ...tags, [yieldsTag]: '1' } : tags)
   })
 }

@@ -1,6 +1,6 @@
 /**
- * A server that has not caught up would answer "not found" for what it has not received yet. It forwards reads to a
- * server that has the state, or refuses them so that callers ask another.
+ * A server that has not caught up would answer "not found" for what it has not received yet. It forwards reads to a server that
+ * has the state, or rejects them so that callers ask another.
  */
 import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'

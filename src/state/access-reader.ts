@@ -3,7 +3,7 @@ import type { StateReader } from './reader.ts'
 import type { TableRef } from './schema/table.ts'
 import { foldCase } from './topics.ts'
 
-/** The feature `acl` declares these tables. The core finds them by name, because it checks the rights of every request. */
+/** The feature `acl` declares these tables. The core finds them by name, because it checks the permissions of every request. */
 export const accessTables: {
   readonly [K in AccessKind]: TableRef<AccessRecord<K>, 'name' | 'secret', never>
 } = {

@@ -38,7 +38,7 @@ export type BindingRuleRecord = AccessRecord<'bindingRules'>
 export interface ChangeAccessCommand {
   readonly type: 'change-access'
   readonly set: { readonly [K in AccessKind]?: readonly AccessData[K][] }
-  /** Accessor ids of tokens, names of auth methods, ids of all others. */
+  /** Accessor IDs of tokens, names of auth methods, IDs of all others. */
   readonly remove: { readonly [K in AccessKind]?: readonly string[] }
 }
 
@@ -55,18 +55,16 @@ export interface BootstrapAccessCommand {
 
 export type AccessCommand = ChangeAccessCommand | BootstrapAccessCommand
 
-/**
- * Lookups by id and name ignore case. As in Consul, all answers about one kind of record have the same index.
- */
+/** Lookups by ID and name ignore case. As in Consul, all answers about one kind of record have the same index. */
 export interface AccessReader {
-  /** Sorted by id, or by name for auth methods. */
+  /** Sorted by ID, or by name for auth methods. */
   all<K extends AccessKind>(kind: K): Query<readonly AccessRecord<K>[]>
-  /** `id` is the accessor id of a token, or the name of an auth method. */
+  /** `id` is the accessor ID of a token, or the name of an auth method. */
   one<K extends AccessKind>(kind: K, id: string): Query<AccessRecord<K> | undefined>
   named<K extends 'policies' | 'roles'>(kind: K, name: string): Query<AccessRecord<K> | undefined>
   /** Also returns expired tokens until the leader removes them. */
   tokenBySecret(secretHash: string): TokenRecord | undefined
-  /** The ids of records that were deleted after an index, or undefined if some may be missing. */
+  /** The IDs of records that were deleted after an index, or undefined if some may be missing. */
   removedAfter(kind: AccessKind, index: number): readonly string[] | undefined
   /** Log index of the last bootstrap, or 0. */
   readonly bootstrappedAt: number

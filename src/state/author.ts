@@ -1,4 +1,7 @@
-/** Who wrote a log entry: the accessor ID of a token, a line break and its description. One string costs least per put. */
+/**
+ * Who wrote a log entry: the accessor ID of a token, a line break and its description. A single string is the cheapest form per
+ * write.
+ */
 export type Author = string
 
 const descriptionLengthMax = 200
@@ -14,7 +17,7 @@ export function authorJson(author: Author): { readonly AccessorID: string; reado
   return { AccessorID: author.slice(0, at), Description: author.slice(at + 1) }
 }
 
-/** For records that keep their author in two fields. Both are empty without access control. */
+/** For records that keep their author in two fields. Both are empty without ACLs. */
 export function authorFields(author: Author = '\n'): {
   readonly accessorId: string
   readonly description: string

@@ -1,7 +1,4 @@
-/**
- * The latest changes, for clients that follow them. Every server keeps them, so
- * that a client can continue with another one.
- */
+/** The latest changes, for clients that follow them. Every server retains them, so that a client can resume on another server. */
 import { History } from './history.ts'
 import type { KvRecord } from './records.ts'
 

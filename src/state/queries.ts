@@ -43,7 +43,7 @@ import type { Tables } from './tables/tables.ts'
 import { emptyIndex } from './tables/tombstones.ts'
 import * as topics from './topics.ts'
 
-/** The questions of `StateReader`. A query reads `tables` when it runs, because a restore replaces them. */
+/** The queries of `StateReader`. A query reads `tables` when it runs, because a restore replaces them. */
 export class StateQueries {
   readonly schema: Schema
   readonly access: AccessReader = accessReader(this)

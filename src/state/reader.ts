@@ -34,20 +34,20 @@ export interface Answer<T> {
 
 export interface NodeWithServices {
   readonly node: NodeRecord
-  /** Sorted by id. */
+  /** Sorted by ID. */
   readonly services: readonly ServiceRecord[]
 }
 
 export interface NodeWithChecks extends NodeWithServices {
-  /** Sorted by id. */
+  /** Sorted by ID. */
   readonly checks: readonly CheckRecord[]
 }
 
 /** The names of services, sorted. One name may be in both lists. */
 export interface ServiceNames {
-  /** Those with a proxy or a native instance. */
+  /** The services that have a proxy or a native instance. */
   readonly inMesh: readonly string[]
-  /** Those with an instance that is neither a proxy, nor a gateway, nor native. */
+  /** The services with an instance that is neither a proxy, nor a gateway, nor native. */
   readonly plain: readonly string[]
 }
 
@@ -113,7 +113,7 @@ export interface StateUsage {
   readonly recordBytes: number
   /** The part of `recordBytes` that the catalog takes. */
   readonly catalogBytes: number
-  /** Versions of keys, the history of health, tombstones and lock delays. They have limits of their own, and deletes add to them. */
+  /** Key versions, the health history, tombstones and lock delays. They have limits of their own, and deletes add to them. */
   readonly historyBytes: number
 }
 
@@ -122,7 +122,7 @@ export interface CatalogLookup {
   nodeRecord(name: string): NodeRecord | undefined
   nodeById(id: string): NodeRecord | undefined
   service(node: string, id: string): ServiceRecord | undefined
-  /** The same with its overlay, as readers see it. */
+  /** Like `service`, but with its overlay applied, as readers see it. */
   shownService(node: string, id: string): ServiceRecord | undefined
   check(node: string, id: string): CheckRecord | undefined
   /** True if the command would change nothing. */
@@ -137,7 +137,7 @@ export interface StateReader {
   ): TableQueries<Row, Unique, Group>
   store<Store extends CustomStore>(table: StoreRef<Store>): StoreQueries<Store>
   readonly access: AccessReader
-  /** A restore replaces it, so do not keep it. */
+  /** A restore replaces this object, so do not hold on to it. */
   readonly catalog: CatalogLookup
   sizes(): StateSizes
   usage(): StateUsage
@@ -150,7 +150,7 @@ export interface StateReader {
   kvVersions(key: string): Query<readonly KeyVersion[]>
   /** The changes behind the versions of all keys, newest first. */
   kvEdits(): Query<Iterable<KeyEdit>>
-  /** A restore replaces it, so do not keep it. */
+  /** A restore replaces this object, so do not hold on to it. */
   readonly expiringKeys: ExpiringKeysReader
   /** How many versions are kept. */
   readonly versionLimits: VersionLimits
@@ -168,7 +168,7 @@ export interface StateReader {
   nodes(): Query<readonly NodeRecord[]>
   /** The name of each service with the tags of all its instances, both sorted. */
   services(): Query<ReadonlyMap<string, readonly string[]>>
-  /** The name ignores case. Sorted by node, then by service id. */
+  /** The name ignores case. Sorted by node, then by service ID. */
   instances(service: string): Query<readonly ServiceInstance[]>
   /** The proxies of a service and its native instances, in the same order. */
   connectInstances(service: string): Query<readonly ServiceInstance[]>
@@ -180,13 +180,13 @@ export interface StateReader {
   node(name: string): Query<NodeWithServices | undefined>
   /** All nodes, sorted by name. */
   nodesWithServices(): Query<readonly NodeWithServices[]>
-  /** The same with all checks. */
+  /** Like `nodesWithServices`, with all checks. */
   nodesWithChecks(): Query<readonly NodeWithChecks[]>
   nodeChecks(node: string): Query<readonly CheckRecord[]>
   /** `node` and `nodeChecks` without overlays: what the agent of the node compares with its own records. */
   registeredNode(name: string): Query<NodeWithServices | undefined>
   registeredChecks(node: string): Query<readonly CheckRecord[]>
-  /** Sorted by node, then by check id. */
+  /** Sorted by node, then by check ID. */
   serviceChecks(service: string): Query<readonly CheckRecord[]>
   checksInState(status: CheckStatus | 'any'): Query<readonly CheckRecord[]>
   /** Sorted by node. */
@@ -197,7 +197,7 @@ export interface StateReader {
   metadata(key: SetMetadataCommand['key']): string | undefined
   /** Undefined until the cluster's first leader has written them. */
   autopilot(): Query<AutopilotRecord | undefined>
-  /** Sorted by id. */
+  /** Sorted by ID. */
   sessions(): Query<readonly SessionRecord[]>
   session(id: string): Query<SessionRecord | undefined>
   /** Sessions on a node. The name ignores case. */
@@ -220,7 +220,7 @@ export interface StateReader {
   readonly formatLevel: number
   /** Index of the newest applied log entry. */
   readonly applied: number
-  /** An index minus this is a position in the log. Only the restore of a foreign snapshot raises it. */
+  /** Subtracting this from an index gives a log position. Only restoring a snapshot from another cluster raises it. */
   readonly indexOffset: number
   /** Watchers were notified of all changes up to this index. */
   readonly settled: number

@@ -22,7 +22,7 @@ import { Watchers } from './watchers.ts'
 export class StateStore extends StateQueries implements StateReader {
   #restores = 0
   #settled = 0
-  /** The quota asks at every write, and many share one state. */
+  /** Cached, because the quota reads it for every write, and many writes see the same state. */
   #usage: { readonly restores: number; readonly applied: number; readonly value: StateUsage } | undefined
   #undone = { after: 0, before: 0 }
 
@@ -32,8 +32,8 @@ export class StateStore extends StateQueries implements StateReader {
   }
 
   /**
-   * Applies log entries in order. Invalid requests give a result, never an exception. `writtenAt` is in seconds since
-   * 1970. Versions of keys keep it, and the `author`.
+   * Applies log entries in order. Invalid requests give a result, never an exception. `writtenAt` is in seconds since 1970. Key
+   * versions keep it, and the `author`.
    */
   apply(position: number, command: Command, writtenAt?: number, author?: Author): CommandResult {
     const { tables } = this

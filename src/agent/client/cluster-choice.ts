@@ -1,6 +1,6 @@
 import type { ServerMember } from '../membership/tags.ts'
 
-/** After a mistake, a pool can have the servers of two clusters. A client agent stays with the one that it uses. */
+/** After a misconfiguration, a gossip pool can contain the servers of two clusters. A client agent stays with its current cluster. */
 export class ClusterChoice {
   #id: string | undefined
 
@@ -8,7 +8,7 @@ export class ClusterChoice {
     return this.#id
   }
 
-  /** The servers to ask. One without a cluster has no data, and forwards or refuses. */
+  /** Returns the servers to send requests to. A server without a cluster has no data, so it forwards or rejects them. */
   among(alive: readonly ServerMember[]): readonly ServerMember[] {
     if (alive.every(({ cluster, yields }) => cluster === this.#id && !yields)) return alive
     const open = alive.filter(({ yields }) => !yields)
@@ -16,7 +16,7 @@ export class ClusterChoice {
     const clusters = Map.groupBy(founded, ({ cluster }) => cluster)
     if (this.#id === undefined || !clusters.has(this.#id))
       this.#id = [...clusters].toSorted(([, a], [, b]) => b.length - a.length)[0]?.[0] ?? this.#id
-    // The refusal of a server that yields says what to do.
+    // If all servers yield to an older cluster, use them anyway: their error explains what to do.
     return open.length === 0 ? alive : open.filter(({ cluster }) => cluster === '' || cluster === this.#id)
   }
 }

@@ -4,7 +4,7 @@ import { type ApiReply, apiRequest } from '../../ports/request.ts'
 import type { AgentLink } from '../link/index.ts'
 import type { ServerMember } from '../membership/tags.ts'
 
-/** Servers answer this from memory, and the caller has waited long already. */
+/** Short, because servers answer this from memory and the caller has already waited a long time. */
 const answerMsMax = 1_000
 
 /** Resolves with the first of these servers that says it is the leader; undefined if none does in time. */

@@ -53,8 +53,8 @@ const searchAgainMs = 50
 const avoidMs = 15_000
 
 /**
- * How long to remember the leader after a write. Less than the interval of the reports that every agent sends, because a
- * connection of each to the leader would cost more than it saves.
+ * How long to remember the leader after a write. This is shorter than the interval of the periodic reports of agents, because a
+ * connection from every agent to the leader would cost more than it saves.
  */
 const leaderMs = 10_000
 /** If the leader is silent for so long, there may be a new one, which the other servers know before gossip does. */
@@ -103,7 +103,7 @@ export class Forwarder {
       return replyOf(failure('limits.rpc-rate', { perSecond: this.#settings.rate().perSecond }))
     }
     const { clock } = this.#parts
-    // Requests for the leader report whether there is one now; test kits begin with them.
+    // Requests for the leader's address report the current state without waiting; test kits start by polling them.
     const holdMs = request.route.failsFast ? 0 : this.#settings.holdMs
     const search = { lost: new Set<string>(), untilMs: clock.nowMs() + holdMs }
     for (;;) {
@@ -150,7 +150,7 @@ export class Forwarder {
         if (wasWithLeader(reply)) search.untilMs += clock.nowMs() - askedAtMs
         this.#leave(server, search, 'server without a leader')
       } else {
-        // Only a leader's reply has it. Errors may come from any server, or from this agent.
+        // Only replies from the leader have an applied index. Errors may come from any server, or from this agent.
         if (reply.appliedIndex !== undefined) this.#rememberLeader(request, reply.leader ?? server.id)
         this.#proven = server
         if (isLagging(reply) && this.#parts.elsewhere(request) === undefined) this.#lost.add(server.address)
@@ -163,7 +163,7 @@ export class Forwarder {
       if (!error.permitsAnother(request)) return replyOf(error)
       if (request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
       const tookMs = clock.nowMs() - askedAtMs
-      // If large packets to this host are lost, the reply stalls every connection, and the request would move for ever.
+      // If large packets to this host are lost, the reply stalls every connection, and the request would fail over forever.
       if (!error.unsent && search.wasInterrupted && tookMs < stalledMs) return replyOf(error)
       if (!error.unsent) search.wasInterrupted = true
       // The time that the server had the request does not count as looking for a server.
@@ -182,9 +182,7 @@ export class Forwarder {
     return mayBeAnother ? forCluster(request, this.#cluster.id) : request
   }
 
-  /**
-   * True if there is no leader. Maybe only this server is cut off from it. That cannot be so for another datacenter.
-   */
+  /** True if the server reports no leader, since only that server may be cut off. This does not apply to another datacenter. */
   #canTryAnotherServer(request: ClassifiedRequest, reply: ApiReply): boolean {
     return canTryAnotherServer(request, reply) && this.#parts.elsewhere(request) === undefined
   }

@@ -21,11 +21,11 @@ export interface CloudReply {
   readonly text: string
 }
 
-/** What providers may use. Tests replace it, so that no request can leave them. */
+/** The environment that cloud providers may use. Tests replace it, so that no real request is sent. */
 export interface CloudWorld {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly home: string
-  /** The folder that Kubernetes adds to every pod. */
+  /** The directory that Kubernetes adds to every pod. */
   readonly podFolder: string
   ask(request: CloudRequest): Promise<CloudReply>
 }
@@ -61,7 +61,7 @@ export function noAnswer(url: string, error: unknown): Error {
   return new Error(`no response from ${new URL(url).origin}: ${message || code}`, { cause: error })
 }
 
-/** The provider answered, but not with success. */
+/** The provider responded with an error status. */
 export class StatusError extends Error {
   readonly status: number
 
@@ -88,7 +88,7 @@ export async function jsonFrom<T>(world: CloudWorld, request: CloudRequest): Pro
   }
 }
 
-/** Providers have the code and the message in different places, but always with such names. */
+/** Providers put the error code and message in different places, but always under these field names. */
 function explanationIn(text: string): string {
   const find = (names: string): string | undefined =>
     new RegExp(`(?:<(?:${names})>|"(?:${names})"\\s*:\\s*")([^<"]+)`, 'i').exec(text)?.[1]

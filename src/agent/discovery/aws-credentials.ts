@@ -1,7 +1,6 @@
 /**
- * The credentials for joining and for backups: those of the options, the environment, a profile or the host, in this
- * order, as in the tools of AWS. A source that is configured but unusable is an error, because the next one would be
- * another identity.
+ * Finds credentials for auto-join and backups: from the options, the environment, a profile or the host, in that order, like the
+ * AWS tools. A source that is configured but unusable is an error, because the next source would be a different identity.
  */
 import { readFile } from 'node:fs/promises'
 import { XMLParser } from 'fast-xml-parser'
@@ -40,7 +39,7 @@ function fromEnvironment({ environment }: CloudWorld): AwsCredentials | undefine
   return complete(AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN)
 }
 
-/** For service accounts of Kubernetes with a role of AWS. */
+/** For Kubernetes service accounts that have an IAM role. */
 async function fromWebIdentity(context: Context): Promise<AwsCredentials | undefined> {
   const { AWS_WEB_IDENTITY_TOKEN_FILE: file, AWS_ROLE_ARN, AWS_ROLE_SESSION_NAME } = context.world.environment
   if (!file) return undefined
@@ -48,7 +47,7 @@ async function fromWebIdentity(context: Context): Promise<AwsCredentials | undef
   return assumeRole({ role_arn: AWS_ROLE_ARN, role_session_name: AWS_ROLE_SESSION_NAME }, file, context)
 }
 
-/** Undefined if the profile says nothing about credentials, or if none was chosen and there is no default one. */
+/** Undefined if the profile defines no credentials, or if no profile was selected and there is no default profile. */
 async function fromChosenProfile(context: Context): Promise<AwsCredentials | undefined> {
   const { AWS_PROFILE, AWS_DEFAULT_PROFILE } = context.world.environment
   const name = AWS_PROFILE || AWS_DEFAULT_PROFILE || 'default'

@@ -49,7 +49,7 @@ export async function regionFor(world: CloudWorld): Promise<string> {
   return region
 }
 
-/** The service is on this host, so an answer that takes longer was dropped. */
+/** The metadata service is local, so a response that takes longer than this was dropped. */
 const tokenTimeoutMs = 2_000
 
 /** Returns a function that reads a path of the metadata service. `remedy`: how to do without that service. */
@@ -68,7 +68,7 @@ async function openMetadata(world: CloudWorld, remedy: string): Promise<(path: s
     })
 }
 
-/** Undefined: go on with IMDSv1. With a hop limit of 1, the token never reaches a container on a bridge network. */
+/** Returns undefined to fall back to IMDSv1. With a hop limit of 1, the token never reaches a container on a bridge network. */
 async function tokenFrom(endpoint: string, world: CloudWorld): Promise<string | undefined> {
   try {
     return await textFrom(world, {

@@ -6,7 +6,7 @@ import type { CloudWorld } from './ask.ts'
 export type Profile = Readonly<Record<string, string | undefined>>
 
 export interface Profiles {
-  /** For messages. */
+  /** The file names, for error messages. */
   readonly files: string
   readonly byName: ReadonlyMap<string, Profile>
 }
@@ -26,7 +26,7 @@ export async function readProfiles({ environment, home }: CloudWorld): Promise<P
   return { files: `${config.file} or ${credentials.file}`, byName }
 }
 
-/** Services often may not read their home folder, so only a chosen file must be readable. */
+/** System services often cannot read their home directory, so only an explicitly selected file must be readable. */
 async function read(chosen: string | undefined, usual: string): Promise<{ file: string; text: string }> {
   const file = chosen || usual
   const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {

@@ -1,4 +1,4 @@
-/** Addresses and signatures of requests to AWS. */
+/** Builds the URLs and signatures of AWS requests. */
 import { AwsV4Signer } from 'aws4fetch'
 import type { CloudRequest, CloudWorld } from './ask.ts'
 

@@ -1,4 +1,4 @@
-/** Instances of Amazon EC2 with a tag, or tasks of Amazon ECS. */
+/** Discovers Amazon EC2 instances by tag, or Amazon ECS tasks. */
 import { XMLParser } from 'fast-xml-parser'
 import type { CloudSearch } from '../../config/clouds.ts'
 import { jsonFrom, textFrom, type CloudRequest, type CloudWorld } from './ask.ts'
@@ -42,7 +42,7 @@ interface Instance {
   readonly networkInterfaceSet?: List<Interface>
 }
 
-/** An empty list is an empty text. */
+/** The XML parser returns an empty list as an empty string. */
 type List<T> = '' | { readonly item: readonly T[] }
 
 interface Instances {
@@ -102,7 +102,7 @@ interface Tasks {
   }[]
 }
 
-/** The most that one request may describe. */
+/** The maximum number of tasks that one request may describe. */
 const tasksMax = 100
 
 async function addressesOfTasks(caller: Caller): Promise<readonly string[]> {

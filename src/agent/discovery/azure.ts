@@ -1,4 +1,4 @@
-/** Network interfaces of Microsoft Azure with a tag, or those of a scale set. */
+/** Discovers Azure network interfaces by tag or by scale set. */
 import { createHash, createPrivateKey, randomUUID, X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { SignJWT } from 'jose'
@@ -50,7 +50,7 @@ function pathOf({ resource_group: group, vm_scale_set: set }: Options): string {
   return `${place}/virtualMachineScaleSets/${encodeURIComponent(set)}/networkInterfaces?api-version=2018-10-01`
 }
 
-/** That of an application, else that of the host. */
+/** Returns the access token of the configured application, or else that of the host. */
 async function accessToken(options: Options, endpoint: string, world: CloudWorld): Promise<string> {
   const { environment } = world
   const tenant = options['tenant_id'] ?? environment['ARM_TENANT_ID'] ?? environment['AZURE_TENANT_ID']
@@ -82,7 +82,7 @@ interface Grant {
 
 interface Application {
   readonly client: string
-  /** Where it asks for a token. */
+  /** The token endpoint. */
   readonly url: string
 }
 

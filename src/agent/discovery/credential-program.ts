@@ -1,10 +1,10 @@
-/** Programs that print credentials as JSON. The files of AWS and of Kubernetes can name one. */
+/** Runs programs that print credentials as JSON. AWS profiles and kubeconfig files can name such a program. */
 import { execFile } from 'node:child_process'
 import { forPrograms } from '../../base/application-variables.ts'
 import type { CloudWorld } from './ask.ts'
 
 interface CredentialProgram {
-  /** For messages. Arguments and output may contain secrets. */
+  /** The name to use in error messages, since arguments and output may contain secrets. */
   readonly name: string
   readonly command: string
   readonly args: readonly string[]

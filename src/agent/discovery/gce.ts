@@ -1,4 +1,4 @@
-/** Instances of Google Compute Engine with a network tag or a label. */
+/** Discovers Google Compute Engine instances by network tag or label. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { importPKCS8, SignJWT } from 'jose'

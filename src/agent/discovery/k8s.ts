@@ -1,4 +1,4 @@
-/** Pods of Kubernetes that are running and ready. */
+/** Discovers Kubernetes pods that are running and ready. */
 import { jsonFrom } from './ask.ts'
 import type { FindAddresses } from './discover.ts'
 import { readCluster } from './kubeconfig.ts'

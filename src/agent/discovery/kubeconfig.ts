@@ -1,4 +1,4 @@
-/** Where the API server of Kubernetes is, and who asks it: from a kubeconfig file, or from inside a pod. */
+/** Finds the Kubernetes API server and the credentials for it, from a kubeconfig file or from inside a pod. */
 import { readFile } from 'node:fs/promises'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { parse, type YAMLError } from 'yaml'
@@ -11,7 +11,7 @@ import { readPodAccount } from './pod-account.ts'
 
 interface Cluster extends Pick<CloudRequest, 'headers' | 'tls' | 'proxy'> {
   readonly server: string
-  /** Of the credentials, if a plugin has said so. */
+  /** When the credentials expire, if a plugin has reported that. */
   readonly expiresInMs?: number | undefined
 }
 
@@ -129,7 +129,7 @@ async function fromFiles(sources: readonly Source[], world: CloudWorld): Promise
 
 const isFilled = (value: unknown): value is string => typeof value === 'string' && value !== ''
 
-/** `as` usually narrows the rights of an administrator's credentials. */
+/** Returns the impersonation headers. `as` usually narrows the permissions of an administrator's credentials. */
 function impersonationOf(user: Fields): CloudRequest['headers'] {
   const extra = Object.entries(user['as-user-extra'] ?? {})
   const all = [

@@ -6,7 +6,7 @@ import type { CloudWorld } from './ask.ts'
 export interface Account {
   /** The URL of the API server. */
   readonly server: string
-  /** PEM. */
+  /** The CA certificate in PEM format. */
   readonly ca: string
   readonly token: string
 }

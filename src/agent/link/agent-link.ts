@@ -21,9 +21,9 @@ export class AgentLink {
   readonly #datacenter: string
   readonly #credentials: OutgoingCredentials
   readonly #limits: LinkLimits
-  /** Those that take new requests. */
+  /** The connections that accept new requests. */
   readonly #connections = new Map<string, LinkConnection>()
-  /** Those that only finish what they have. */
+  /** The connections that only finish their pending requests. */
   readonly #retired = new Set<LinkConnection>()
   readonly #backoff = new Backoff()
   readonly #timer: NodeJS.Timeout
@@ -47,7 +47,7 @@ export class AgentLink {
     if (this.#closed) return Promise.reject(failure('agent.stopping'))
     const connection = this.#connectionTo({ address, datacenter })
     if (connection) return connection.request(request)
-    // Not at once, so that a caller that retries in a loop lets timers run.
+    // Rejects in a later turn, so that a caller that retries in a loop does not starve timers.
     return nextTurn().then(() => Promise.reject(new LinkLost(address, { unsent: true })))
   }
 
@@ -66,7 +66,7 @@ export class AgentLink {
   renew(): void {
     for (const connection of this.#connections.values()) this.#retired.add(connection)
     this.#connections.clear()
-    // Servers that refused the old certificate may accept the new one.
+    // Servers that rejected the old certificate may accept the new one.
     this.#backoff.clear()
   }
 

@@ -1,4 +1,4 @@
-/** Failed attempts that are repeated at once, so that a short interruption delays nothing. */
+/** The number of failed attempts that are retried immediately, so that a short interruption causes no delay. */
 const freeAttempts = 3
 const firstMs = 50
 const longestMs = 2_000
@@ -12,7 +12,7 @@ interface Failures {
   readonly retryAtMs: number
 }
 
-/** Random, growing pauses between attempts to connect, so that thousands of agents do not retry in step. */
+/** Exponential backoff with jitter between connection attempts, so that thousands of agents do not retry in lockstep. */
 export class Backoff {
   readonly #failures = new Map<string, Failures>()
   readonly #nowMs: () => number

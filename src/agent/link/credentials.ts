@@ -7,7 +7,7 @@ import type { PoolName } from '../../rpc/agent-name.ts'
 import { Credentials } from '../../rpc/credentials.ts'
 import type { AgentConfig } from '../../config/config.ts'
 
-/** Of each gossip pool that this agent belongs to and that has keys. */
+/** The keyring of each encrypted gossip pool that this agent belongs to. */
 export type Keyrings = Readonly<Record<PoolName, Keyring | undefined>>
 
 /** Rejects with `gossip.bad-keyring`. */
@@ -17,7 +17,7 @@ export async function openKeyrings(config: AgentConfig, log: Logger): Promise<Ke
   return { lan: await open('lan'), wan: config.wan && (await open('wan')) }
 }
 
-/** Their names are Consul's. */
+/** The keyring files have the same names as in Consul. */
 const files = { lan: 'local.keyring', wan: 'remote.keyring' } as const
 
 export function encryptionOf({ dataDir, gossip }: AgentConfig, pool: PoolName): PoolEncryption {
@@ -51,7 +51,7 @@ export async function openCredentials({ config, nodeId, keyrings, tls, log }: Ow
     log: log.child({ area: 'tls' }),
   })
 
-  /** Only who needs certificates loads what makes them. */
+  /** The code that creates certificates is loaded only if this agent needs it. */
   async function identityOf(pool: PoolName) {
     const ring = keyrings[pool]
     if (!ring) return undefined

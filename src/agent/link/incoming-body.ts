@@ -10,7 +10,7 @@ const windowsBytes = 8_388_608
 interface Sender {
   /** Allows the sender to send this many more bytes. */
   grant(bytes: number): void
-  /** Nothing reads the rest. */
+  /** Tells the sender that the rest of the body will not be read. */
   giveUp(): void
 }
 

@@ -6,7 +6,7 @@ export interface LinkLimits {
   /** Concurrent requests. A client agent has one for each blocking query. */
   readonly requestsMax: number
   readonly bodyBytesMax: number
-  /** Incomplete requests of all agents together, if they get less than the memory account allows. */
+  /** The limit on incomplete requests from all agents combined, if it is lower than the memory account allows. */
   readonly arrivingBytesMax?: number
   /** Bytes waiting to be sent because the receiver is too slow. */
   readonly queueBytesMax: number

@@ -51,7 +51,7 @@ export class Outbox {
     for (const run of waiting) run()
   }
 
-  /** Whether the connection takes more now. If not, `run` is called once when it does. */
+  /** Whether the connection accepts more data now. If not, `run` is called once when it does. */
   hasRoom(run: () => void): boolean {
     if (!this.#open) this.#whenOpen.add(run)
     return this.#open

@@ -10,15 +10,15 @@ const loaded = loadPackageDefinition(loadSync(contract, { longs: Number })) as u
 
 export const linkService = loaded.proconsul.agent.v1.Link.service
 
-/** Agents send at most 512 frames in a message, each with a few headers. */
+/** The maximum number of values in a message. Agents send at most 512 frames per message, each with a few headers. */
 const valuesMax = 65_536
 let framesType: protobuf.Type | undefined
 
-/** In a package, the contract is already parsed. */
+/** In a packaged build, the protocol definition is already parsed. */
 const rootOf = (given: string | protobuf.INamespace): protobuf.Root =>
   typeof given === 'string' ? protobuf.loadSync(given) : protobuf.Root.fromJSON(given)
 
-/** For the server's end, which anybody may reach. */
+/** The definition for the server side, which limits its input because unauthenticated peers can reach it. */
 export const guardedLinkService: typeof linkService = {
   Exchange: {
     ...linkService.Exchange,
@@ -30,5 +30,5 @@ export const guardedLinkService: typeof linkService = {
   },
 }
 
-/** A key in the metadata of a stream. Without it, a server of 0.5.0 takes the agent for one that does not report its readers. */
+/** A stream metadata key. Without it, a 0.5.0 server assumes that the agent does not report its readers. */
 export const currentAgentKey = 'link-revision'

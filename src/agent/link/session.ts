@@ -29,7 +29,7 @@ interface Incoming {
   readonly head: RequestHead__Output
   readonly body: Body
   readonly cancellation: Cancellation
-  /** Ends the hold on the memory of a long head. */
+  /** Releases the memory reserved for a long request head. */
   readonly release: (() => void) | undefined
   isComplete: boolean
 }

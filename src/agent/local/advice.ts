@@ -1,6 +1,6 @@
 /**
- * Warnings about registrations that probably do not do what was intended. Each is logged once, because programs
- * repeat their registrations.
+ * Warnings about registrations that probably do not do what was intended. Each is logged once, because applications repeat their
+ * registrations.
  */
 import { labelFault } from '../../base/rules/dns-label.ts'
 import type { Logger } from '../../base/logger.ts'

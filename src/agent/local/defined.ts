@@ -13,7 +13,7 @@ const scriptsDisabled =
   "'enable_local_script_checks' to true"
 
 export interface Defined {
-  /** By ID. If several have the same ID, the last one counts. */
+  /** The services by ID. If several have the same ID, the last one wins. */
   readonly services: ReadonlyMap<string, ServiceData>
   readonly checks: ReadonlyMap<string, HeldCheck>
 }

@@ -20,7 +20,7 @@ export interface EngineAddress {
   /** As in `DOCKER_HOST`. */
   readonly text: string
   readonly target: { readonly socketPath: string } | { readonly host: string; readonly port: number }
-  /** The folder holds `ca.pem`, `cert.pem` and `key.pem`. */
+  /** The directory holds `ca.pem`, `cert.pem` and `key.pem`. */
   readonly tls?: { readonly folder: string; readonly verify: boolean }
 }
 
@@ -48,7 +48,7 @@ export function engineAddress(
   return { text, target, tls: { folder, verify: Boolean(DOCKER_TLS_VERIFY) || !DOCKER_TLS } }
 }
 
-/** The engine answered, but not with success. */
+/** The engine responded with an error status. */
 export class EngineRefusal extends Error {
   readonly status: number
 
@@ -60,7 +60,7 @@ export class EngineRefusal extends Error {
 
 export interface EngineRequest {
   readonly method?: 'GET' | 'POST'
-  /** Without the version of the API. */
+  /** The path without the API version prefix. */
   readonly path: string
   readonly body?: object
   readonly signal: AbortSignal
@@ -69,7 +69,7 @@ export interface EngineRequest {
 /** A list of 1,000 containers takes about 2 MiB. */
 const answerBytesMax = 64 * 1_048_576
 
-/** What paths begin with, such as `/v1.47`, for each engine. */
+/** The API version prefix of each engine, such as `/v1.47`. */
 const prefixes = processLocal(() => new Map<string, string>())
 
 /** Resolves when the head of a successful response has arrived. */
@@ -89,7 +89,7 @@ export async function sendToEngine(address: EngineAddress, request: EngineReques
   throw new EngineRefusal(answer.status, await textOf(answer.body))
 }
 
-/** Empty if the engine names no version, or a proxy forbids the question. It then answers in its newest. */
+/** Empty if the engine reports no version or a proxy forbids the request. The engine then uses its newest API version. */
 async function askPrefix(address: EngineAddress, signal: AbortSignal): Promise<string> {
   const { headers, body } = await open(address, { path: '/_ping', signal })
   body.destroy()
@@ -102,7 +102,7 @@ async function open(
   { method, path, body: json, signal }: EngineRequest,
 ): Promise<OpenResponse> {
   const isLocal = 'socketPath' in target
-  // Docker passes its own proxy to every container, and that one reaches no engine. The answers hold secrets, too.
+  // Bypasses HTTP proxies: Docker passes its own to every container, and it cannot reach the engine. Responses also contain secrets.
   const client = new HttpClient(isLocal ? target : { tls: tls && tlsOptions(tls), environment: {} })
   const url = `${tls ? 'https' : 'http'}://${isLocal ? 'docker' : formatAddress(target)}${path}`
   return client.open({ url, method, json, signal }).catch(({ cause }: HttpError) => Promise.reject(cause))

@@ -54,7 +54,7 @@ export class LocalServices implements LocalAgent {
   readonly #parts: LocalAgentParts
   #settings: ChecksConfig
   #node: NodeData
-  /** Which of these come from configuration files, and were not registered again over the API. */
+  /** The IDs that come from configuration files and were not re-registered through the API. */
   #defined = { services: new Set<string>(), checks: new Set<string>() }
   readonly #files: RegistrationFiles | undefined
   readonly #saver: RegistrationSaver
@@ -171,8 +171,8 @@ export class LocalServices implements LocalAgent {
   }
 
   /**
-   * Programs cannot renew their TTL checks while the agent is away. If it returns within `restartMs`, each check that has
-   * not expired begins a full TTL.
+   * Applications cannot renew their TTL checks while the agent is away. If it returns within `restartMs`, each check that has not
+   * expired begins a full TTL.
    */
   prepareRestart(restartMs: number): void {
     this.#states.restartMs = restartMs

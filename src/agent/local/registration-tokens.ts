@@ -8,7 +8,7 @@ export type Kind = 'service' | 'check'
 
 export interface SavedToken {
   readonly secret: string
-  /** It was the agent's default token, so the registration follows that. */
+  /** The registration used the agent's default token, so it follows changes to that token. */
   readonly isDefault: boolean
 }
 
@@ -16,7 +16,7 @@ interface TokenParts {
   readonly isDefined: (kind: Kind, id: string) => boolean
   /** The agent's present token for this purpose. Empty if it has none. */
   readonly agentToken: (purpose: 'default' | 'config_file_service_registration') => string
-  /** What the catalog refuses, by `keyOf`. */
+  /** The registrations that the catalog rejects, by `keyOf`. */
   readonly denials: () => ReadonlyMap<string, string>
   /** The registration has another token, which must be saved and sent. */
   readonly onChange: (kind: Kind, id: string) => void
@@ -27,7 +27,7 @@ type Check = Pick<CheckData, 'id' | 'serviceId'>
 export class RegistrationTokens {
   readonly #parts: TokenParts
   readonly #saved: Map<string, SavedToken>
-  /** Those that no longer exist. */
+  /** The tokens that no longer exist. */
   readonly #unknown = new WeakSet<SavedToken>()
 
   /** `known`: the tokens from before a restart, by `keyOf`. */
@@ -36,7 +36,7 @@ export class RegistrationTokens {
     this.#saved = new Map(known)
   }
 
-  /** If the secret is empty, the token of the agent is used. A request without a token arrives with the default token. */
+  /** If the secret is empty, the agent's token is used. A request without a token arrives with the default token. */
   set(kind: Kind, id: string, secret: string): void {
     const isDefault = secret === this.#parts.agentToken('default') && !this.#parts.isDefined(kind, id)
     if (secret === '') this.#saved.delete(keyOf(kind, id))
@@ -48,7 +48,7 @@ export class RegistrationTokens {
     for (const { id, name, token = '' } of checks) this.set('check', id || name, token)
   }
 
-  /** Call it at the start, and when the default token changes. */
+  /** Call this at the start, and when the default token changes. */
   recognizeDefault(): void {
     const current = this.#parts.agentToken('default')
     for (const [key, token] of this.#saved) {
@@ -66,15 +66,15 @@ export class RegistrationTokens {
     this.recognizeDefault()
   }
 
-  /** A former default token counts for as long as it exists, because a narrower one would hide rows without an error. */
+  /** A former default token stays in use for as long as it exists, because a narrower token would hide rows without an error. */
   forReading(kind: Kind, id: string, serviceId = ''): string {
     const saved = this.saved(kind, id) ?? this.saved('service', serviceId)
     return saved?.secret ?? (kind === 'service' ? this.forService(id) : this.forCheck({ id, serviceId }))
   }
 
   /**
-   * A heartbeat for this check has come with a token that may write it. That replaces a refused one, so a program that renews its
-   * login need not register again.
+   * Called when a heartbeat for this check carries a token that may write it. That token replaces a rejected one, so an
+   * application that renews its login need not re-register.
    */
   offer({ id, serviceId }: Check, secret: string): void {
     const used = this.forCheck({ id, serviceId })
@@ -93,7 +93,7 @@ export class RegistrationTokens {
     }
   }
 
-  /** For the file of the registration. */
+  /** Returns the token to save in the registration's file. */
   saved(kind: Kind, id: string): SavedToken | undefined {
     return this.#saved.get(keyOf(kind, id))
   }
@@ -139,7 +139,7 @@ function partsOf(key: string): readonly [Kind, string] {
   return [key.slice(0, at) as Kind, key.slice(at + 1)]
 }
 
-/** The fields of a saved registration. Release 0.5.0 ignores the second. */
+/** The token fields of a saved registration. Release 0.5.0 ignores the second field. */
 export const tokenFields = (token: SavedToken | undefined): object =>
   token ? { Token: token.secret, ...(token.isDefault && { IsDefaultToken: true }) } : {}
 

@@ -19,7 +19,7 @@ export interface Completer {
 /** A check that goes through a port of a proxy. */
 export interface Redirect {
   readonly port: number
-  /** Replaces that of the check. */
+  /** Replaces the check's own action. */
   readonly action: CheckAction
 }
 
@@ -51,7 +51,7 @@ export class ServiceTable implements ProxyProgress {
     return this.#incomplete
   }
 
-  /** The same by names such as `service web`. */
+  /** Like `incomplete`, but keyed by names such as `service web`. */
   reasons(): (readonly [string, string])[] {
     return [...this.#incomplete].map(([id, reason]) => [`service ${id}`, reason])
   }

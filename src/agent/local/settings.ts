@@ -1,4 +1,4 @@
-/** What the local services and checks of an agent are made from. */
+/** The dependencies and settings of an agent's local services and checks. */
 import type { AgentTokens } from '../../ports/agent-tokens.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -19,15 +19,15 @@ export interface LocalAgentParts {
   readonly followMonitor?: FollowMonitor | undefined
   /** Milliseconds since 1970, for deadlines that outlive the process. */
   readonly wallNowMs: () => number
-  /** Results of probes do not outlive it. */
+  /** The current host boot. Probe results do not survive a reboot. */
   readonly boot?: Boot
   /** Handles catalog requests, here or on another agent. */
   readonly catalog: ApiHandler
-  /** Number of members in the gossip pool. The more there are, the less often each compares everything. */
+  /** The number of gossip pool members. The larger the pool, the less often each agent runs a full sync. */
   readonly clusterSize: () => number
-  /** For checks over TLS; undefined: the system's authorities and no certificate. */
+  /** The certificates for TLS checks. If undefined, checks use the system CAs and no client certificate. */
   readonly ownTls?: OwnTls
-  /** The agent's tokens for registrations that name none. Undefined without access control. */
+  /** The agent's tokens for registrations that name none. Undefined without ACLs. */
   readonly tokens?: Pick<AgentTokens, 'get'> | undefined
 }
 

@@ -14,7 +14,7 @@ export interface LocalService extends ServiceData {
   readonly isSidecar?: true
 }
 
-/** The ID of the sidecar that ends with this service, if there is one. */
+/** The ID of the sidecar that is deregistered with this service, if there is one. */
 export function sidecarOf(id: string, services: ReadonlyMap<string, LocalService>): readonly string[] {
   const found = services.get(id + sidecarSuffix)
   // Release 0.3.0 saved the sidecars that it took over from Consul without their `Proxy`, and without the flag.

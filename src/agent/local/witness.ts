@@ -14,13 +14,13 @@ interface Parts {
   readonly sync: Pick<AntiEntropy, 'registrations' | 'published' | 'isUnanswered' | 'knownForMs'>
 }
 
-/** The leader repeats its question after about 3 s. */
+/** Must be short, because the leader repeats its query after about 3 s. */
 const probeMsMax = 1_000
 /** Others wait for their turn, because thousands of probes at once would fail each other. */
 const probesMax = 256
-/** A leader has asked by then if the node had failed before this process. */
+/** If the node had failed before this process started, a leader will have queried it within this time. */
 const newMs = 30_000
-/** The history takes a removal without a cause for a loss during a minute after the return of its node. */
+/** For a minute after a node returns, the history treats a removal without a cause as a lost instance. */
 const returnedMs = 70_000
 
 export class Witness {
@@ -44,7 +44,7 @@ export class Witness {
     return { isNew: sync.knownForMs() < newMs, registered, healthy: this.healthy() }
   }
 
-  /** The running agent is witness enough for its host, so a check of the node only counts if it fails. */
+  /** A running agent proves that its host is up, so a node check only counts if it fails. */
   healthy(): ReadonlySet<string> {
     const { live, sync } = this.#parts
     const { services, checks } = sync.registrations()
@@ -61,7 +61,7 @@ export class Witness {
     return healthy
   }
 
-  /** Call before the removal. The servers judge an end by what they have, so this only adds what they cannot know. */
+  /** Call before the removal. The servers infer why an instance ended from their own data, so this only adds what they cannot know. */
   endingOf(id: string, given: Ending | undefined): Ending | undefined {
     const { clock, sync } = this.#parts
     const { services, checks } = sync.registrations()

@@ -11,10 +11,10 @@ export const confirmationQuery = 'proconsul:confirm'
 type Ids = Pick<ReadonlySet<string>, 'has'>
 
 export interface Confirmation<List extends Ids = Ids> {
-  /** The process has begun to use the catalog only recently, so what it lacks there was left by an earlier one. */
+  /** The process only recently began using the catalog, so catalog entries that it does not have were left by an earlier process. */
   readonly isNew: boolean
   readonly registered: List
-  /** Those that are healthy by the results of this process. */
+  /** The instances that are healthy according to this process's own check results. */
   readonly healthy: List
 }
 
@@ -44,7 +44,7 @@ export function encodeConfirmation(
   return payload
 }
 
-/** Undefined if it is too short to be one. */
+/** Returns undefined if the payload is too short to be a confirmation. */
 export function decodeConfirmation(payload: Buffer): Confirmation | undefined {
   if (payload.length < 2) return undefined
   const idsOf = (list: string): Ids => ({

@@ -6,7 +6,7 @@ import { coordinateJson } from '../../consul-json/coordinate.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import { type ApiHandler, apiRequest } from '../../ports/request.ts'
 
-/** Minimum interval of each agent, and maximum rate of the whole datacenter. Both are Consul's. */
+/** The minimum reporting interval per agent, and the maximum rate for the whole datacenter. Both match Consul. */
 const intervalMsMin = 15_000
 const perSecondMax = 64
 

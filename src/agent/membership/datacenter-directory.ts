@@ -12,7 +12,7 @@ interface DirectoryParts {
   readonly pool: GossipPool
   readonly clock: Clock
   readonly log: Logger
-  /** Keeps the names of the other datacenters through a restart. */
+  /** The file that preserves the names of the other datacenters across restarts. */
   readonly file?: string | undefined
 }
 

@@ -11,7 +11,7 @@ import { setTagsIfRoom, type ServerMember } from './tags.ts'
 
 export interface Cluster {
   readonly id: string
-  /** Alive or failed, but none that has left. */
+  /** The cluster's alive and failed servers, excluding those that have left. */
   readonly servers: readonly ServerMember[]
 }
 
@@ -24,7 +24,7 @@ interface DuplicateDatacentersParts {
 
 interface Choice {
   readonly cluster: string
-  /** Grows with each change. The latest of several choices counts. */
+  /** Increases with each change. The choice with the highest value wins. */
   readonly turn: number
 }
 

@@ -9,7 +9,7 @@ import { noDigest } from './tags.ts'
 
 type Known = Pick<ServerDirectory, 'alive' | 'foreign'>
 
-/** Consul's servers use an incompatible Raft protocol. They cannot replicate our log or vote for our servers. */
+/** Consul servers use an incompatible Raft protocol. They cannot replicate our log or vote for our servers. */
 export function describeForeign(servers: Pick<Known, 'foreign'>): string | undefined {
   const names = servers.foreign().toSorted()
   if (names.length === 0) return undefined
@@ -71,7 +71,7 @@ function expectedOf(servers: Known): number {
   return Math.max(0, ...servers.alive().map(({ expect }) => expect))
 }
 
-/** Adds an explanation for people, once: on the agent where the request came in. */
+/** Adds an explanation for users, once: on the agent where the request came in. */
 export function withExplanation(handler: ClassifiedHandler, servers: Known): ClassifiedHandler {
   return async (request) => {
     const reply = await handler(request)

@@ -41,7 +41,7 @@ export function joinOthers({ config, tools, pools, servers, server, onFatal: giv
   return stopAll(stops)
 }
 
-/** A datacenter counts until its servers are pruned or forgotten. */
+/** A datacenter counts until its servers are pruned or reaped. */
 export function isEachDatacenterAlive(members: readonly PoolMember[]): boolean {
   const datacenters = Map.groupBy(members, ({ tags }) => tags['dc'])
   return [...datacenters.values()].every((servers) => servers.some(({ status }) => status === 'alive'))

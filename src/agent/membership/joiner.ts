@@ -14,17 +14,17 @@ interface JoinerParts {
   readonly pool: GossipPool
   /** Whether the expected members are present. */
   readonly isJoined: () => boolean
-  /** It can do nothing without servers. */
+  /** A client agent can do nothing without servers. */
   readonly isClient?: boolean
   readonly clock: Clock
   readonly log: Logger
   /** Called after the last allowed attempt. */
   readonly giveUp: (error: Error) => void
-  /** Replaces searches in clouds by addresses. */
+  /** Resolves cloud auto-join entries to addresses. */
   readonly findAll?: FindAll
 }
 
-/** Loaded when it is needed, because most clusters have addresses. */
+/** Loaded on demand, because most clusters use static addresses. */
 const findInClouds: FindAll = async (retryJoin, failed) => {
   const { findAll } = await import('../discovery/discover.ts')
   return findAll(retryJoin, failed)

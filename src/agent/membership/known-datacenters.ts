@@ -1,4 +1,4 @@
-/** The datacenters that a server knew before its start. Gossip only tells it of those that it can reach. */
+/** The datacenters that a server knew before it started. Gossip only reveals those that are reachable. */
 import { readFileSync } from 'node:fs'
 import type { Clock } from '../../base/clock.ts'
 import { replaceFile } from '../../base/files/replace-file.ts'
@@ -16,7 +16,7 @@ const rememberedMs = 72 * 3_600_000
 
 export class KnownDatacenters {
   readonly #parts: Parts
-  /** Those in the file that gossip has not shown since the start. */
+  /** The datacenters in the file that gossip has not reported since startup. */
   readonly #missing: Set<string>
   readonly #untilMs: number
   #text: string
@@ -29,7 +29,7 @@ export class KnownDatacenters {
     this.#untilMs = parts.clock.nowMs() + rememberedMs
   }
 
-  /** Whether it existed, and may only be out of reach. */
+  /** Whether the datacenter existed before and may just be unreachable. */
   isMissing(name: string): boolean {
     return this.#missing.has(name) && this.#parts.clock.nowMs() < this.#untilMs
   }

@@ -1,6 +1,6 @@
 /**
- * Replaces the gossip key through the configuration. `keyring -install` sends the new key through gossip, where a thief
- * who has the old key can read it.
+ * Replaces the gossip key through the configuration. `keyring -install` sends the new key through gossip, where an attacker who
+ * has the old key can read it.
  */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
@@ -23,7 +23,7 @@ export function firstKeyTag(key: Secret | undefined, ring: Keyring | undefined):
 }
 
 /**
- * Maximum time to wait for all members, because a thief may be one of them and never gets the new key. Agents that are
+ * Maximum time to wait for all members, because an attacker may be one of them and never gets the new key. Agents that are
  * configured later lose contact with the others until then.
  */
 const waitMsMax = 600_000
@@ -99,7 +99,7 @@ function useWhenKnown(
 ): () => void {
   const raw = Buffer.from(key.reveal(), 'base64')
   const isInUse = (): boolean => ring.primary.export().equals(raw)
-  // `keyring -use` was here first, and has told all members.
+  // `keyring -use` has already activated the key on all members.
   if (isInUse()) return () => {}
   const digest = digestOf(key.reveal())
   const alive = () => pool.members().filter(({ status }) => status === 'alive')

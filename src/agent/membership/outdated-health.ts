@@ -1,6 +1,7 @@
 /**
- * Servers name the client agents that cannot write to the catalog. Their instances keep their health, because an expired token must
- * not cause an outage. A gossip tag carries what a report to the leader cannot: that the link fails, or anything for servers of 0.5.0.
+ * Lets servers report client agents that cannot write to the catalog. Their instances keep their health status, because an expired
+ * token must not cause an outage. A gossip tag works where a report to the leader does not: when the link fails, and with 0.5.0
+ * servers.
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
@@ -20,14 +21,14 @@ interface Parts {
 
 const tag = 'outdated'
 
-/** By the value of the tag. */
+/** The reasons, by tag value. */
 const reasons = {
   token: 'the catalog rejects a token',
   link: 'gossip works, but requests to the servers fail',
 } as const
 
 const pollMs = 2_000
-/** Each change of a tag goes to every agent, and a token may only be late. */
+/** How long a problem must last before it is published: tag changes reach every agent, and a token may just be propagating. */
 const lastingMs = 30_000
 const namesMax = 10
 
@@ -35,7 +36,7 @@ function reasonNow({ pool, sync }: Parts): keyof typeof reasons | undefined {
   const servers = () => pool.members().filter((each) => each.status === 'alive' && serverOf(each))
   const lacksReports = ({ tags }: PoolMember): boolean => tags[releaseTag]?.startsWith('0.5.') ?? false
   if (sync.conditions().length > 0 && servers().some(lacksReports)) return 'token'
-  // Without any live server, nobody would listen.
+  // Without a live server, there is nobody to notify.
   return sync.isCutOff() && servers().length > 0 ? 'link' : undefined
 }
 

@@ -89,7 +89,7 @@ function openLanPool(
         ...tagsOf(config, nodeId),
         ...tlsTagOf(accepts),
         ...firstKeyTag(gossip.encryptKey, keyrings.lan),
-        // The first join must already tell it, or another cluster would admit this server.
+        // The tag must be present at the first join, or another cluster would admit this server.
         ...(cluster !== undefined && { [clusterTag]: cluster }),
         ...(wan && { wan_join_port: String(wan.port) }),
       },

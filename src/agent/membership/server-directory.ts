@@ -3,11 +3,11 @@ import { Listeners } from '../../base/listeners.ts'
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 import { serverOf, type ServerMember } from './tags.ts'
 
-/** Consul's servers from 1.8 on publish feature tags, which ours never do. */
+/** Consul servers from 1.8 on publish feature tags, which ours never do. */
 const isForeign = ({ tags }: PoolMember): boolean =>
   tags['ft_fs'] !== undefined || tags['ft_si'] !== undefined
 
-/** Consul's servers are excluded: they accept neither our requests nor our log. */
+/** Consul servers are excluded: they accept neither our requests nor our log. */
 export class ServerDirectory {
   /** Notified of each server of this datacenter that gossip does not admit. */
   readonly refused = new Listeners<[server: ServerMember, isJoin: boolean]>()
@@ -56,12 +56,12 @@ export class ServerDirectory {
     return [...this.#servers.values()].filter(({ status }) => status === 'alive')
   }
 
-  /** Names of Consul's servers that are alive in our pool. */
+  /** Names of Consul servers that are alive in our pool. */
   foreign(): readonly string[] {
     return this.#foreign
   }
 
-  /** The one that is alive, if an address has changed hands. */
+  /** Returns the server at this address, preferring the live one if the address has been reused. */
   at(address: string): ServerMember | undefined {
     const there = [...this.#servers.values()].filter((server) => server.address === address)
     return there.find(({ status }) => status === 'alive') ?? there[0]

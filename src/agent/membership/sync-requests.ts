@@ -1,6 +1,6 @@
 /**
- * The leader asks single agents over gossip, such as to compare their node with the catalog. That costs nothing while nothing happens,
- * and needs neither a token nor a connection to the leader.
+ * Lets the leader send requests to individual agents over gossip, for example to sync their node with the catalog. This costs
+ * nothing when idle, and needs neither a token nor a connection to the leader.
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -9,7 +9,10 @@ import type { GossipPool, QueryListener } from '../../gossip/index.ts'
 
 export const syncQuery = 'proconsul:sync'
 const payload = Buffer.alloc(0)
-/** Every query passes through all agents. With one in this time, a mass of changes causes no mass of reads either. */
+/**
+ * The minimum interval between queries. Each query passes through all agents, and the limit keeps a burst of changes from causing
+ * a burst of reads.
+ */
 const everyMs = 1_000
 /** Leaves room for the rest of a query, which may have 1,024 bytes. */
 const namesBytesMax = 600
@@ -36,7 +39,7 @@ export class AgentQueries {
   readonly #parts: QueryParts
   readonly #name: string
   readonly #onEnd: OnEnd
-  /** The attempts that are left, by name. It has at most one entry for each member. */
+  /** The remaining attempts by node name, with at most one entry per member. */
   readonly #waiting = new Map<string, number>()
   #cancelPause: Stop | undefined
   #isStopped = false

@@ -9,31 +9,31 @@ import type { VersionLimits } from '../../state/index.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import { consulVersion, version } from '../../base/version.ts'
 
-/** Our own tag: the ID of the cluster whose data a server stores. Consul ignores it. */
+/** Proconsul-only tag: the ID of the cluster whose data a server stores. Consul ignores it. */
 export const clusterTag = 'cluster'
-/** Our own tag: when that cluster was formed, in seconds since 1970. */
+/** Proconsul-only tag: when that cluster was formed, in seconds since 1970. */
 export const foundedTag = 'founded'
-/** Our own tag, while a server refuses requests in favour of an older cluster. */
+/** Proconsul-only tag: set while a server rejects requests in favour of an older cluster. */
 export const yieldsTag = 'yields'
 
-/** Our own tag: the newest format level that an agent can read. */
+/** Proconsul-only tag: the newest format level that an agent can read. */
 export const formatTag = 'format'
 
-/** Another one: the version of Proconsul. */
+/** Proconsul-only tag: the Proconsul version. */
 export const releaseTag = 'proconsul'
 
-/** Another one: how others can secure connections to an agent, e.g. `key,certificate`. */
+/** Proconsul-only tag: how others can secure connections to an agent, e.g. `key,certificate`. */
 export const tlsTag = 'tls'
 
-/** None for who accepts plain text only. */
+/** An agent that accepts only plain text publishes no tag. */
 export const tlsTagOf = (accepts: readonly SecurityMode[]): Record<string, string> =>
   accepts.length > 0 ? { [tlsTag]: accepts.join(',') } : {}
 
-/** Another one: `limits.kv_versions` and `limits.kv_versions_size` of a server, e.g. `20/16777216`. */
+/** Proconsul-only tag: `limits.kv_versions` and `limits.kv_versions_size` of a server, e.g. `20/16777216`. */
 export const versionsTag = 'kv_versions'
 
 /**
- * Another one: how large a state a server can hold, e.g. `40265318/memory/full`, `4194304/disk/m40265318/short` or
+ * Proconsul-only tag: how large a state a server can hold, e.g. `40265318/memory/full`, `4194304/disk/m40265318/short` or
  * `none/setting`.
  */
 export const capacityTag = 'capacity'
@@ -43,9 +43,9 @@ export interface Capacity {
   readonly bytes: number
   readonly source: 'memory' | 'disk' | 'setting'
   readonly isDiskFull: boolean
-  /** What its memory could hold, if the source is the disk. */
+  /** The state size that the server's memory could hold, if the disk is the limiting factor. */
   readonly memoryBytes?: number
-  /** Its memory or its disk is too small for the state, which a majority can hold. */
+  /** The server's memory or disk is too small for the current state, although a majority of servers can hold it. */
   readonly isShort?: boolean
 }
 
@@ -72,14 +72,14 @@ function parseCapacity(tag: string | undefined): Capacity | undefined {
 export const lacksSpace = (capacity: Capacity | undefined): boolean =>
   capacity !== undefined && (capacity.isDiskFull || capacity.isShort === true)
 
-/** Another one, until the cluster exists: the digest of a server's `bootstrap_snapshot`, or one of `noDigest`. */
+/** Proconsul-only tag, set until the cluster exists: the digest of a server's `bootstrap_snapshot`, or one of `noDigest`. */
 export const snapshotTag = 'snapshot'
 export const noDigest = { reading: 'reading', unusable: 'unusable' } as const
 
-/** Another one: a server is about to stop. `leaves` asks the leader to remove it from the Raft group. */
+/** Proconsul-only tag: a server is about to stop. `leaves` asks the leader to remove it from the Raft group. */
 export const stoppingTag = 'stopping'
 
-/** For tags that must not fail their caller. False if there is no room, and the old tags stay. */
+/** Sets tags without throwing. Returns false, and leaves the old tags in place, if the new ones do not fit. */
 export function setTagsIfRoom(
   pool: Pick<GossipPool, 'setTags'>,
   tags: Readonly<Record<string, string>>,
@@ -115,7 +115,7 @@ export function tagsOf(config: AgentConfig, nodeId: string): Record<string, stri
     port: String(config.ports.server),
     raft_vsn: '3',
     [versionsTag]: `${config.limits.versions.perKey}/${config.limits.versions.bytes}`,
-    // Agents of Consul only use TLS for gRPC if this tag exists.
+    // Consul agents only use TLS for gRPC if this tag exists.
     ...(config.tls.internalRpc.certFile && { use_tls: '1' }),
     ...(config.bootstrapExpect === 1 && { bootstrap: '1' }),
     ...(config.bootstrapExpect > 1 && { expect: String(config.bootstrapExpect) }),
@@ -143,7 +143,7 @@ export interface ServerMember {
   readonly formatLevel: number
   /** How connections to it can be secured. Empty: not at all. */
   readonly accepts: readonly SecurityMode[]
-  /** How many versions of keys it wants to keep. Undefined for older releases. */
+  /** How many key versions it wants to keep. Undefined for older releases. */
   readonly versionLimits?: VersionLimits | undefined
   /** Undefined for releases without quotas. */
   readonly capacity?: Capacity | undefined

@@ -13,7 +13,7 @@ import type { EventFeed, ReceivedEvent, UserEvent } from '../../ports/events.ts'
 
 const prefix = 'consul:event:'
 const newLeader = 'consul:new-leader'
-/** The only version. */
+/** The only version of the event format. */
 const version = 1
 const keptMax = 256
 /** Event that requests running a command. It is not delivered to followers of events. */

@@ -12,7 +12,7 @@ export interface Ended {
 }
 
 export interface Task {
-  /** The program first. */
+  /** The program name, followed by its arguments. */
   readonly args: readonly string[]
   /** Its standard input; empty by default. */
   readonly input?: string

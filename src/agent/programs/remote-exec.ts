@@ -21,7 +21,7 @@ interface ExecutionParts {
   readonly log: Logger
 }
 
-/** These fields and those below are Consul's. */
+/** These field names, and those below, are Consul's. */
 interface Order {
   readonly Prefix: string
   readonly Session: string

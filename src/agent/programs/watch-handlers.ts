@@ -18,7 +18,7 @@ interface RunOptions {
   readonly redirects?: RedirectRule
 }
 
-/** The handler has answered: with an HTTP status that is no success, or with an exit status other than 0. */
+/** The handler returned an HTTP error status or a non-zero exit status. */
 export class HandlerRefusal extends Error {
   /** Undefined for a program. */
   readonly status: number | undefined

@@ -1,4 +1,4 @@
-/** Decides when this agent reports which of its conditions to the leader. An agent without any sends nothing. */
+/** Decides which conditions this agent reports to the leader, and when. An agent without conditions sends nothing. */
 import type { Clock } from '../../base/clock.ts'
 import { conditionTable } from '../../base/condition-table.ts'
 import type { Condition, ConditionCode } from '../../base/condition.ts'
@@ -31,7 +31,7 @@ export class ConditionReporter {
     this.#parts = parts
   }
 
-  /** Call it after each poll. Reports begin empty, which shows whether the servers have an outage. */
+  /** Call this after each poll. Reports begin empty, which shows whether the servers have an outage. */
   update(current: readonly Condition[]): void {
     if (current.length + this.#sinceMs.size + this.#sent.length === 0) return
     const nowMs = this.#parts.clock.nowMs()
@@ -44,7 +44,10 @@ export class ConditionReporter {
     if ((hasChanged || isDue) && !this.#isInFlight) void this.#send(lasting)
   }
 
-  /** What an outage may have caused must outlast it. An election does not withdraw what was reported before. */
+  /**
+   * A condition that an outage may have caused counts only if it outlasts the outage. An election does not withdraw earlier
+   * reports.
+   */
   #countsFromMs(code: ConditionCode): number {
     const sinceMs = this.#sinceMs.get(code) ?? Infinity
     const mayFollow = conditionTable[code].followsOutage && !this.#accepted.includes(code)

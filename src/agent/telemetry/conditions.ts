@@ -1,4 +1,4 @@
-/** Collects what is wrong with an agent, for the log, `info`, metrics and the web UI. */
+/** Collects an agent's conditions for the log, `info`, metrics and the web UI. */
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -52,7 +52,7 @@ export class Conditions implements ConditionSink {
   }
 }
 
-/** Returns a function that logs which conditions have begun and ended since its last call. */
+/** Returns a function that logs which conditions were raised and cleared since its last call. */
 function changeLogger(clock: Clock, log: Logger): (found: readonly Condition[]) => void {
   const loggedAtMs = new Map<string, number>()
   const announced = new Set<string>()

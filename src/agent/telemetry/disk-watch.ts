@@ -8,10 +8,10 @@ import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
 
 const everyMs = 10_000
-/** While space is scarce, so that writes resume soon after some was freed. */
+/** The polling interval while space is scarce, so that writes resume soon after space is freed. */
 const scarceEveryMs = 1_000
 
-/** On small disks less, but never less than the space in which no snapshots are written. */
+/** The threshold is lower on small disks, but never below the free space at which snapshots stop being written. */
 function scarceBytes(totalBytes: number): number {
   return Math.max(Math.min(512 * MiB, totalBytes / 10), reservedBytes(totalBytes))
 }
@@ -22,7 +22,7 @@ interface Tools {
 }
 
 export interface DiskUse extends DiskSpace {
-  /** What the log and the snapshots take. */
+  /** The space used by the Raft log and snapshots. */
   readonly raftBytes: number
 }
 
@@ -57,7 +57,7 @@ export class DiskWatch {
   measured({ freeBytes, totalBytes }: DiskSpace, raftBytes = this.use?.raftBytes ?? 0): void {
     this.use = { freeBytes, totalBytes, raftBytes }
     const isWarned = this.warning !== undefined
-    // A little more than at the warning, so that there is not one after another.
+    // The warning clears at a slightly higher threshold, so that it does not flap.
     const isScarce = freeBytes < scarceBytes(totalBytes) * (isWarned ? 1.25 : 1)
     this.warning = isScarce ? this.#say(freeBytes) : undefined
     if (this.warning !== undefined && !isWarned) this.#log.warn(this.warning)
@@ -70,12 +70,12 @@ export class DiskWatch {
   }
 }
 
-/** Undefined if the folder cannot be listed, for example without file descriptors. */
+/** Undefined if the directory cannot be listed, for example without file descriptors. */
 async function folderBytes(folder: string): Promise<number | undefined> {
   const names = await readdir(folder, { recursive: true }).catch(() => undefined)
   if (!names) return undefined
   let bytes = 0
-  // One at a time, so that a disk that stands still blocks only one thread.
+  // One at a time, so that a disk that stalls blocks only one thread.
   for (const name of names)
     bytes += 512 * ((await stat(join(folder, name)).catch(() => undefined))?.blocks ?? 0)
   return bytes

@@ -1,4 +1,4 @@
-/** Warns before V8 ends this process because its objects need more memory than V8 may use. */
+/** Warns before V8 terminates this process for exceeding the heap limit. */
 import { PerformanceObserver, constants, type PerformanceEntry } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
 import { defaultHeapOption, inheritedHeapOptions } from '../../base/application-variables.ts'
@@ -6,7 +6,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
 
 const warnShare = 0.8
-/** After a warning, the share must fall below this before there can be another. */
+/** After a warning, heap usage must fall below this fraction before another warning is logged. */
 const calmShare = 0.7
 const remedy =
   'the agent exits at 100%. Give its host or container more memory, or set --max-old-space-size in PROCONSUL_NODE_OPTIONS'
@@ -28,7 +28,7 @@ const useNow = (): HeapUse => {
 
 const inMegabytes = (bytes: number): string => `${Math.round(bytes / 1_048_576)} MB`
 
-/** Judges what is left after full collections; at other times, much of the memory may be garbage. */
+/** Evaluates heap usage after full garbage collections; at other times, much of the heap may be garbage. */
 export class HeapWatch {
   readonly #log: Logger
   #hasWarned = false

@@ -3,7 +3,7 @@ import type { MeterName, Metrics } from '../../base/metrics.ts'
 import type { Command, Schema, StateReader } from '../../state/index.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 
-/** Sizes, counted on demand. */
+/** Registers gauges for the state's sizes, which are counted on demand. */
 export function measureState(
   metrics: Metrics,
   state: Pick<StateReader, 'sizes' | 'expiringKeys'>,

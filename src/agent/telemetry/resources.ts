@@ -10,7 +10,7 @@ import { warnOfInheritedLimit, watchHeapLimit } from './heap-limit.ts'
 
 export interface Resources {
   readonly conditions: Conditions
-  /** Of a server with a data directory, whose quota follows it. */
+  /** The disk of a server with a data directory. The server's quota depends on it. */
   readonly disk: DiskWatch | undefined
 }
 

@@ -6,7 +6,7 @@ import { unsharedBytes } from './unshared-memory.ts'
 
 /** How often the event loop delay is measured. */
 const sampleIntervalMs = 1_000
-/** While it is less than `idleDelayMs`, so that an idle agent sleeps. */
+/** The sampling interval while the delay is below `idleDelayMs`, so that an idle agent can sleep. */
 const idleIntervalMs = 5_000
 const idleDelayMs = 10
 

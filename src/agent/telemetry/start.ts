@@ -25,7 +25,7 @@ export function startTelemetry(clock: Clock, config: TelemetryConfig, table: All
   const isShared = prometheus || senders.length > 0
   const names = { prefix, filter, ...(isShared && !disableHostName && { hostName: hostname() }) }
   const telemetry = new Telemetry({ clock, wallNowMs: Date.now, table }, names)
-  // Counters exist from the start, so that their growth has a beginning.
+  // Counters are created at startup, so that their first increase is visible.
   for (const [name, { kind }] of Object.entries(table))
     if (kind === 'counter') telemetry.meter(name as MeterName)
   const stopRuntime = measureRuntime(telemetry, clock)

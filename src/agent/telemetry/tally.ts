@@ -48,7 +48,7 @@ export class Tally implements Meter {
     return Math.sqrt(Math.max(0, (count * this.#squares - sum * sum) / (count * (count - 1))))
   }
 
-  /** The value that this share of all values does not exceed, accurate to a sixteenth; NaN if there are none. */
+  /** The value that this fraction of all values does not exceed, accurate to a sixteenth; NaN if there are none. */
   quantile(share: number): number {
     let left = share * this.count
     for (const { value, count } of this.distinct()) {

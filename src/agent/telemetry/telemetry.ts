@@ -29,7 +29,7 @@ class Series implements Meter {
   /** The previous interval. */
   last = new Tally()
   current = new Tally()
-  /** Of all completed intervals. */
+  /** The totals of all completed intervals. */
   #total = { count: 0, sum: 0 }
 
   constructor(name: MeterName, labels: Labels) {

@@ -1,4 +1,4 @@
-/** For `auto_encrypt.tls`: requests a certificate from a server, and a new one before it expires or when it is refused. */
+/** For `auto_encrypt.tls`: requests a certificate from a server, and a new one before it expires or when it is rejected. */
 import { X509Certificate } from 'node:crypto'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
@@ -16,9 +16,9 @@ import { proofOf, type CertificateQuestion } from './client-authority.ts'
 
 /** Much shorter than the lifetime, because this host may have been suspended. */
 const renewMs = 600_000
-/** All agents are refused together when the servers get another authority, so their requests are spread over this time. */
+/** All agents are rejected at the same time when the servers switch to another CA, so their requests are spread over this time. */
 const refusedSpreadMs = 3_000
-/** Between requests, because a refusal may have a cause that no certificate removes. */
+/** The backoff between requests, because a new certificate may not fix the cause of a rejection. */
 const refusedBackoffMs = 10_000
 const retryMinMs = 250
 const retryMaxMs = 30_000
@@ -55,9 +55,9 @@ export class AutoEncrypt implements TlsSource {
   #stop = (): void => {}
   /** Undefined unless it is running. */
   #parts: Parts | undefined
-  /** Warnings since the last certificate without any. */
+  /** The warnings logged since the last certificate that was obtained without any. */
   readonly #told = new Set<string>()
-  /** A server has refused the certificate since it was issued. */
+  /** A server has rejected the certificate since it was issued. */
   #isRefused = false
   /** Brings the next request forward. Undefined if that comes soon anyway. */
   #hurry: (() => void) | undefined
@@ -98,9 +98,9 @@ export class AutoEncrypt implements TlsSource {
   }
 
   /**
-   * Wraps the handler that asks a server about a caller's token. An agent without a token has no certificate, so it
-   * could not check the token of the operator who wants to give it one. It requests its first certificate with that token,
-   * and also the one that replaces a refused one.
+   * Wraps the handler that asks a server about a caller's token. An agent without a token has no certificate, so it could not
+   * check the token of the operator who wants to give it one. It requests its first certificate with that token, and also the one
+   * that replaces a rejected one.
    */
   beforeResolving(ask: ApiHandler): ApiHandler {
     return async (request) => {
@@ -111,7 +111,7 @@ export class AutoEncrypt implements TlsSource {
     }
   }
 
-  /** Call when a server may have refused the certificate. The new one needs the same proofs as the first. */
+  /** Call when a server may have rejected the certificate. The new one needs the same proofs as the first. */
   refused(): void {
     this.#isRefused = true
     this.#hurry?.()

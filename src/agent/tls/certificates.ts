@@ -19,11 +19,11 @@ interface CertificateParts {
 
 interface Section extends TlsFiles {
   readonly dated: readonly DatedCertificate[]
-  /** When a certificate that was refused as too new becomes valid. */
+  /** When a certificate that was rejected as too new becomes valid. */
   readonly validAtMs?: number
 }
 
-/** Often enough for a warning one day before the end. */
+/** Frequent enough to warn one day before a certificate expires. */
 const lookEveryMs = 3_600_000
 
 export class Certificates {
@@ -107,7 +107,7 @@ export class Certificates {
       this.#parts.log.warn(warning)
   }
 
-  /** Programs that renew certificates reload only once, and the clock of their authority may be ahead of ours. */
+  /** Tools that renew certificates trigger only one reload, and their CA's clock may be ahead of ours. */
   #retryAt(timesMs: readonly number[]): void {
     const { clock, wallNowMs, log } = this.#parts
     this.#cancelRetry()

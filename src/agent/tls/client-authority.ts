@@ -13,7 +13,7 @@ import { type ApiHandler, replyOf } from '../../ports/request.ts'
 import { whyNotForClients } from '../../config/tls-names.ts'
 
 const name = { CN: clientAuthorityName }
-/** It is never replaced, so it must not depend on the clock of the server that creates it. */
+/** The CA is never replaced, so its validity must not depend on the clock of the server that creates it. */
 const authorityPeriod = {
   notBefore: new Date('2020-01-01T00:00:00Z'),
   notAfter: new Date('2120-01-01T00:00:00Z'),
@@ -22,7 +22,7 @@ const authorityPeriod = {
 const certificateMs = 72 * 3_600_000
 /** Tolerated clock difference. */
 const toleranceMs = 3_600_000
-/** Of each kind. The certificate must fit into a handshake. */
+/** The maximum number of names of each kind. The certificate must fit into a handshake. */
 const namesMax = 200
 
 /** A certificate followed by its key, in PEM, for the state of the cluster. */
@@ -57,7 +57,7 @@ export function readClientAuthority(state: Pick<Registry['state'], 'metadata'>):
 /** A client's request for a certificate. */
 export interface CertificateQuestion {
   readonly node: string
-  /** In PEM. */
+  /** The client's public key in PEM format. */
   readonly publicKey: string
   /** See `proofOf`; empty if the client has no gossip key. */
   readonly proof: string
@@ -78,13 +78,13 @@ export function proofOf(ring: KeyRing | undefined, publicKey: string): string {
 
 interface Parts {
   readonly registry: Registry
-  /** Undefined while access control is disabled. */
+  /** Undefined while ACLs are disabled. */
   readonly callerOf: (secret: string) => Promise<Caller | undefined>
   readonly ring: KeyRing | undefined
   readonly datacenter: string
   readonly domain: string
   readonly verifiesServerHostname: () => boolean
-  /** The key ID that certificates must name as that of their issuer, in hexadecimal digits. The authority's own by default. */
+  /** The key ID that certificates must name as that of their issuer, in hexadecimal digits. The CA's own by default. */
   readonly issuerKeyId?: string | undefined
 }
 
@@ -130,12 +130,12 @@ async function issue(
   const authority = readClientAuthority(registry.state)
   if (!authority) throw failure('raft.no-leader')
   const nowMs = registry.nowMs()
-  // Without verify_server_hostname, older servers take every certificate with the purpose `server` for that of a server.
+  // Without verify_server_hostname, older servers treat every certificate with the purpose `server` as a server certificate.
   const mayServe = registry.state.formatLevel >= gates.clientHttpsCertificates || verifiesServerHostname()
   const names = https && mayServe ? permitted(https, domain) : undefined
   const key = createPrivateKey(authority.privateKey)
   const period = { notBefore: new Date(nowMs - toleranceMs), notAfter: new Date(nowMs + certificateMs) }
-  // OpenSSL finds an issuer only by its key ID, so the authority certifies its own key under the other one.
+  // OpenSSL finds an issuer only by its key ID, so the CA certifies its own key under the other one.
   const alias = issuerKeyId
     ? createCertificate({
         subject: name,

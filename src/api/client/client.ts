@@ -23,7 +23,7 @@ export interface ApiClientSettings {
   readonly login?: string
   /** For `https://…`. */
   readonly tls?: ClientTls
-  /** Follows those that leave the request as it is. Without its body or its token, it would get a misleading answer. */
+  /** Follows only redirects that preserve the request. Without its body or token, a request would get a misleading response. */
   readonly followsRedirects?: boolean
 }
 

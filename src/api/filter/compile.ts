@@ -28,7 +28,7 @@ const fitting: Readonly<Record<Field['kind'], readonly Operator[]>> = {
   object: [],
 }
 
-/** Throws an `FieldMismatch` with an error message that names the selector, or `limits.too-costly`. */
+/** Throws a `FieldMismatch` with an error message that names the selector, or `limits.too-costly`. */
 export function compile(expression: Expression, fields: Fields, compiling: Budget = unlimited): Test {
   if (expression.kind === 'comparison') return compileComparison(expression, fields, compiling)
   if (expression.kind === 'not') {

@@ -26,12 +26,15 @@ interface Compiled {
 
 const none: Filter = { form: '', keep: () => true, spent: () => 0, renew() {} }
 
-/** Watchers repeat their requests. Oldest first. */
+/** Caches compiled filters, oldest first, because watchers repeat their requests. */
 const compiled = processLocal(() => new WeakMap<Fields, Map<string, Compiled>>())
 const compiledMax = 200
-/** In characters. Longer expressions are not cached, because each may take dozens of times its length. */
+/**
+ * The maximum length of a cached expression, in characters. Longer expressions are not cached, because each may take dozens of
+ * times its length.
+ */
 const keptLengthMax = 1_000
-/** Ordinary filters take less for a row, so they work for any number of rows. */
+/** Ordinary filters cost less than this per row, so they work for any number of rows. */
 const freeUnitsPerRow = 50
 
 const remedy = 'use fewer conditions and simpler regular expressions, or send several requests'

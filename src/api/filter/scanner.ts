@@ -3,7 +3,7 @@ import type { Budget } from '../../base/budget.ts'
 /** Limits the error message, because finding each position takes time. */
 const faultsMax = 20
 
-/** They include compiling, except for regular expressions. */
+/** The budget cost of each parsing step. It includes compilation, except for regular expressions. */
 const units = { attempt: 0.15, character: 0.01, escape: 1 } as const
 
 interface Fault {
@@ -19,10 +19,10 @@ export class Scanner {
   at = 0
   readonly text: string
   readonly #budget: Budget
-  /** By their position and text. */
+  /** The errors, keyed by position and text. */
   readonly #faults = new Map<string, Fault>()
   #furthest = 0
-  /** Words, and the notations of classes. */
+  /** What was expected at the furthest position: literal words and character classes. */
   #wanted: (string | { readonly shown: string })[] = []
 
   constructor(text: string, budget: Budget) {

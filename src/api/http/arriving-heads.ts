@@ -13,14 +13,14 @@ interface Head {
   release?: (() => void) | undefined
 }
 
-/** About the read that is being parsed. */
+/** The state of the socket read that is being parsed. */
 const reading = processLocal(() => ({ hasEndedHead: false }))
 const countingParsers = new WeakSet<Parser>()
 /** Parsers are reused, also for outgoing requests. */
 const watched = new WeakSet<Socket>()
 const heads = new WeakMap<Socket, Head>()
 
-/** Call it after the HTTP server has taken the connection. */
+/** Call this after the HTTP server has taken the connection. */
 export function watchHeads(socket: Socket): void {
   const parser = parserOf(socket)
   if (!parser) return

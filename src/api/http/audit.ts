@@ -8,9 +8,9 @@ import { addressOf } from './request-log.ts'
 
 interface AuditParts {
   readonly write: (line: string) => void
-  /** Undefined while access control is disabled: then requests have no token. */
+  /** Undefined while ACLs are disabled: then requests have no token. */
   readonly callers: Callers | undefined
-  /** The token of requests that bring none. */
+  /** The token of requests that carry none. */
   readonly defaultToken: () => string
   readonly wallNowMs: () => number
   readonly newId: () => string
@@ -21,13 +21,13 @@ type Audited = Pick<ApiRequest, 'method' | 'path' | 'query' | 'headers' | 'calle
 /** Call this when a request arrives, and the result with the status of its response. */
 export type Audit = (request: Audited) => (status: number) => void
 
-/** The listener calls this itself, because it refuses some requests before any handler sees them. */
+/** The listener calls this itself, because it rejects some requests before any handler sees them. */
 export function auditLog(parts: AuditParts): Audit {
   return (request) => {
     const beganMs = parts.wallNowMs()
     // Read now, because a closed connection has no address any more.
     const from = addressOf(request)
-    // A logout deletes the token.
+    // Look up the token now, because a logout deletes it.
     const known = authOf(tokenOf(request) || parts.defaultToken(), parts.callers)
     return (status) =>
       void known.then((auth) => {
@@ -42,7 +42,7 @@ interface Auth {
   readonly description?: string
 }
 
-/** Never the secret. The description stays readable when the token is gone. The accessor id of unknown tokens is empty. */
+/** Never the secret. The description stays readable when the token is gone. The accessor ID of unknown tokens is empty. */
 async function authOf(secret: string, callers: Callers | undefined): Promise<Auth> {
   try {
     const caller = await callers?.of(secret)
@@ -60,7 +60,7 @@ interface AuditContext {
   readonly beganMs: number
 }
 
-/** The names are those of Consul. */
+/** The field names match Consul's. */
 function eventOf(request: Audited, status: number, about: AuditContext): object {
   return {
     event_type: 'audit',

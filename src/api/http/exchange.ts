@@ -1,4 +1,4 @@
-/** One request and its response, whichever version of HTTP carries them. */
+/** An HTTP request and its response, independent of the HTTP version. */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable, Writable } from 'node:stream'
 import type { Cancellation } from '../../base/cancellation.ts'
@@ -13,10 +13,10 @@ export interface PendingRequest {
   kind: Kind
 }
 
-/** name, value, name, value, … */
+/** Response headers as a flat list: name, value, name, value, … */
 export type Head = string[]
 
-/** The exchange ends by itself after the timeout. */
+/** The destination of a streamed body. The exchange is closed automatically after the timeout. */
 export type Sink = Writable & { setTimeout(ms: number): unknown }
 
 export interface Exchange extends PendingRequest {
@@ -25,11 +25,14 @@ export interface Exchange extends PendingRequest {
   readonly target: string
   readonly headers: IncomingHttpHeaders
   readonly caller: Caller
-  /** Why the protocol refuses the request. */
+  /** Why the protocol rejects the request. */
   readonly fault: ApiReply | undefined
   /** The length of its headers. */
   readonly headBytes: number
-  /** What it reserves beyond a connection with one request. If not 0, only bodies up to this size count as small. */
+  /**
+   * The memory that the exchange reserves beyond a connection with one request. If not 0, only bodies up to this size count as
+   * small.
+   */
   readonly extraBytes: number
   readonly hasBody: boolean
   readonly body: Readable
@@ -38,13 +41,13 @@ export interface Exchange extends PendingRequest {
 
   /** From now on, it is cancelled if the client leaves. Returns a refusal, or a promise if it must wait for earlier requests. */
   begin(): ApiReply | Promise<unknown> | undefined
-  /** Nothing is left to cancel. */
+  /** Marks the request as handled, so that a disconnect no longer cancels it. */
   settle(): void
   /** Until the result is called, the exchange ends if its body makes no progress. */
   watchBody(): () => void
-  /** Calls `run`, perhaps twice, when the response has left or the client is gone. */
+  /** Calls `run`, perhaps twice, when the response has been sent or the client has disconnected. */
   onClose(run: () => void): void
-  /** It was refused for its memory, so it must not wait behind other responses. */
+  /** Drops an exchange that was rejected for lack of memory, so that it does not wait behind other responses. */
   dropIfWaiting(): void
   /** Returns a promise only if the response cannot be handed over at once. */
   send(status: number, head: Head, body: Buffer): Promise<void> | undefined

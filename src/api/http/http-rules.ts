@@ -1,4 +1,4 @@
-/** Rules of the operator for HTTP clients, checked before a request is processed. */
+/** Operator-defined rules for HTTP clients, checked before a request is processed. */
 import { BlockList, isIPv4 } from 'node:net'
 import type { ApiReply } from '../../ports/request.ts'
 import { isWriteMethod, type RouteFacts } from '../../ports/route.ts'
@@ -15,7 +15,7 @@ export interface HttpRules {
   readonly writersFrom: readonly string[]
   readonly headerBytesMax: number
   readonly refuseUnprintable: boolean
-  /** Path of the web page, e.g. `/ui/`. */
+  /** Path of the web UI, e.g. `/ui/`. */
   readonly uiPath: string
   /** What tokens may do where none of their rules applies. */
   readonly defaultPolicy?: 'allow' | 'deny'
@@ -36,7 +36,7 @@ export const headersTooLarge = (bytesMax: number): string =>
 interface Caller {
   readonly method: string
   readonly path: string
-  /** Undefined for the web page. */
+  /** Undefined for the web UI. */
   readonly route: RouteFacts | undefined
   /** Undefined for local clients of a Unix domain socket; empty if the address is no longer known. */
   readonly from: string | undefined

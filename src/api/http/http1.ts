@@ -26,7 +26,7 @@ export class Http1Exchange implements Exchange {
   readonly body: IncomingMessage
   readonly caller: Socket
   readonly #response: ServerResponse
-  /** On the same connection. */
+  /** The pending requests on the same connection. */
   readonly #inFlight: InFlightRequests
   readonly #listener: ListenerState
 

@@ -11,14 +11,14 @@ import { pump, type Exchange, type Head, type Kind, type Sink } from './exchange
 import { headersTooLarge } from './http-rules.ts'
 
 export interface Http2Settings {
-  /** Until the first request, and between requests. */
+  /** The idle timeout before the first request and between requests. */
   readonly headMs: number
   readonly idleMs: number
   readonly stalledMs: number
   readonly headerBytesMax: number
 }
 
-/** Of one connection. A client that needs more opens another. */
+/** The maximum number of concurrent streams per connection. A client that needs more opens another connection. */
 export const streamsMax = 1_000
 /** Further streams of a connection count towards the memory of requests. */
 const freeStreams = 8
@@ -41,7 +41,7 @@ interface Connection {
   readonly caller: Caller
   readonly exchanges: Set<Http2Exchange>
   readonly settings: Http2Settings
-  /** The answer to all its requests. */
+  /** If set, the response to every request on this connection. */
   readonly refusal: ApiReply | undefined
 }
 
@@ -102,7 +102,7 @@ export class Http2Connections {
   }
 }
 
-/** They describe a connection of HTTP/1.1, and are an error here. An operator may have configured one. */
+/** Hop-by-hop headers describe an HTTP/1.1 connection and are an error in HTTP/2. An operator may have configured one. */
 const hopByHop = new Set(['connection', 'keep-alive', 'proxy-connection', 'upgrade', 'te', 'http2-settings'])
 
 class Http2Exchange implements Exchange {
@@ -131,7 +131,7 @@ class Http2Exchange implements Exchange {
     return this.headers[':method'] ?? 'GET'
   }
 
-  /** Node.js reads bytes as Latin-1. Unencoded ones mean UTF-8, as in Consul; HTTP/1.1 refuses them. */
+  /** Node.js reads bytes as Latin-1. Unencoded ones mean UTF-8, as in Consul; HTTP/1.1 rejects them. */
   get target(): string {
     const path = this.headers[':path'] ?? '/'
     return path.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)
@@ -147,7 +147,7 @@ class Http2Exchange implements Exchange {
     return this.headBytes > headerBytesMax ? textReply(431, headersTooLarge(headerBytesMax)) : refusal
   }
 
-  /** No header need announce it. */
+  /** In HTTP/2, a request can have a body without a header that announces it. */
   get hasBody(): boolean {
     return !this.body.endAfterHeaders
   }

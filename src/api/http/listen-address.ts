@@ -11,7 +11,7 @@ const listenProblems: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL: 'this host does not have the address; set one of its addresses with -client',
 }
 
-/** For a Unix domain socket. */
+/** Explanations of listen errors for Unix domain sockets. */
 const fileProblems: Readonly<Record<string, string>> = {
   EADDRINUSE:
     'a file with this name exists and is not a socket; remove it, or choose another name in addresses.http',

@@ -1,4 +1,4 @@
-/** Accepts the connections of one address, and ends them in order. */
+/** Accepts connections on one address, and closes them gracefully on shutdown. */
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { Server as SocketServer, type AddressInfo, type Socket } from 'node:net'
@@ -30,7 +30,7 @@ export interface ConnectionSettings {
   readonly clients?: ClientConnections
   /** For HTTPS. */
   readonly tls?: TlsFrontParts
-  /** With `tls`. */
+  /** Only applies if `tls` is set. */
   readonly offersHttp2?: boolean
   readonly timeLimits?: TimeLimits
   /** Gets each connection before anything is read from it. True if it has taken the connection. */

@@ -12,7 +12,7 @@ import { suggestThreads } from './threads/suggestion.ts'
 import type { TlsFrontParts } from './tls-front.ts'
 import { loadUiFiles } from './ui-files.ts'
 
-/** Larger than any registration. Only larger values increase it. */
+/** The default is larger than any registration. Only a higher limit on value sizes raises it. */
 const defaultBodyBytesMax = 4 * 1_048_576
 
 interface Parts extends Pick<ListenerParts, 'handler' | 'audit'>, Pick<Tools, 'clock' | 'log' | 'metrics'> {
@@ -20,7 +20,7 @@ interface Parts extends Pick<ListenerParts, 'handler' | 'audit'>, Pick<Tools, 'c
   readonly tls: TlsFrontParts['source']
   /** The current limit, which all listeners share. */
   readonly connectionsPerClient: () => number
-  /** Undefined if threads must not repeat answers. */
+  /** Undefined if HTTP threads must not cache responses. */
   readonly leases: LeaseSource | undefined
 }
 
@@ -54,7 +54,7 @@ export async function startListeners(parts: Parts, config: Settings, shutdown: S
   const threads = config.server
     ? await startThreads({ ...parts, clients }, threadSettings, shutdown)
     : undefined
-  // Together, because a client that one of them has sent away would come back to another.
+  // Stop all listeners together, because a client that one of them has disconnected would reconnect to another.
   shutdown.push(async () => {
     await Promise.all([threads, ...listeners].map(async (each) => each?.stop()))
   })

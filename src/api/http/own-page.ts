@@ -1,4 +1,4 @@
-/** Location of the web page. Builds replace this module with one that contains its files. */
+/** Location of the web UI. Builds replace this module with one that contains its files. */
 import { globSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, sep } from 'node:path'
@@ -10,11 +10,11 @@ const placeOf = (name: string): string =>
 export const pageLibraries = {
   yaml: placeOf('yaml'),
   dagre: placeOf('@dagrejs/dagre'),
-  /** The file of dagre contains it, so releases need its licence. */
+  /** The dagre bundle includes this library, so releases need its licence. */
   graphlib: placeOf('@dagrejs/graphlib'),
 }
 
-/** By path. Files for developers in the same folder are excluded. */
+/** Returns the files by path, excluding developer files in the same directory. */
 export function readOwnPage(): ReadonlyMap<string, Buffer> {
   return new Map([
     ...filesIn(folder, '**/*.{html,css,js,svg,txt}'),

@@ -7,7 +7,7 @@ import { errorReply } from '../replies.ts'
 import type { Exchange } from './exchange.ts'
 
 const noBody = Buffer.alloc(0)
-/** Such a body, like that of a check or a lock, is never refused for lack of memory. */
+/** Bodies up to this size, such as check updates and locks, are never rejected for lack of memory. */
 const smallBytesMax = 65_536
 
 export interface BodyLimits {

@@ -42,12 +42,12 @@ interface ResponderSettings extends BodyLimits {
 interface RequestContext {
   readonly exchange: Exchange
   readonly path: string
-  /** Undefined for the web page. */
+  /** Undefined for the web UI. */
   readonly route: RouteFacts | undefined
   readonly query: string
   /** Writes the audit log. */
   record?: ReturnType<Audit>
-  /** Ends the reservation for a large answer. */
+  /** Releases the memory reserved for a large response. */
   release?: Release | undefined
 }
 
@@ -100,7 +100,7 @@ export class Responder {
       // The client of a stream may still disconnect. Only snapshots and long lists end, like any other response.
       if (reply.stream) exchange.kind = route?.isFile || isStreamedText(reply) ? 'read' : 'long'
       else exchange.settle()
-      // A batch would keep all refused requests of this turn in memory.
+      // A batch would keep all rejected requests of this turn in memory.
       if (batch === this.#batch && !noRoom) batch.push({ asked, reply })
       else this.#send(asked, reply)
     }
@@ -191,7 +191,7 @@ export class Responder {
   }
 }
 
-/** Counts a long address and long headers until the response has left. Returns the refusal if too many are in progress. */
+/** Accounts for a long URL and long headers until the response has been sent. Returns an error reply if too many are in progress. */
 function hold({ exchange, path, query }: RequestContext): ApiReply | undefined {
   const held = holdRequest(
     path.length + parsedFactor * query.length + exchange.headBytes,

@@ -15,24 +15,24 @@ export interface SendOptions {
   readonly defaultPolicy: 'allow' | 'deny'
   /** Gets the status that is sent, which may be a refusal instead of that of the reply. */
   readonly onStatus?: ((status: number) => void) | undefined
-  /** Ends the reservation for the body of the reply. */
+  /** Releases the memory reserved for the reply body. */
   readonly release?: Release | undefined
 }
 
-/** Reserves the memory of a large body or a long text until it has left. */
+/** Reserves the memory of a large body or a long text until it has been sent. */
 export function holdUnread(
   exchange: Exchange,
   answer: Buffer | AsyncIterable<Buffer>,
 ): Release | RegistryError | undefined {
   const isSmall = Buffer.isBuffer(answer) && answer.length < (exchange.extraBytes || countedBytesMin)
-  // The answer to a write must arrive, because the write has happened.
+  // The response to a write must be delivered, because the write has already taken effect.
   if (isSmall || exchange.method !== 'GET') return undefined
   const held = holdAnswer(exchange.caller.remoteAddress ?? '', answer)
   if (!(held instanceof Error)) exchange.onClose(held)
   return held
 }
 
-/** Larger responses are not read by people, and indenting them takes time from other requests. */
+/** Larger responses are not read by humans, and indenting them takes time from other requests. */
 const prettyBytesMax = 1_048_576
 
 /** Returns a promise only if the response cannot be handed to its socket at once. */

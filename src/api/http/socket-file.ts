@@ -1,8 +1,8 @@
-/** Unix domain sockets, through which local programs connect if the file permissions allow it. */
+/** Unix domain sockets, through which local clients connect if the file permissions allow it. */
 import { chmodSync, chownSync, readFileSync, rmSync, statSync } from 'node:fs'
 
 export interface SocketRights {
-  /** By name or number; undefined: unchanged. */
+  /** The owner, by name or number. If undefined, the owner is unchanged. */
   readonly user?: string
   readonly group?: string
   readonly mode?: number

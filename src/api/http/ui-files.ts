@@ -1,4 +1,4 @@
-/** The files of the web page, which are kept in memory. */
+/** The files of the web UI, which are kept in memory. */
 import { globSync, readFileSync, statSync } from 'node:fs'
 import { extname, join } from 'node:path'
 import type { ApiReply } from '../../ports/request.ts'
@@ -33,7 +33,7 @@ const types: Readonly<Record<string, string>> = {
 interface UiSettings {
   /** Path of the page, e.g. `/ui/`. */
   readonly path?: string
-  /** Folder with the operator's own page; undefined: the built-in one. */
+  /** Directory with the operator's own page; undefined: the built-in one. */
   readonly folder?: string | undefined
 }
 
@@ -41,7 +41,7 @@ interface UiSettings {
 export async function loadUiFiles({ path = defaultPath, folder }: UiSettings = {}): Promise<UiFiles> {
   const places = new Map([
     ['index.html', path],
-    // Search engines only look for it there.
+    // Search engines only look for this file at the root.
     ['robots.txt', '/robots.txt'],
   ])
   const files = folder === undefined ? (await import('./own-page.ts')).readOwnPage() : readFolder(folder)
@@ -62,7 +62,7 @@ function readFolder(folder: string): ReadonlyMap<string, Buffer> {
   return new Map(names.map((name) => [name, readFileSync(join(folder, name))]))
 }
 
-/** Our page always uses absolute URLs in quotes. */
+/** Rewrites URLs for a different base path. The built-in UI always uses quoted absolute URLs. */
 function moved(body: Buffer, path: string): Buffer {
   return path === defaultPath ? body : Buffer.from(body.toString().replaceAll(/(?<=["'`])\/ui\//g, path))
 }

@@ -1,6 +1,6 @@
 /**
- * Encodes each answer once. The bytes are kept while the index is unchanged, and are sent to every reader and every
- * blocking query. The state guarantees that a query has one answer per index.
+ * Encodes each query result once. The bytes are cached while the index is unchanged, and are sent to every reader and every
+ * blocking query. The state guarantees that a query has one result per index.
  */
 import { runSteps, type Steps } from '../../base/steps.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
@@ -10,16 +10,16 @@ import { encodePages, type Encoded } from '../../consul-json/encode.ts'
 import type { Answer, Query, StateReader } from '../../state/reader.ts'
 import type { RowVisibility, Visibility } from './visibility.ts'
 
-/** A query with the format of its answer. */
+/** A state query together with its response format. */
 export interface Question<T> {
   readonly query: Query<T>
   /** Distinguishes formats of the same query, e.g. `passing`. */
   readonly form: string
-  /** Whether Consul's agents cache this query, so that `?cached` applies. */
+  /** Whether Consul agents cache this query, so that `?cached` applies. */
   readonly cacheable?: boolean
   /** Which part of the answer callers may see. `encode` never receives the rest. */
   readonly visible: Visibility<T>
-  /** Permission that callers need for any answer; undefined: none. */
+  /** The permission that callers need to get any result; undefined if none is needed. */
   permission?(answer: Answer<T>): Permission | undefined
   /**
    * Undefined if there is nothing to return, status 404. A promise if it takes more than one turn of the event loop.
@@ -34,7 +34,7 @@ export interface Question<T> {
 }
 
 export interface LongList<Row> {
-  /** Undefined if the list is short. They may be read several times. */
+  /** Returns the rows in pages, which may be iterated several times. Undefined if the list is short. */
   pages(): Iterable<readonly Row[]> | undefined
   rowText(row: Row): string
 }
@@ -55,11 +55,11 @@ interface CachedAnswer extends EncodedAnswer {
   readonly body: Buffer
   /** Used since the last eviction. */
   used: boolean
-  /** IDs of authorizers that may see all of it. */
+  /** The IDs of the authorizers that may see the whole result. */
   readonly wholeFor: Set<string>
 }
 
-/** Smaller answers are cheaper to encode again than to keep. */
+/** Smaller answers are cheaper to encode again than to cache. */
 const keptBytesMin = 512
 
 export class Answers implements Cache {
@@ -82,8 +82,8 @@ export class Answers implements Cache {
   }
 
   /**
-   * `viewer`: the rights of the caller, if access control is enabled. Callers that may see the whole answer share its
-   * bytes. Partial answers are kept for callers with equal rights.
+   * `viewer` has the caller's permissions if ACLs are enabled. Callers that may see the whole result share its bytes. Partial
+   * results are cached for callers with the same permissions.
    */
   get<T>(question: Question<T>, viewer?: Authorizer): EncodedAnswer | Promise<EncodedAnswer> {
     if (this.#restores !== this.#state.restores) this.#startAnew()
@@ -125,7 +125,7 @@ export class Answers implements Cache {
       const { long, visible } = question
       const pages = isByRow(visible) ? long?.pages() : undefined
       if (pages) return { index, ...(await encodePart(question, pages, viewer)) }
-      // Not before, because a list with pages is never created at once.
+      // Read the value only now, because a paged list is never built all at once.
       const { value } = answer
       const part = await question.visible.partFor(value, viewer)
       if (part !== value) {
@@ -157,7 +157,7 @@ export class Answers implements Cache {
   #await(key: string, index: number, encoded: Promise<EncodedAnswer>): Promise<EncodedAnswer> {
     const forget = (): boolean => this.#inFlight.get(key)?.answer === answer && this.#inFlight.delete(key)
     const answer = encoded.then(
-      // Answers that are kept already are stored under the shared key.
+      // Results that are already cached are stored under the shared key.
       (done) => (forget() && !isKept(done) ? this.#keep(key, done) : done),
       (error: unknown) => {
         forget()
@@ -210,10 +210,10 @@ export class Answers implements Cache {
   }
 }
 
-/** The memory that it occupies. */
+/** The memory that a cached result occupies. */
 const sizeOf = (key: string, { body }: CachedAnswer): number => key.length + body.buffer.byteLength
 
-/** Remembered with each answer. */
+/** The maximum number of authorizers recorded per cached result. */
 const viewersMax = 10_000
 
 const isByRow = (visible: object): boolean => 'isShown' in visible
@@ -238,7 +238,7 @@ async function encodePart<T>(
     isEmpty = false
     return rowText(row)
   })
-  // The header that says so goes out before the rest of a long text is encoded.
+  // The header that reports filtered rows is sent before the rest of a long body is encoded.
   if (!Buffer.isBuffer(body)) isPartial ||= await runSteps(hasAny(pages, (row) => !isShown(row, viewer)))
   return { body: isEmpty ? await encode([] as T) : body, isPartial }
 }

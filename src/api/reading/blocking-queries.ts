@@ -24,9 +24,9 @@ interface WaitOptions {
 
 interface NewerOptions extends WaitOptions {
   readonly index: number
-  /** In mode `stale`, asked whenever the state is found to be outdated. True ends the wait. */
+  /** In `stale` mode, called whenever the state is found to be outdated. Returning true ends the wait. */
   readonly isTooOld?: () => boolean
-  /** Asked every `aheadMsMax`. True ends the wait. */
+  /** Called every `aheadMsMax`. Returning true ends the wait. */
   readonly isIndexUnreachable?: (() => boolean) | undefined
 }
 
@@ -54,7 +54,7 @@ export class BlockingQueries {
   readonly #parts: BlockingQueryParts
   readonly #waitingMax: number
   readonly #batches: BatchedWakes
-  /** Woken, but not processed yet. */
+  /** The queries that were woken but not yet processed. */
   #woken: (() => void)[] = []
 
   constructor(parts: BlockingQueryParts, waitingMax = defaultWaitingMax) {
@@ -112,7 +112,7 @@ export class BlockingQueries {
       }
       let cancelIndexCheck = isIndexUnreachable && clock.after(aheadMsMax, checkIndex)
       let unwatch = this.#watch(query, wake)
-      // In steps, because Node.js keeps timers of equal length in one list.
+      // The jitter is quantized, because Node.js keeps timers of equal duration in one list.
       const cancelTimer = clock.after(waitMs * (1 + random.below(17) / 256), () => this.#later(end))
       const forget = cancellation.onCancel(() => this.#later(end))
       const forgetAge = onOutdated?.(() => this.#later(outdated))
@@ -157,7 +157,7 @@ export class BlockingQueries {
     })
   }
 
-  /** Thousands may wake at once. Processing them in portions leaves time for heartbeats. */
+  /** Thousands may wake at once. Processing them in batches leaves time for heartbeats. */
   #later(run: () => void): void {
     this.#woken.push(run)
     if (this.#woken.length === 1) this.#parts.clock.soon(this.#release)

@@ -1,6 +1,6 @@
 /**
- * `?cached`: a server's state is a continuously updated copy of its leader's. It takes the role of the cache in
- * Consul's agents, and has the age of that state.
+ * `?cached`: a server's state is a continuously updated copy of its leader's. It takes the role of the cache in Consul agents, and
+ * has the age of that state.
  */
 import type { Consistency, Registry } from '../../ports/registry.ts'
 import type { RequestScope } from '../../ports/scope.ts'

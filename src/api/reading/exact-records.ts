@@ -1,7 +1,7 @@
 /**
- * Records exactly as an agent of Consul sent them. At every synchronization, it compares its records with those in the
- * catalog and registers again what differs, even an empty list and null, or an empty map in the settings of a proxy. Our records and
- * their usual JSON do not keep these differences, so they are stored as JSON in the field `asSent`.
+ * Records exactly as a Consul agent sent them. At every synchronization, it compares its records with those in the catalog and
+ * registers again what differs, even an empty list and null, or an empty map in the settings of a proxy. Our records and their
+ * usual JSON do not keep these differences, so they are stored as JSON in the field `asSent`.
  */
 import { compareKeys } from '../../base/order.ts'
 import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
@@ -41,8 +41,8 @@ export function registrationAsSent(value: unknown, keepsPorts: boolean): Registr
 }
 
 /**
- * The tags of a check are those of its service. Other programs may change them if the service allows it, and then the agent
- * still has the old ones in its check.
+ * The tags of a check are those of its service. Other clients may change them if the service allows it, and then the agent still
+ * has the old ones in its check.
  */
 function tagsToKeep({ ServiceTags: tags }: Members, { EnableTagOverride }: Members): unknown {
   return EnableTagOverride === true || isEmptyList(tags) ? tags : undefined
@@ -56,7 +56,7 @@ function setFields(record: Members, ...names: readonly string[]): Members {
   return Object.fromEntries(names.map((name) => [name, isUnset(record[name]) ? undefined : record[name]]))
 }
 
-/** These are maps, and all other objects are structures. */
+/** These fields are Go maps; all other objects are structs. */
 const maps: ReadonlySet<string> = new Set(['Config', 'Header'])
 
 /** Whether it is the zero value in Go. Empty lists and maps are not, but a structure without values is. */

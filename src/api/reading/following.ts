@@ -62,7 +62,7 @@ function lastKnown({ request, query }: Call): number | undefined {
   })
 }
 
-/** Then the client may have items that it may no longer see, or lack others. */
+/** If permissions have changed, the client may hold items that it may no longer see, or lack others. */
 function haveRightsChangedSince(
   index: number | undefined,
   { registry }: RegistryContext,
@@ -111,7 +111,7 @@ class Follower<Change extends { readonly index: number }> {
     let position = known === undefined || known > state.applied ? undefined : known
     let mustSpeak = false
     while (!cancellation.cancelled) {
-      // Other rights mean that other items are visible, possibly fewer.
+      // Different permissions make different items visible, possibly fewer.
       if (rights.authorizer && (await this.#haveRightsChanged(rights.authorizer))) position = undefined
       const news = position === undefined ? undefined : changes.after(position)
       const reached = state.applied
@@ -173,7 +173,7 @@ async function* inPieces(events: Iterable<StreamEvent | undefined>): AsyncGenera
     if (event) text += eventText(event)
     if (text.length < pieceLength && !slice.isUsedUp) continue
     const piece = Buffer.from(text)
-    // Not kept while a slow client reads.
+    // Release the text, so that it is not retained while a slow client reads.
     text = ''
     if (piece.length > 0) yield piece
     if (slice.isUsedUp) await slice.renew()

@@ -34,7 +34,7 @@ export interface HealthNarrowing extends Narrowing<ServiceInstance> {
 
 const allPass = ({ checks }: ServiceInstance): boolean => checks.every(({ status }) => status === 'passing')
 
-/** The same, and with `?passing` all checks must pass, unless the instance is protected. */
+/** Like `instancesWanted`, but with `?passing` all checks must also pass, unless the instance is protected. */
 export function healthyInstancesWanted(query: QueryString): HealthNarrowing {
   const wanted = instancesWanted(query)
   const asked = protectedStatusOf(query)
@@ -92,10 +92,10 @@ export function checksWanted(
   return { query: onNodes, keep: ({ node }) => names.has(node) }
 }
 
-/** In nodes. The checks of more take a millisecond or longer to put together. */
+/** Above this number of nodes, assembling their checks takes a millisecond or more. */
 const fewNodes = 500
 
-/** Many long lists that are asked for together are put together one by one. Those that are ready need not wait. */
+/** Long lists that are requested concurrently are built one at a time. Lists that are already built need not wait. */
 function inOwnTurn<T>(query: Query<T>, state: StateReader): Query<T> {
   let isFirst = state.nodes().run().value.length > fewNodes
   const prepare = (): Iterable<unknown> | undefined => {
@@ -121,7 +121,7 @@ export function joined<A, B, T>(
 ): Query<T> {
   return {
     key: `${a.key} ${b.key} ${form}`,
-    // Those of a query may change with its answer.
+    // A query's topics may change with its result.
     get topics() {
       return [...a.topics, ...b.topics]
     },

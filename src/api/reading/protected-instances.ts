@@ -1,4 +1,4 @@
-/** How answers show instances that stay in use although they fail. */
+/** How responses show protected instances, which stay in use although they are failing. */
 import { failure } from '../../base/failure.ts'
 import { parseStatus } from '../../consul-json/check.ts'
 import type { Authorizer } from '../../ports/access.ts'
@@ -10,7 +10,7 @@ export const protectedHeader = { 'X-Proconsul-Protected': 'true' } as const
 
 export const isProtected = ({ protectedAs }: ServiceInstance): boolean => protectedAs !== undefined
 
-/** By the lists that the state caches, so each is searched once after a change and not for each read. */
+/** Keyed by the lists that the state caches, so that each list is searched once per change rather than once per read. */
 const protectedIn = new WeakMap<readonly ServiceInstance[], readonly ServiceInstance[]>()
 
 /** Returns the header if the caller may see a protected instance. */

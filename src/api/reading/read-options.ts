@@ -31,14 +31,14 @@ export interface ReadParts {
   readonly settings: Pick<ApiConfig, 'queries'>
 }
 
-/** With Consul's names. */
+/** The consistency modes, under Consul's names. */
 const modes: Readonly<Record<Consistency, Pick<ReadOptions, 'mode' | 'headers'>>> = {
   default: { mode: 'default', headers: { 'X-Consul-Effective-Consistency': 'leader' } },
   consistent: { mode: 'consistent', headers: { 'X-Consul-Effective-Consistency': 'consistent' } },
   stale: { mode: 'stale', headers: { 'X-Consul-Effective-Consistency': 'stale' } },
 }
 
-/** `cacheable`: whether Consul's agents cache this endpoint; elsewhere `?cached` has no effect. */
+/** `cacheable`: whether Consul agents cache this endpoint; elsewhere `?cached` has no effect. */
 export function readOptions(call: Call, parts: ReadParts, cacheable = false): ReadOptions {
   const { query, request } = call
   const { scope } = request
@@ -50,7 +50,7 @@ export function readOptions(call: Call, parts: ReadParts, cacheable = false): Re
   return { mode, index, waitMs, headers }
 }
 
-/** Whether the local state is young enough at this moment. Every limit of the request holds, whatever else it says. */
+/** Whether the local state is currently fresh enough. Every staleness limit in the request applies, regardless of its other options. */
 export function consistencyOf(
   request: ClassifiedRequest,
   { registry, settings }: ReadParts,

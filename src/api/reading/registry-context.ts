@@ -23,7 +23,7 @@ export interface AddressOwner {
   readonly name: string
 }
 
-/** What it takes to answer from a query that the caller brings. The cache of a client agent has all of it. */
+/** The dependencies for serving a query that the caller supplies. A client agent's cache provides all of them. */
 export interface ReadContext {
   readonly registry: Pick<Registry, 'datacenter' | 'contact' | 'readBarrier'> & {
     readonly state: Pick<StateReader, 'coordinateOf'>
@@ -42,7 +42,7 @@ export interface RegistryContext extends ReadContext {
   readonly blocking: BlockingQueries
   readonly copiedReads: CopiedReads
   readonly settings: ApiConfig
-  /** `allow` while access control is disabled. */
+  /** `allow` while ACLs are disabled. */
   readonly defaultPolicy: 'allow' | 'deny'
   /** The node or service with this IP address, given as hexadecimal digits; undefined if there is none. */
   readonly addressOwnerAt: (address: string) => AddressOwner | undefined
@@ -57,7 +57,7 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
   const barrier = registry.readBarrier(options.mode)
   if (barrier) {
     await barrier
-    // Only now this server certainly knows the current rights of the token.
+    // Only now is this server sure to know the token's current permissions.
     if (rights.areOutdated) await rights.renew()
   }
   const steps = question.query.prepare?.()

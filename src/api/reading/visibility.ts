@@ -27,7 +27,7 @@ export interface RowVisibility<Row> extends Visibility<readonly Row[]> {
   isShown(row: Row, authorizer: Authorizer): boolean
 }
 
-/** For data that everyone may see who may use the endpoint. */
+/** For data that is visible to anyone who may use the endpoint. */
 export const visibleToAll: Visibility<never> = { isOpenTo: () => true, partFor: (value) => value }
 
 function rows<Row>(
@@ -47,7 +47,7 @@ export const seesNode = (authorizer: Authorizer, node: string): boolean =>
 export const seesService = (authorizer: Authorizer, service: string): boolean =>
   service === '' || authorizer.allows('service', 'read', service)
 export const seesNodes = (authorizer: Authorizer): boolean => authorizer.allowsAllBelow('node', 'read', '')
-/** Every service identity does. */
+/** Whether the caller may see the whole catalog, as every service identity may. */
 const seesCatalog = (authorizer: Authorizer): boolean =>
   seesNodes(authorizer) && authorizer.allowsAllBelow('service', 'read', '')
 
@@ -174,11 +174,11 @@ export function visibleKeysBelow(prefix: string): RowVisibility<string> {
   return rows(seesKeysBelow(prefix), seesKey)
 }
 
-/** Authors tell about tokens, so only those see them who write the key themselves, or may read tokens anyway. */
+/** Authors reveal information about tokens, so they are visible only to callers who may write the key or read tokens. */
 export function visibleVersionsOf(key: string): Visibility<readonly KeyVersion[]> {
   const isOpenTo = (authorizer: Authorizer): boolean =>
     authorizer.allowsAllBelow('acl', 'read', '') ||
-    // Trial mode would note this question as a write.
+    // Trial mode would record this permission check as a write.
     (!authorizer.noteRead && authorizer.allows('key', 'write', key))
   return {
     isOpenTo,

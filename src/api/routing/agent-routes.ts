@@ -11,7 +11,7 @@ import * as self from '../v1/agent-self.ts'
 import * as services from '../v1/agent-services.ts'
 import * as events from '../v1/events.ts'
 
-/** About one agent: itself, its services and checks, the members that it sees. */
+/** The routes about a single agent: the agent itself, its services and checks, and the members that it sees. */
 export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
   ...sharing({ scope: 'cluster', permission: agentRead }, [
     get('/v1/agent/self', self.readSelf),
@@ -56,5 +56,5 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
   ]),
 ])
 
-/** What is below these is never passed on to a server, whether there is such an endpoint or not. */
+/** Paths below these prefixes are never forwarded to a server, whether or not the endpoint exists. */
 export const agentFolders: readonly string[] = ['/v1/agent/']

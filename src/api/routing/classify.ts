@@ -1,4 +1,4 @@
-/** What a path says without its route: whether it belongs to the API, and where it may contain a secret. */
+/** What can be derived from a path without its route: whether it belongs to the API, and where it may contain a secret. */
 
 /**
  * Logs hide what follows these paths. Callers still put secrets into old endpoints of access control that no release has
@@ -18,19 +18,19 @@ const pathsBeforeTokenName: readonly string[] = [
   '/v1/agent/token/',
 ]
 
-/** All other paths belong to the web page. */
+/** All other paths belong to the web UI. */
 export function isApiPath(path: string): boolean {
   return path.startsWith('/v1/')
 }
 
-/** Whether an ID in this path may be a secret. Also for views of the web page. */
+/** Whether an ID in this path may be a secret. Also for views of the web UI. */
 export const isAboutAccess = (path: string): boolean =>
   /^(?!\/v1\/kv\/).*\/(acls?|access|tokens?)\//i.test(path)
 
 /** These endpoints fail unless the name at the end of the path exists. */
 export const isAccessRecordPath = (path: string): boolean => /^\/v1\/(acl|agent\/token)\//.test(path)
 
-/** The part of the path before something that may be a secret and is no UUID: those in the configuration have any form. */
+/** The part of the path before a possible secret that is not a UUID; configured secrets can have any form. */
 export function secretStartIn(path: string): string | undefined {
   const normal = path.replace(/\/{2,}/g, '/')
   const isBefore = (prefix: string): boolean => normal.startsWith(prefix) && normal !== prefix

@@ -1,7 +1,7 @@
 /** The permissions that routes require. */
 import type { NeededPermission } from '../../ports/route.ts'
 
-/** Callers need these, whatever the request is about. */
+/** Permissions that do not depend on what the request is about. */
 export const agentRead: NeededPermission = { resource: 'agent', access: 'read', on: 'this-node' }
 export const agentWrite: NeededPermission = { resource: 'agent', access: 'write', on: 'this-node' }
 export const nodeWrite: NeededPermission = { resource: 'node', access: 'write', on: 'this-node' }
@@ -14,7 +14,7 @@ export const peeringWrite: NeededPermission = { resource: 'peering', access: 'wr
 export const aclRead: NeededPermission = { resource: 'acl', access: 'read' }
 export const aclWrite: NeededPermission = { resource: 'acl', access: 'write' }
 
-/** They need these for the name at the end of the path. */
+/** Permissions for the name at the end of the path. */
 export const keyWrite: NeededPermission = { resource: 'key', access: 'write', on: 'name-in-path' }
 export const eventWrite: NeededPermission = { resource: 'event', access: 'write', on: 'name-in-path' }
 export const nodeRead: NeededPermission = { resource: 'node', access: 'read', on: 'name-in-path' }

@@ -47,7 +47,7 @@ export const put = routes('PUT')
 export const post = routes('POST')
 export const del = routes('DELETE')
 
-/** The same four for a feature, so that the compiler knows what its routes pick from. */
+/** The same four helpers for a feature, typed with the module from which its routes pick their handlers. */
 export function featureRoutes<Module, Context>(): Readonly<
   Record<'get' | 'put' | 'post' | 'del', Declare<FeatureRoute<Module, Context>['handler']>>
 > {

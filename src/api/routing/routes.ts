@@ -45,7 +45,7 @@ const leaderIfChanging = (request: ApiRequest): AnsweredBy =>
 const leaderUnlessStale = ({ scope }: ClassifiedRequest): AnsweredBy =>
   scope.consistency === 'stale' && scope.maxStaleMs === Infinity ? 'any-server' : 'leader'
 
-/** Keys and events are not in the log: any server can pass them on, also while none leads. */
+/** Gossip keys and events are not in the log, so any server can handle them, even without a leader. */
 const withoutLeader = { answeredBy: 'any-server', needsNoState: true } as const
 
 const discovery = { isDiscovery: true, hasAddresses: true } as const

@@ -10,7 +10,7 @@ export const scopeParameters = ['dc', 'peer', 'stale', 'max_stale', 'consistent'
 /** A name may be percent-encoded. */
 const mayHaveScope = new RegExp([...scopeParameters, '%'].join('|'))
 
-/** Of a request that names nothing. */
+/** The scope of a request without scope parameters. */
 export const defaultScope: RequestScope = {
   datacenter: undefined,
   peer: undefined,

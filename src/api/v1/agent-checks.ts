@@ -147,7 +147,7 @@ async function setStatus(
   if (outcome === 'not-ttl') {
     throw failure('api.failed', { reason: `CheckID ${JSON.stringify(id)} does not have associated TTL` })
   }
-  // A program that renews its login sends such a token. That of an operator must not end up in a registration.
+  // An application that renews its login sends an expiring token. An operator's token must not end up in a registration.
   if (call.rights.expiresAtMs !== undefined && !call.rights.allows('acl', 'write'))
     for (const check of only?.flatMap((each) => local.checks().get(each) ?? []) ?? [])
       local.tokens?.offer(check, tokenOf(call.request))

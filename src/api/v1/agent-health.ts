@@ -8,7 +8,7 @@ import { agentCheckJson } from '../../consul-json/check.ts'
 import { agentServiceJson } from '../../consul-json/service.ts'
 import { jsonReply, textReply } from '../replies.ts'
 
-/** Worst last. */
+/** The aggregate statuses, from best to worst. */
 const aggregates = ['passing', 'warning', 'critical', 'maintenance'] as const
 type Aggregate = (typeof aggregates)[number]
 

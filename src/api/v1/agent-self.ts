@@ -8,7 +8,7 @@ import { memberJson } from '../../consul-json/member.ts'
 import { coordinateJson } from '../../consul-json/coordinate.ts'
 import { emptyReply, jsonReply } from '../replies.ts'
 
-/** The value of Consul for manual builds. Our sources run without a build. */
+/** The date that Consul reports for manual builds. Our sources run without a build. */
 const buildDate = '1970-01-01T00:00:01Z'
 
 export function readSelf({ self, membership }: AgentContext): ApiReply {

@@ -26,8 +26,8 @@ export function requireRegistration(rights: Rights, state: StateReader, asked: R
 }
 
 /**
- * Whether this only changes the results of checks or starts maintenance, on a node that the token may write and so could empty.
- * So an agent keeps the health of a service current after the token of its registration has ended.
+ * Whether the write only changes check results or starts maintenance, on a node that the token may write (and could therefore
+ * empty). This lets an agent keep a service's health current after the registration's token has expired.
  */
 export function mayReportResults(rights: Rights, state: StateReader, asked: Registration): boolean {
   const { node, skipNodeUpdate, service, checks } = asked
@@ -56,7 +56,7 @@ function isUnchanged(
     address === node.address &&
     sameContent(taggedAddresses ?? {}, node.taggedAddresses ?? {}) &&
     sameContent(meta ?? {}, node.meta ?? {}) &&
-    // Only agents of Consul can send it.
+    // Only Consul agents can send it.
     (asSent === undefined || asSent === node.asSent)
   )
 }
@@ -66,7 +66,7 @@ export function nodeNameIn(state: StateReader, name: string): string {
   return state.catalog.nodeRecord(name)?.name ?? name
 }
 
-/** A node with the id of another one replaces it. */
+/** A node with the ID of another one replaces it. */
 export function requireNode(
   rights: Rights,
   state: StateReader,
@@ -80,7 +80,7 @@ export function requireNode(
 
 type Service = Pick<ServiceData, 'id' | 'name' | 'kind' | 'proxy'>
 
-/** Returns the services of a node that have this id, before or after the write. */
+/** Returns the services of a node that have this ID, before or after the write. */
 type ServicesById = (id: string) => readonly Service[]
 
 /** `added`: the services that the same write registers on the node. */
@@ -91,7 +91,7 @@ export function servicesOn(state: StateReader, node: string, added: readonly Ser
   }
 }
 
-/** An entry replaces the one with the same id, whatever its name. */
+/** An entry replaces the one with the same ID, whatever its name. */
 export function requireService(rights: Rights, services: ServicesById, service: Service): void {
   requireOwnNames(rights, service)
   for (const other of services(service.id)) rights.require('service', 'write', other.name)
@@ -110,7 +110,7 @@ export interface CheckOnNode {
   readonly check: Pick<CheckData, 'id' | 'serviceId'>
 }
 
-/** Like for services. */
+/** As with services, a check replaces the one with the same ID. */
 export function requireCheck(
   rights: Rights,
   state: StateReader,

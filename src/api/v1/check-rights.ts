@@ -19,7 +19,7 @@ export function permissionFor(
     : { resource: 'node', access, name: self.nodeName }
 }
 
-/** Throws `access.denied`, like the following. */
+/** Throws `access.denied`, like the functions below. */
 export function requireOwner(context: OwnerContext, rights: Rights, check: Owned): void {
   const { resource, access, name } = permissionFor(context, check, 'write')
   rights.require(resource, access, name)

@@ -10,7 +10,7 @@ import type { RegistryContext } from '../reading/registry-context.ts'
 import { emptyReply, jsonReply } from '../replies.ts'
 import { tokenHeaders, type Rights } from '../rights.ts'
 
-/** As servers of 0.5.0 answer. */
+/** The row format that 0.5.0 servers return. */
 interface BasicRow {
   readonly Node: string
   readonly Code: string
@@ -34,10 +34,10 @@ interface Shown {
 
 const incomplete = 'X-Proconsul-Incomplete'
 const namesMax = 100
-/** The page of a service needs them all. */
+/** The limit is high because the UI's service page needs all affected entries. */
 const affectedMax = 5_000
 
-/** Leaves out servers that do not answer. Those of 0.5.0 do not ask for `clients`, which they would show as servers. */
+/** Omits servers that do not respond. 0.5.0 servers do not request `clients`, which they would show as servers. */
 export async function listConditions(
   { registry }: RegistryContext,
   { request, query, rights }: Call,

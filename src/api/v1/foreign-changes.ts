@@ -1,4 +1,4 @@
-/** Notices that a program has replaced or removed entries of a node, so that the leader can tell the agent there. */
+/** Detects that a client has replaced or removed a node's entries, so that the leader can notify that node's agent. */
 import type { Registry } from '../../ports/registry.ts'
 import type { StateReader } from '../../state/reader.ts'
 
@@ -9,7 +9,7 @@ export interface NodeEntry {
   readonly checkId?: string
 }
 
-/** What a write adds stays until the agent's next periodic read, also if a program keeps repeating it. */
+/** Entries that a write adds stay until the agent's next periodic sync, even if a client keeps repeating the write. */
 export async function notingChanges<T>(
   registry: Pick<Registry, 'state' | 'noteForeignChange'>,
   entries: readonly NodeEntry[],

@@ -1,4 +1,4 @@
-/** Endpoints for web pages that show the registry. */
+/** Endpoints for web UIs that display the registry. */
 import type { ApiReply } from '../../ports/request.ts'
 import type { Answer, NodeWithChecks, Query, StateReader } from '../../state/reader.ts'
 import type { CheckRecord, ServiceInstance } from '../../state/records.ts'
@@ -23,7 +23,7 @@ import {
 } from '../reading/visibility.ts'
 import { nameOf } from './catalog.ts'
 
-/** Of a search; more are ignored. */
+/** The maximum number of words in a search; further words are ignored. */
 const wordsMax = 20
 
 export type MeshSummary = Partial<typeof noMesh>
@@ -79,7 +79,7 @@ export function listServices(context: RegistryContext, call: Call, mesh = withou
     },
     form: withHealth ? `health ${form}` : form,
     visible: visibleServices(state),
-    // Searches, filters and partial rights share no answer, so any number of them may be under way.
+    // Searches, filters and partial permissions share no answer, so any number of them may be under way.
     encode: (value) =>
       value.isShown || tests.length > 0 ? inTurn(ownerOf(call), () => encode(value)) : encode(value),
   })
@@ -88,8 +88,8 @@ export function listServices(context: RegistryContext, call: Call, mesh = withou
 type Test = (instance: ServiceInstance) => boolean
 
 /**
- * By the instances that the state caches for each service. Pages ask again after every change, and only few services have
- * changed then.
+ * Keyed by the instance lists that the state caches per service. The UI polls again after every change, when only a few services
+ * have changed.
  */
 const plainSummaries: Summaries = new WeakMap()
 const healthSummaries: Summaries = new WeakMap()
@@ -130,7 +130,7 @@ function* summariesOf(
   return texts
 }
 
-/** Of a search, without regard to case. */
+/** Splits a search string into words, ignoring case. */
 function wordsIn(search = ''): readonly string[] {
   return search.toLowerCase().split(/\s+/).filter(Boolean).slice(0, wordsMax)
 }

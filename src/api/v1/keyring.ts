@@ -58,8 +58,8 @@ type AskAll = (task: KeyTask) => Promise<PoolJson[]>
 type Withheld = ReadonlyMap<string, string>
 
 /**
- * While a key from the configuration replaces others, a thief may be the caller, a member, or a server of another
- * datacenter. So only the fingerprint of that key is sent, and no other key is installed or used.
+ * While a key from the configuration replaces others, an attacker may be the caller, a member, or a server of another datacenter.
+ * So only the fingerprint of that key is sent, and no other key is installed or used.
  */
 async function whileReplacing(task: KeyTask, withheld: Withheld, askAll: AskAll): Promise<PoolJson[]> {
   const { kind, key } = task
@@ -105,7 +105,7 @@ async function askPool(pool: KeyedPool, task: KeyTask): Promise<PoolJson> {
   const about = { WAN: pool.wan, Datacenter: pool.datacenter, Segment: '' }
   if (fault !== undefined) return { ...about, Keys: {}, PrimaryKeys: {}, NumNodes: 0, Error: fault }
   const report = await pool.manageKeys(task)
-  // Its purpose is to go on without the members that lack the key.
+  // This operation exists to continue without the members that lack the key.
   const endsWait = task.kind === 'use' && namesWithheld && report.answered > report.failed
   const problem = endsWait ? undefined : problemOf(report)
   return {

@@ -5,7 +5,7 @@ import { expiryGuard, expiryRange, isExpiry } from '../../base/rules/key-expiry.
 import type { ClassifiedHandler } from '../../ports/route.ts'
 import type { QueryString } from '../query-string.ts'
 
-/** Returns undefined for a key that stays. Throws `api.bad-request`. */
+/** Returns undefined for a key that does not expire. Throws `api.bad-request`. */
 export function expiryOf(query: QueryString): number | undefined {
   const text = query.first('expire')
   if (text === undefined) return undefined
@@ -22,7 +22,7 @@ export function expiryOf(query: QueryString): number | undefined {
   return Math.ceil(ms)
 }
 
-/** Makes older servers on the way refuse a write with `?expire`. It leaves invalid queries to the handler. */
+/** Makes older servers on the way reject a write with `?expire`. It leaves invalid queries to the handler. */
 export function withExpiryGuard(handler: ClassifiedHandler): ClassifiedHandler {
   return (request) => {
     const isExpiring = request.route.mayExpire && /(^|&)expire(=|&|$)/.test(request.query)

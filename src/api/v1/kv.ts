@@ -74,7 +74,7 @@ const asRaw = (reply: ApiReply): ApiReply =>
 
 /** The latest versions of a key, also if it was deleted. */
 function readHistory(context: RegistryContext, call: Call): Promise<ApiReply> {
-  // Writes of other keys displace versions.
+  // Writes to other keys can evict versions, so this response must not be cached.
   call.request.lease?.end()
   return read(context, call, {
     query: context.registry.state.kvVersions(call.rest),
@@ -85,7 +85,7 @@ function readHistory(context: RegistryContext, call: Call): Promise<ApiReply> {
   })
 }
 
-/** Checked again after each wait, like all permissions of a question. */
+/** Checked again after each wait, like all permissions of a read. */
 function listPermission({ rest: name, rights }: Call): { readonly permission?: () => Permission } {
   return rights.isListingRestricted ? { permission: () => ({ resource: 'key', access: 'list', name }) } : {}
 }

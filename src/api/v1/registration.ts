@@ -82,7 +82,7 @@ const readAgentRegistration = object(
   lenient,
 )
 
-/** Reads a registration by an agent of Consul. */
+/** Reads a registration by a Consul agent. */
 function readExactRegistration(bytes: Buffer, formatLevel: number): Registration {
   return decodeBody(bytes, (value, at) => ({
     ...readAgentRegistration(value, at),
@@ -133,7 +133,7 @@ export function register(context: RegistryContext, { request, query, rights }: C
   return writeOnNode(context, request, command)
 }
 
-/** Only requests of programs name the agent that has received them. Those of the sync do not. */
+/** Only client requests name the agent that received them; anti-entropy requests do not. */
 function writeOnNode(
   context: RegistryContext,
   request: ApiRequest,
@@ -158,7 +158,7 @@ function storable(service: ServiceData, isExact: boolean, formatLevel: number): 
   return isExact && formatLevel < gates.serviceFields ? withoutLevel4Fields(service) : service
 }
 
-/** Until the cluster has the format level for it, agents of Consul register again what differs. */
+/** Until the cluster has the format level for it, Consul agents register again what differs. */
 function withAsSent(
   command: RegisterCommand,
   { asSent }: Registration,
@@ -187,7 +187,7 @@ export function deregister(context: RegistryContext, { request, query, rights }:
   const what = { node: body.Node, serviceId: body.ServiceID, checkId: body.CheckID }
   requireDeregistration(rights, context.registry.state, what)
   const ending = endingOf(query, what.serviceId)
-  // The instance must leave also while older servers cannot record why.
+  // The instance must be deregistered even while older servers cannot record the cause.
   if (ending && context.registry.state.formatLevel >= levelOf('deregister-with-cause'))
     return writeOnNode(context, request, { type: 'deregister-with-cause', ...what, ending })
   return writeOnNode(context, request, { type: 'deregister', ...what })

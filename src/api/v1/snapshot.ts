@@ -34,7 +34,7 @@ export async function saveSnapshot(context: RegistryContext, call: Call): Promis
   const state = inConsulFormat(registry.state.schema.tables, content, registry.datacenter, minor)
   const notes: ArchiveParts['notes'] = () => {
     const words = formatLosses(state.losses())
-    // Consul's agents always get this format, and cannot tell their user.
+    // Consul agents always get this format and cannot pass the warning on to their user.
     if (words) log.warn('a snapshot in Consul format omits data that Consul cannot store', { omitted: words })
     return { Omitted: state.losses(), Needs: state.needs() }
   }

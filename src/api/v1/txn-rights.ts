@@ -30,7 +30,7 @@ export function refusedOperations(
 
 interface OperationContext {
   readonly operation: Operation
-  /** They take effect before it. */
+  /** The operations that take effect before this one. */
   readonly earlier: readonly Operation[]
 }
 

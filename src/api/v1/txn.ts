@@ -79,7 +79,10 @@ function entriesOf(operation: Operation): readonly NodeEntry[] {
   return operation.on === 'check' ? [{ node: operation.node, checkId: operation.check.id }] : []
 }
 
-/** `?cause` applies to each instance that the transaction deletes. They must leave also while older servers cannot record why. */
+/**
+ * `?cause` applies to each instance that the transaction deletes. They must be deleted even while older servers cannot record the
+ * cause.
+ */
 function withEnding(
   operations: readonly Operation[],
   { query }: Call,

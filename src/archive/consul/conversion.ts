@@ -33,7 +33,7 @@ import { Schema } from '../../state/schema/schema.ts'
 import type { ConversionTools, Table } from '../../state/schema/table.ts'
 import { tableTopic } from '../../state/schema/table-topics.ts'
 
-/** Consul's servers keep these for themselves. Some contain private keys. */
+/** Consul servers keep these for themselves. Some contain private keys. */
 const internalTypes: Readonly<Record<number, string>> = {
   29: 'unfinished write',
   30: 'federation state',
@@ -43,7 +43,7 @@ const internalTypes: Readonly<Record<number, string>> = {
 }
 const enterpriseFrom = 64
 
-/** Consul's snapshots begin with a map of one entry, ours with the number of the head. */
+/** Consul snapshots begin with a map of one entry, ours with the number of the head. */
 export function isConsulSnapshot(chunk: Buffer): boolean {
   return chunk[0] === 0x81
 }
@@ -189,7 +189,7 @@ export class Conversion {
     }
   }
 
-  /** Only a key written with unusual programs has a name that is not valid UTF-8. */
+  /** Only a key written with unusual clients has a name that is not valid UTF-8. */
   #addKey(fields: Fields): void {
     const record = key.read(fields)
     const { Key: name } = fields

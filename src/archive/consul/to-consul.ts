@@ -39,7 +39,7 @@ export interface ConsulState extends Iterable<Buffer> {
   needs(): Readonly<Needs>
 }
 
-/** The minor number of a release of Consul, by what users call the records. */
+/** The minor number of a Consul release, by what users call the records. */
 export type Needs = Record<string, number>
 
 interface Notes {
@@ -145,8 +145,8 @@ function recordWriter(
       write(types.registration, host)
     },
     service(record: ServiceRecord) {
-      // Consul's servers start with empty data directories and so with new IDs. A healthy node with an ID would reserve
-      // its name against them. One without passes it on, with its services and sessions.
+      // Consul servers start with empty data directories and so with new IDs. A healthy node with an ID would reserve its name
+      // against them. One without passes it on, with its services and sessions.
       if (record.id === serverService) host = { ...host, ID: '' }
       write(types.registration, { ...host, Service: service.write(record) })
     },
@@ -160,7 +160,7 @@ function recordWriter(
       write(types.coordinates, [{ Node: host['Node'], Coord: coordinate.write(record) }]),
     autopilot: (record: AutopilotRecord) => write(types.autopilot, autopilot.write(record)),
     session: (record: SessionRecord) => write(types.session, session.write(record)),
-    // Consul has no versions of keys, forgets lock delays with the process, and takes the indexes of lists from the records.
+    // Consul has no key versions, forgets lock delays with the process, and takes the indexes of lists from the records.
     lockDelay: () => lose('lock delays'),
     versionLimits: undefined,
     keyVersion: () => lose(lostVersions),

@@ -1,4 +1,4 @@
-/** Answers agents of Consul with `auto_encrypt.tls`, which get their certificate from a server. */
+/** Answers Consul agents with `auto_encrypt.tls`, which get their certificate from a server. */
 import { createHash, X509Certificate } from 'node:crypto'
 import { RegistryError } from '../../base/failure.ts'
 import { numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
@@ -17,7 +17,7 @@ export interface CertificateIssuer {
   readonly datacenter: string
   /** The certificate that all issued ones refer to, in PEM. Throws while there is none. */
   authority(): string
-  /** Authorities of the servers' own certificates. */
+  /** CAs of the servers' own certificates. */
   serverAuthorities(): readonly string[]
   verifiesServerHostname(): boolean
   /** `request` is a signing request in PEM. False if it is for a service. */
@@ -27,7 +27,7 @@ export interface CertificateIssuer {
 }
 
 /**
- * Agents only use a new certificate if its index is higher than that of their last one, which a server of Consul may have issued.
+ * Agents only use a new certificate if its index is higher than that of their last one, which a Consul server may have issued.
  * Seconds are higher than the index of any log.
  */
 const indexOf = (time: string): number => Date.parse(time) / 1_000
@@ -100,7 +100,7 @@ interface Roots {
   readonly Index: number
 }
 
-/** The roots of the service mesh and the authority of agents. Their index counts from that of servers of 0.3.0. */
+/** The roots of the service mesh and the CA of agents. Their index counts from that of 0.3.0 servers. */
 async function roots({ issuer, callDefault }: CertificateCall, args: Fields): Promise<Roots> {
   const authority = new X509Certificate(issuer.authority())
   const offset = indexOf(authority.validFrom)

@@ -1,6 +1,6 @@
 /**
- * Connections of Consul's agents that have no certificate yet: TLS without one on their side, and inside it a single call without
- * yamux. Nothing but a certificate can be had there.
+ * Connections of Consul agents that have no certificate yet: TLS without one on their side, and inside it a single call without
+ * yamux. They can only be used to request a certificate.
  */
 import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
@@ -22,7 +22,7 @@ interface CertificatePortParts {
   /** Answers the usual methods, which callers without a certificate cannot reach. */
   readonly answer: Answer
   readonly credentials: Pick<Credentials, 'settings' | 'incomingOptions' | 'onChange'>
-  /** Why agents of Consul get no certificate now; undefined if they do. */
+  /** Why Consul agents get no certificate now; undefined if they do. */
   readonly refusal: () => string | undefined
   readonly handshakeMs: number
   readonly log: Logger
@@ -44,7 +44,7 @@ export class CertificatePort implements OtherProtocol {
   readonly #turns = new TurnQueue()
   readonly #arriving = new MemoryPool('incoming')
 
-  /** `others` serves all other connections of Consul's agents. */
+  /** `others` serves all other connections of Consul agents. */
   constructor(others: OtherProtocol, parts: CertificatePortParts) {
     this.#others = others
     this.#parts = parts

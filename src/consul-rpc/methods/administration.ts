@@ -1,4 +1,4 @@
-/** What operators and the web page ask about the cluster. */
+/** The methods that operators and the web UI use to inspect the cluster. */
 import { fieldsOf, numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
 import {
   bodyOf,

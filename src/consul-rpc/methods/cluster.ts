@@ -15,7 +15,7 @@ import {
 
 const coordinatesResult = (Coordinates: unknown): object => ({ Coordinates })
 
-/** The agent has already encoded the event for gossip, and told its user the ID. */
+/** The agent has already encoded the event for gossip, and returned the ID to its user. */
 function fireEvent({ Datacenter, Name, Payload }: Fields): Target {
   const encoded = Buffer.isBuffer(Payload) ? Payload : Buffer.alloc(0)
   const { ID, p: payload, nf, sf, tf } = fieldsOf(readValue(new Reader(encoded)))

@@ -1,4 +1,4 @@
-/** A method of Consul's servers as a request to the HTTP API. Most are one line in a table. */
+/** A method of Consul servers as a request to the HTTP API. Most are one line in a table. */
 import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
 import { fieldsOf, mapFields, numberOf, textOf, type Fields, type Value } from '../../base/msgpack/value.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
@@ -152,7 +152,7 @@ export function givenOf(value: Value, maps: readonly string[] = []): unknown {
   return given.length === 0 ? undefined : Object.fromEntries(given)
 }
 
-/** The same with all zero values. */
+/** Like `givenOf`, but keeps all zero values. */
 export function jsonValueOf(value: Value): unknown {
   if (Buffer.isBuffer(value)) return value.toString()
   if (Array.isArray(value)) return value.map(jsonValueOf)

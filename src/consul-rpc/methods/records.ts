@@ -6,7 +6,7 @@ import type { Json } from './method.ts'
 
 export const rowsOf = (json: unknown): readonly Json[] => (json ?? []) as readonly Json[]
 
-/** Agents compare what they sent with what they get back, and tell a missing list from an empty one. */
+/** Agents compare what they sent with what they get back, and distinguish a missing list from an empty one. */
 const orNil = (value: unknown): unknown => (value && Object.keys(value).length > 0 ? value : null)
 
 export function serviceResult(service: Json): Json {

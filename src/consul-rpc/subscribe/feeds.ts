@@ -1,7 +1,7 @@
 import type { Topic } from './topics.ts'
 import { View } from './view.ts'
 
-/** Callers with different rights see different answers. Those beyond this number share no events. */
+/** Callers with different permissions see different answers. Those beyond this number share no events. */
 const viewsMax = 16
 
 /** The newest answers to one query, for all its subscribers. */

@@ -1,4 +1,4 @@
-/** Subscriptions of Consul's agents: blocking queries whose answers are sent as changes. */
+/** Subscriptions of Consul agents: blocking queries whose answers are sent as changes. */
 import { status, type Server as GrpcServer, type ServerWritableStream } from '@grpc/grpc-js'
 import { Cancellation } from '../../base/cancellation.ts'
 import { codeOf } from '../../base/error-code.ts'
@@ -35,7 +35,7 @@ class SubscriptionError extends Error {
   }
 }
 
-/** After this time, rights are checked again even if nothing has changed. */
+/** After this time, permissions are checked again even if nothing has changed. */
 const waitMs = 60_000
 
 export class Subscriptions {
@@ -138,7 +138,7 @@ export class Subscriptions {
       cancellation,
     }
     for await (const reply of this.#follow(request, accepted)) {
-      // The index does not rise if the rights of the token changed, or the cluster was rebuilt.
+      // The index does not rise if the token's permissions changed, or the cluster was rebuilt.
       const next = viewIn(feed, reply, view)
       if (next === view && isLagging(reply))
         throw new SubscriptionError(status.UNAVAILABLE, 'this server lags behind its leader')

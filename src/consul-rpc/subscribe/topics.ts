@@ -15,7 +15,7 @@ export interface Topic {
   readonly options?: string
   /** Each row of the answer as text, in an order that changes keep. `known`: the rows of an earlier answer, which save work. */
   readonly rows: (answer: string, known: readonly string[]) => readonly string[]
-  /** The same as long as it is the same instance or service. */
+  /** Returns a key that stays the same for the same instance or service. */
   readonly keyOf: (row: string) => string
   readonly event: (row: string, isGone: boolean) => Omit<Event, 'Index'>
 }
@@ -110,7 +110,7 @@ const serviceNames: Topic = {
   event: (name, isGone) => ({ Service: { Op: Number(isGone), Name: name } }),
 }
 
-/** By Consul's number. Only Consul's servers subscribe to the others. */
+/** By Consul's number. Only Consul servers subscribe to the others. */
 export const topics: ReadonlyMap<number, Topic> = new Map([
   [1, instancesAt('/v1/health/service/')],
   [2, instancesAt('/v1/health/connect/')],

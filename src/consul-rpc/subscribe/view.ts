@@ -28,7 +28,7 @@ export class View {
     this.#body = body
   }
 
-  /** Subscribers with the same rights usually receive the same buffer. */
+  /** Subscribers with the same permissions usually receive the same buffer. */
   has(index: number, body: Buffer): boolean {
     return this.index === index && (this.#body === body || this.#body.equals(body))
   }

@@ -127,7 +127,7 @@ export class Session {
   }
 
   #send(head: Omit<Frame, 'body'>): void {
-    // Nobody can make this side collect answers by not reading them.
+    // A peer must not be able to make this side buffer replies by not reading them.
     if (this.#socket.writable && !this.#socket.write(encodeHead(head))) this.#socket.pause()
   }
 

@@ -47,7 +47,7 @@ export class Stream {
     return this.#unsent.length === 0 ? undefined : new Promise((resolve) => (this.#onSent = resolve))
   }
 
-  /** Of the whole connection. */
+  /** The send backlog of the whole connection. */
   get backlog(): MemoryPool {
     return this.#line.backlog
   }

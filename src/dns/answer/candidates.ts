@@ -1,4 +1,4 @@
-/** Applies the rule for who gets traffic to the instances that DNS knows. */
+/** Applies the traffic eligibility rule to the instances that DNS knows. */
 import {
   candidateOf,
   chosenCandidateOf,
@@ -22,7 +22,7 @@ export function canTakeTraffic(instance: Instance, onlyPassing: boolean): boolea
   return candidateOf(healthOf(instance), onlyPassing).standing !== 'out'
 }
 
-/** For the instances of a service, of which a name selects some. */
+/** Returns the evaluator for a service's instances, from which a DNS name selects a subset. */
 export function judgeOf(
   { onlyPassing }: DnsConfig,
   isSelected: (instance: Instance) => boolean,
@@ -30,7 +30,7 @@ export function judgeOf(
   return (instance) => (isSelected(instance) ? candidateOf(healthOf(instance), onlyPassing) : out)
 }
 
-/** For those that a feature has chosen already. */
+/** The evaluator for instances that a feature has already selected. */
 export const evaluateChosen: ToCandidate = (instance) => chosenCandidateOf(healthOf(instance))
 
 /** Returns whether an instance belongs in the answer. */

@@ -62,7 +62,7 @@ const nameServersMax = 3
  */
 const addressesMax = 4_096
 const srvMax = 1_365
-/** A prime above the number of any instances, so that steps of this size lead to each of them. */
+/** A prime larger than any instance count, so that stepping by it visits every instance. */
 const stride = 2_147_483_647
 /** The name under which servers register themselves. */
 const serversName = 'consul'

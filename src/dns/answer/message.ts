@@ -35,7 +35,7 @@ export const plainUdpBytes = 512
 /** Queries are short. Longer messages are refused. */
 export const questionBytesMax = 4_096
 
-/** Not answered, because the message may itself be a reply, or is too short to contain an id. */
+/** Not answered, because the message may itself be a reply, or is too short to contain an ID. */
 export const noReply = -1
 
 /** The question of a message. The object is reused for each message. */

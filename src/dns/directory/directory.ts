@@ -56,8 +56,8 @@ export interface Directory {
 }
 
 /**
- * Answers names on a client agent before `remote` asks a server. It applies the rights itself, also while the agent
- * cannot resolve them. `viewer` returns what the agent knows of them, if access control is enabled.
+ * Answers names on a client agent before `remote` asks a server. It applies the permissions itself, also while the agent cannot
+ * resolve them. `viewer` returns what the agent knows of them, if ACLs are enabled.
  */
 export type DirectoryLayer = (remote: Directory, viewer: (() => Authorizer) | undefined) => Directory
 

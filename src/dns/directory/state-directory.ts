@@ -18,7 +18,7 @@ export class StateDirectory implements LocalDirectory {
   #addressOwners: ReadonlyMap<string, AddressOwner> = new Map()
   #isCurrent = false
   #notBeforeMs = 0
-  /** Keys of the queries whose lists are being put together. */
+  /** Keys of the queries whose lists are being built. */
   readonly #preparing = new Set<string>()
   #waiting = new Listeners()
 
@@ -55,7 +55,7 @@ export class StateDirectory implements LocalDirectory {
     return this.#waiting.add(run)
   }
 
-  /** A long list is put together in steps, so that other requests need not wait for it. */
+  /** A long list is built in steps, so that other requests need not wait for it. */
   #whenPrepared<T>(query: Query<T>): Query<T | Pending> {
     const { key } = query
     const steps = query.prepare?.()

@@ -117,8 +117,8 @@ export class Batch {
   }
 
   /**
-   * Node.js allows other programs on this host to share the port of a socket that it took over,
-   * and to answer in our place. This prevents it.
+   * Node.js allows other processes on this host to share the port of a socket that it took over, and to answer in our place. This
+   * prevents it.
    */
   keepPort(file: number): void {
     this.#set(file, reuseAddress, 0)

@@ -10,7 +10,7 @@ import { rcode, uint16 } from '../answer/message.ts'
 import { endOfWholeName, inLowerCase, questionAt } from '../answer/name.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 
-/** Each query has its own socket, so that its port is as hard to guess as its id. */
+/** Each query has its own socket, so that its port is as hard to guess as its ID. */
 const questionsMax = 1_024
 const responseFlag = 0x80
 
@@ -18,8 +18,8 @@ export class Recursor {
   readonly #parts: { readonly clock: Clock; readonly random: Random }
   readonly #settings: DnsConfig
   /**
-   * Queries in progress, by everything except id and letter case. Identical queries share one reply. This
-   * also stops a query that returns to us in a loop.
+   * Queries in progress, by everything except ID and letter case. Identical queries share one reply. This also stops a query that
+   * returns to us in a loop.
    */
   readonly #pending = new Map<string, Promise<Buffer | undefined>>()
 
@@ -121,7 +121,7 @@ function answers(reply: Buffer, question: Buffer): boolean {
   return asked(reply) === asked(question)
 }
 
-/** Restores the id and the letter case of the query. */
+/** Restores the ID and the letter case of the query. */
 function replyTo(question: Buffer, reply: Buffer, nameEnd: number): Buffer {
   const own = Buffer.from(reply)
   question.copy(own, 0, 0, 2)

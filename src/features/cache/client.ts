@@ -21,7 +21,7 @@ interface CachePorts {
   readonly classify: RouteTable['classify']
   /** Sends a request of the cache itself to any server of the datacenter. */
   readonly ask: ApiHandler
-  /** Undefined if access control is disabled. */
+  /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
 }
 

@@ -14,8 +14,8 @@ export const subjectsMax = 4_096
 export const confirmMs = 1_000
 
 /**
- * Each kind stands for one query of the state. `rights` has no rows: it only keeps the rights of a token confirmed. The name
- * of a `reply` is the path and query of a route with `isCopied`.
+ * Each kind stands for one query of the state. `rights` has no rows: it only keeps a token's permissions confirmed. The name of a
+ * `reply` is the path and query of a route with `isCopied`.
  */
 export type Kind =
   | 'service'
@@ -50,7 +50,7 @@ export interface StreamRequest {
 export interface Head {
   /** Indexes of different epochs are not comparable. */
   readonly epoch: string
-  /** Identifies the rights of the token. Absent while access control is disabled. */
+  /** Identifies the token's permissions. Absent while ACLs are disabled. */
   readonly rights?: string | undefined
   /** The token may read all of these, also names that the server does not know. Absent in files of release 0.4.0. */
   readonly readsAll?: readonly ('node' | 'service')[] | undefined
@@ -106,7 +106,7 @@ export type Message =
 
 export const encodeMessage = (message: Message): Buffer => Buffer.from(`${JSON.stringify(message)}\n`)
 
-/** The request that opens a stream with the rights of this token. Cancel it to close the stream. */
+/** The request that opens a stream with the permissions of this token. Cancel it to close the stream. */
 export function streamRequest(body: StreamRequest, secret = ''): ApiRequest {
   return {
     method: 'GET',

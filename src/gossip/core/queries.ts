@@ -41,7 +41,7 @@ interface QueriesParts {
 
 export class Queries {
   readonly #parts: QueriesParts
-  /** The ids of recent queries. */
+  /** The IDs of recent queries. */
   readonly #recent = new Recent<number>((a, b) => a === b)
   readonly #pending: PendingQueries
   readonly #handlers = new Map<string, Responder>()

@@ -194,7 +194,7 @@ export class Keyring {
         await syncFolder(folder)
       }
       await replaceFile(file, JSON.stringify(keys.map(textOf), undefined, 2))
-      // The new name is durable once the folder is synced. The same applies to a new folder.
+      // The new name is durable once the directory is synced. The same applies to a new directory.
       for (const each of [folder, dirname(folder)]) await syncFolder(each)
       if (withheld.length === 0 && this.#hasWithheldFile) {
         await rm(withheldFile(file), { force: true })

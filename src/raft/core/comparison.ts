@@ -18,7 +18,7 @@ export class Comparison {
   #snapshotIndex: LogIndex | undefined
   /** An entry of the leader, no older than those that it counts as stored here. */
   #leaderEntry: Omit<Loss, 'reason'> | undefined
-  /** The id of the read requests that show whether the leader's log is too short. */
+  /** The ID of the read requests that show whether the leader's log is too short. */
   requestId: number | undefined
 
   constructor(log: Log) {

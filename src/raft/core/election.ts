@@ -122,8 +122,8 @@ export class Election {
       const canWrite = request.transfer ? this.#isDiskIdle : !this.#isDiskStuck
       const granted = request.term > this.term && this.#isUpToDate(request) && canWrite
       this.#reply(from, request, granted)
-      // If two servers ask each other at the same moment, both would win their pre-vote and then vote for
-      // themselves. The one with the higher id gives up.
+      // If two servers ask each other at the same moment, both would win their pre-vote and then vote for themselves. The one with
+      // the higher ID gives up.
       if (granted && this.#role === 'pre-candidate' && from < this.#parts.id) this.#role = 'follower'
     } else {
       if (request.term > this.term) this.enter(request.term)

@@ -132,8 +132,8 @@ export class Progress {
     if (this.#mode === 'snapshot') return
     const isProbed = index === this.#probed || index === this.#next - 1
     if (this.#mode === 'probe' && !isProbed) return
-    // When probed again, the peer lacks even entries that it had acknowledged.
-    // Its log was damaged, or it lost its data directory but kept its id.
+    // When probed again, the peer lacks even entries that it had acknowledged. Its log was damaged, or it lost its data directory but
+    // kept its ID.
     if (this.#mode === 'probe' && index === this.#match) this.#match = 0
     if (index > this.#match) this.#probe(Math.min(agreed + 1, index))
     // The refusal may be late. If not, the peer repeats it, and no append is under way that would reveal more.

@@ -1,7 +1,7 @@
 import { invariant } from '../../base/invariant.ts'
 import type { LogIndex, ServerId } from './types.ts'
 
-/** A read waiting on the leader. `id` is a local token, or the request id of the follower in `from`. */
+/** A read waiting on the leader. `id` is a local token, or the request ID of the follower in `from`. */
 export interface WaitingRead {
   readonly from: ServerId | undefined
   readonly id: number
@@ -70,9 +70,8 @@ interface ReadRequest {
 }
 
 /**
- * Reads on a follower. All that arrive between two `takeEffects` share one request to
- * the leader. An answer counts only for its own request, and ids are never reused: an
- * answer to an older request would be a stale read.
+ * Reads on a follower. All that arrive between two `takeEffects` share one request to the leader. An answer counts only for its
+ * own request, and IDs are never reused: an answer to an older request would be a stale read.
  */
 export class ForwardedReads {
   #tokens: number[] = []
@@ -94,7 +93,7 @@ export class ForwardedReads {
     this.#tokens.push(token)
   }
 
-  /** Returns the id of a new request, or undefined if there is nothing to ask or a request is open. */
+  /** Returns the ID of a new request, or undefined if there is nothing to ask or a request is open. */
   nextRequest(deadlineMs: number): number | undefined {
     if (this.#request !== undefined || this.#tokens.length === 0) return undefined
     this.#request = { id: this.newId(), tokens: this.#tokens, deadlineMs }

@@ -20,7 +20,7 @@ export class Repair {
     this.#requestId = requestId
   }
 
-  /** The id of the read request to send, while step 2 is open. */
+  /** The ID of the read request to send, while step 2 is open. */
   get request(): number | undefined {
     return this.hasMatched && this.#target === undefined ? this.#requestId : undefined
   }

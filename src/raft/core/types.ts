@@ -29,7 +29,7 @@ export interface Entry {
 
 export interface Server {
   readonly id: ServerId
-  /** `host:port` of its Raft listener. It may change while the id stays the same. */
+  /** `host:port` of its Raft listener. It may change while the ID stays the same. */
   readonly address: string
   readonly voter: boolean
 }

@@ -52,8 +52,8 @@ export interface RaftSettings {
   /** Scales all timings (`performance.raft_multiplier`). 1 by default. */
   readonly multiplier: number
   /**
-   * Replaces the configuration in the log after a majority was lost for good. It is not
-   * stored, so it must be written to the log as well.
+   * Replaces the configuration in the log after a majority was lost permanently. It is not stored, so it must be written to the
+   * log as well.
    */
   readonly configuration?: Configuration
   /** Overrides for tests and the simulator. */

@@ -1,7 +1,7 @@
 /**
- * The log of a server, in its data directory. Format 2 keeps the entries in files of its own, and format 1 in LevelDB. Both have
- * a LevelDB folder with the owner of the log and the format. It lets in only one process, and makes older releases
- * refuse a format that they do not know.
+ * The log of a server, in its data directory. Format 2 keeps the entries in files of its own, and format 1 in LevelDB. Both have a
+ * LevelDB directory with the owner of the log and the format. It lets in only one process, and makes older releases refuse a
+ * format that they do not know.
  */
 import { failure, RegistryError } from '../../base/failure.ts'
 import { invariant } from '../../base/invariant.ts'
@@ -17,10 +17,7 @@ import { laterHardState, Metadata } from './metadata.ts'
 import { decodeIdentity, encodeIdentity, type IdentityRecord } from './record.ts'
 import { SegmentedLog } from './segmented-log.ts'
 
-/**
- * Written when the log is created. The folder of another server is refused, because
- * its votes and entries belong to that server.
- */
+/** Written when the log is created. The directory of another server is refused, because its votes and entries belong to that server. */
 export interface LogIdentity {
   readonly node: ServerId
   /**

@@ -74,7 +74,7 @@ export class Metadata {
     this.#isCurrent = isDurable && facts.manifest === (await manifestIn(this.#folder))
   }
 
-  /** The file belongs to an earlier log in this folder. */
+  /** The file belongs to an earlier log in this directory. */
   forget(): void {
     this.#facts = this.#checkpoint = undefined
     this.#isCurrent = false

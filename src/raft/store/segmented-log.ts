@@ -43,7 +43,7 @@ export class SegmentedLog implements LogStore {
   #leftover: RecordOffset | undefined
   /** The file that was current when damage was found. It gets no more writes, so that compaction can remove it too. */
   #damagedFile = 0
-  /** Writes are made one after another. After one that failed for good, all others fail. */
+  /** Writes are made one after another. After one that failed permanently, all others fail. */
   #last: Promise<void> = Promise.resolve()
 
   constructor(folder: string, firstFileBytes = defaultFileBytes) {

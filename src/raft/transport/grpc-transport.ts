@@ -22,7 +22,7 @@ interface GrpcPeerTransportParts {
    * `configured` is the one in the Raft configuration.
    */
   readonly addressOf: (id: ServerId, configured: string) => string
-  /** Id of the cluster whose data this server holds. Undefined while it has no data. */
+  /** ID of the cluster whose data this server holds. Undefined while it has no data. */
   readonly clusterId: () => string | undefined
   readonly credentials: PeerCredentials
 }

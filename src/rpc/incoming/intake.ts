@@ -1,6 +1,6 @@
 /**
- * Watches the messages of a gRPC call while they arrive. grpc-js limits only the size of each: it keeps an incomplete one
- * for ever, on any number of streams, and inflates compressed ones before a handler can object.
+ * Watches the messages of a gRPC call while they arrive. grpc-js limits only the size of each: it keeps an incomplete one forever,
+ * on any number of streams, and inflates compressed ones before a handler can object.
  */
 import type { ServerHttp2Stream } from 'node:http2'
 import {
@@ -31,7 +31,7 @@ export class Intake {
   onMessage: (bytes: number) => void = () => {}
   /** The memory of the incomplete message. */
   heldBytes = 0
-  /** Its length when complete; 0 while that is unknown. */
+  /** The length of the complete message; 0 while that is unknown. */
   announcedBytes = 0
   readonly #call: BaseCall
   readonly #deliver: (chunk: Buffer) => void

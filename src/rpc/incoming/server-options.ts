@@ -9,7 +9,7 @@ export const agentMessages: MessageLimits = {
   messageBytesMax: 64 * mebibyte,
   arrivingBytesMax: 256 * mebibyte,
 }
-/** For clients that ask for their first certificate, and so have proved nothing. */
+/** The limits for clients that request their first certificate and are therefore unauthenticated. */
 export const newcomerMessages: MessageLimits = { messageBytesMax: 65_536, arrivingBytesMax: 16 * mebibyte }
 
 export function serverOptions(limits: MessageLimits): ServerOptions {

@@ -9,7 +9,7 @@ type Slot = Pick<protobuf.Field, 'type' | 'resolvedType'> &
   Partial<Pick<protobuf.MapField, 'keyType' | 'repeated'>>
 type Slots = Readonly<Record<number, Slot | undefined>>
 
-/** Throws if the bytes are no message of this type. */
+/** Throws if the bytes are not a message of this type. */
 export function hasMoreValues(valuesMax: number, type: protobuf.Type, bytes: Uint8Array): boolean {
   // Each value takes a byte at least.
   if (bytes.length <= valuesMax) return false

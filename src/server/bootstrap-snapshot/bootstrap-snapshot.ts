@@ -1,4 +1,4 @@
-/** `bootstrap_snapshot`: a new cluster restores a backup before anybody sees its state. See DESIGN.md in this folder. */
+/** `bootstrap_snapshot`: a new cluster restores a backup before anybody sees its state. See DESIGN.md in this directory. */
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
@@ -56,7 +56,7 @@ export class BootstrapSnapshot {
     this.#file = parts.paths && new OwnFile(parts.paths, parts.read)
   }
 
-  /** True while the state is to be replaced by a snapshot, and must not be shown. The restore brings the ID. */
+  /** True while the state is to be replaced by a snapshot, and must not be shown. The restore sets the cluster ID. */
   readonly isAwaited = (): boolean => {
     const { state, servers } = this.#parts
     if (state.metadata('cluster-id') !== undefined) return false

@@ -11,9 +11,9 @@ export const tagOf = (snapshot: SnapshotFile): string => snapshot.digest().slice
 
 export class OwnFile {
   readonly paths: SnapshotPaths
-  /** What the other servers learn: see `snapshotTag`. */
+  /** The value published to the other servers; see `snapshotTag`. */
   tag: string = noDigest.reading
-  /** Why it is unusable. */
+  /** Why the file is unusable. */
   problem: string | undefined
   readonly #read: SnapshotFileReader
   #version: string | undefined

@@ -39,7 +39,7 @@ export class ConditionReports implements ReportedConditions {
     this.#metrics = metrics
   }
 
-  /** Call it when this server becomes the leader. */
+  /** Call this when this server becomes the leader. */
   start(pool: Pool): Stop {
     this.#leadsSinceMs = this.#clock.nowMs()
     const refresh = (): void => {

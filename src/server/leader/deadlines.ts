@@ -1,6 +1,6 @@
 interface Lifetime<Item> {
   keyOf(item: Item): string
-  /** How long it lasts after it was first seen or renewed; `Infinity` if it does not expire. */
+  /** The item's lifetime from when it was first seen or last renewed; `Infinity` if it does not expire. */
   msOf(item: Item): number
 }
 

@@ -1,6 +1,6 @@
 /**
- * Decides when network coordinates are worth a write. Users only see the distances between nodes, so these are compared, and
- * not the coordinates: all nodes together drift and rotate for ever, which does not change their distances.
+ * Decides when network coordinates are worth a write. Users only see the distances between nodes, so these are compared, and not
+ * the coordinates: all nodes together drift and rotate forever, which does not change their distances.
  */
 import { roundTripMs, type Coordinate } from '../../base/coordinate.ts'
 

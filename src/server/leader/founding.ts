@@ -1,4 +1,4 @@
-/** Writes what a cluster needs once in its life. An upgraded or restored state may lack some of it. */
+/** Writes the records that a cluster needs exactly once. An upgraded or restored state may lack some of them. */
 import { createClientAuthority } from '../../agent/tls/client-authority.ts'
 import type { StateReader } from '../../state/index.ts'
 import { formatFloor, noFloor } from '../quota/capacity.ts'

@@ -1,6 +1,6 @@
 /**
- * Deletes keys that nobody has written again in time. Only the leader measures time, and the results go through the log. A new
- * leader or a restore restarts all timers: expiring late is safe, expiring early is not.
+ * Deletes keys that were not rewritten before they expired. Only the leader measures time, and the results go through the log. A
+ * new leader or a restore restarts all timers: expiring late is safe, expiring early is not.
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Registry } from '../../ports/registry.ts'
@@ -18,7 +18,7 @@ type Slot = readonly [slot: string, write: Write]
 
 const pollIntervalMs = 250
 const stepMsMax = 2_000
-/** These bound one turn of the event loop, and one log entry. */
+/** Limits on the work per turn of the event loop and per log entry. */
 const noticedAtOnce = 1_024
 const expiredAtOnce = 256
 const nameUnitsAtOnce = 65_536
@@ -62,7 +62,7 @@ export class KeyDeadlines {
     return this.#byDeadline.size
   }
 
-  /** Starts the time of new writes. Returns true if there may be more of them. */
+  /** Starts the timers of new writes. Returns true if there may be more of them. */
   follow(nowMs: number): boolean {
     const renewals = this.#state.expiringKeys.after(this.#noticed, noticedAtOnce)
     for (const { key, expireMs, renewedAt } of renewals) {
@@ -73,7 +73,7 @@ export class KeyDeadlines {
     return renewals.length === noticedAtOnce
   }
 
-  /** Returns the first writes whose time is over, as many as fit into a log entry. */
+  /** Returns the first writes that have expired, as many as fit into a log entry. */
   due(nowMs: number): readonly Slot[] {
     let units = 0
     const first = firstEntries(this.#byDeadline, ['', sortable(Math.floor(nowMs) + 1)], expiredAtOnce)
@@ -84,7 +84,7 @@ export class KeyDeadlines {
     for (const [slot] of slots) this.#byDeadline.delete(slot)
   }
 
-  /** Looks at more writes than arrive, so that memory follows the number of keys and not that of their renewals. */
+  /** Scans more writes than arrive, so that memory grows with the number of keys rather than the number of renewals. */
   #prune(count: number): void {
     const { expiringKeys } = this.#state
     if (this.size <= expiringKeys.size) return

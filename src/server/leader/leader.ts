@@ -54,7 +54,7 @@ interface LeaderParts {
 interface LeaderSettings {
   /** Whether servers issue certificates to clients. */
   readonly issuesCertificates: boolean
-  /** How many versions of keys this server wants to keep. */
+  /** How many key versions this server wants to keep. */
   readonly versionLimits: VersionLimits
 }
 

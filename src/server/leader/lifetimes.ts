@@ -9,13 +9,13 @@ interface Period {
 
 export type WallClock = Pick<Registry, 'nowMs' | 'isClockTrusted'>
 
-/** How soon a task looks again at what it has postponed. */
+/** How soon a task retries what it has postponed. */
 export const postponedMs = 1_000
 
 /**
- * Tells how long stored periods still last. The wall clock ends none while it is not trusted. One that was set by a clock that
- * was ahead would end that much later, so it also ends when this leader has known it for its whole length. That is never too
- * early, whichever clock is wrong.
+ * Computes the remaining lifetime of stored periods. Nothing expires by the wall clock while that clock is untrusted. A period set
+ * by a clock that was ahead would expire late, so it also expires once this leader has known it for its full length. That is never
+ * too early, whichever clock is wrong.
  */
 export class Lifetimes {
   readonly #wall: WallClock

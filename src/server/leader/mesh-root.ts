@@ -3,8 +3,8 @@ import { newKeyPair } from '../../base/tls/keys.ts'
 const validYears = 10
 
 /**
- * Creates a root certificate for the trust domain of this cluster, as PEM. Until the mesh has an authority, Consul's
- * clients and test kits wait for a root certificate. Its private key is discarded, so nothing is ever signed with it.
+ * Creates a root certificate for the trust domain of this cluster, as PEM. Until the mesh has a CA, Consul's clients and test kits
+ * wait for a root certificate. Its private key is discarded, so nothing is ever signed with it.
  */
 export async function createMeshRoot(clusterId: string, nowMs: number): Promise<string> {
   const { createCertificate } = await import('../../rpc/certificate.ts')

@@ -27,17 +27,17 @@ interface ReconcilerParts {
   readonly pool: GossipPool
   /** True while client agents are still finding the servers of a cluster that was set up again. */
   readonly expectsAgents?: () => boolean
-  /** While it is not, no node is marked as failed or removed for being unknown. */
+  /** While gossip is unreliable, no node is marked as failed or removed for being unknown. */
   readonly isGossipReliable?: () => boolean
   readonly clock: Clock
   readonly log: Logger
 }
 
 const postponeMs = 2_000
-/** The history takes a removal without a cause for a loss during a minute after the return of its node. */
+/** For a minute after a node returns, the history treats a removal without a cause as a lost instance. */
 const returnedMs = 70_000
 
-/** Serves one term of a leader. It tells each agent whose node it has brought back, or whose entries others have changed. */
+/** Lives for one leader term. It notifies each agent whose node it has brought back, or whose entries others have changed. */
 export class CatalogReconciler implements Job {
   readonly purpose = 'update the catalog'
   readonly #parts: ReconcilerParts
@@ -49,7 +49,7 @@ export class CatalogReconciler implements Job {
    */
   #members = new Map<string, PoolMember>()
   readonly #pending = new Set<string>()
-  /** Members that gossip has removed for good and that must be removed from the catalog. */
+  /** Members that gossip has removed permanently and that must be removed from the catalog. */
   readonly #reaped = new Set<string>()
   /** Members that have joined or changed since their last turn. */
   readonly #fresh = new Set<string>()
@@ -106,7 +106,7 @@ export class CatalogReconciler implements Job {
 
   async run(pass: Pass): Promise<void> {
     const { registry, clock } = this.#parts
-    // Programs take a server in the catalog as the sign of a complete cluster. Founding causes another pass.
+    // Clients treat a server in the catalog as a sign that the cluster is ready. Writing the initial records triggers another pass.
     if (!isFounded(registry.state)) return
     if (pass.isFull) this.#addAll()
     const slice = new TimeSlice(clock)
@@ -194,7 +194,7 @@ export class CatalogReconciler implements Job {
   #postpone(name: string): void {
     const { clock } = this.#parts
     this.#informedSinceMs = clock.nowMs()
-    // This gossip has forgotten it without reason.
+    // This server's gossip pool has dropped the member for no good reason.
     this.#reaped.delete(name)
     this.#postponed.add(name)
     this.#cancelRetry ??= clock.after(postponeMs, () => {
@@ -228,7 +228,7 @@ export class CatalogReconciler implements Job {
   }
 }
 
-/** A member without room must not keep the leader from marking others as failed. The next full pass tries it again. */
+/** A member that does not fit into the quota must not keep the leader from marking others as failed. The next full pass retries it. */
 function quotaAsRefusal(error: unknown): { readonly result: CommandResult } {
   if (!isFailure(error, 'limits.state-quota')) throw error
   return { result: { refused: error.message } }

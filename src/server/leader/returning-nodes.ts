@@ -19,7 +19,7 @@ interface Parts extends QueryParts {
 }
 
 interface Inquiry {
-  /** Of the node's services when the agent was asked. It may not have known later ones. */
+  /** The index of the node's services when the agent was queried. The agent may not have known later ones. */
   readonly index: number
   readonly round: number
   /** `silence`: every attempt was lost, or the time is up. */
@@ -31,12 +31,12 @@ interface Inquiry {
 
 /** Gossip carries a few dozen names a second, so thousands of nodes that return together would wait for minutes. */
 const timeoutMs = 15_000
-/** The pause between two questions about unconfirmed instances grows up to this. */
+/** The maximum backoff between queries about unconfirmed instances. */
 const pauseMsMax = 8_000
 const pauseMsMin = 1_000
 
 const all = { has: (): boolean => true }
-/** Agents of 0.5.0 and Consul cannot be asked. */
+/** The confirmation assumed for 0.5.0 and Consul agents, which cannot be queried. */
 const everything: Confirmation = { isNew: false, registered: all, healthy: all }
 const canConfirm = ({ tags }: PoolMember): boolean => !/^(?:0\.[0-5]\.|$)/.test(tags[releaseTag] ?? '')
 

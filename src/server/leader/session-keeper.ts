@@ -1,5 +1,5 @@
 /**
- * Ends sessions that are not renewed, and lock delays after such sessions. Only the leader measures time, and the
+ * Invalidates sessions that are not renewed, and expires the lock delays that follow. Only the leader measures time, and the
  * results go through the log. A new leader or a restore restarts all timers: expiring late is safe, expiring early is not.
  */
 import type { Clock } from '../../base/clock.ts'
@@ -28,7 +28,7 @@ interface KeeperParts {
 const grace = 2
 /** New sessions are noticed within this time. */
 const pollIntervalMs = 1_000
-/** Maximum number ended with one log entry. */
+/** The maximum number of sessions invalidated per log entry. */
 const endedAtOnce = 256
 
 export class SessionKeeper {

@@ -15,9 +15,9 @@ import { leaderMoved } from '../registry.ts'
 export interface LeaderTask {
   /** Completes the warning "could not …". */
   readonly purpose: string
-  /** It does not run below this format level. */
+  /** The task does not run below this format level. */
   readonly level?: number
-  /** A change of these causes a pass. So do a restore and a new format level. */
+  /** A change to these topics triggers a pass, as do a restore and a new format level. */
   readonly topics?: readonly Topic[]
   /** The shortest time between two passes. */
   readonly pauseMs?: number

@@ -1,5 +1,5 @@
 /**
- * How many versions of keys the cluster keeps: the largest limits of its servers. So an election removes no versions while the
+ * How many key versions the cluster keeps: the largest limits of its servers. So an election removes no versions while the
  * configuration files of the servers differ.
  */
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'

@@ -18,7 +18,7 @@ const capacityBytesMin = 4 * MiB
 /** Free space changes all the time, and every change of a tag is gossiped to all members. */
 const announcedChangeMin = 0.1
 const upgradeHeadroom = 1.25
-/** Shares of what it can hold: a server is short of space when the state exceeds the first, until it is below the second. */
+/** Fractions of a server's capacity: it is short of space from when the state exceeds the first until it falls below the second. */
 const shortShare = 0.8
 const recoveredShare = 0.7
 
@@ -69,7 +69,7 @@ export interface UpgradeFloor {
   readonly capacityBytes: number
 }
 
-/** Of clusters that had quotas from their start. */
+/** The floor of clusters that have always had quotas. */
 export const noFloor: UpgradeFloor = { bytes: 0, capacityBytes: 1 }
 
 export function floorFor(usedBytes: number, voters: readonly Voter[]): UpgradeFloor {
@@ -107,7 +107,7 @@ export function quotaOf(voters: readonly Voter[], floor: UpgradeFloor): Quota {
   const running = voters.filter(({ isAlive }) => isAlive)
   const majority = running.toSorted(roomierFirst).slice(0, majorityOf(voters.length))
   const settings = voters.filter(({ capacity }) => capacity?.source === 'setting')
-  // A server with a setting does not tell its memory, and is not assumed to have more than all others.
+  // A server with a setting does not report its memory, and is not assumed to have more than all others.
   const largest = voters.flatMap(memoryBound).toSorted((a, b) => b.bytes - a.bytes)
   const bounds = [...[...settings, ...majority].flatMap(boundOf), ...largest.slice(0, 1)]
   let smallest: Bound = { bytes: Infinity, server: '', source: 'setting' }
@@ -137,7 +137,7 @@ function withFloor(bound: Bound, floor: UpgradeFloor): Bound {
     : bound
 }
 
-/** `Infinity` if the server does not tell it. */
+/** `Infinity` if the server does not report it. */
 function roomOf(capacity: Capacity | undefined): number {
   if (capacity?.isDiskFull) return 0
   return capacity && capacity.source !== 'setting' ? capacity.bytes : Infinity
@@ -171,7 +171,10 @@ export function isShort(capacity: Capacity, { quota, floor, usedBytes }: Demand)
   return bytes < quota.bytes * (1 - announcedChangeMin) && neededBytes > bytes * share
 }
 
-/** The roomiest candidate. If the leader lacks space, it must have more room, so that it does not hand back. */
+/**
+ * Returns the candidate with the most capacity. If the leader lacks space, the successor must have more, so that it does not hand
+ * leadership back.
+ */
 export function successorOf<Server extends Sized>(
   own: Capacity | undefined,
   candidates: readonly Server[],

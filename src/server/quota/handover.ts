@@ -1,4 +1,4 @@
-/** A leader that has a reason not to lead hands over to a healthy voter that has none. So leadership cannot go in circles. */
+/** A leader that is unfit to lead transfers leadership to a healthy voter that is not, so leadership cannot go in circles. */
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'
@@ -10,7 +10,7 @@ import type { GossipRepair } from '../raft-group/gossip-repair.ts'
 import { successorOf } from './capacity.ts'
 
 const lookEveryMs = 1_000
-/** Between two attempts of this server, because each one delays writes. */
+/** The minimum time between this server's attempts, because each one delays writes. */
 const pauseMs = 30_000
 
 interface HandoverParts {
@@ -25,11 +25,11 @@ interface HandoverParts {
 
 interface Handover {
   readonly reason: string
-  /** Without one, Raft chooses. */
+  /** The successor. If undefined, Raft chooses one. */
   readonly to?: ServerMember
 }
 
-/** Returns the leader's task. The pause lasts across its terms. */
+/** Returns the leader task. The pause between attempts carries over from one term to the next. */
 export function handoverTask(parts: HandoverParts): () => Stop {
   const { nodeId, operator, servers, clocks, gossip, clock, log } = parts
   let notBeforeMs = -Infinity

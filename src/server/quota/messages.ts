@@ -1,4 +1,4 @@
-/** What operators and clients read about the quota. */
+/** The quota messages that operators and clients see. */
 import type { Condition } from '../../base/condition.ts'
 import { formatBytes } from '../../base/syntax/bytes.ts'
 import type { Capacity } from '../../agent/membership/tags.ts'

@@ -64,7 +64,7 @@ function registrationPriority(command: RegisterCommand, state: State): Priority 
     const hasNewStatus = checks.some(({ id, status }, at) =>
       stored[at] ? stored[at].status !== status : maintenanceCheck.test(id),
     )
-    // Agents of Consul send the unchanged service with each new output.
+    // Consul agents send the unchanged service with each new output.
     const isServiceSame = !service || catalog.isRegistered({ ...command, checks: [] })
     if (hasNewStatus || (isServiceSame && stored.every(Boolean))) return 'health'
   }

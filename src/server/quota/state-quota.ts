@@ -1,4 +1,4 @@
-/** Refuses writes before the state outgrows the memory or the disk of a server. See DESIGN.md in this folder. */
+/** Rejects writes before the state outgrows the memory or the disk of a server. See DESIGN.md in this directory. */
 import { formatBytes, MiB } from '../../base/syntax/bytes.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
@@ -14,20 +14,20 @@ import { priorityOf, type Priority } from './priority.ts'
 import { SharedQuota, type SharedQuotaParts, type TaggedPool } from './shared-quota.ts'
 
 const refreshMs = 5_000
-/** While something is wrong, so that the remedy takes effect soon. */
+/** The refresh interval while something is wrong, so that a remedy takes effect soon. */
 const degradedRefreshMs = 1_000
-/** Shares of the quota: `quota-near` begins with less room than the first, and can be logged again above the second. */
+/** Fractions of the quota: `quota-near` is raised when less than the first is free, and can be logged again above the second. */
 const nearShare = 0.2
 const calmShare = 0.3
 const reserveShare = 1 / 8
 const reserveBytesMin = MiB
-/** How much of the reserve may be in use after a write. So each kind has a part that leaks of the others cannot take. */
+/** How much of the reserve may be in use after a write. This gives each priority a part that leaks in the others cannot consume. */
 const reserveShares: Readonly<Record<Exclude<Priority, 'data'>, number>> = {
   coordination: 0.5,
   deployment: 0.75,
   health: 1,
 }
-/** The share of the reserve by which deployments may let the catalog grow. */
+/** The fraction of the reserve by which deployments may let the catalog grow. */
 const deploymentShare = 0.25
 /** Far more than a lock, a session or an instance needs, so that a few large ones cannot drain the reserve. */
 const reservedWriteBytesMax = 32_768
@@ -37,7 +37,7 @@ type Code = 'quota-near' | 'quota-exceeded' | 'disk-low' | 'disk-short' | 'memor
 
 export interface QuotaReport extends Quota {
   readonly usedBytes: number
-  /** The part of `usedBytes` that versions of keys and tombstones take. */
+  /** The part of `usedBytes` that key versions and tombstones take. */
   readonly historyBytes: number
 }
 

@@ -64,7 +64,7 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
     if (member) {
       if (member.cluster !== announcedOf) log.info(existingCluster, { server: member.node })
       announcedOf = member.cluster
-      // After a total loss, gossip may only not have noticed yet that this server is gone.
+      // After a total loss, gossip may simply not have noticed yet that this server was gone.
       return isAlone && ((await groupOf(link, member)) ?? []).length > 0
     }
     if (!isAlone && disagrees(found)) return false
@@ -116,8 +116,8 @@ function disagreementCheck(expect: number, log: Logger): (found: readonly Server
 }
 
 /**
- * Resolves with true when there is a cluster. Each of the servers that were found must confirm that it has none.
- * `silent`: the names of those that the log has named for not answering.
+ * Resolves with true when there is a cluster. Each of the servers that were found must confirm that it has none. `silent`: the
+ * names of those already logged as unresponsive.
  */
 async function formCluster(
   { raft, link, log }: BootstrapParts,

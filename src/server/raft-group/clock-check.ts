@@ -1,4 +1,4 @@
-/** Compares the wall clock of this server with those of the voters. Servers of release 0.5.0 do not tell theirs. */
+/** Compares the wall clock of this server with those of the voters. 0.5.0 servers do not report theirs. */
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
@@ -11,11 +11,11 @@ import { majorityOf } from './server-health.ts'
 const toleranceMs = 60_000
 const lookEveryMs = 1_000
 const compareEveryMs = 30_000
-/** While this server has the condition. */
+/** The comparison interval while this server has the condition. */
 const degradedEveryMs = 5_000
 /** A slower answer says too little about the other clock, and a larger step of our own makes a comparison outdated. */
 const precisionMs = 5_000
-/** One lost answer must not decide, but a server that is down must not postpone the result for ever. */
+/** One lost answer must not decide, but a server that is down must not postpone the result forever. */
 const attemptsMax = 5
 
 export interface ClockCheckParts {

@@ -7,7 +7,7 @@ import type { Logger } from '../../base/logger.ts'
 /** The files of Consul's Raft log, as paths relative to `dataDir`. */
 function findConsulData(dataDir: string): string[] {
   const snapshots = join(dataDir, 'raft', 'snapshots')
-  // Each of Consul's snapshots is a folder, each of ours a file.
+  // Each Consul snapshot is a directory, while each of ours is a file.
   const hasSnapshots =
     existsSync(snapshots) &&
     readdirSync(snapshots).some((name) => existsSync(join(snapshots, name, 'meta.json')))

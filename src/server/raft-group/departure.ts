@@ -54,7 +54,7 @@ export async function resign(raft: RaftServer, servers: ServerDirectory, log: Lo
   }
 }
 
-/** The voter that stays and has answered last, if others are about to stop. Undefined lets Raft choose. */
+/** Returns the most recently responsive voter that is staying, if others are about to stop. Undefined lets Raft choose. */
 function successorOf(raft: RaftServer, servers: ServerDirectory): string | undefined {
   const { id: self, configuration } = raft.status()
   const others = configuration.servers.flatMap(

@@ -9,7 +9,7 @@ interface WarningParts {
   readonly log: Logger
 }
 
-/** Logs a warning whenever other servers of Consul are in our pool. The returned function stops this. */
+/** Logs a warning whenever other Consul servers are in our pool. The returned function stops this. */
 export function warnOfForeign({ pool, servers, log }: WarningParts): () => void {
   let told: string | undefined
   const look = (): void => {

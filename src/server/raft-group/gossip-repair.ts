@@ -57,7 +57,10 @@ export class GossipRepair {
     }
   }
 
-  /** A leader hears a majority of the voters. If its gossip does not, that is no evidence against any node. */
+  /**
+   * A leader is in contact with a majority of the voters. If its gossip pool is not, gossip is no evidence that any node has
+   * failed.
+   */
   readonly isGossipReliable = (): boolean =>
     this.#seesMajority() && this.#parts.clock.nowMs() >= this.#disagreedAtMs + settleMs
 
@@ -101,7 +104,7 @@ export class GossipRepair {
     )
   }
 
-  /** Gossip itself tries the members that it has as failed, but none that it has forgotten. */
+  /** Gossip itself retries failed members, but not those that it has reaped. */
   #joinMissing(): void {
     const { servers, pool, clock, log } = this.#parts
     const lacking = (): readonly Server[] => this.#voters().filter(({ id }) => !servers.byId(id))

@@ -57,7 +57,7 @@ export function warnOfLeaderLoss({
   conditions.add(read, { logsItself: true })
   const warn = (): void => {
     const { id: self, configuration } = raft.status()
-    // A server that is not in a group says itself what it is waiting for.
+    // A server that is not in a Raft group logs separately what it is waiting for.
     if (!configuration.servers.some(({ id }) => id === self)) {
       cancelTimer = clock.after(seconds * 1_000, warn)
       return

@@ -1,6 +1,6 @@
 /**
- * A server whose whole `raft` folder is gone looks like a new one, but the others still count on its votes and
- * acknowledgements. So a file beside the folder names the node that has had a log.
+ * A server whose whole `raft` directory is gone looks like a new one, but the others still count on its votes and
+ * acknowledgements. So a file beside the directory names the node that has had a log.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

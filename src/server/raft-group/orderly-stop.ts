@@ -1,4 +1,4 @@
-/** A server that stops on a signal tells the leader, and goes on voting while that changes the group. */
+/** A server that stops on a signal notifies the leader, and keeps voting while the leader changes the group. */
 import type { AgentLink } from '../../agent/link/index.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import { setTagsIfRoom, stoppingTag, type ServerMember } from '../../agent/membership/tags.ts'

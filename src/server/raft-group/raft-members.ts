@@ -222,7 +222,7 @@ export function toleratesFailureWithout(
   return !others || others.filter((other) => isAlive(other.id)).length > majorityOf(others.length)
 }
 
-/** The rule of 0.5.0, whose leaders cannot be asked. All servers may stop at once, so each counts only lower IDs. */
+/** The rule used with 0.5.0 leaders, which cannot be queried. All servers may stop at once, so each counts only lower IDs. */
 export function canSpareByIds(
   id: ServerId,
   configuration: Configuration,

@@ -1,4 +1,4 @@
-/** Keeps `peers.json` from founding a second cluster: on a server without data, or beside servers that need no recovery. */
+/** Keeps `peers.json` from creating a second cluster: on a server without data, or alongside servers that need no recovery. */
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'

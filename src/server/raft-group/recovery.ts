@@ -160,8 +160,8 @@ export async function writePeersFile(dataDir: string, servers: readonly Server[]
 }
 
 /**
- * Operators run this as root, while the agent runs as another user. Opening a log creates new files, which get the
- * owner and the permissions of the folder.
+ * Operators run this as root, while the agent runs as another user. Opening a log creates new files, which get the owner and the
+ * permissions of the directory.
  */
 async function asItsOwner<T>(folder: string, run: () => Promise<T>): Promise<T> {
   const { uid, gid, mode } = await stat(folder)

@@ -6,7 +6,7 @@ import { lacksSpace, type ServerMember } from '../../agent/membership/tags.ts'
 export interface ServerHealth extends Replica {
   readonly id: ServerId
   readonly healthy: boolean
-  /** It keeps up, and could vote. Only the state is near what it can hold. */
+  /** The server keeps up and could vote; its only problem is that the state is close to its capacity. */
   readonly isOnlyShort?: boolean
   /** When `healthy` last changed. */
   readonly sinceMs: number

@@ -5,7 +5,7 @@ import { canDoWithout, toleratesFailureWithout } from './raft-members.ts'
 
 export interface StoppingView {
   readonly self: ServerId
-  /** It wants to leave the group for good. */
+  /** The server wants to leave the group permanently. */
   readonly leaves: boolean
   readonly configuration: Configuration
   /** The other servers that are running. */

@@ -11,7 +11,7 @@ export interface ListSource<Row> {
   changedBy(mark: InstanceMark): string | undefined
 }
 
-/** How far the catalog has got, and its latest changes. */
+/** The catalog's current index and its latest changes. */
 export interface Progress {
   readonly index: () => number
   readonly changes: History<InstanceMark>
@@ -28,7 +28,7 @@ interface Draft<Row> extends Rows<Row> {
   readonly rest: Iterator<readonly Row[]>
 }
 
-/** Rows that take less than a millisecond. */
+/** The number of rows that can be processed in under a millisecond. */
 const rowsAtOnce = 1_000
 
 /** A long list that is built once, in steps. After that, only the slots that have changed are looked at. */
@@ -36,7 +36,7 @@ export class CachedList<Row> {
   readonly #source: ListSource<Row>
   readonly #progress: Progress
   #kept: Rows<Row> | undefined
-  /** Shared by all that take steps, because thousands of clients may wait for the same list. */
+  /** Shared by all callers that are building the list, because thousands of clients may wait for it. */
   #draft: Draft<Row> | undefined
 
   constructor(source: ListSource<Row>, progress: Progress) {
@@ -52,7 +52,7 @@ export class CachedList<Row> {
     return rows
   }
 
-  /** Steps after which `rows` is fast, if it is not yet. */
+  /** Returns the steps that make `rows` fast, or undefined if it is already. */
   prepare(): Iterable<unknown> | undefined {
     if (this.#changedSlots().size > rowsAtOnce) this.#kept = undefined
     return this.#isUsable() ? undefined : this.#steps()

@@ -42,7 +42,7 @@ import { nodeBytes, serviceNameBytes, type ByteCount } from '../usage/footprint.
 
 const done: CommandResult = { done: true }
 
-/** Nodes that can be put together with their services in less than a millisecond. */
+/** The number of nodes that can be assembled with their services in under a millisecond. */
 const nodesAtOnce = 200
 
 interface CatalogParts {
@@ -74,9 +74,9 @@ export class Catalog {
   readonly #nodesPreparation = new Preparation<Host>(nodesAtOnce, (host) => host.shown)
   /** The latest change of an instance. */
   #lastMark: InstanceMark | undefined
-  /** The instances that changed since the declared tables were last told. */
+  /** The instances that changed since the declared tables were last notified. */
   readonly changed: InstanceMark[] = []
-  /** The same for nodes and their own checks. */
+  /** Like `changed`, for nodes and their own checks. */
   readonly changedNodes: string[] = []
   /** Index of the log entry being applied. */
   #index = 0
@@ -255,7 +255,7 @@ export class Catalog {
     return this.#groups.get(foldCase(service))?.instances() ?? []
   }
 
-  /** Steps after which `instances` or `serviceChecks` is fast. */
+  /** Returns the steps that precompute `instances` or `serviceChecks`. */
   prepareService(service: string, list: 'instances' | 'checks'): Iterable<unknown> | undefined {
     return this.#groups.get(foldCase(service))?.long?.[list].prepare()
   }
@@ -289,7 +289,7 @@ export class Catalog {
     return this.#scopes.answerOfAll(topics.nodesWithChecksTopics, read)
   }
 
-  /** Steps after which these lists are created fast. */
+  /** Returns the steps that precompute the node lists. */
   prepareNodes(): Iterable<unknown> | undefined {
     return this.#nodesPreparation.steps(this.#hosts.size, () => this.#hosts.valuesArray())
   }

@@ -1,6 +1,6 @@
 /**
- * The checks of one service, or of a node itself, sorted by id. Nearly all groups are short, and an array takes the least
- * memory. Long ones are trees, because copying the array for each check would take quadratic time.
+ * The checks of one service, or of a node itself, sorted by ID. Nearly all groups are short, and an array takes the least memory.
+ * Long ones are trees, because copying the array for each check would take quadratic time.
  */
 import type { CheckRecord } from '../records.ts'
 import { OrderedMap } from '../tables/ordered-map.ts'

@@ -49,7 +49,7 @@ class Content {
 /** Lets the declared tables change what readers see of an instance. */
 export type ShowInstance = (registered: ServiceInstance) => ServiceInstance
 
-/** An instance as readers see it is kept until something on its node changes, so that long lists are quick to build. */
+/** An instance as readers see it is cached until something on its node changes, so that long lists are quick to build. */
 export class Instance {
   readonly host: Host
   /** As registered. */
@@ -89,24 +89,21 @@ export class Host {
   coordinate: Coordinate | undefined
   #shown: NodeWithServices | undefined
   #whole: NodeWithChecks | undefined
-  /** Sorted by id, like the checks. */
+  /** Sorted by ID, like the checks. */
   readonly #instances = new OrderedMap<Instance>()
   readonly #checks = new OrderedMap<CheckRecord>()
-  /** In the same order. Kept like `shown`. */
+  /** The checks in the same order, cached like `shown`. */
   #checkList: readonly CheckRecord[] | undefined
   #overlays: NodeOverlays | undefined
-  /** Only with overlays. */
+  /** Only used if the node has overlays. */
   #shownChecks: { readonly version: number; readonly list: readonly CheckRecord[] } | undefined
   /** Grows with every change of a check, as readers see it. */
   checksVersion = 0
-  /**
-   * Grouped by service id, in the same order. A node may have
-   * thousands of services with one or two checks each.
-   */
+  /** Grouped by service ID, in the same order. A node may have thousands of services with one or two checks each. */
   readonly #checksByService = new Map<string, CheckGroup>()
   /** For copies made since the last change. */
   #content: Content | undefined
-  /** Of the node and of its checks. Kept, because every registration changes them. */
+  /** The topic of the node and its checks. Cached, because every registration changes it. */
   readonly topic: Topic
   readonly checksTopic: Topic
   /** Index of the last entry that changed a check of the node itself, and so all of its instances. */
@@ -145,14 +142,14 @@ export class Host {
     this.#content = undefined
   }
 
-  /** As readers see it. Kept until something changes, because lists of all nodes contain it. */
+  /** The node as readers see it. Cached until something changes, because every list of all nodes contains it. */
   get shown(): NodeWithServices {
     if (this.#shown?.node === this.record) return this.#shown
     const services = this.#instances.valuesArray().map(({ overlaid }) => overlaid)
     return (this.#shown = { node: this.record, services })
   }
 
-  /** The same with its checks. */
+  /** Like `shown`, with the node's checks. */
   get whole(): NodeWithChecks {
     const { shown } = this
     const checks = this.shownChecks()
@@ -195,7 +192,7 @@ export class Host {
     return this.#overlay(instance)
   }
 
-  /** Called when the overlay for this service id has changed. */
+  /** Called when the overlay for this service ID has changed. */
   setOverlays(overlays: NodeOverlays | undefined, serviceId: string): void {
     this.#overlays = overlays
     this.#shown = undefined
@@ -212,7 +209,7 @@ export class Host {
     return instance
   }
 
-  /** The overlay that applies to an instance now, or to the node if the id is empty. */
+  /** The overlay that applies to an instance now, or to the node if the ID is empty. */
   overlayOf(serviceId: string): Overlay | undefined {
     if (!this.#overlays) return undefined
     const name = serviceId === '' ? '' : this.#instances.get(serviceId)?.service.name
@@ -262,7 +259,7 @@ export class Host {
     return (this.#checkList ??= this.#checks.valuesArray())
   }
 
-  /** Returns the checks of a service, or those of the node itself if the id is empty. */
+  /** Returns the checks of a service, or those of the node itself if the ID is empty. */
   checksOf(serviceId: string): readonly CheckRecord[] {
     return listOf(this.#checksByService.get(serviceId))
   }

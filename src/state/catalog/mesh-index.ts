@@ -23,7 +23,7 @@ export interface MeshIndexEvents {
   move(topic: string, isEnded: boolean): void
   /** The name got its first instance of one sort, or lost the last. */
   nameChanged(name: string): void
-  /** The same for a name of mesh gateways. */
+  /** Like `nameChanged`, for mesh gateway names. */
   gatewayNamesChanged(): void
   /** Whether sidecars follow the protection of their instances, which depends on the format level. */
   followsProtection(): boolean
@@ -35,7 +35,7 @@ export class MeshIndex {
   readonly #byName = new Map<string, OrderedMap<Instance>>()
   /** The case-folded name under which the instance in a slot is listed. */
   readonly #nameAt = new Map<string, string>()
-  /** By the slot of the instance that they stand before, which need not exist. */
+  /** The sidecars, by the slot of the instance that they front, which need not exist. */
   readonly #sidecars = new Map<string, Set<Instance>>()
   /** Numbers of instances, by exact name. */
   readonly #counts = { inMesh: new Map<string, number>(), plain: new Map<string, number>() }
@@ -49,7 +49,7 @@ export class MeshIndex {
     return this.#byName.has(foldCase(service))
   }
 
-  /** Sorted by node, then by id. */
+  /** Sorted by node, then by ID. */
   instances(service: string): readonly ServiceInstance[] {
     const followsProtection = this.#events.followsProtection()
     const listed = this.#byName.get(foldCase(service))?.valuesArray() ?? []
@@ -66,7 +66,7 @@ export class MeshIndex {
     return [...this.#meshGateways.keys()].toSorted()
   }
 
-  /** Adds an instance, and tells nobody. */
+  /** Adds an instance without notifying anyone. */
   restore(instance: Instance): void {
     this.#replace(instance, undefined, instance.service, undefined)
   }
@@ -136,7 +136,7 @@ function meshGatewayNameOf(service: ServiceRecord | undefined): string | undefin
   return service?.kind === 'mesh-gateway' ? foldCase(service.name) : undefined
 }
 
-/** Empty if it stands before no particular instance. */
+/** Empty if the proxy does not front a specific instance. */
 function destinationSlotOf({ node, proxy }: ServiceRecord): string {
   return proxy?.destinationServiceId ? slotOf({ node, id: proxy.destinationServiceId }) : ''
 }
@@ -160,7 +160,7 @@ function count(counts: Map<string, number>, name: string, step: number, tell?: N
 /** A row that has not changed stays the same object. */
 const combined = new WeakMap<ServiceInstance, { readonly from: readonly unknown[]; row: ServiceInstance }>()
 
-/** A sidecar takes on the overlay, maintenance and protection of the instance behind it. Its own overlay goes first. */
+/** A sidecar takes on the overlay, maintenance and protection of the instance behind it. Its own overlay takes precedence. */
 export function withDestination({ host, shown }: Instance, followsProtection: boolean): ServiceInstance {
   const { id, name, proxy } = shown.service
   const behind = proxy && host.instance(proxy.destinationServiceId)

@@ -16,7 +16,7 @@ export interface OverlayTarget {
 export interface Overlay extends OverlayTarget {
   /** Returns what readers see instead. Pure, and the tags may depend only on the registered tags. */
   fields(registered: ServiceRecord): Pick<ServiceData, 'tags' | 'meta' | 'weights'>
-  /** Readers see it beside the registered checks, and instead of one with its ID. Sessions do not. */
+  /** A check that readers see in addition to the registered checks, replacing one with the same ID. Sessions ignore it. */
   readonly check: (CheckData & Stamped) | undefined
 }
 
@@ -45,7 +45,7 @@ export class Overlays {
   }
 }
 
-/** The checks of an instance or a node as readers see them, sorted by id. `owner` has the fields that they repeat. */
+/** The checks of an instance or a node as readers see them, sorted by ID. `owner` has the fields that they repeat. */
 export function overlaidChecks(
   registered: readonly CheckRecord[],
   { check: added }: Overlay,

@@ -5,16 +5,16 @@ export function inSteps<T>(query: Query<T>, steps: () => Iterable<unknown> | und
   return { ...query, prepare: () => (query.isReady?.() ? undefined : steps()) }
 }
 
-/** Puts the items of a long list together before it is read. What is created is kept by the items themselves. */
+/** Builds the items of a long list incrementally before it is read. The items cache the results themselves. */
 export class Preparation<Item> {
   readonly #atOnce: number
   readonly #create: (item: Item) => unknown
-  /** While somebody takes steps. */
+  /** Set while a caller is running the steps. */
   #items: readonly Item[] | undefined
   #next = 0
   #isDone = false
 
-  /** `atOnce`: items that take less than a millisecond. */
+  /** `atOnce` is the number of items that can be built in under a millisecond. */
   constructor(atOnce: number, create: (item: Item) => unknown) {
     this.#atOnce = atOnce
     this.#create = create
@@ -36,7 +36,7 @@ export class Preparation<Item> {
 
   #createSome(): void {
     const items = this.#items
-    // Somebody else has taken the last step.
+    // Another caller has finished the last step.
     if (!items) return
     const end = this.#next + this.#atOnce
     for (const item of items.slice(this.#next, end)) this.#create(item)

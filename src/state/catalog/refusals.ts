@@ -1,12 +1,12 @@
-/** Why the catalog refuses a write. The messages are Consul's. */
+/** Why the catalog rejects a write. The messages are Consul's. */
 import type { RegisterCommand } from '../commands/command.ts'
 import type { NodeData, SessionData } from '../records.ts'
 import { checksOf } from '../tables/session-table.ts'
 import type { Host } from './host.ts'
 
 /**
- * A name belongs to the node id that registered it as long as that node is alive. A node registered without
- * an id passes its name to the first one that has an id.
+ * A name belongs to the node ID that registered it as long as that node is alive. A node registered without an ID passes its name
+ * to the first one that has an ID.
  */
 export function nameConflict(
   { id, name, address }: NodeData,

@@ -7,7 +7,7 @@ import type { CheckRecord, ServiceInstance, ServiceRecord } from '../records.ts'
 import { TagCounts } from './tag-counts.ts'
 import { foldCase } from '../topics.ts'
 
-/** Shorter lists are built anew after each change, which takes less than a millisecond. */
+/** Shorter lists are rebuilt after each change, which takes less than a millisecond. */
 const longMin = 1_000
 
 interface LongLists {
@@ -20,7 +20,7 @@ export class ServiceGroup {
   /** In lower case. */
   readonly #name: string
   readonly #progress: Progress
-  /** Sorted by node, then by id. */
+  /** Sorted by node, then by ID. */
   readonly #instances = new OrderedMap<Instance>()
   /** Kept up to date for long lists only. */
   #tags: TagCounts | undefined
@@ -78,7 +78,7 @@ export class ServiceGroup {
     return this.#long?.instances.rows() ?? this.#instances.valuesArray().map((instance) => instance.shown)
   }
 
-  /** The checks of the instances, without those of their nodes. Sorted by node, then by id. */
+  /** The checks of the instances, without those of their nodes. Sorted by node, then by ID. */
   checks(): readonly CheckRecord[] {
     return this.#long?.checks.rows() ?? [...checksByNode(this.#instances.valuesArray())].flat()
   }

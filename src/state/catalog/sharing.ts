@@ -8,7 +8,7 @@ import { foldCase } from '../topics.ts'
 import type { Instance } from './host.ts'
 import type { ServiceGroup } from './service-group.ts'
 
-/** By case-folded name. */
+/** Finds service groups by case-folded name. */
 interface Groups {
   get(name: string): ServiceGroup | undefined
 }
@@ -16,7 +16,7 @@ interface Groups {
 const serviceFields = ['id', 'name', 'kind', 'tags', 'meta', 'weights'] as const
 const checkFields = ['id', 'name', 'status', 'notes', 'type', 'interval', 'timeout', 'definition'] as const
 
-/** For a record that is not stored yet. Returns it. */
+/** Shares values with similar records, for a record that is not stored yet. Returns that record. */
 export function shareService(
   record: ServiceRecord,
   old: ServiceRecord | undefined,
@@ -27,7 +27,7 @@ export function shareService(
   return record
 }
 
-/** The same for a check. */
+/** Like `shareService`, for a check. */
 export function shareCheck(record: CheckRecord, old: CheckRecord | undefined, groups: Groups): CheckRecord {
   const similar = old ?? checkNextTo(record, groups)
   if (similar) shareFields(record, similar, checkFields)

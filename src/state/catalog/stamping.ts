@@ -43,7 +43,7 @@ export function checkRecordOf(
   return {
     ...data,
     node: host.record.name,
-    // The same text, which then is in memory only once.
+    // Reuse the service's string, so that it is in memory only once.
     serviceId: service?.id ?? data.serviceId,
     serviceName: service?.name ?? '',
     serviceTags: service?.tags ?? [],

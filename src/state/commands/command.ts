@@ -52,7 +52,7 @@ export interface KvSetCommand {
   readonly cas: number | undefined
 }
 
-/** Writes a key that expires. An identical write only restarts its time. Any other write ends the expiry. */
+/** Writes a key that expires. An identical write only restarts its timer. Any other write clears the expiry. */
 export interface KvSetExpiringCommand extends Omit<KvSetCommand, 'type'> {
   readonly type: 'kv-set-expiring'
   readonly expireMs: number
@@ -60,7 +60,7 @@ export interface KvSetExpiringCommand extends Omit<KvSetCommand, 'type'> {
 
 export type KvWrite = KvSetCommand | KvSetExpiringCommand
 
-/** Deletes those of the keys that nobody has written since. The leader proposes this based on its clock. */
+/** Deletes the listed keys, unless they have been written since. The leader proposes this based on its clock. */
 export interface ExpireKeysCommand {
   readonly type: 'expire-keys'
   readonly keys: readonly (readonly [key: string, renewedAt: number])[]
@@ -122,7 +122,7 @@ export interface SetAutopilotCommand {
   readonly cas: number | undefined
 }
 
-/** How many versions of keys to keep from now on. */
+/** How many key versions to keep from now on. */
 export interface LimitKeyVersionsCommand {
   readonly type: 'limit-key-versions'
   readonly limits: VersionLimits

@@ -104,7 +104,7 @@ const remove =
     return nothing
   }
 
-/** They return no error, whatever the state is. */
+/** The verbs that cannot fail, whatever the state is. */
 export const infallibleVerbs: ReadonlySet<string> = new Set([
   'set',
   'delete',

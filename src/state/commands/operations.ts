@@ -25,7 +25,7 @@ export interface KeyOperation {
 export interface NodeOperation {
   readonly on: 'node'
   readonly verb: string
-  /** `get` uses the id if it is given. All other verbs use the name. */
+  /** `get` uses the ID if it is given. All other verbs use the name. */
   readonly node: NodeData
   readonly index: number
 }
@@ -65,7 +65,7 @@ export type OperationRow =
 
 /** The keys below a prefix, if there are too many for a row each. Later changes do not affect them. */
 export interface KeyTree {
-  /** They may be read several times. */
+  /** The pages of keys, which may be iterated several times. */
   readonly tree: Iterable<readonly KvRecord[]>
 }
 

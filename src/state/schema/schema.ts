@@ -84,7 +84,7 @@ export class Schema {
     return isCoreType(type) ? levelOf(type) : this.command(type).level
   }
 
-  /** The same for a command with its content, which may need more than its type. */
+  /** Like `levelOf`, for a command whose content may need a higher level than its type. */
   levelFor(command: Command): number {
     return hasLevel4Service(command) ? gates.serviceFields : this.levelOf(command.type)
   }

@@ -7,16 +7,16 @@ import { storedKey, type RowReader } from './rows.ts'
 import type { Table } from './table.ts'
 import { groupTopic, recordTopic, tableTopic } from './table-topics.ts'
 
-/** The questions about one declared table. Each has the index of the last change to what it shows. */
+/** The queries on one declared table. Each has the index of the last change to what it shows. */
 export interface TableQueries<Row extends Stamped, Unique extends string, Group extends string> {
   /** Sorted by key. */
   all(): Query<readonly Row[]>
   get(key: string): Query<Row | undefined>
   /** Sorted by key. */
   where(group: Group, value: string): Query<readonly Row[]>
-  /** Any other question, which changes with the whole table. `id` identifies it with its arguments, for caches. */
+  /** A custom query, whose result changes with the whole table. `id` identifies it with its arguments, for caches. */
   select<T>(id: string, read: (rows: RowReader<Row, Unique, Group>) => T): Query<T>
-  /** The current records, for reads that do not wait. A restore replaces them, so do not keep them. */
+  /** The current records, for reads that do not wait. A restore replaces them, so do not hold on to them. */
   rows(): RowReader<Row, Unique, Group>
   /** The keys of the records that were deleted after an index, or undefined if some may be missing. */
   removedAfter(index: number): readonly string[] | undefined
@@ -49,9 +49,9 @@ export function tableQueries(table: Table, tables: () => Tables): TableQueries<S
   }
 }
 
-/** The questions about a table with a store of its own. */
+/** The queries on a table with a custom store. */
 export interface StoreQueries<Store extends CustomStore> {
-  /** A restore replaces it, so do not keep it. */
+  /** A restore replaces the store, so do not hold on to it. */
   current(): Store
   /** Changes with the whole table. `read` runs when the value is first used, which must be before the next log entry. */
   query<T>(read: (store: Store) => T): Query<T>

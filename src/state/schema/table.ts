@@ -46,7 +46,7 @@ export interface StateWriter extends StateView {
   store<Store extends CustomStore>(table: StoreRef<Store>): Store
   /** When the leader wrote the current log entry, in seconds since 1970. Every entry has it from format level 4. */
   readonly writtenAt: number | undefined
-  /** Who wrote it, if the handler has said so. */
+  /** The author of the log entry, if the handler has set one. */
   readonly author: Author | undefined
   readonly catalog: StateView['catalog'] &
     Pick<
@@ -101,7 +101,7 @@ type Writes<Row> =
     }
   | { readonly command: readonly CommandDeclaration[] }
 
-/** How Consul's snapshots contain the records. */
+/** How Consul snapshots contain the records. */
 export interface ConsulForm<Row> {
   /** The number of the record type there. */
   readonly type: number
@@ -109,13 +109,13 @@ export interface ConsulForm<Row> {
   readonly convert?: (fields: Fields, tools: ConversionTools) => Row | undefined
   /** Finds the fields, if Consul stores them inside something else. */
   readonly unwrap?: (value: Value) => Fields
-  /** The reverse. It replaces `record.write`. */
+  /** The inverse of `unwrap`. It replaces `record.write`. */
   readonly wrap?: (record: Row) => Value
   /** A type in which earlier releases of Consul had the same data. A record of `type` with the same key wins. */
   readonly older?: {
     readonly type: number
     readonly convert: (all: readonly Fields[], tools: ConversionTools) => readonly Row[]
-    /** The reverse, for a record that loses nothing by it: earlier releases cannot read it otherwise. */
+    /** The inverse conversion, for records that lose nothing by it. Earlier Consul releases cannot read them otherwise. */
     readonly revert: (record: Row) => readonly Value[] | undefined
   }
   /** The first release of Consul that can read the record, by its minor number, if that is above 8. Earlier ones crash. */
@@ -129,16 +129,16 @@ export interface ConversionTools {
   hashOf(text: string): string
   /** Adds a further record to the converted snapshot. */
   add<Row extends Stamped>(table: TableRef<Row>, record: Row): void
-  /** Tells the user about something that the converted snapshot lacks. `data` is JSON. */
+  /** Reports something that the converted snapshot lacks. `data` is JSON. */
   readonly omit: (omission: { readonly type: string; readonly name: string; readonly data: unknown }) => void
 }
 
 /** One log index that a table keeps beside its records, as `Rows.mark`. */
 export interface Mark {
-  /** In `snapshot decode`. */
+  /** The mark's name in `snapshot decode`. */
   readonly name: string
   readonly snapshotKind: number
-  /** Its name among the indexes in Consul's snapshots. */
+  /** Its name among the indexes in Consul snapshots. */
   readonly consulKey: string
 }
 
@@ -171,7 +171,7 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly dispensable?: Readonly<Record<string, number>>
   /** With `none`, snapshots for Consul leave the records out, and count them for the user. */
   readonly consul: ConsulForm<Row> | 'none'
-  /** What users lose with the records, in the plural, if the name of the table does not say it. */
+  /** What users lose with the records, in the plural, if the name of the table does not make that clear. */
   readonly lostAs?: string
   /** The type of the records in `snapshot inspect` and `snapshot decode`. */
   readonly decodedAs: string
@@ -180,7 +180,7 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   /** How messages name a record, if not by its key. */
   readonly label?: (record: Row) => string
   readonly keysIgnoreCase?: true
-  /** Secondary indexes with one record for each value. `changeTable` refuses a second one. */
+  /** Secondary indexes with one record for each value. `changeTable` rejects a second one. */
   readonly unique?: Indexes<Row, Unique>
   /** Secondary indexes with any number of records for each value. A record may have several values. */
   readonly groups?: Indexes<Row, Group, string | readonly string[]>

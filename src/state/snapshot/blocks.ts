@@ -28,11 +28,14 @@ const sharedLengthMax = 1_024
 
 const packr = new Packr({ useRecords: false })
 
-/** For one snapshot. Only the content of the records decides, not which objects they share, so equal states give equal bytes. */
+/**
+ * Writes the blocks of one snapshot. Only the content of the records decides, not which objects they share, so equal states give
+ * equal bytes.
+ */
 export class BlockWriter {
   /** The references to texts and negative numbers. */
   readonly #plain = new Map<string | number, number>()
-  /** Those to objects and lists, by their msgpack. */
+  /** The references to objects and lists, keyed by their msgpack encoding. */
   readonly #packed = new Map<string, number>()
   /** The names that the last record of each kind had. */
   readonly #shapes = new Map<number, { readonly names: readonly string[]; readonly cell: unknown }>()
@@ -108,7 +111,7 @@ export class BlockWriter {
   }
 }
 
-/** For one snapshot. */
+/** Reads the blocks of one snapshot. */
 export class BlockReader {
   #dictionary: unknown[] = []
   /** By the list of its names: the JSON of a record whose fields are all null. */

@@ -41,7 +41,7 @@ export interface Owner {
   /** The format level that all servers of this cluster support. A snapshot with a higher one is rewritten. */
   readonly formatLevel: number
   readonly restore?: Restore | undefined
-  /** What the cluster has now. */
+  /** Returns the cluster's current records in a table. */
   recordsOf(table: Table): readonly Stamped[]
 }
 
@@ -217,7 +217,7 @@ const adopters = byKind<Adopt>({
     if (formatLevel >= gates.serviceFields) return stamped(withSentProxy(record), lower)
     if (record.ports) lose('named ports of instances')
     const kept: ServiceRecord = withoutLevel4Fields(record)
-    // What an agent of Consul has registered below this level is still in `asSent`.
+    // What a Consul agent has registered below this level is still in `asSent`.
     const { proxy, connect } = withSentProxy(kept)
     if ((record.proxy && !proxy) || (record.connect && !connect)) {
       const remedy = `, or deregister proxies and native services, such as ${record.id} on ${record.node}, and save again`

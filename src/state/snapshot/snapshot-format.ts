@@ -24,12 +24,12 @@ export const kinds = {
 /** Kinds of records that follow the node they belong to. */
 export const kindsOnNode: ReadonlySet<number> = new Set([kinds.service, kinds.check, kinds.coordinate])
 
-/** A frame of this kind is no record, but contains several: see `blocks.ts`. */
+/** A frame of this kind is not a record itself, but contains several: see `blocks.ts`. */
 export const blockKind = 15
 
 export type KindName = keyof typeof kinds
 
-/** Whatever handles snapshots has an entry for every kind, so a forgotten one does not compile. */
+/** Code that handles snapshots needs an entry for every kind, so a missing one is a compile error. */
 export type EveryKind<T> = { readonly [Name in KindName]: T }
 
 /** Returns the entries by the number of their kind. */

@@ -23,7 +23,7 @@ import { recordOf, versionOf } from './snapshot-restore.ts'
 import { Schema, type TableKind } from '../schema/schema.ts'
 import type { Table } from '../schema/table.ts'
 
-/** A snapshot record in a form for users and programs. */
+/** A snapshot record in a form for users and tools. */
 export type ListedRecord = { readonly bytes: number } & (
   | { readonly type: 'key' | 'deleted-key'; readonly record: KvRecord }
   | { readonly type: 'key-version'; readonly record: KeyVersion }

@@ -19,15 +19,15 @@ export interface KeyVersion {
   readonly lockedAt?: number
 }
 
-/** That a key was changed, without its value. */
+/** The fact that a key was changed, without its value. */
 export interface KeyEdit extends Pick<KeyVersion, 'key' | 'index' | 'writtenAt' | 'author'> {
   readonly kind: 'created' | 'changed' | 'deleted'
 }
 
 export interface VersionLimits {
-  /** 0 keeps none. */
+  /** The number of versions retained per key; 0 retains none. */
   readonly perKey: number
-  /** Of all versions together. */
+  /** The size limit for all versions combined. */
   readonly bytes: number
 }
 
@@ -89,7 +89,7 @@ export class KeyVersions {
   }
 
   set limits(limits: VersionLimits) {
-    // What the earlier limit had ended may still be there. It must not return on some of the servers.
+    // Versions beyond the previous limit may still be in memory. They must not reappear on some of the servers.
     const perKey = Math.min(limits.perKey, this.#limits.perKey)
     this.#limits = limits
     this.#remove(perKey)
@@ -312,7 +312,7 @@ function hashOf(key: string): number {
   return (hash ^ (hash >>> 15)) & 0x3fff_ffff
 }
 
-/** The same versions; that of the current record tells since when it is locked. */
+/** Returns the versions, with the time since which the current record has been locked. */
 export function withLock(
   versions: readonly KeyVersion[],
   current: KvRecord | undefined,

@@ -9,7 +9,7 @@ export function isSameRecord({ value, ...a }: KvRecord, { value: other, ...b }: 
   return (value ?? nothing).equals(other ?? nothing) && sameContent(a, b)
 }
 
-/** Sorts the keys of a session like the tree. All session ids have the same length. */
+/** Sorts the keys of a session like the tree. All session IDs have the same length. */
 export function lockSlot(session: string, key: string): string {
   return `${session} ${byteOrdered(key)}`
 }

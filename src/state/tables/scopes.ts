@@ -108,7 +108,7 @@ export class Scopes {
     return scope.answer as Answer<T>
   }
 
-  /** The same for several topics, always given as the same object. */
+  /** Like `answer`, for several topics, which must always be passed as the same array object. */
   answerOfAll<T>(all: readonly Topic[], read: () => T): Answer<T> {
     const index = Math.max(...all.map((topic) => this.indexOf(topic)))
     const known = this.#joint.get(all)

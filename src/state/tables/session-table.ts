@@ -25,11 +25,11 @@ const done: CommandResult = { done: true }
  */
 export class SessionTable {
   readonly #parts: Parts
-  /** By lower-case id. */
+  /** By lower-case ID. */
   #sessions = new OrderedMap<SessionRecord>()
   /** The same sessions by `slotOf`, to find those of a node. */
   #byNode = new OrderedMap<SessionRecord>()
-  /** And by `checkSlotOf`, to find those that depend on a check. */
+  /** The same sessions by `checkSlotOf`, to find those that depend on a check. */
   #byCheck = new OrderedMap<SessionRecord>()
   #bytes = 0
   readonly delays: LockDelays
@@ -63,7 +63,7 @@ export class SessionTable {
     return this.#sessions.get(id)
   }
 
-  /** Sorted by id, like those of a single node. */
+  /** Sorted by ID, like those of a single node. */
   all(): readonly SessionRecord[] {
     return this.#sessions.valuesArray()
   }
@@ -152,7 +152,7 @@ function slotOf({ node, id }: Pick<SessionRecord, 'node' | 'id'>): string {
   return `${name.length}:${name}:${id}`
 }
 
-/** The same for all sessions that depend on one check of a node. */
+/** A key with a common prefix for all sessions that depend on one check of a node. */
 function checkSlotOf(session: Pick<SessionRecord, 'node' | 'id'>, check: string): string {
   return `${check.length}:${check}:${slotOf(session)}`
 }

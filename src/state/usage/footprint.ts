@@ -82,7 +82,7 @@ export function nodeBytes({ id, name, address, taggedAddresses, meta, asSent = '
 
 export function serviceBytes(service: ServiceData, node: string): number {
   const { id, name, kind, address, socketPath = '', asSent = '' } = service
-  // The node and the id also form the key in the group of the service.
+  // The node and the ID also form the key in the group of the service.
   const names = 2 * (stringBytes(node) + stringBytes(id)) + stringBytes(name)
   const strings = stringBytes(kind) + stringBytes(address) + stringBytes(socketPath) + stringBytes(asSent)
   const maps = dataBytes(service.taggedAddresses) + dataBytes(service.meta) + dataBytes(service.locality)
@@ -90,7 +90,7 @@ export function serviceBytes(service: ServiceData, node: string): number {
   return overhead.service + names + strings + tagsBytes(service.tags) + maps + optional
 }
 
-/** Once for all instances with this name. */
+/** Counted once for all instances with this name. */
 export function serviceNameBytes(name: string): number {
   return overhead.serviceName + 3 * stringBytes(name)
 }
@@ -132,7 +132,7 @@ export function lockDelayBytes(key: string): number {
   return overhead.lockDelay + stringBytes(key)
 }
 
-/** For the records of declared tables. Data counts the same with and without its id and indexes. */
+/** For the records of declared tables. Data counts the same with and without its ID and indexes. */
 export function recordBytes(record: object): number {
   let bytes = overhead.other
   for (const [name, value] of Object.entries(record)) if (name !== 'id') bytes += dataBytes(value)

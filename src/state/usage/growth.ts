@@ -86,7 +86,7 @@ export function registrationGrowth(
   // All checks of the service get its new name and tags.
   const shift = old ? inherited - inheritedFrom(old) : 0
   if (old && shift !== 0) bytes += shift * (host?.checksOf(old.id).length ?? 0)
-  // The last of several checks with the same id wins.
+  // The last of several checks with the same ID wins.
   const distinct = checks.length > 1 ? new Map(checks.map((check) => [check.id, check])).values() : checks
   for (const check of distinct) {
     const { id, serviceId } = check

@@ -1,4 +1,4 @@
-/** Equal reads that arrive in one turn of the event loop share a question, which leaves after that turn. */
+/** Identical reads that arrive in one turn of the event loop share one upstream request, which is sent after that turn. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { ApiReply } from '../../../ports/request.ts'
@@ -8,7 +8,7 @@ import type { Question } from './recent-bodies.ts'
 
 export interface BatchTransport {
   ask(question: Question): Promise<ApiReply>
-  /** Gives the reply to the readers. `cancellation` is that of its question. */
+  /** Passes the reply to the readers. `cancellation` belongs to the upstream request. */
   answer(readers: readonly Reader[], reply: ApiReply, cancellation: Cancellation): void
 }
 
@@ -37,7 +37,7 @@ class Batch implements Group, Question {
 export class Batches {
   readonly #asker: BatchTransport
   readonly #clock: Clock
-  /** By key. A batch leaves this map before its question is sent, so nobody joins it later. */
+  /** The open batches by key. A batch is removed before its upstream request is sent, so no reader can join it later. */
   #open = new Map<string, Batch>()
 
   constructor(asker: BatchTransport, clock: Clock) {
@@ -45,7 +45,7 @@ export class Batches {
     this.#clock = clock
   }
 
-  /** The reader gets the current answer, also if its read is a blocking query. */
+  /** The reader gets the current result, even if its read is a blocking query. */
   add(reader: Reader): void {
     const { read } = reader
     if (this.#open.size === 0) this.#clock.soon(this.#sendAll)

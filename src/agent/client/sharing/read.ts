@@ -1,4 +1,4 @@
-/** Decides which requests may share a question, and which of them are the same. */
+/** Decides which reads may share an upstream request, and which of them are identical. */
 import { parseDurationMs } from '../../../base/duration.ts'
 import type { ClassifiedRequest } from '../../../ports/route.ts'
 
@@ -10,18 +10,18 @@ export interface Read {
   readonly query: string
   /** The index that the caller has; 0 unless this is a blocking query. */
   readonly index: number
-  /** 0 if the caller does not say. */
+  /** 0 if the caller did not specify a wait time. */
   readonly waitMs: number
 }
 
 const mayBlock = /(^|&)(index|wait)(=|&|$)/
-/** A server decodes names, so such a name could be `index`. */
+/** Matches a percent-encoded parameter name, which the server could decode to `index`. */
 const escapedName = /(^|&)[^=&%]*%/
 
 /** Undefined if the request must reach a server as it is. The server also reports what is invalid. */
 export function parseRead(request: ClassifiedRequest): Read | undefined {
   const { route, method, caller, query } = request
-  // The agent's own requests have no caller. They are few, and some depend on the exact reply to their own question.
+  // The agent's own requests have no caller. They are few, and some depend on getting the reply to exactly their request.
   if (!route.isShareable || method !== 'GET' || !caller || escapedName.test(query)) return undefined
   if (!mayBlock.test(query)) return { request, key: keyOf(request, query), query, index: 0, waitMs: 0 }
   const parts = query.split('&')

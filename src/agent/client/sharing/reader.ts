@@ -1,11 +1,11 @@
-/** A program that waits for the answer to its read. */
+/** A client that waits for the response to its read. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import { failure } from '../../../base/failure.ts'
 import { replyOf, type ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler } from '../../../ports/route.ts'
 import type { Read } from './read.ts'
 
-/** Readers that share a question. */
+/** Readers that share an upstream request. */
 export interface Group {
   /** The reader has disconnected. */
   remove(reader: Reader): void
@@ -35,11 +35,11 @@ export class Reader {
 
 interface Answered {
   readonly reply: ApiReply
-  /** It belongs to the question, and ends a stream. */
+  /** Belongs to the upstream request. Cancelling it ends a streamed reply. */
   readonly cancellation: Cancellation
 }
 
-/** The first reader gets a stream, and each of the others asks for its own. Returns how many questions that saved. */
+/** If the reply is a stream, the first reader gets it and the others send their own requests. Returns the number of requests saved. */
 export function answerAll(
   readers: readonly Reader[],
   { reply, cancellation }: Answered,

@@ -1,4 +1,4 @@
-/** Sends questions, and keeps the bodies of their answers, so that a server need not send the same one again. */
+/** Sends upstream requests and caches the response bodies, so that a server need not send the same body again. */
 import { buffer } from 'node:stream/consumers'
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Cancellation } from '../../../base/cancellation.ts'
@@ -11,7 +11,7 @@ import { digestHeader, digestOf, unchangedStatus } from './unchanged.ts'
 
 export interface Question {
   readonly read: Read
-  /** It replaces the query of the read. */
+  /** Replaces the query string of the read. */
   readonly query: string
   readonly cancellation: Cancellation
   /** Whether several readers want the answer now. */
@@ -27,7 +27,7 @@ const totalBytesMax = 16 * 1_048_576
 export class RecentBodies {
   readonly #forward: ClassifiedHandler
   readonly #unchanged: Meter
-  /** By the key of their read. */
+  /** The cached bodies, by read key. */
   readonly #bodies = new BoundedMap<string, Buffer>({
     memory: { bytesOf: sizeOf, bytesMax: () => totalBytesMax },
   })
@@ -49,7 +49,7 @@ export class RecentBodies {
       const whole = reply.stream && question.isShared() ? await collected(reply) : reply
       return whole ? this.#keep(key, whole) : this.#askAgain(question)
     }
-    // A question does not hold on to its body, because thousands may wait for minutes.
+    // A pending request does not hold on to the cached body, because thousands may wait for minutes.
     const body = this.#bodies.get(key)
     if (!body || digestOf(body) !== digest) return this.#askAgain(question)
     this.#unchanged.add(1)
@@ -57,7 +57,7 @@ export class RecentBodies {
     return { status: 200, headers: reply.headers, body }
   }
 
-  /** The wait is over, so this question does not block. */
+  /** The wait is over, so the repeated request does not block. */
   async #askAgain({ read: { request, key, query }, cancellation }: Question): Promise<ApiReply> {
     return this.#keep(key, await this.#forward({ ...request, query, cancellation }))
   }
@@ -78,12 +78,12 @@ export class RecentBodies {
   }
 }
 
-/** Whether a server has answered. A cancelled or failed question says nothing about the body. */
+/** Whether a server has answered. A cancelled or failed request says nothing about the body. */
 const isGone = ({ status }: ApiReply): boolean => status <= 404
 
 const sizeOf = (key: string, body: Buffer): number => key.length + body.buffer.byteLength
 
-/** Only one reader can read a stream, so this reads one that is short enough. Undefined if it breaks. */
+/** A stream can only have one reader, so this buffers the stream if it is short enough. Undefined if the stream fails. */
 async function collected(reply: ApiReply): Promise<ApiReply | undefined> {
   const { 'Content-Length': length, ...headers } = reply.headers
   if (!reply.stream || !(Number(length) <= bodyBytesMax)) return reply

@@ -1,4 +1,4 @@
-/** The layer in front of the forwarder that lets equal reads share their questions. DESIGN.md has the rule. */
+/** The layer in front of the forwarder that coalesces identical reads. DESIGN.md has the rule. */
 import type { ApiConfig } from '../../../config/config.ts'
 import type { ClassifiedHandler } from '../../../ports/route.ts'
 import type { Tools } from '../../../ports/tools.ts'
@@ -10,7 +10,7 @@ import { Watch } from './watch.ts'
 
 export type WaitLimits = Pick<ApiConfig['queries'], 'defaultWaitMs' | 'waitMsMax'>
 
-/** As many as a server lets wait. Further reads go to the forwarder, which has its own limit. */
+/** Matches a server's limit on blocking queries. Further reads go to the forwarder, which has its own limit. */
 const readersMax = 50_000
 
 export function shareReads(

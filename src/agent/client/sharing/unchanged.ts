@@ -1,4 +1,4 @@
-/** How a client agent names the body that it has, and how a server says that its answer has the same. */
+/** How a client agent identifies the body that it has cached, and how a server reports that the body is unchanged. */
 import { hash } from 'node:crypto'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { Layer } from '../../../ports/route.ts'
@@ -22,7 +22,7 @@ export function digestOf(body: Buffer): string {
   return digest
 }
 
-/** The server's layer. It only sees finished replies, so it cannot skip a barrier or a check of rights. */
+/** The server's layer. It only sees finished replies, so it cannot skip a barrier or a permission check. */
 export const omitUnchanged: Layer = (next) => (request) => {
   const digest = request.headers[digestHeader]
   return digest === undefined ? next(request) : next(request).then((reply) => withoutBody(reply, digest))

@@ -1,4 +1,4 @@
-/** The blocking queries for the same data and index. One question waits on a server for all of them. */
+/** A group of blocking queries for the same data and index. One upstream request waits on a server for all of them. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Random } from '../../../base/random.ts'
@@ -14,24 +14,24 @@ export interface WatchParts {
 }
 
 /**
- * A server sees the token of every reader at most this long after it arrived. It is longer than a server lets an index
- * from the future wait, or renewals could keep that wait from ending.
+ * The maximum delay before a server sees the token of a new reader. It exceeds the time for which a server blocks on an index from
+ * the future; otherwise renewals could keep that wait from ending.
  */
 export const renewMs = 10_000
 /** The clocks of two hosts do not run at exactly the same speed. */
 const clockTolerance = 0.99
 
 interface Waiting {
-  /** The end of its `wait`. It may be answered from then on. */
+  /** When the reader's `wait` ends. It may be answered from then on. */
   readonly dueAtMs: number
-  /** It must be answered then. The time in between lets several readers share a question. */
+  /** The deadline for answering the reader. The slack after `dueAtMs` lets several readers share an upstream request. */
   readonly latestAtMs: number
-  /** It arrived after the current question was sent, so it must not get that answer. */
+  /** The reader arrived after the current upstream request was sent, so it must not get that response. */
   isLate: boolean
 }
 
 interface Sent {
-  /** The question has the `wait` of this reader, so the server ends its wait. */
+  /** The reader whose `wait` the upstream request carries, so that the server ends its wait. */
   readonly owner: Reader
   readonly atMs: number
   readonly waitMs: number
@@ -41,7 +41,7 @@ interface Sent {
 export class Watch implements Group {
   readonly #parts: WatchParts
   readonly #onEnd: () => void
-  /** The share of its `wait` that a reader may wait longer. Consul adds up to a sixteenth. */
+  /** The fraction by which a reader may exceed its `wait`. Consul adds up to a sixteenth. */
   readonly #slack: number
   readonly #readers = new Map<Reader, Waiting>()
   #sent: Sent | undefined
@@ -79,7 +79,7 @@ export class Watch implements Group {
     })
   }
 
-  /** Replaces the question by one that comes after all readers, for the one that waits longest. */
+  /** Replaces the upstream request with one that is newer than all readers and carries the longest remaining wait. */
   #renew(): void {
     let last: readonly [Reader, Waiting] | undefined
     for (const each of this.#readers) {
@@ -113,7 +113,7 @@ export class Watch implements Group {
     this.#proceed()
   }
 
-  /** Answers the readers whose time is over, and makes sure that a question and a timer exist for the others. */
+  /** Answers the readers whose wait has expired, and ensures that the others have an upstream request and a timer. */
   #proceed(): void {
     const { batches, clock } = this.#parts
     const nowMs = clock.nowMs()

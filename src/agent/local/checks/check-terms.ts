@@ -6,7 +6,7 @@ import type { HeldCheck } from './held-check.ts'
 import { probeOf, type OwnTls } from '../probes/index.ts'
 import { type Probe, foregone } from '../probes/probe.ts'
 
-/** For API clients. Files may be allowed to define script checks. */
+/** The error message for API clients. Configuration files may still be allowed to define script checks. */
 export const scriptsDisabled =
   "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true"
 
@@ -20,7 +20,7 @@ export function mayRun(
   return action?.kind !== 'script' && action?.kind !== 'docker'
 }
 
-/** For checks from the API. */
+/** Rejects script checks that are registered through the API, unless the settings allow them. */
 export function refuseScripts(settings: ChecksConfig, checks: readonly Pick<HeldCheck, 'action'>[]): void {
   if (!checks.every((check) => mayRun(settings, check, false)))
     throw failure('api.failed', { reason: scriptsDisabled })

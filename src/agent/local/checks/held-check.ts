@@ -1,7 +1,4 @@
-/**
- * Converts check definitions to the checks that this agent keeps: fills in IDs and names, and applies lower bounds.
- * Pure.
- */
+/** Converts check definitions to the checks that this agent stores: fills in IDs and names, and applies lower bounds. Pure. */
 import { formatDurationMs } from '../../../base/duration.ts'
 import { defaultCheckId, maintenanceCheckId, maintenanceCheckName } from '../../../base/rules/check-ids.ts'
 import type { CheckData, ServiceData } from '../../../state/records.ts'
@@ -57,7 +54,7 @@ function withBounds(action: CheckAction): CheckAction {
     : action
 }
 
-/** What a registration requests and does not get, one sentence each. */
+/** Describes each requested value that the agent has adjusted, in one sentence each. */
 export function shortfalls({ action, deregisterCriticalAfterMs: after }: CheckDefinition): string[] {
   const shortInterval = 'intervalMs' in action && action.intervalMs < intervalMsMin
   return [
@@ -80,7 +77,10 @@ export function rulesOf(rules: CheckRules): CheckRules {
   }
 }
 
-/** In this case a running check need not restart. Comparing as text treats undefined and missing fields alike. */
+/**
+ * Whether two checks have the same action, so that a running check need not restart. Comparing them as text treats undefined and
+ * missing fields alike.
+ */
 export function doesTheSame(a: HeldCheck, b: HeldCheck): boolean {
   return JSON.stringify([a.action, rulesOf(a)]) === JSON.stringify([b.action, rulesOf(b)])
 }

@@ -24,7 +24,7 @@ export interface LiveCheckParts {
 /** Maximum delay before the first run of a new check, however long its interval is. */
 const firstRunMsMax = 10_000
 
-/** A longer TTL is no heartbeat, and its next report may be hours away. */
+/** A check with a longer TTL is not treated as a heartbeat, since its next report may be hours away. */
 const heartbeatMsMax = 300_000
 
 const nothing = (): void => {}
@@ -40,9 +40,9 @@ export class LiveCheck {
   #stopped = false
   /** The agent started without a result of this check, and no run has had one since. */
   #lacksResult = false
-  /** For aliases. */
+  /** Whether an alias check has reported a result. */
   #hasReported = false
-  /** Its status is from before the start of the agent. */
+  /** The check's status dates from before the agent started. */
   #isResumed = false
   #cancelNext = nothing
   #abortRun = nothing
@@ -58,7 +58,7 @@ export class LiveCheck {
     this.#results = new ResultCounter(held)
   }
 
-  /** Whether its status comes from this process. */
+  /** Whether the check's status was determined by this process. */
   get isConfirmed(): boolean {
     const { action } = this.held
     return !this.#isResumed || this.#hasReported || (action?.kind === 'ttl' && action.ttlMs > heartbeatMsMax)

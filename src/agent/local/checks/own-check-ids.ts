@@ -1,7 +1,7 @@
 /**
- * Programs start several instances with the same `CheckID`. The catalog would treat that as one check, which belongs
- * to the last instance only, so that all others would always count as healthy. So each instance gets its own check:
- * `api-health`, then `api-health@shop-2`.
+ * Applications start several instances with the same `CheckID`. The catalog would treat that as one check, which belongs to the
+ * last instance only, so that all others would always count as healthy. So each instance gets its own check: `api-health`, then
+ * `api-health@shop-2`.
  */
 import type { CheckData } from '../../../state/records.ts'
 import { doesTheSame, type HeldCheck } from './held-check.ts'

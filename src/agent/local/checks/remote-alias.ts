@@ -10,11 +10,11 @@ import { type Alias, type Report, aliasResult } from './alias-result.ts'
 
 const waitMs = 60_000
 const retryMs = exponentialBackoff({ min: 1_000, max: 10_000 })
-/** Refusals in a row that change nothing, because the token may be about to be replaced. */
+/** The number of consecutive denials that leave the status unchanged, because the token may be about to be replaced. */
 const toleratedRefusals = 3
 
 interface Token {
-  /** That of the registration, which must not see more than its caller. If it is empty, the token of the agent applies. */
+  /** The registration's token, so that the check sees no more than its caller may. If it is empty, the agent's token applies. */
   readonly secret: () => string
   readonly onUnknown: () => void
 }

@@ -1,4 +1,4 @@
-/** Carries the results of checks, and the time that their TTLs have left, over a restart of the agent. */
+/** Preserves check results and remaining TTLs across an agent restart. */
 import { ownerOf } from '../../../state/container-marks.ts'
 import type { CheckData, ServiceData } from '../../../state/records.ts'
 import type { CheckState, StateJournal } from '../files/state-journal.ts'
@@ -22,7 +22,7 @@ export class SavedStates {
     this.#boot = parts.boot
   }
 
-  /** Whether a check without a saved result may take the one in the catalog. Soon after a boot, that is from before it. */
+  /** Whether a check without a saved result may inherit the result in the catalog. Soon after a boot, that result predates the boot. */
   get mayInherit(): boolean {
     return !this.#boot?.isRecent
   }
@@ -31,7 +31,7 @@ export class SavedStates {
     return bootId === this.#boot?.id
   }
 
-  /** A reboot has ended containers and the programs that were probed, so their checks start again. Release 0.5.0 saved no boot. */
+  /** A reboot stops containers and the probed applications, so their checks are reset. Release 0.5.0 did not save a boot ID. */
   afterBoot({ action }: HeldCheck, state?: CheckState, service?: ServiceData): CheckState | undefined {
     const lasts = action?.kind === 'ttl' && !(service && ownerOf(service))
     if (!state?.bootId || state.status === 'critical' || lasts) return state
@@ -47,7 +47,7 @@ export class SavedStates {
     this.#journal.write(id, data && { id, status: data.status, output: data.output, ttlEndsAtMs, bootId })
   }
 
-  /** The check with its saved result. It is critical if its TTL ended in the meantime. */
+  /** The check with its saved result. It is critical if its TTL expired in the meantime. */
   restore({ data, action }: HeldCheck, state: CheckState | undefined, discardsOutput: boolean): CheckData {
     const output = discardsOutput ? '' : (state?.output ?? data.output)
     const restored = { ...data, status: state?.status ?? data.status, output }

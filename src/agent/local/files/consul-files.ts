@@ -115,7 +115,7 @@ export class ConsulFiles {
   }
 }
 
-/** Of a service or a check. */
+/** Returns the ID of a service or check record. */
 function idOf(json: ConsulFile['json']): string {
   return text(membersOf(json['Service'])['ID']) || text(membersOf(json['Check'])['CheckID'])
 }

@@ -14,18 +14,18 @@ const unknown =
  * changes in a row cost one write and the last one wins.
  */
 export class RecordFolder {
-  /** `load` had to create it. */
+  /** Whether `load` had to create the directory. */
   wasAbsent = false
   readonly #path: string
   readonly #log: Logger
   /** By ID: the write in progress, and the one waiting behind it. */
   readonly #running = new Map<string, Promise<void>>()
   readonly #waiting = new Map<string, Promise<void>>()
-  /** By file: what it certainly contains. Many programs register again all the time, without a change. */
+  /** The known content of each file. Many applications constantly re-register without changing anything. */
   readonly #written = new Map<string, string>()
   /** The files that exist, or may exist after a failed write. */
   readonly #existing = new Set<string>()
-  /** The newest sync of the folder, and the one that will follow it. */
+  /** The newest sync of the directory, and the one that will follow it. */
   #sync: Promise<void> = Promise.resolve()
   #nextSync: Promise<void> | undefined
 
@@ -47,14 +47,14 @@ export class RecordFolder {
       const text = await readFile(file, 'utf8')
       const json = parse(text)
       this.#existing.add(file)
-      // So a program can register again after a restart, even if the disk is full.
+      // This lets an application re-register after a restart, even if the disk is full.
       if (json !== undefined) this.#written.set(file, text)
       const record = json === undefined ? undefined : decode(json)
       if (record !== undefined) records.push(record)
       else if (json === undefined) await this.#setAside(file)
       else this.#log.warn(unknown, { file })
     }
-    // The last process may have ended between renaming a file and syncing the folder. If this fails, so will writes.
+    // The last process may have ended between renaming a file and syncing the directory. If this fails, so will writes.
     if (records.length > 0) await syncFolder(this.#path).catch(() => this.#written.clear())
     return records
   }

@@ -30,10 +30,10 @@ export interface Memory {
 
 export const nothingRegistered: Registered = { services: [], checks: [], states: [], tokens: new Map() }
 
-/** Hosts with hundreds of services start sooner if the disk gets many files at once. */
+/** Hosts with hundreds of services start sooner if many files are written concurrently. */
 const savesAtOnce = 64
 
-/** The folders `services`, `endings` and `checks` in the data directory; the last also has a journal of states. */
+/** The directories `services`, `endings` and `checks` in the data directory; the last also has a journal of states. */
 export class RegistrationFiles {
   readonly services: RecordFolder
   readonly checks: RecordFolder

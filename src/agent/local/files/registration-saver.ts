@@ -16,11 +16,11 @@ interface SaverParts {
 export interface Changed {
   readonly services?: readonly string[]
   readonly checks?: readonly string[]
-  /** Checks that are gone. */
+  /** The IDs of the removed checks. */
   readonly dropped?: readonly string[]
 }
 
-/** Writes changed registrations in a safe order, and catches up by itself after a disk was full or stood still. */
+/** Writes changed registrations in a safe order, and catches up automatically after the disk was full or stalled. */
 export class RegistrationSaver {
   readonly #parts: SaverParts
   /** Only records that are in memory or on disk, so these cannot grow with the length of an outage. */

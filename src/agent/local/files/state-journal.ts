@@ -13,7 +13,7 @@ export interface CheckState {
   readonly output: string
   /** Wall-clock time until which the status of a TTL check stays valid. */
   readonly ttlEndsAtMs: number | undefined
-  /** The boot of the host in which it was saved. */
+  /** The ID of the host boot during which the state was saved. */
   readonly bootId?: string | undefined
 }
 
@@ -68,7 +68,7 @@ export class StateJournal {
     if (state) this.#states.set(id, state)
     else this.#states.delete(id)
     this.#unwritten.add(id)
-    // Checks that come and go while the disk stands still would grow the set for ever.
+    // Checks that come and go while the disk stalls would grow the set forever.
     if (this.#unwritten.size > this.#states.size + removedMax) this.#needRewrite()
     this.#schedule()
   }

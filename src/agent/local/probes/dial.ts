@@ -27,7 +27,7 @@ interface Target extends Address {
 export const lookupTarget: Lookup = async (name) =>
   name.toLowerCase() === 'localhost' ? ['127.0.0.1', '::1'] : lookup(name)
 
-/** Ends the output of a check that its guard has stopped. */
+/** The end of the output of a check whose target the network guard rejected. */
 export const notAllowed = 'is outside the allowed networks'
 
 /**

@@ -89,7 +89,7 @@ function resultOfFailure({ cause, code, url, method, proxy }: HttpError): ProbeR
   return failedWith(cause, `${verb} "${withoutPassword(url.href)}": ${output}`)
 }
 
-/** Everybody who may read the service sees the output of its checks. */
+/** Anyone who may read the service sees the output of its checks. */
 function withoutPassword(url: string): string {
   return url.replace(/^([^:]*:[/\\]*[^:/?#]*:)[^/?#]*@/, '$1***@')
 }

@@ -40,7 +40,7 @@ export function scriptProbe(
   }
 }
 
-/** The convention of Nagios. */
+/** Follows the Nagios convention for exit codes. */
 export function statusOf(exitCode: number | undefined): CheckStatus {
   if (exitCode === 0) return 'passing'
   return exitCode === 1 ? 'warning' : 'critical'

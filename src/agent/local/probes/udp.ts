@@ -5,7 +5,7 @@ import type { CheckAction } from '../../../ports/local-services.ts'
 import { dialErrorText, lookupFor, targetOf } from './dial.ts'
 import { failedWith, foregone, type Probe, type ProbeResult } from './probe.ts'
 
-/** Sends an empty datagram. No response is passing; only a closed port is refused by its host. */
+/** Sends an empty datagram. The check passes if there is no response; it fails only if the host reports a closed port. */
 export function udpProbe({ address, guard }: Extract<CheckAction, { kind: 'udp' }>): Probe {
   const target = targetOf(address)
   if (typeof target === 'string') return foregone('critical', target.replace('tcp', 'udp'))

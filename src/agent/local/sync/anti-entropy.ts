@@ -20,7 +20,7 @@ export interface AntiEntropyParts extends SyncInputs {
   readonly onEarlierResult: (check: CheckData) => void
 }
 
-/** For those who answer about this node while the catalog cannot. */
+/** The sync state, for code that serves reads about this node while the catalog is unavailable. */
 export interface CatalogSync {
   /** What the catalog should contain. */
   registrations(): NodeContents
@@ -28,9 +28,9 @@ export interface CatalogSync {
   published(): NodeContents | undefined
   /** Whether the last pass got no response at all. */
   isUnanswered(): boolean
-  /** The same, unless the cluster has no leader, which concerns all agents alike. */
+  /** Like `isUnanswered`, but false if the cluster has no leader, which affects all agents alike. */
   isCutOff(): boolean
-  /** Whether the catalog may show a wrong health for this node, because it refuses tokens. */
+  /** The conditions raised when the catalog may show the wrong health status for this node because it rejects tokens. */
   conditions(): readonly Condition[]
   /** Notified after each local change. */
   readonly changes: Pick<Listeners, 'add'>
@@ -44,7 +44,7 @@ export class AntiEntropy implements CatalogSync {
   readonly changes = new Listeners()
   readonly #parts: AntiEntropyParts
   readonly #machine: SyncMachine
-  /** Each with the version that it waits for. */
+  /** The waiting callers, each with the version that it waits for. */
   readonly #waiting = new Map<() => void, number>()
   #timer: { readonly atMs: number; readonly cancel?: Stop } = { atMs: Infinity }
 
@@ -70,7 +70,7 @@ export class AntiEntropy implements CatalogSync {
     return this.#machine.known
   }
 
-  /** For how long the catalog has answered this process. Negative before it has. */
+  /** The time since the catalog first responded to this process. Negative until then. */
   knownForMs(): number {
     return this.#parts.clock.nowMs() - this.#machine.knownSinceMs
   }
@@ -166,7 +166,7 @@ export class AntiEntropy implements CatalogSync {
     }
   }
 
-  /** What is due waits for the next turn of the event loop, so that the changes of this one share a pass. */
+  /** Due work waits for the next turn of the event loop, so that all changes of this turn share one pass. */
   #setTimer(atMs: number): void {
     if (atMs === this.#timer.atMs) return
     const { clock } = this.#parts

@@ -4,7 +4,7 @@ import { membersOf, text } from '../../../records/decode.ts'
 import type { RecordFolder } from '../files/record-folder.ts'
 import type { Removal } from './core/types.ts'
 
-/** Lets removals outlast a restart. The file of a service with a cause is also read by release 0.5.0. */
+/** Persists removals across restarts. Release 0.5.0 also reads the file of a service that has a cause. */
 export class RemovalFiles {
   readonly #log: Logger
   readonly #folder: RecordFolder

@@ -2,7 +2,7 @@
 import { ownBytes } from '../../../base/own-bytes.ts'
 import { gzipBytesMin } from '../compression.ts'
 
-/** Cloning objects is slow, and a cloned `Buffer` takes all memory along that it is a part of. */
+/** Cloning objects is slow, and a cloned `Buffer` copies its entire backing store. */
 export type Batch = readonly [rows: string, block?: ArrayBuffer]
 
 type Post = (batch: Batch) => void
@@ -21,7 +21,7 @@ const sharedMs = 5_000
 const trackedBytesMin = 65_536
 
 export class Sender<Message> {
-  /** Counts the batches that have left. */
+  /** The number of batches sent. */
   batches = 0
   readonly #post: Post
   #rows: Row<Message>[] = []

@@ -1,4 +1,4 @@
-/** One HTTP thread, as the main thread sees it. When it ends, all that it held is released. */
+/** One HTTP thread, as seen from the main thread. When it exits, all its resources are released. */
 import type { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
 import type { Worker } from 'node:worker_threads'
@@ -16,22 +16,22 @@ import { startWorker } from './start-worker.ts'
 import type { ThreadSettings } from './thread.ts'
 
 export interface ThreadParts extends Pick<ListenerParts, 'handler' | 'routes' | 'audit'> {
-  /** Undefined if no answer may be repeated. */
+  /** Undefined if the thread must not cache responses. */
   readonly leases: LeaseSource | undefined
   readonly repeated: Meter
   readonly clock: Clock
   readonly log: Logger
 }
 
-/** More than its listeners give their clients. */
+/** Longer than the grace period that the thread's listeners give their clients. */
 const stopMsMax = 5_000
-/** In the audit log, for a request whose thread ended before it was answered. */
+/** The status in the audit log for a request whose thread exited before responding. */
 const unansweredStatus = 500
 
 export class HttpThread {
-  /** Resolves with false if it ends first. */
+  /** Resolves with true when the thread is ready, or with false if it exits first. */
   readonly ready: Promise<boolean>
-  /** Resolves with the reason. */
+  /** Resolves with the reason when the thread exits. */
   readonly ended: Promise<string>
   isReady = false
   readonly #parts: ThreadParts
@@ -61,7 +61,7 @@ export class HttpThread {
     this.ready = this.#started.promise
     const receive = receiver<ToMain>((message, bytes) => this.#receive(message, bytes))
     worker.on('message', (batch: Batch) => {
-      // Not at once, or the thread could keep this turn from ending.
+      // Deferred, or the thread could keep this turn of the event loop from ending.
       if (++this.#batchesInTurn === 1) setImmediate(this.#endTurn)
       receive(batch)
     })
@@ -86,7 +86,7 @@ export class HttpThread {
   adopt(socket: Socket, isTls: boolean, standIn: EventEmitter): void {
     const caller = { remoteAddress: socket.remoteAddress, remotePort: socket.remotePort }
     const message: NewConnection = { connection: ++this.#lastConnection, isTls, socket, caller }
-    // It must not overtake new certificates.
+    // Flush first, so that the connection does not overtake new certificates.
     this.#thread.flush()
     // The types of Node.js do not list sockets yet.
     this.#worker.postMessage(message, [socket as never])

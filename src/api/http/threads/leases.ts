@@ -1,4 +1,4 @@
-/** The leases of one HTTP thread, as the main thread grants and ends them. */
+/** The leases of one HTTP thread, which the main thread grants and revokes. */
 import type { Clock } from '../../../base/clock.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { Lease, LeaseTerms, Repeat } from '../../../ports/lease.ts'
@@ -11,7 +11,7 @@ import type { SharedMemory } from './shared-memory.ts'
 export interface LeaseSource {
   readonly registry: Pick<RegistryReader, 'state' | 'isCaughtUp' | 'readBarrier' | 'contact'>
   readonly leads: () => boolean
-  /** For all that answers depend on beside the state: the leader, the settings, and the agent's own tokens. */
+  /** Reports changes to everything besides the state that responses depend on: the leader, the settings and the agent's own tokens. */
   readonly onChange: (run: () => void) => Stop
 }
 
@@ -44,7 +44,7 @@ export class Leases {
     this.#unwatch = this.#watchCommonInputs()
   }
 
-  /** Call it before the request passes any layer, so that a change of what they have read ends the lease. */
+  /** Call this before the request passes any layer, so that a change of what they have read ends the lease. */
   open(slot: number): Lease {
     const entry: Entry = { recorders: [], hasEnded: false }
     this.#bySlot.set(slot, entry)
@@ -98,7 +98,7 @@ export class Leases {
   #cover(slot: number, entry: Entry, { query, isStale, accessorId, expiresAtMs }: LeaseTerms): void {
     if (entry.hasEnded) return
     const { state } = this.#source.registry
-    // The token for emergencies is not in the state, which therefore cannot tell when it ends.
+    // The emergency token is not stored in the state, so the state cannot signal when it becomes invalid.
     const isStored = accessorId === undefined || state.access.one('tokens', accessorId).run().value
     if (entry.grant || !isStored || !this.#vouch()) return this.#end(slot, entry)
     entry.grant = { isStale, expiresAtMs }
@@ -131,7 +131,7 @@ export class Leases {
     })
   }
 
-  /** False if this server must not repeat anything now. */
+  /** Returns false if this server must not serve cached responses right now. */
   #vouch(): boolean {
     const { registry, leads } = this.#source
     const { knownLeader, lastContactMs } = registry.contact()

@@ -1,4 +1,4 @@
-/** What the main thread and an HTTP thread tell each other. Messages travel as JSON, and their bytes beside them. */
+/** The messages between the main thread and an HTTP thread. They are sent as JSON, with their binary payloads alongside. */
 import type { Socket } from 'node:net'
 import type { Fields } from '../../../base/logger.ts'
 import type { Repeat } from '../../../ports/lease.ts'
@@ -19,18 +19,18 @@ export interface ReplyMessage extends Pick<ApiReply, 'status' | 'headers'> {
   readonly type: 'reply'
   readonly id: number
   readonly hasStream: boolean
-  /** Without it, the slot of the request is free again. */
+  /** If undefined, the request's slot is free again. */
   readonly grant: Grant | undefined
 }
 
 /** The conditions of a lease that its thread must check. */
 export interface Grant {
   readonly isStale: boolean
-  /** By the wall clock. */
+  /** The wall-clock time at which the lease expires. */
   readonly expiresAtMs: number | undefined
 }
 
-/** For the body of a request or of a reply, by the ID of the request. The reader sends the first two. */
+/** Messages for a request or reply body, identified by the request ID. The reader sends the first two types. */
 export type StreamMessage =
   | { readonly type: 'pull' | 'drop' | 'chunk' | 'end'; readonly id: number }
   | { readonly type: 'broken'; readonly id: number; readonly reason: string }
@@ -40,7 +40,7 @@ export type LogMethod = 'debug' | 'info' | 'warn' | 'error'
 interface LogMessage {
   readonly type: 'log'
   readonly method: LogMethod
-  /** Those of the logger, such as its area. */
+  /** The logger's own fields, such as its area. */
   readonly own: Fields
   readonly sentence: string
   readonly fields: Fields | undefined
@@ -62,16 +62,16 @@ export type ToThread =
   | ReplyMessage
   | StreamMessage
   | { readonly type: 'barrier'; readonly id: number; readonly hasPassed: boolean }
-  /** Its bytes are the keys of session tickets. */
+  /** The payload of this message is the session ticket keys. */
   | { readonly type: 'tls'; readonly settings: TlsSettings | undefined }
   | { readonly type: 'stop' }
   | { readonly type: 'report-closes' }
 
-/** It travels alone, because a socket is not JSON. */
+/** Sent as a separate message, because a socket cannot be encoded as JSON. */
 export interface NewConnection {
   readonly connection: number
   readonly isTls: boolean
   readonly socket: Socket
-  /** The socket can no longer tell its peer once that has reset the connection. */
+  /** Passed explicitly, because a socket no longer reports its peer's address after a connection reset. */
   readonly caller: Caller
 }

@@ -26,7 +26,7 @@ export interface PoolSettings extends Pick<ThreadSettings, 'ui' | 'listener' | '
 
 const restartMs = 1_000
 const ticketKeyBytes = 48
-/** Connections that wait to learn whether their client is still at its limit. Further ones are refused at once. */
+/** Connections that wait to learn whether their client is still at its limit. Further ones are rejected at once. */
 const waitingMax = 256
 const waitingMsMax = 1_000
 
@@ -44,7 +44,7 @@ export class HttpThreads {
   #stopping: Promise<void> | undefined
 
   private constructor(parts: PoolParts, { count, listener, ...settings }: PoolSettings) {
-    // A thread that ends would take the audit records of its last answers along.
+    // With an audit log, threads cache nothing: a thread that exits would lose the audit records of its last responses.
     const leases = parts.audit ? undefined : parts.leases
     this.#parts = { ...parts, leases, repeated: parts.metrics.meter('api.repeated') }
     this.#settings = {
@@ -76,7 +76,7 @@ export class HttpThreads {
     return pool
   }
 
-  /** False if the listener must serve or refuse the connection itself. */
+  /** False if the listener must serve or reject the connection itself. */
   handOver(socket: Socket, isTls: boolean): boolean | Promise<boolean> {
     const client = socket.remoteAddress ?? ''
     // The client may have closed a connection that its thread has not reported yet. Its later ones must not take that place.

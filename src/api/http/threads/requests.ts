@@ -1,4 +1,4 @@
-/** In the main thread: answers what one HTTP thread passes on. */
+/** Runs in the main thread and handles the requests that one HTTP thread relays. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import { holdRequest, memoryOf } from '../../../base/system/held-requests.ts'
 import { keptBytesMax, RepeatableBody } from '../../../ports/repeatable-body.ts'
@@ -22,7 +22,7 @@ interface RequestParts {
 export class Requests {
   readonly #parts: RequestParts
   readonly #streams: Streams
-  /** Until the reply has left, or its stream has ended. */
+  /** The open requests, until their reply has been sent or their stream has ended. */
   readonly #open = new Map<number, Cancellation>()
   #isClosed = false
 

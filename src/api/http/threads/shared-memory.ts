@@ -5,7 +5,7 @@ export const slotCount = 4_096
 
 /** A main thread that has been silent for longer may be stuck, and not know that its state is out of date. */
 const vouchedNs = 250_000_000n
-/** Stands for the state of a healthy leader, which has no age. */
+/** A sentinel for a healthy leader, whose state is never stale. */
 const never = 2n ** 62n
 /** A thread waits when the main thread is so many batches behind, as its clients would without threads. */
 const backlogMax = 64
@@ -35,7 +35,7 @@ export class SharedMemory {
     Atomics.store(this.#slots, slot, holds ? 1 : 0)
   }
 
-  /** The main thread says that it runs, and how old its state is. */
+  /** The main thread reports that it is running, and how stale its state is. */
   vouch(lastContactMs: number | 'leads'): void {
     const now = hrtime.bigint()
     const current = lastContactMs === 'leads' ? never : now - BigInt(Math.round(lastContactMs * 1e6))
@@ -43,7 +43,7 @@ export class SharedMemory {
     Atomics.store(this.#times, vouchedAt, now)
   }
 
-  /** Never less than the main thread would say. Undefined if that has not vouched lately. */
+  /** Never less than the main thread would report. Undefined if the main thread has not reported recently. */
   lastContactMs(): number | undefined {
     const now = hrtime.bigint()
     if (now - Atomics.load(this.#times, vouchedAt) > vouchedNs) return undefined

@@ -35,7 +35,7 @@ export class Streams {
     return this.#chunks(id, reading)
   }
 
-  /** A reader then fails, so that it does not take its part for the whole. */
+  /** A reader then fails, so that it does not mistake a partial body for a complete one. */
   drop(id: number): void {
     const reading = this.#reading.get(id)
     if (!reading) return

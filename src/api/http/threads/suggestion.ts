@@ -1,4 +1,4 @@
-/** Tells operators once that threads could help, if the main thread is full while other cores are idle. */
+/** Suggests HTTP threads to operators, once, if the main thread is saturated while other cores are idle. */
 import { availableParallelism, loadavg } from 'node:os'
 import { performance } from 'node:perf_hooks'
 import type { Clock } from '../../../base/clock.ts'

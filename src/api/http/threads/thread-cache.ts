@@ -1,4 +1,4 @@
-/** In an HTTP thread: repeats the answers for which it has a lease, and passes all other requests on. */
+/** Runs in an HTTP thread: serves cached responses for which it has a lease, and relays all other requests. */
 import { ownBytes } from '../../../base/own-bytes.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../../ports/route.ts'
@@ -9,7 +9,7 @@ import { slotCount, type SharedMemory } from './shared-memory.ts'
 
 const keptBytesMax = 32 * 1_048_576
 const keyLengthMax = 4_096
-/** An answer that nobody asked for between two sweeps makes room for others. */
+/** A response that is not requested between two sweeps is evicted. */
 const sweepEveryMs = 2_500
 const waitsForChange = /(^|&)index=[1-9]/
 const lastContactHeader = 'X-Consul-Lastcontact'
@@ -29,7 +29,7 @@ interface KeptParts {
 export class ThreadCache {
   readonly #parts: KeptParts
   readonly #byKey = new Map<string, CachedAnswer>()
-  /** One of several equal requests asks for the lease. */
+  /** Only one of several identical requests asks for the lease. */
   readonly #requested = new Set<string>()
   readonly #freeSlots = Array.from({ length: slotCount }, (_, slot) => slot)
   #bytes = 0
@@ -53,7 +53,7 @@ export class ThreadCache {
 
   /** After a barrier, this checks the lease again. That makes the read linearizable. */
   #repeat(request: ClassifiedRequest, key: string, beganMs: number): Promise<ApiReply> {
-    // In this order, because the state may become younger by the very change that ends the lease.
+    // The order matters: the change that revokes the lease may also make the state fresher.
     const lastContactMs = this.#parts.memory.lastContactMs()
     const cached = this.#valid(key)
     if (!cached || lastContactMs === undefined) return this.#ask(request, key)

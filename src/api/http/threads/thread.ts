@@ -1,4 +1,4 @@
-/** The program of an HTTP thread: the usual listener, for the connections that the main thread hands over. */
+/** The entry point of an HTTP thread: a regular listener for the connections that the main thread hands over. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { parentPort, workerData, type MessagePort } from 'node:worker_threads'
 import { Listeners } from '../../../base/listeners.ts'
@@ -15,10 +15,10 @@ import { Relay } from './relay.ts'
 import { SharedMemory } from './shared-memory.ts'
 
 export interface ThreadSettings {
-  /** Without their functions. */
+  /** The routes without their handler functions. */
   readonly routes: readonly Endpoint[]
   readonly ui: UiFiles | undefined
-  /** All threads for HTTP, which divide the memory. */
+  /** The total number of HTTP threads, which share the memory budget. */
   readonly threads: number
   readonly listener: Pick<ConnectionSettings, 'bodyBytesMax' | 'rules' | 'timeLimits'>
   readonly handshakeMs: number
@@ -104,7 +104,7 @@ const receive = receiver<ToThread>((message, bytes) => {
 port.on('message', (message: Batch | NewConnection) =>
   'socket' in message ? adopt(message) : receive(message),
 )
-// A lost message would leave a connection counted, or a request waiting, for ever.
+// A lost message would leave a connection counted, or a request waiting, forever.
 port.on('messageerror', (error) => {
   throw error
 })

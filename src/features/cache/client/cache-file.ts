@@ -10,7 +10,7 @@ import type { Cache, EntryRef } from './cache.ts'
 import { Entry, type Contact, type Content, type Origin } from './entry.ts'
 
 const format = 1
-/** Time servers correct a clock by this much without it having been wrong. */
+/** Time synchronization may step a correct clock by this much. */
 const clockStepMs = 1_000
 
 export interface FileParts {

@@ -9,19 +9,19 @@ import { inOrderOfEviction, isIdle, rank, rankOf } from './eviction.ts'
 import { View, type ViewOwner, type ViewParts } from './view.ts'
 
 const viewsMax = 256
-/** Keys are countless, and must leave room for services. */
+/** The number of keys is unbounded, so this limit leaves room for services. */
 const keysMax = subjectsMax / 4
-/** Subjects that were asked for but are not in the cache. */
+/** The maximum number of tracked subjects that were requested but are not in the cache. */
 const rememberedMax = 8_192
 /** Longer names are forwarded. */
 const subjectLengthMax = 1_024
 /** The query of a reply may list all upstreams of a proxy. */
 const replyLengthMax = 8_192
-/** For this long, what a server refused or what did not fit is forwarded without another try. */
+/** For this long, what a server rejected or what did not fit is forwarded without another try. */
 const forwardMs = 60_000
 /** Short, because a token may be new, or come from a restore. */
 const unknownTokenMs = 2_000
-/** One program often asks twice at once, such as for A and AAAA records. That counts as one occasion. */
+/** An application often sends two queries at once, such as for A and AAAA records. They count as one use. */
 const occasionMs = 1_000
 const tickMs = 1_000
 /** DNS caches its answers. Waking it this often shows which entries it still uses. */
@@ -53,7 +53,7 @@ export class Cache implements ViewOwner {
   readonly #byHash = new Map<string, View>()
   readonly #bySecret = new Map<string, View>()
   readonly #byTopic = new Map<string, Entry>()
-  /** With the time from which they may enter again. Oldest first. */
+  /** The uncached subjects, oldest first, each with the time from which it may enter the cache. */
   readonly #remembered = new Map<string, number>()
   #keys = 0
   #fullUntilMs = Number.NEGATIVE_INFINITY

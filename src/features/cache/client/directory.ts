@@ -20,9 +20,9 @@ export interface DirectoryParts {
   readonly cache: Cache
   readonly clock: Clock
   readonly remote: Directory
-  /** Of the token for DNS. */
+  /** The secret of the DNS token. */
   readonly secret: () => string
-  /** Its rights as far as the agent knows them. Undefined while access control is disabled. */
+  /** The DNS token's permissions as far as the agent knows them. Undefined while ACLs are disabled. */
   readonly viewer: (() => Authorizer) | undefined
   readonly settings: () => Pick<DnsConfig, 'allowStale' | 'maxStaleMs' | 'onlyPassing'>
   readonly ownNode: OwnNode

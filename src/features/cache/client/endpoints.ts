@@ -30,7 +30,7 @@ interface Endpoint {
   readonly parameters: ReadonlySet<string>
 }
 
-/** They do not select within a datacenter. The scope of the request decides whether the cache is asked at all. */
+/** Parameters that do not select data within a datacenter. The request's scope decides whether the cache is used at all. */
 const neutral = [...scopeParameters, 'index', 'wait', 'pretty', 'token']
 
 /** A server answers reads with any other parameter, such as `near`, `ns`, or one of a newer release. */
@@ -78,7 +78,10 @@ export function subjectOf({ request, query, rest }: Call): Subject | undefined {
   return `${kind}:${kind === 'key' ? rest : foldCase(rest)}`
 }
 
-/** Those that select the content. They are decoded and sorted, so that equal reads share a key, and no spelling hides a token. */
+/**
+ * The parameters that select the content. They are decoded and sorted, so that identical reads share a key, and no spelling hides
+ * a token.
+ */
 export function contentParameters(query: QueryString): string {
   return withoutEmptyTenant(query).without(neutral).toString()
 }
@@ -99,7 +102,7 @@ export interface AnswerParts {
   readonly shown: Shown | undefined
 }
 
-/** Never waits for a change. Rights play no part, because the entry only has rows that its token may see. */
+/** Never waits for a change. Permissions play no part, because the entry only has rows that its token may see. */
 export function answerFrom(entry: Entry, call: Call, parts: AnswerParts): ApiReply | Promise<ApiReply> {
   const { datacenter, answers, contact, shown } = parts
   const content = entry.content as Content

@@ -8,9 +8,9 @@ import { shapes } from '../rows.ts'
 
 export interface Content extends Pick<Change, 'version' | 'index' | 'marks'> {
   readonly rows: readonly unknown[]
-  /** Of each row, as JSON. */
+  /** The size of each row as JSON. */
   readonly sizes: readonly number[]
-  /** Grows when the content changes without a higher index: after a restore, or with other rights. */
+  /** Grows when the content changes without a higher index: after a restore, or with other permissions. */
   readonly generation: number
 }
 
@@ -25,7 +25,7 @@ export interface Contact {
   position: number
 }
 
-/** The state and the rights that a content was read with. */
+/** The state and the permissions that a content was read with. */
 export interface Origin extends Pick<Head, 'epoch' | 'rights'> {
   readonly applied: number
 }
@@ -35,7 +35,7 @@ const ids = processLocal(() => ({ last: 0 }))
 export class Entry {
   readonly subject: Subject
   readonly kind: Kind
-  /** No other entry ever has it. */
+  /** The entry's topic, which is never reused. */
   readonly topic = `cache:${++ids.last}`
   content: Content | undefined
   bytes = 0
@@ -46,15 +46,15 @@ export class Entry {
   /** When it was confirmed for the first time. */
   loadedAtMs = Number.POSITIVE_INFINITY
   usedAtMs: number
-  /** Programs asked for it on more than one occasion, or have watched it. */
+  /** Clients have requested the entry on more than one occasion, or have watched it. */
   isRepeated = false
   /** A blocking query has waited for its changes. */
   isWatched = false
-  /** It has had rows. A service whose last instance is gone stays in use. */
+  /** The entry has had rows, so a service whose last instance is gone stays in use. */
   hasExisted = false
-  /** The configuration names it. */
+  /** The entry is listed in the configuration. */
   isPinned = false
-  /** The agent follows it for itself, so its age concerns nobody. */
+  /** The agent follows the entry for its own use, so its age affects no client. */
   isInternal = false
   /** Requests that wait for it to arrive or to change. */
   waiting = 0

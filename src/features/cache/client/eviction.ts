@@ -2,7 +2,7 @@
 import type { Entry } from './entry.ts'
 import type { View } from './view.ts'
 
-/** An entry in use stays for as long as Consul's agents keep theirs. */
+/** An entry in use stays for as long as Consul agents keep theirs. */
 const usedIdleMsMax = 3 * 86_400_000
 const otherIdleMsMax = 600_000
 /** DNS clients have given up by then. */

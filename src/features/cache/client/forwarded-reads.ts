@@ -1,4 +1,7 @@
-/** Reads that the cache cannot compute. A server answers them, and their last reply does while it is young or none answers. */
+/**
+ * Reads that the cache cannot compute. They are forwarded to a server, and the last reply is reused while it is fresh or no server
+ * responds.
+ */
 import type { Call } from '../../../api/call.ts'
 import { QueryString } from '../../../api/query-string.ts'
 import { readOptions, type ReadDefaults, type ReadOptions } from '../../../api/reading/read-options.ts'
@@ -69,7 +72,7 @@ export class ForwardedReads {
   async read(call: Call, { index, waitMs }: ReadOptions, writtenAtMs: number): Promise<ApiReply> {
     const { cache, clock, forward } = this.#parts
     const { request } = call
-    // Its stream tells whether the token still has the same rights, and whether servers are there.
+    // Its stream tells whether the token still has the same permissions, and whether servers are there.
     const held = cache.use(tokenOf(request), 'rights:')
     if (!held) return forward(request)
     const young = index === 0 && request.scope.isCached && this.#young(held, call, writtenAtMs)
@@ -97,9 +100,9 @@ export class ForwardedReads {
       const last = { reply, askedAtMs, receivedAtMs: clock.nowMs() }
       const { head } = held.view
       if (request.cancellation.cancelled) return reply
-      // The first reply may arrive before the stream has told the rights.
+      // The first reply may arrive before the stream has reported the permissions.
       if (!head) held.entry.watch(() => this.#keep(held, request, last))
-      // After a change, the server may have answered with the rights from before.
+      // After a change, the server may have answered with the permissions from before.
       else if (!before || before.rights === head.rights) this.#keep(held, request, last)
       return reply
     })
@@ -119,7 +122,7 @@ export class ForwardedReads {
     this.#replies.set(key, { ...last, copy, reply: { ...reply, headers, body: ownBytes(reply.body) } })
   }
 
-  /** The last reply, if it saves asking a server that is there. */
+  /** Returns the last reply if it is fresh enough to avoid a request to a reachable server. */
   #young(held: EntryRef, call: Call, writtenAtMs: number): ApiReply | undefined {
     const { view, entry } = held
     const last = this.#replies.get(keyOf(held, call.request))
@@ -159,7 +162,7 @@ export class ForwardedReads {
   }
 }
 
-/** A revoked token gets another entry, and other rights have another ID, so neither finds the replies from before. */
+/** A revoked token gets another entry, and other permissions have another ID, so neither finds the replies from before. */
 function keyOf({ view, entry }: EntryRef, { path, query, scope, headers }: ClassifiedRequest): string {
   const asked = [scope.datacenter, scope.peer, path, contentParameters(new QueryString(query))]
   return JSON.stringify([entry.topic, view.head?.rights, ...asked, headers['x-forwarded-for']])

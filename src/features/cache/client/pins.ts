@@ -1,4 +1,4 @@
-/** `cache { services }`: keeps services before anybody asks for them. */
+/** `cache { services }`: loads services into the cache before they are first requested. */
 import type { Clock } from '../../../base/clock.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { foldCase } from '../../../state/topics.ts'
@@ -6,7 +6,7 @@ import type { Subject } from '../protocol.ts'
 import type { Cache } from './cache.ts'
 import type { Entry } from './entry.ts'
 
-/** Tokens may change, and an entry that was refused may be accepted later. */
+/** Tokens may change, and an entry that was rejected may be accepted later. */
 const updateMs = 2_000
 
 interface PinParts {
@@ -14,7 +14,7 @@ interface PinParts {
   readonly clock: Clock
   /** Names, or prefixes that end in `*`. */
   readonly patterns: () => readonly string[]
-  /** Of the tokens for requests without a token, and for DNS. */
+  /** The secrets of the default token and the DNS token. */
   readonly secrets: () => readonly string[]
 }
 
@@ -27,7 +27,7 @@ export class Pins {
     this.#parts = parts
   }
 
-  /** Call it at the start, and when the patterns change. */
+  /** Call this at the start, and when the patterns change. */
   readonly update = (): void => {
     const { clock, patterns, secrets } = this.#parts
     const before = this.#pinned
@@ -49,7 +49,7 @@ export class Pins {
     if (wanted.length > 0) this.#unwatch.push(clock.after(updateMs, this.update))
   }
 
-  /** Not at once, because the cache may be in the middle of a change. */
+  /** Deferred, because the cache may be in the middle of a change. */
   readonly #updateUnlessStopped = (): void => {
     if (this.#unwatch.length > 0) this.update()
   }

@@ -43,7 +43,7 @@ export class CachedReads {
   readonly #forwarded: ForwardedReads
   readonly #answers: Answers
   readonly #blocking: BlockingQueries
-  /** Those that blocking queries wait for, by topic. */
+  /** The entries that blocking queries are waiting for, by topic. */
   readonly #awaited = new Map<string, Entry>()
   /** Any write may change a key, since it may end a session. */
   readonly #writes: OwnWrites
@@ -70,7 +70,7 @@ export class CachedReads {
     metrics.gauge('cache.queries_blocking', () => this.#blocking.waiting)
   }
 
-  /** The agent's own requests have no caller. They read from here only on routes with `isCopied`, or for a program. */
+  /** The agent's own requests have no caller. They read from here only on routes with `isCopied`, or on behalf of an application. */
   readonly handle: ClassifiedHandler = (request) => {
     const { route, scope, caller } = request
     if (route.isWrite) return this.#write(request)

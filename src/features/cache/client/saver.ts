@@ -1,4 +1,4 @@
-/** Keeps the cache in a file. Whatever goes wrong with the disk only costs that file. */
+/** Persists the cache in a file. A disk problem only affects that file, never the in-memory cache. */
 import { readFile, rm } from 'node:fs/promises'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
@@ -9,11 +9,11 @@ import { withTimeout } from '../../../base/timeout.ts'
 import { encodeCache, restoreCache, type FileParts } from './cache-file.ts'
 import type { Cache } from './cache.ts'
 
-/** A change is saved after the first time, but no sooner than the second after the last save. */
+/** A change is saved after `delayMs`, but no sooner than `intervalMs` after the last save. */
 const [delayMs, intervalMs] = [200, 5_000]
 /** A large cache is saved less often, so that it writes no more than this on average. */
 const bytesPerMs = 200
-/** The file says when a server last confirmed it, which must not be much too long ago. */
+/** The file records when a server last confirmed it, so it is rewritten this often to keep that time recent. */
 const refreshMs = 300_000
 /** A frozen disk delays the start and the end of the agent by no more than this. */
 const diskMsMax = 3_000

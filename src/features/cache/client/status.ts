@@ -5,7 +5,7 @@ import type { Metrics } from '../../../base/metrics.ts'
 import { isKeyKind } from '../protocol.ts'
 import type { Cache, EntryRef } from './cache.ts'
 
-/** Elections and a change of server take less. */
+/** Longer than an election or a server switch. */
 const outdatedMs = 10_000
 
 export interface StatusParts {
@@ -21,7 +21,7 @@ function inUse({ cache }: StatusParts): readonly EntryRef[] {
   )
 }
 
-/** Of the oldest entry. */
+/** Returns the age of the oldest entry. */
 function ageMs(held: readonly EntryRef[], clock: Clock): number {
   const nowMs = clock.nowMs()
   return held.reduce((most, { entry }) => Math.max(most, nowMs - (entry.contact?.currentAtMs ?? nowMs)), 0)

@@ -27,7 +27,7 @@ const startMs = 1_000
 const joinMs = 1_900
 /** A stream that is silent for so long is lost. */
 const silentMsMax = 10_000
-/** The delay after a failure doubles from the first to the second. It is random, so that hosts do not return together. */
+/** The retry delay doubles from the minimum to the maximum, with jitter so that hosts do not all reconnect together. */
 const [retryMsMin, retryMsMax] = [100, 5_000]
 /** After this time and up to half as long again, the stream moves to the server that the agent uses by then. */
 const renewMs = 120_000
@@ -45,7 +45,7 @@ export interface StreamParts {
 export interface StreamOwner {
   /** Undefined until a request has shown the secret of a token that was read from disk. */
   readonly secret: string | undefined
-  /** A state in which the token had its current rights. Undefined while access control is disabled. */
+  /** A state in which the token had its current permissions. Undefined while ACLs are disabled. */
   rightsOrigin?: Origin | undefined
   onHead(stream: Stream, head: Head): void
   onChange(entry: Entry, addedBytes: number): void
@@ -132,7 +132,7 @@ export class Stream {
     if (this.entries.delete(entry) && this.entries.size === 0) this.stop()
   }
 
-  /** Call it once a second. */
+  /** Call this once a second. */
   tick(nowMs: number): void {
     const attempt = this.#attempt
     if (!attempt) return
@@ -190,7 +190,7 @@ export class Stream {
     }
     if (this.#attempt !== attempt) return
     if (!attempt.contact) throw new Error('the server ended the stream before it confirmed it')
-    // The server ends a stream when the rights change, or when it has lost touch with the leader.
+    // The server ends a stream when the permissions change, or when it has lost touch with the leader.
     const { knownLeader, heardAtMs, currentAtMs } = attempt.contact
     this.#leaderAttempts = knownLeader && heardAtMs - currentAtMs < startMs ? 0 : leaderAttempts
     this.reopen()
@@ -231,7 +231,7 @@ export class Stream {
     this.#joinUntilMs = Number.NEGATIVE_INFINITY
     this.#failures = this.#leaderAttempts = 0
     const { epoch, rights } = attempt.head
-    // The rights may be newer than all rows.
+    // The permissions may be newer than all rows.
     const rightsOrigin = rights === undefined ? undefined : { epoch, rights, applied }
     this.#owner.rightsOrigin = rightsOrigin
     for (const entry of entries) {

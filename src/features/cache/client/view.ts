@@ -1,4 +1,4 @@
-/** The part of the cache that belongs to one token: its entries, its streams, and what is known of its rights. */
+/** The part of the cache that belongs to one token: its entries, its streams, and what is known of its permissions. */
 import type { Stop } from '../../../base/stop.ts'
 import { confirmMs, type Head, type Subject } from '../protocol.ts'
 import type { Contact, Entry, Origin } from './entry.ts'
@@ -16,7 +16,7 @@ const missingMax = 256
 /**
  * - `usable`: it has content that the token may read, however old.
  * - `loading`: a server will probably send or confirm it in a moment.
- * - `unknown`: it has no content or the rights are too old, and no server answers.
+ * - `unknown`: it has no content or the permissions are too old, and no server answers.
  * - `refused`: only a server can answer.
  */
 export type ViewStatus = 'usable' | 'loading' | 'unknown' | 'refused'
@@ -37,7 +37,7 @@ export interface ViewOwner {
 }
 
 export class View implements StreamOwner {
-  /** Of the secret. */
+  /** The hash of the token's secret. */
   readonly hash: string
   readonly entries = new Map<Subject, Entry>()
   secret: string | undefined
@@ -101,7 +101,7 @@ export class View implements StreamOwner {
     return this.permits((entry.contact as Contact).heardAtMs) ? 'usable' : 'unknown'
   }
 
-  /** Whether a server has confirmed the entry with the rights that the token had when the agent last heard of it. */
+  /** Whether a server has confirmed the entry with the permissions that the token had when the agent last heard of it. */
   isLoaded({ contact, origin }: Entry): boolean {
     return contact !== undefined && origin?.rights === this.head?.rights
   }
@@ -133,7 +133,7 @@ export class View implements StreamOwner {
     return this.#parts.acl.downPolicy !== 'deny' || this.areRightsFresh(checkedAtMs)
   }
 
-  /** Call it once a second. */
+  /** Call this once a second. */
   tick(nowMs: number): void {
     this.#main.tick(nowMs)
     this.#recent.tick(nowMs)

@@ -1,4 +1,4 @@
-/** One subject as all tokens with the same rights see it. Encodes each change once, however many hosts follow it. */
+/** One subject as all tokens with the same permissions see it. Encodes each change once, however many hosts follow it. */
 import { ownBytes } from '../../../base/own-bytes.ts'
 import { forEachInSteps } from '../../../base/steps.ts'
 import type { Authorizer } from '../../../ports/access.ts'

@@ -1,4 +1,4 @@
-/** All feeds of a server. Keeps them current, and tells their followers of changes. */
+/** All feeds of a server. Keeps them current, and notifies their followers of changes. */
 import type { Clock } from '../../../base/clock.ts'
 import { failure } from '../../../base/failure.ts'
 import type { Stop } from '../../../base/stop.ts'
@@ -47,7 +47,7 @@ export class Feeds {
   readonly #state: StateReader
   readonly #clock: Clock
   readonly #all = new Map<string, Shared>()
-  /** Those that followers wait for, oldest first. */
+  /** The refreshes that followers are waiting for, oldest first. */
   readonly #refreshes = new Set<Refresh>()
 
   constructor(state: StateReader, clock: Clock) {
@@ -59,7 +59,7 @@ export class Feeds {
     return this.#all.size
   }
 
-  /** Followers have been told of every write up to this position of the log. */
+  /** Followers have been notified of every write up to this position of the log. */
   get position(): number {
     const [oldest] = this.#refreshes
     return oldest?.position ?? this.#settled()
@@ -86,7 +86,7 @@ export class Feeds {
     return { feed: shared.feed, ready, cancel: () => this.#leave(shared, follower) }
   }
 
-  /** Call it about once a second. */
+  /** Call this about once a second. */
   sweep(): void {
     const nowMs = this.#clock.nowMs()
     for (const shared of this.#all.values()) {

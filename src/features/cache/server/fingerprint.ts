@@ -1,4 +1,4 @@
-/** Hashes of rows. Their sum identifies the content of a list on every server, in every epoch and with any rights. */
+/** Hashes of rows. Their sum identifies the content of a list on every server, in every epoch and with any permissions. */
 import { hash } from 'node:crypto'
 import { compareKeys } from '../../../base/order.ts'
 
@@ -13,7 +13,7 @@ const modulus = 2 ** 52
 
 export const addHashes = (a: number, b: number): number => (a + b) % modulus
 
-/** Records are immutable, so feeds with different rights share the work. */
+/** Records are immutable, so feeds with different permissions share the work. */
 const known = new WeakMap<object, Fingerprint>()
 
 /** `encode` converts a row that JSON cannot hold as it is. */

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.ts'
 
 const periodMs = 100
-/** Sending as many messages takes about half of the period. */
+/** Sending this many messages takes about half of the period. */
 const perPeriod = 500
 /** Raft's heartbeats use the same event loop. */
 const perTurn = 64

@@ -108,7 +108,7 @@ export function sourceOf(context: RegistryContext, subject: Subject, rights: Rig
       return read ? replySource(read) : 'unknown'
     }
     default:
-      // The agent has a newer release.
+      // The agent runs a newer release.
       return 'unknown'
   }
 }

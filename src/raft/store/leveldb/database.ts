@@ -1,4 +1,4 @@
-/** The LevelDB folder of the log. Only one process can open it at a time. */
+/** The LevelDB directory of the log. Only one process can open it at a time. */
 import { chmod, mkdir, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Level } from 'level'

@@ -4,7 +4,7 @@
  *
  * A table (LevelDB's `table_format.md`) is a sequence of blocks, each followed by a type and a masked CRC32C. Its
  * footer points to two index blocks, which point to all others. Only tables listed in the manifest count. After a
- * crash the folder may contain others that are incomplete.
+ * crash the directory may contain others that are incomplete.
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,6 +1,6 @@
 /**
- * A copy of a server's machine has its ID. Leaders send their entries to only one of the two, and the other would answer
- * stale reads from its old data for ever.
+ * A copy of a server's machine has its ID. Leaders send their entries to only one of the two, and the other would answer stale
+ * reads from its old data forever.
  */
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
@@ -10,7 +10,7 @@ import type { RaftServer } from '../../../raft/index.ts'
 import type { Peers, Report } from './peers.ts'
 
 const lookEveryMs = 2_000
-/** Gossip learns the new address of a server that has moved within less time. */
+/** Gossip learns the new address of a moved server within this time. */
 const movedMs = 60_000
 
 interface CloneCheckParts {
@@ -24,9 +24,9 @@ interface CloneCheckParts {
 export class CloneCheck {
   readonly stop: Stop
   readonly #parts: CloneCheckParts
-  /** The address of the server that has the place of this one. */
+  /** The address of the server that has taken this server's place. */
   #twin: string | undefined
-  /** It starts at another address than the group knows. It has either moved or been copied. */
+  /** The server started at a different address than the Raft group has for it, so it has either moved or been cloned. */
   #isUndecided: boolean
   /** Since when servers with a leader have had this ID at another address. */
   #elsewhereSinceMs: number | undefined
@@ -37,7 +37,7 @@ export class CloneCheck {
     this.stop = poll(parts.clock, lookEveryMs, () => this.#decide(), this.#isUndecided ? 0 : lookEveryMs)
   }
 
-  /** True while the state of this server must answer nothing. */
+  /** True while this server must not serve its state. */
   get isOutside(): boolean {
     return this.#isUndecided || this.#twin !== undefined
   }
@@ -50,11 +50,11 @@ export class CloneCheck {
     return [{ code: 'cloned', message }]
   }
 
-  /** If the twin stops, the data here is no newer for that. So only a leader ends the condition. */
+  /** The data here does not become current when the twin stops, so only contact with a leader clears the condition. */
   async #decide(): Promise<void> {
     const hasLeader = (): boolean => this.#parts.raft.status().leader !== undefined
     if (!hasLeader()) this.#twin ??= await this.#findDuplicate()
-    // The copy of a single server leads itself.
+    // The clone of a single server is its own leader.
     if (hasLeader()) this.#twin = this.#elsewhereSinceMs = undefined
     this.#isUndecided = false
   }

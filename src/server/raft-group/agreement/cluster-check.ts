@@ -1,6 +1,6 @@
 /**
  * Notices a second cluster of this datacenter. If ours is a single server that has started without data beside an older one, it
- * yields: it refuses requests, so that client agents of any release ask the others.
+ * yields: it rejects requests, so that client agents of any release ask the others.
  */
 import { X509Certificate } from 'node:crypto'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
@@ -17,7 +17,7 @@ import type { Peers } from './peers.ts'
 const askEveryMs = 2_000
 /** Outlasts an election or a restart in the other cluster. */
 const silenceMsMax = 15_000
-/** How long a refused join is reported if nothing else connects the clusters. It may have been a wrong address. */
+/** How long a rejected join is reported if nothing else connects the clusters. It may have been a wrong address. */
 const refusedJoinMs = 600_000
 const foreignServersMax = 16
 
@@ -31,7 +31,7 @@ export interface ClusterCheckParts {
   readonly clock: Clock
   /** Where others reach this server. */
   readonly address: string
-  /** It has `bootstrap_expect = 1`. */
+  /** This server has `bootstrap_expect = 1`. */
   readonly foundsAlone: boolean
   /** Called in the turn in which `yields` changes. */
   readonly onChange: () => void
@@ -65,7 +65,7 @@ export class ClusterCheck {
     return this.#yields
   }
 
-  /** Also refuses a client agent that expects another cluster here, which this server may not have met yet. */
+  /** Also rejects a client agent that expects another cluster here, which this server may not have met yet. */
   readonly refuseForOtherCluster: Layer = (next) => (request) => {
     const expected = request.headers[clusterHeader]
     const isUnexpected = expected !== undefined && expected !== this.#ownId && this.#isFoundedEmpty()
@@ -136,7 +136,7 @@ export class ClusterCheck {
       const isOurs = raft.status().configuration.servers.some((own) => own.address === server.address)
       foreign.sharesPool ||= isOurs || group.includes(address)
       foreign.answeredAtMs = nowMs
-      // Release 0.5.0 does not tell its age. Several servers found no cluster while they see another.
+      // Release 0.5.0 does not report its cluster's age. Multiple servers never bootstrap a cluster while they see another one.
       const isOlder =
         report.founded === undefined ? group.length > 1 : report.founded < (foundedAt(state) ?? 0)
       if (report.hasLeader && isOlder && foreign.sharesPool) foreign.prevailedAtMs = nowMs

@@ -1,4 +1,4 @@
-/** Keeps the Raft data that a server gives up. Each copy is a data directory of its own, and only an operator removes it. */
+/** Preserves the Raft data that a server discards. Each copy is a complete data directory, and only an operator removes it. */
 import { readdirSync } from 'node:fs'
 import { copyFile, link, mkdir, open, readdir, rename, rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
@@ -11,7 +11,7 @@ export class DivergedFiles {
   readonly #dataDir: string
   readonly #nodeId: string
   readonly #folder: string
-  /** Of the copies, oldest first. */
+  /** The names of the copies, oldest first. */
   #names: readonly string[]
   #isListing = false
 
@@ -50,7 +50,7 @@ export class DivergedFiles {
     this.#isListing = false
   }
 
-  /** Resolves with the folder of a durable copy. Nothing may write to the log meanwhile. */
+  /** Resolves with the directory of a durable copy. Nothing may write to the log meanwhile. */
   async keep(reason: string): Promise<string> {
     const partial = join(this.#folder, partialName)
     await rm(partial, { recursive: true, force: true })

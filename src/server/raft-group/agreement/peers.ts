@@ -8,20 +8,20 @@ export type Sample = readonly [index: LogIndex, hash: string]
 
 interface Question {
   readonly from: ServerId
-  /** The newest of the server that asks. */
+  /** The requesting server's newest sample. */
   readonly sample?: Sample | undefined
 }
 
 export interface Report {
-  /** Differs with each start, and so between a server and its clone. */
+  /** Unique to each process start, which distinguishes a server from its clone. */
   readonly process: string
   readonly hasLeader: boolean
-  /** Where gossip has the server that asks. */
+  /** The requesting server's address according to gossip. */
   readonly askerAddress?: string | undefined
   readonly samples: readonly Sample[]
-  /** Its wall clock. Release 0.5.0 does not tell it. */
+  /** The server's wall clock. Release 0.5.0 does not report it. */
   readonly wallMs?: number
-  /** The ID of its cluster, which is empty without one, and when that was formed. Release 0.5.0 tells neither. */
+  /** The server's cluster ID (empty without a cluster) and when that cluster was formed. Release 0.5.0 reports neither. */
   readonly cluster?: string | undefined
   readonly founded?: number | undefined
 }
@@ -36,7 +36,7 @@ interface PeerParts {
 
 export class Peers {
   readonly process: string = randomUUID()
-  /** Called with the sample in a question. */
+  /** Called with the sample from an incoming request. */
   onSample = (_sample: Sample): void => {}
   readonly #parts: PeerParts
 

@@ -49,7 +49,7 @@ export class StateCheck {
     }
   }
 
-  /** True if the state is known to be wrong, and must answer nothing. */
+  /** True if the state is known to be wrong, and must not be served. */
   get isOutvoted(): boolean {
     return this.#verdict?.is === 'outvoted'
   }

@@ -5,7 +5,7 @@ import type { CatalogChange, NodeContents } from './compare.ts'
 import { namesOf } from './foreign-changes.ts'
 import { type ChangeTokens, isDenial, type Refusal, type SentChange, type SyncLog } from './types.ts'
 
-/** Services are updated with the token of their registration, and removed with the token of the agent. */
+/** Services are updated with the token of their registration, and removed with the agent's token. */
 export function withTokens(changes: readonly CatalogChange[], tokens: ChangeTokens): SentChange[] {
   const former = (formerToken: string | undefined): Pick<SentChange, 'formerToken'> =>
     formerToken ? { formerToken } : {}
@@ -46,7 +46,7 @@ export function resultsIn(change: CatalogChange, known: NodeContents): SentChang
 
 interface Denial extends Refusal {
   readonly token: string
-  /** The catalog certainly lacks the service, so it shows no wrong health for it. */
+  /** The service is definitely not in the catalog, so the catalog cannot show a wrong health status for it. */
   readonly isUnlisted: boolean
   /** The token did not exist at the first attempt. */
   readonly mayBeLate: boolean
@@ -56,7 +56,7 @@ const isOverQuota = (refusal: Refusal | undefined): boolean => refusal?.code ===
 
 export class Denials {
   readonly #log: SyncLog
-  /** By names like `service web`. */
+  /** The denials, keyed by names such as `service web`. */
   readonly #denied = new Map<string, Denial>()
 
   constructor(log: SyncLog) {
@@ -68,7 +68,7 @@ export class Denials {
     return new Map(Array.from(this.#denied, ([name, { reason }]) => [name, reason]))
   }
 
-  /** For the services and checks whose tokens are refused. */
+  /** Returns conditions for the services and checks whose tokens are rejected. */
   conditions(effect: string): Condition[] {
     const all = [...this.#denied].filter(
       ([name, denial]) => isDenial(denial) && !denial.mayBeLate && /^(?:service|check) /.test(name),
@@ -88,7 +88,7 @@ export class Denials {
     )
   }
 
-  /** Whether the quota has refused something. */
+  /** Whether the quota has rejected something. */
   get isOverQuota(): boolean {
     return [...this.#denied.values()].some(isOverQuota)
   }
@@ -96,7 +96,7 @@ export class Denials {
   /** Whether the change was rejected with the same token, and there is no sign that its permissions have changed. */
   has({ change, token }: SentChange, known: NodeContents): boolean {
     if (resultsIn(change, known)) return false
-    // The quota lets the results of registered checks pass.
+    // Results of registered checks are accepted even when the quota is exceeded.
     const hasResults = change.kind === 'register' && change.checks.some(({ id }) => known.checks.has(id))
     return namesOf(change).some((name) => {
       const denial = this.#denied.get(name)
@@ -104,7 +104,7 @@ export class Denials {
     })
   }
 
-  /** `refusal`: undefined if the catalog accepted the change. Returns true if the token may only be late. */
+  /** `refusal`: undefined if the catalog accepted the change. Returns true if the token may simply not have propagated yet. */
   note({ change, token }: SentChange, refusal: Refusal | undefined, isUnlisted = false): boolean {
     let mayBeLate = false
     const remedy = isOverQuota(refusal) ? 'this agent will retry later' : remedyFor(change)

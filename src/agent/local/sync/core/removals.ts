@@ -1,6 +1,6 @@
 /**
- * What was removed on this agent, until the catalog confirms it. A comparison alone cannot find an entry that the token may
- * not see. For such a token, confirmed removals are remembered too, because a restore may bring their entries back.
+ * Tracks local removals until the catalog confirms them. A comparison alone cannot find an entry that the token may not read. With
+ * such a token, confirmed removals are retained too, because a restore may bring their entries back.
  */
 import { BoundedMap } from '../../../../base/bounded-map.ts'
 import { type CatalogChange, type NodeContents, ofLeader } from './compare.ts'
@@ -9,10 +9,10 @@ import type { Emit, Reading, Removal, SentChange } from './types.ts'
 /** Services that come and go while no server answers would otherwise fill the disk. The oldest are forgotten. */
 export const pendingMax = 8_192
 export const confirmedMax = 256
-/** Most removals are confirmed sooner, and cost no file. */
+/** Most removals are confirmed within this time and never need a file. */
 const saveAfterMs = 1_000
 
-/** That of a service is its ID, which names its file in every release. */
+/** The key of a service removal is the service ID, which is also its file name in every release. */
 export const keyOf = ({ kind, id }: Pick<Removal, 'kind' | 'id'>): string =>
   kind === 'service' ? id : `check\n${id}`
 
@@ -24,7 +24,7 @@ export class Removals {
   readonly #confirmed = this.#bounded(confirmedMax)
   readonly #saved = new Set<string>()
   readonly #unsaved = new Set<string>()
-  /** Whether the token of the agent may miss services. Undefined as long as nothing points either way. */
+  /** Whether some services may be hidden from the agent's token. Undefined while there is no evidence either way. */
   #mayMiss: boolean | undefined
 
   constructor(emit: Emit, saved: readonly Removal[]) {
@@ -73,7 +73,7 @@ export class Removals {
     })
   }
 
-  /** The catalog has accepted the change. Returns true if the next read should tell its index. */
+  /** The catalog has accepted the change. Returns true if the next read should determine its index. */
   confirm({ change, token }: SentChange): boolean {
     // What the agent's own token has written, it may read.
     if (token !== '') this.#mayMiss ??= true

@@ -4,7 +4,7 @@ import { isDenial, type Refusal, type SyncInputs } from './types.ts'
 const readEveryMs = 60_000
 const retryMsMin = 250
 const retryMsMax = 30_000
-/** The first token follows the first election, and a new one takes a moment to reach every server. */
+/** How long a token may take to appear: the first one is created after the first election, and new ones must reach every server. */
 const lateTokenMs = 3_000
 /** After losing the same leader, agents reconnect spread over this time, at most one in a millisecond. */
 const comebackMs = 500
@@ -16,7 +16,7 @@ export interface PassOutcome {
   readonly refusal: Refusal | undefined
 }
 
-/** The first and the last of the denied reads in a row. Their number says little, since events start passes too. */
+/** The first and last of a series of denied reads. Their count means little, since events also start passes. */
 interface DeniedReads {
   readonly refusal: Refusal
   readonly fromMs: number
@@ -39,12 +39,12 @@ export class Schedule {
     this.#inputs = inputs
   }
 
-  /** Why the token of the agent may not read the catalog. */
+  /** Why the agent's token may not read the catalog. */
   get readDenial(): Refusal | undefined {
     return this.#denied?.refusal
   }
 
-  /** Whether that has lasted too long for a token that is only late. */
+  /** Whether the denial has lasted too long to be explained by a token that has not propagated yet. */
   get isDenialLasting(): boolean {
     return this.#deniedMs >= lateTokenMs
   }
@@ -77,7 +77,7 @@ export class Schedule {
     return true
   }
 
-  /** The same for the outputs of checks. */
+  /** Like `takeRead`, for check outputs. */
   takeOutputs(nowMs: number): boolean {
     if (nowMs < this.#outputsAtMs) return false
     this.#outputsAtMs = nowMs + this.#jittered(this.#inputs.outputsEveryMs)

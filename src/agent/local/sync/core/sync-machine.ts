@@ -23,14 +23,14 @@ import { type Write, WriteBatch } from './writes.ts'
 
 /** A new leader is elected soon, so only an outage beyond this many attempts is worth a warning. */
 const quietFailures = 4
-/** Removals that follow each other share the read that tells their index. */
+/** Consecutive removals share the read that determines their index. */
 const indexReadMs = 1_000
 
 /** A token that does not exist may be about to be created. */
 const lateTokenReadMs = 3_000
 const wiped = { cause: 'failing', output: 'its agent came back without its data directory' } as const
 
-/** A pass goes through these in order. One without a read begins with `writing`. */
+/** The phases of a pass, in order. A pass without a read starts with `writing`. */
 type Phase =
   | { readonly is: 'stopped' | 'idle' }
   | { readonly is: 'reading' }
@@ -59,7 +59,7 @@ export class SyncMachine {
   #phase: Phase = { is: 'stopped' }
   #nowMs = 0
   #known: KnownContents | undefined
-  /** What `#known` may lack: nothing, what the token may not see, or what a request without an answer has done. */
+  /** What may be missing from `#known`: nothing, entries hidden from the token, or the effects of an unanswered request. */
   #gaps: 'none' | 'hidden' | 'unanswered' = 'unanswered'
   #knownSinceMs = Infinity
   #version = 0
@@ -186,7 +186,7 @@ export class SyncMachine {
     const before = this.#known
     this.#schedule.noteRead('code' in result ? result : undefined, this.#nowMs)
     if ('code' in result) {
-      // Services with tokens of their own must still report their health. At a start, the token may only be late.
+      // Services with tokens of their own must still report their health. At startup, the token may simply not have propagated yet.
       const goesOn = isDenial(result) && (before !== undefined || this.#schedule.isDenialLasting)
       if (!goesOn) return this.#endPass({ isAnswered: false, refusal: result })
       this.#known ??= { node: undefined, services: new Map(), checks: new Map() }
@@ -205,7 +205,7 @@ export class SyncMachine {
   #takeOver(found: NodeContents): void {
     const { node, services, checks } = this.#inputs.local()
     if (found.node?.id !== node?.id) return
-    // With a fixed node ID, the node may never have failed, and these would seem to end in order.
+    // With a fixed node ID, the node may never have failed, and these services would appear to have stopped normally.
     for (const id of this.#inputs.hasLostData ? found.services.keys() : [])
       if (!services.has(id)) this.#removals.add({ kind: 'service', id, ending: wiped }, this.#nowMs)
     for (const check of found.checks.values()) {

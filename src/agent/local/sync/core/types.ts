@@ -1,11 +1,11 @@
-/** What goes into the state machine of the sync, and what comes out of it. */
+/** The inputs, events and effects of the sync state machine. */
 import type { Fields } from '../../../../base/logger.ts'
 import type { Random } from '../../../../base/random.ts'
 import type { Ending } from '../../../../base/rules/ending.ts'
 import type { CheckData, NodeData, ServiceData } from '../../../../state/records.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
 
-/** What the machine looks up. None of it has an effect, or changes during a step. */
+/** The values that the machine looks up. Lookups have no side effects, and values do not change during a step. */
 export interface SyncInputs {
   /** Seeded, so that the same events lead to the same effects. */
   readonly random: Random
@@ -27,7 +27,7 @@ export interface SyncInputs {
 export interface ChangeTokens {
   forService(id: string): string
   forCheck(check: CheckData): string
-  /** Another token to try if the catalog refuses the usual one. */
+  /** Another token to try if the catalog rejects the usual one. */
   formerOf?(kind: 'service' | 'check', id: string): string | undefined
 }
 
@@ -101,20 +101,20 @@ export type RefusalCode =
 
 export interface Refusal {
   readonly code: RefusalCode
-  /** For people. */
+  /** A human-readable explanation. */
   readonly reason: string
 }
 
-/** It is pointless to try again soon with the same token. */
+/** Whether the token was denied, in which case retrying soon with the same token is pointless. */
 export const isDenial = (refusal: Refusal | undefined): boolean =>
   refusal?.code === 'forbidden' || refusal?.code === 'bad-token'
 
 export interface SentChange {
   readonly change: CatalogChange
-  /** If empty, the token of the agent. */
+  /** The token to send. If empty, the agent's token is used. */
   readonly token: string
   readonly formerToken?: string
-  /** It only has new results of checks, for which the right to the node is enough. */
+  /** The change only contains new check results, for which write permission on the node is enough. */
   readonly isResults?: boolean
 }
 

@@ -1,4 +1,4 @@
-/** Sends the changes of one pass, and tries a refused one in each other form that the catalog may accept. */
+/** Sends the changes of one pass, and retries a rejected change in each alternative form that the catalog may accept. */
 import { anonymousSecret } from '../../../../access/built-in.ts'
 import { hasLevel4Fields, withoutLevel4Fields } from '../../../../records/service.ts'
 import { type CatalogChange, same } from './compare.ts'
@@ -15,14 +15,14 @@ export interface Write {
   readonly sent: SentChange
   /** The first denial of an earlier form. */
   readonly denial?: Refusal | undefined
-  /** Why the service goes without named ports, `Proxy` and `Connect`, which a cluster below format level 4 refuses. */
+  /** Why the service is sent without named ports, `Proxy` and `Connect`, which a cluster below format level 4 rejects. */
   readonly reducedFor?: Refusal | undefined
 }
 
 interface BatchParts {
   readonly known: KnownContents
   readonly emit: Emit
-  /** The catalog has the change, or refuses it for a lasting reason. */
+  /** Called when the catalog has accepted the change or rejected it permanently. */
   readonly onDecided: (write: Write, refusal: Refusal | undefined) => void
 }
 
@@ -95,10 +95,10 @@ function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write |
   if (!isDenial(refusal)) return undefined
   const denial = write.denial ?? refusal
   if (sent.formerToken) return { ...write, sent: { change, token: sent.formerToken }, denial }
-  // The anonymous token has allowed a registration without a token, and may have more rights than that of the agent.
+  // The anonymous token has allowed a registration without a token, and may have more permissions than that of the agent.
   if (refusal.code === 'forbidden' && sent.token === '')
     return { ...write, sent: { ...sent, token: anonymousSecret }, denial }
-  // Tokens expire while their services run, and health must not stand still then.
+  // Tokens can expire while their services run, and health updates must continue.
   const results = resultsIn(change, known)
   return results && { wanted: write.wanted, sent: results, denial }
 }

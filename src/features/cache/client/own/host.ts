@@ -12,7 +12,7 @@ export interface OwnHost {
   /** If not, an instance that the cache shows as drained may be so by an override. */
   readonly knowsOverrides: boolean
   readonly kept: KeptFields
-  /** Whether the catalog has refused the last registration of the service with this ID. */
+  /** Whether the catalog has rejected the last registration of the service with this ID. */
   isRefused(serviceId: string): boolean
 }
 

@@ -30,7 +30,7 @@ export class OwnOverrides {
     this.#entries = entries
   }
 
-  /** Undefined if no server has told all of them. */
+  /** Undefined until a server has reported all overrides. */
   get content(): Content | undefined {
     const content = this.#entries.findLast(({ isDropped }) => !isDropped)?.content
     return content?.marks.refused || content?.marks.isPartial ? undefined : content

@@ -21,7 +21,7 @@ import { withOwnTexts } from './replies.ts'
 import type { Own } from './rows.ts'
 import { isRaised, nextShown, type Sent, type Shown } from './shown.ts'
 
-/** Tokens may change, and one that was refused may be accepted later. */
+/** Tokens may change, and one that was rejected may be accepted later. */
 const refreshMs = 2_000
 
 export interface LocalNode {
@@ -37,7 +37,7 @@ export interface OwnNodeParts {
   readonly datacenter: string
   readonly nodeName: string
   readonly classify: RouteTable['classify']
-  /** Of the tokens with which the agent may read its overrides. */
+  /** The secrets of the tokens with which the agent may read its overrides. */
   readonly secrets: () => readonly string[]
 }
 
@@ -77,7 +77,7 @@ export class OwnNode {
     let cancel: Stop
     let answers = ''
     const refresh = (): void => {
-      // The catalog takes or refuses a registration after the local change.
+      // The catalog takes or rejects a registration after the local change.
       const now = [...local.denials().keys(), ...keptFieldsIn(running)].join()
       if (now !== answers) [this.#host, answers] = [undefined, now]
       overrides.follow(secrets())
@@ -122,12 +122,12 @@ export class OwnNode {
     return this.#show(held, entry, entry.content as Content, (own) => this.#rowsOf(entry, view, own))
   }
 
-  /** The same for the rows of a last reply. `held` tells the rights of its token and whether servers are there. */
+  /** Like `shown`, for the rows of a last reply. `held` provides the token's permissions and whether servers are reachable. */
   shownReply(held: EntryRef, request: ClassifiedRequest, sent: Sent): Shown | undefined {
     return this.#show(held, sent, sent, (own) => this.#textsOf(sent.rows, request, own))
   }
 
-  /** For DNS, which may know more about the rights than the entry shows. Undefined if the entry stands. */
+  /** For DNS, which may know more about the permissions than the entry shows. Undefined if the entry stands. */
   own(held: EntryRef, viewer?: Pick<Authorizer, 'allows'>): Own | undefined {
     return this.applies(held) ? withRights(this.#currentHost(), held, viewer) : undefined
   }

@@ -62,7 +62,7 @@ export function withOwnRows<Row>(
   return at < 0 ? [...others, ...after] : others.toSpliced(at, 0, ...after)
 }
 
-/** Ignores indexes, and the output of checks, of which the catalog does not have every change either. */
+/** Ignores indexes, and check output, of which the catalog does not have every change either. */
 export function isAlike(a: unknown, b: unknown): boolean {
   const [one, other] = [a, b].map((row) => (typeof row === 'string' ? (JSON.parse(row) as unknown) : row))
   return same(essence(one), essence(other))

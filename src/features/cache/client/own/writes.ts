@@ -3,7 +3,7 @@ import type { Clock } from '../../../../base/clock.ts'
 /** By then every stream has reached the write or has ended. In a rebuilt cluster, it would never get there. */
 const retentionMs = 60_000
 
-/** The latest write that went through this agent. A program that reads next must not miss it. */
+/** The latest write that went through this agent. A client that reads next must not miss it. */
 export class OwnWrites {
   readonly #clock: Clock
   #position = 0
@@ -17,7 +17,7 @@ export class OwnWrites {
     if (this.areIn(position)) [this.#position, this.#untilMs] = [position, this.#clock.nowMs() + retentionMs]
   }
 
-  /** When the latest one succeeded. */
+  /** When the latest write succeeded. */
   get writtenAtMs(): number {
     return this.#untilMs - retentionMs
   }
