@@ -36,17 +36,17 @@ interface Seen {
   uses: Map<string, Use>
   readonly denials: Map<string, Permission & { count: number }>
   /** The kinds of permission whose denial has been reported. */
-  readonly told: Set<string>
+  readonly reported: Set<string>
 }
 
 export class Usage implements UsageRecord {
   readonly #byToken = new BoundedMap<string, Seen>({ countMax: tokensMax })
   readonly #callers = new WeakMap<Caller, Caller>()
-  readonly #tell: (denial: Omit<Denial, 'count'>) => void
+  readonly #onDenial: (denial: Omit<Denial, 'count'>) => void
 
-  /** `tell` is called for the first denial of each token and kind of permission. */
-  constructor(tell: (denial: Omit<Denial, 'count'>) => void) {
-    this.#tell = tell
+  /** `onDenial` is called for the first denial of each token and kind of permission. */
+  constructor(onDenial: (denial: Omit<Denial, 'count'>) => void) {
+    this.#onDenial = onDenial
   }
 
   /** The same caller, with the permissions of trial mode. */
@@ -98,7 +98,7 @@ export class Usage implements UsageRecord {
   }
 
   noteDenial(accessorId: string, { resource, access, name }: Permission, count = 1): void {
-    const { denials, told } = this.#usageOf(accessorId)
+    const { denials, reported } = this.#usageOf(accessorId)
     const key = `${resource} ${access} ${name}`
     const known = denials.get(key)
     if (known) {
@@ -106,8 +106,8 @@ export class Usage implements UsageRecord {
       return
     }
     const kind = `${resource} ${access}`
-    if (!told.has(kind)) this.#tell({ accessorId, resource, access, name })
-    told.add(kind)
+    if (!reported.has(kind)) this.#onDenial({ accessorId, resource, access, name })
+    reported.add(kind)
     if (denials.size < denialsMax) denials.set(key, { resource, access, name, count })
   }
 
@@ -115,7 +115,7 @@ export class Usage implements UsageRecord {
     const usage = this.#byToken.get(accessorId) ?? {
       uses: new Map(),
       denials: new Map(),
-      told: new Set(),
+      reported: new Set(),
     }
     this.#byToken.set(accessorId, usage)
     return usage

@@ -3,7 +3,7 @@ import type { Clock } from '../base/clock.ts'
 
 /** Short, because tokens can expire at any time. */
 const retentionMs = 100
-const keptMax = 4_096
+const cachedMax = 4_096
 
 interface CallerCacheContext {
   readonly clock: Clock
@@ -20,7 +20,7 @@ export function recentCallers(callers: Callers, { clock, applied }: CallerCacheC
     of(secret) {
       const nowMs = clock.nowMs()
       const index = applied()
-      if (index !== basis || nowMs >= untilMs || known.size >= keptMax) {
+      if (index !== basis || nowMs >= untilMs || known.size >= cachedMax) {
         known.clear()
         basis = index
         untilMs = nowMs + retentionMs

@@ -9,13 +9,13 @@ import type { FollowFailure, FollowMonitor } from '../ports/follow-monitor.ts'
 /** Longer than an election, a server switch or the replication of a new token. */
 const graceMs = 15_000
 
-type LastingFailure = FollowFailure & { readonly sinceMs: number }
+type OngoingFailure = FollowFailure & { readonly sinceMs: number }
 
 export class AgentFollowMonitor implements FollowMonitor {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #inputChanges = new Listeners()
   /** The oldest first. */
-  readonly #failures = new Map<object, LastingFailure>()
+  readonly #failures = new Map<object, OngoingFailure>()
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock
@@ -38,7 +38,7 @@ export class AgentFollowMonitor implements FollowMonitor {
     const lasting = [...this.#failures.values()].filter(({ sinceMs }) => nowMs - sinceMs >= graceMs)
     const byCode = Map.groupBy(lasting, ({ error }) => (isDenial(error) ? 'token-refused' : 'copy-outdated'))
     return [...byCode].map(([code, [first, ...others]]) => {
-      const { subject, error, sinceMs } = first as LastingFailure
+      const { subject, error, sinceMs } = first as OngoingFailure
       const more = others.length > 0 ? ` and ${others.length} more` : ''
       const problem = `cannot follow ${subject}${more} for ${Math.round((nowMs - sinceMs) / 1_000)} s`
       const remedy = code === 'token-refused' ? 'check the token' : 'check the servers and the network'

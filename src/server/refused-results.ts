@@ -15,7 +15,7 @@ interface Refused {
 
 const countMax = 1_024
 /** How long a rejection must persist before it counts, because a token may just be propagating. */
-const lastingMs = 30_000
+const graceMs = 30_000
 /** An agent repeats a rejected result with each full sync, and may have moved to another server. */
 const expiryMs = 300_000
 
@@ -48,7 +48,7 @@ export class RefusedResults {
     for (const [key, refused] of this.#byCheck)
       if (!this.#differs(refused) || nowMs > refused.lastMs + expiryMs) this.#byCheck.delete(key)
     return [...this.#byCheck.values()]
-      .filter(({ sinceMs }) => nowMs >= sinceMs + lastingMs)
+      .filter(({ sinceMs }) => nowMs >= sinceMs + graceMs)
       .map(({ node }) => node)
   }
 

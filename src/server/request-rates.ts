@@ -31,7 +31,7 @@ export function withinRates(handler: ClassifiedHandler, parts: RateParts): Class
     })
   const buckets = { read: bucket('readRate'), write: bucket('writeRate') }
   const exceeded = metrics.meter('rpc.rate_limit.exceeded')
-  let tellAgainAtMs = 0
+  let logAgainAtMs = 0
 
   return (request) => {
     const { mode, readRate, writeRate } = requests()
@@ -41,8 +41,8 @@ export function withinRates(handler: ClassifiedHandler, parts: RateParts): Class
     if (buckets[kind].take()) return handler(request)
     exceeded.add(1)
     const perSecond = kind === 'write' ? writeRate : readRate
-    if (clock.nowMs() >= tellAgainAtMs) {
-      tellAgainAtMs = clock.nowMs() + logIntervalMs
+    if (clock.nowMs() >= logAgainAtMs) {
+      logAgainAtMs = clock.nowMs() + logIntervalMs
       parts.log.warn('the request rate exceeds request_limits', { kind, perSecond, mode })
     }
     if (mode === 'permissive') return handler(request)

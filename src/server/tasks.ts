@@ -127,8 +127,8 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
 
 function publishYielding(agreement: RaftGroup['agreement'], pool: GossipPool): Stop {
   return agreement.withholdings.add(() => {
-    const { [yieldsTag]: told, ...tags } = pool.self().tags
-    if (agreement.yields === (told !== undefined)) return
+    const { [yieldsTag]: published, ...tags } = pool.self().tags
+    if (agreement.yields === (published !== undefined)) return
     // Client agents are rejected anyway.
     setTagsIfRoom(pool, agreement.yields ? { ...tags, [yieldsTag]: '1' } : tags)
   })
@@ -137,16 +137,16 @@ function publishYielding(agreement: RaftGroup['agreement'], pool: GossipPool): S
 /** Publishes the ID of our cluster in the gossip pools as soon as it is known. */
 function publishCluster(state: StateReader, { lan, wan }: Pools): Stop {
   let forget = (): void => {}
-  const tell = (): void => {
+  const publish = (): void => {
     const id = state.metadata('cluster-id')
     const founded = foundedAt(state)
     if (id === undefined || founded === undefined) {
-      forget = state.watch([metadataTopic], tell)
+      forget = state.watch([metadataTopic], publish)
       return
     }
     lan.setTags({ ...lan.self().tags, [clusterTag]: id })
     wan?.setTags({ ...wan.self().tags, [clusterTag]: id, [foundedTag]: String(founded) })
   }
-  tell()
+  publish()
   return () => forget()
 }

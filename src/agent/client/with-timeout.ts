@@ -5,7 +5,7 @@ import { type ApiHandler, type ApiReply, replyOf } from '../../ports/request.ts'
 import type { ClassifiedRequest } from '../../ports/route.ts'
 
 /** Blocking queries and files have no time limit. */
-function takesItsTime({ query, route }: ClassifiedRequest): boolean {
+function isLongRunning({ query, route }: ClassifiedRequest): boolean {
   return route.isFile || /(^|&)index=/.test(query)
 }
 
@@ -15,7 +15,7 @@ export async function withTimeout(
   request: ClassifiedRequest,
   { clock, limitMs }: { readonly clock: Clock; readonly limitMs: number },
 ): Promise<ApiReply> {
-  if (takesItsTime(request)) return ask(request)
+  if (isLongRunning(request)) return ask(request)
   const cancellation = new Cancellation()
   const forget = request.cancellation.onCancel(() => cancellation.cancel())
   let isLate = false

@@ -8,23 +8,23 @@ export class OutgoingBody {
   readonly #source: AsyncIterable<Buffer>
   readonly #send: (frame: Frame) => void
   readonly #outbox: Pick<Outbox, 'hasRoom'>
-  readonly #letGo: () => void
+  readonly #onAbandoned: () => void
   #begun = false
   #stopped = false
   #allowedBytes = 0
   #notice = (): void => {}
 
-  /** `letGo` tells a source that may stay silent for long that its data is no longer needed. */
+  /** `onAbandoned` tells a source that may stay silent for long that its data is no longer needed. */
   constructor(
     source: AsyncIterable<Buffer>,
     send: (frame: Frame) => void,
     outbox: Pick<Outbox, 'hasRoom'>,
-    letGo: () => void,
+    onAbandoned: () => void,
   ) {
     this.#outbox = outbox
     this.#source = source
     this.#send = send
-    this.#letGo = letGo
+    this.#onAbandoned = onAbandoned
   }
 
   grant(bytes: number): void {
@@ -39,7 +39,7 @@ export class OutgoingBody {
   stop(): void {
     this.#stopped = true
     this.#notice()
-    this.#letGo()
+    this.#onAbandoned()
   }
 
   readonly #onRoom = (): void => this.#notice()

@@ -15,13 +15,13 @@ export class StreamedBodies {
     this.#outbox = outbox
   }
 
-  /** Call after the head was sent. `letGo` is called if the receiver does not need the whole body. */
-  send(id: number, source: AsyncIterable<Buffer>, letGo = (): void => {}): void {
+  /** Call after the head was sent. `onAbandoned` is called if the receiver does not need the whole body. */
+  send(id: number, source: AsyncIterable<Buffer>, onAbandoned = (): void => {}): void {
     const sendOn = (frame: Frame): void => {
       if (!frame.body) this.#outgoing.delete(id)
       this.#outbox.add({ id, ...frame })
     }
-    this.#outgoing.set(id, new OutgoingBody(source, sendOn, this.#outbox, letGo))
+    this.#outgoing.set(id, new OutgoingBody(source, sendOn, this.#outbox, onAbandoned))
   }
 
   /** Call after the head arrived. `giveUp` is called if the body is not read to its end. */

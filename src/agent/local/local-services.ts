@@ -13,7 +13,7 @@ import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import { retentionMsMax } from '../../base/rules/protection-options.ts'
 import {
   type HeldCheck,
-  doesTheSame,
+  hasSameAction,
   holdCheck,
   holdMaintenance,
   holdServiceChecks,
@@ -340,7 +340,7 @@ export class LocalServices implements LocalAgent {
     this.#shared.add(held.data)
     this.#checks.set(id, before ? { ...held.data, status: before.status, output: before.output } : held.data)
     this.#changed()
-    if (running && doesTheSame(running.held, held)) return running.restartTimers()
+    if (running && hasSameAction(running.held, held)) return running.restartTimers()
     running?.stop()
     const live = this.#liveCheck(held)
     this.#live.set(id, live)

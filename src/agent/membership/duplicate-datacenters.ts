@@ -93,20 +93,20 @@ export class DuplicateDatacenters {
     for (const [datacenter, servers] of this.#servers) {
       const clusters = byAge(servers)
       const own = this.#choices.get(datacenter)
-      const told = neighbours.flatMap(({ tags }) => choiceIn(tags, datacenter))
-      const choice = latest(own ? [own, ...told] : told, clusters)
+      const published = neighbours.flatMap(({ tags }) => choiceIn(tags, datacenter))
+      const choice = latest(own ? [own, ...published] : published, clusters)
       if (choice) this.#choices.set(datacenter, choice)
       else this.#choices.delete(datacenter)
       if (choice && clusters.length > 1) contested.set(datacenter, choice)
     }
-    this.#tell(contested)
+    this.#publish(contested)
   }
 
-  #tell(choices: ReadonlyMap<string, Choice>): void {
+  #publish(choices: ReadonlyMap<string, Choice>): void {
     const { pool, log } = this.#parts
     const { tags } = pool.self()
-    const told = withChoices(tags, choices)
-    if (isDeepStrictEqual(told, tags) || setTagsIfRoom(pool, told)) return
+    const published = withChoices(tags, choices)
+    if (isDeepStrictEqual(published, tags) || setTagsIfRoom(pool, published)) return
     log.debug('too many datacenters share a name to publish which clusters are used', { asked: [...choices] })
   }
 

@@ -46,7 +46,7 @@ export function keepJoining(
   let stopped = false
   let cancelTimer = (): void => {}
   let hasMet = false
-  let told = ''
+  let lastLogged = ''
   let missed = ''
 
   const addresses = async (): Promise<readonly string[]> => {
@@ -81,8 +81,8 @@ export function keepJoining(
         return giveUp(failure('agent.cannot-start', { reason }))
       }
       const { message } = error as Error
-      if (message !== told) log.warn('could not join any member yet; retrying', { reason: message })
-      told = message
+      if (message !== lastLogged) log.warn('could not join any member yet; retrying', { reason: message })
+      lastLogged = message
       again()
     }
   }

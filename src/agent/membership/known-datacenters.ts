@@ -12,7 +12,7 @@ interface Parts {
 }
 
 /** As long as gossip keeps a failed member by default. */
-const rememberedMs = 72 * 3_600_000
+const retentionMs = 72 * 3_600_000
 
 export class KnownDatacenters {
   readonly #parts: Parts
@@ -26,7 +26,7 @@ export class KnownDatacenters {
     this.#parts = parts
     this.#text = read(parts.file)
     this.#missing = new Set(this.#text.split('\n').filter(Boolean))
-    this.#untilMs = parts.clock.nowMs() + rememberedMs
+    this.#untilMs = parts.clock.nowMs() + retentionMs
   }
 
   /** Whether the datacenter existed before and may just be unreachable. */

@@ -29,7 +29,7 @@ const reasons = {
 
 const pollMs = 2_000
 /** How long a problem must last before it is published: tag changes reach every agent, and a token may just be propagating. */
-const lastingMs = 30_000
+const graceMs = 30_000
 const namesMax = 10
 
 function reasonNow({ pool, sync }: Parts): keyof typeof reasons | undefined {
@@ -43,14 +43,14 @@ function reasonNow({ pool, sync }: Parts): keyof typeof reasons | undefined {
 export function announceOutdatedHealth(parts: Parts): Stop {
   const { pool, clock, log } = parts
   let sinceMs: number | undefined
-  let told: string | undefined
+  let published: string | undefined
   const poll = (): void => {
     cancel = clock.after(pollMs, poll)
     const reason = reasonNow(parts)
     sinceMs = reason && (sinceMs ?? clock.nowMs())
-    const lasting = sinceMs !== undefined && clock.nowMs() >= sinceMs + lastingMs ? reason : undefined
-    if (lasting === told) return
-    told = lasting
+    const lasting = sinceMs !== undefined && clock.nowMs() >= sinceMs + graceMs ? reason : undefined
+    if (lasting === published) return
+    published = lasting
     const { [tag]: _, ...others } = pool.self().tags
     try {
       pool.setTags(lasting ? { ...others, [tag]: lasting } : others)

@@ -58,8 +58,8 @@ export function addTags({ lan, wan }: Pools, tags: Readonly<Record<string, strin
 
 /** Publishes how connections with this agent can be secured, if that has changed. */
 export function announceAcceptedModes(pools: Pools, accepts: readonly SecurityMode[]): void {
-  const { [tlsTag]: told = '' } = pools.lan.self().tags
-  if (told !== accepts.join(',')) addTags(pools, { [tlsTag]: accepts.join(',') })
+  const { [tlsTag]: published = '' } = pools.lan.self().tags
+  if (published !== accepts.join(',')) addTags(pools, { [tlsTag]: accepts.join(',') })
 }
 
 /** Names the flags in error messages, because operators know those. */

@@ -15,7 +15,7 @@ const prefix = 'consul:event:'
 const newLeader = 'consul:new-leader'
 /** The only version of the event format. */
 const version = 1
-const keptMax = 256
+const retainedMax = 256
 /** Event that requests running a command. It is not delivered to followers of events. */
 const remoteExecution = '_rexec'
 
@@ -60,12 +60,12 @@ interface FeedParts {
 export function followEvents(parts: FeedParts): EventFeed {
   let events: readonly ReceivedEvent[] = []
   const listeners = new Set<(event: ReceivedEvent) => void>()
-  parts.pool.onUserEvent((told) => {
-    const event = told.name.startsWith(prefix) ? read(told) : undefined
+  parts.pool.onUserEvent((received) => {
+    const event = received.name.startsWith(prefix) ? read(received) : undefined
     if (!event || !isMeant(event, parts)) return
     if (event.name === remoteExecution) return parts.execute?.(event.payload)
     parts.log.info('received an event', { event: event.name, id: event.id })
-    events = [...events.slice(1 - keptMax), event]
+    events = [...events.slice(1 - retainedMax), event]
     for (const listener of listeners) listener(event)
   })
   return {

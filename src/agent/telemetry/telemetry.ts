@@ -109,7 +109,7 @@ export class Telemetry implements Metrics {
   report(): MetricReport {
     const { prefix, hostName, filter } = this.#settings
     const { table } = this.#parts
-    const told = ({ name }: { readonly name: string }): boolean => !filter || isWanted(filter, name)
+    const isReported = ({ name }: { readonly name: string }): boolean => !filter || isWanted(filter, name)
     const gaugePrefix = hostName === undefined ? prefix : `${prefix}.${hostName}`
     const gauges = [...this.#gauges].flatMap(([name, read]) => {
       const value = read()
@@ -126,8 +126,8 @@ export class Telemetry implements Metrics {
     return {
       beganMs: this.#lastBeganMs ?? this.#beganMs,
       intervalMs,
-      gauges: gauges.filter(told).toSorted(byName),
-      meters: meters.filter(told).toSorted(byName),
+      gauges: gauges.filter(isReported).toSorted(byName),
+      meters: meters.filter(isReported).toSorted(byName),
     }
   }
 }

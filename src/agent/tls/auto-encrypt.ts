@@ -22,7 +22,7 @@ const refusedSpreadMs = 3_000
 const refusedBackoffMs = 10_000
 const retryMinMs = 250
 const retryMaxMs = 30_000
-const toldMax = 100
+const warnedMax = 100
 
 interface Parts {
   /** For connections without a certificate. */
@@ -56,7 +56,7 @@ export class AutoEncrypt implements TlsSource {
   /** Undefined unless it is running. */
   #parts: Parts | undefined
   /** The warnings logged since the last certificate that was obtained without any. */
-  readonly #told = new Set<string>()
+  readonly #warned = new Set<string>()
   /** A server has rejected the certificate since it was issued. */
   #isRefused = false
   /** Brings the next request forward. Undefined if that comes soon anyway. */
@@ -131,8 +131,8 @@ export class AutoEncrypt implements TlsSource {
       this.#hurry = undefined
       const problems = await this.#request(parts, parts.token())
       const isDone = problems?.length === 0
-      if (isDone) this.#told.clear()
-      for (const problem of problems ?? []) this.#tell(problem, parts.log)
+      if (isDone) this.#warned.clear()
+      for (const problem of problems ?? []) this.#warnOnce(problem, parts.log)
       // A new cluster raises its format level within seconds, but an upgrade may take days.
       const maxMs = problems?.[0]?.warning === notForHttps ? renewMs : retryMaxMs
       const nextRetryMs = isDone ? retryMinMs : Math.min(2 * retryMs, maxMs)
@@ -200,12 +200,12 @@ export class AutoEncrypt implements TlsSource {
     return certificate !== undefined && !this.#isRefused && !clockFault(certificate, nowMs)
   }
 
-  #tell({ warning, ...fields }: Problem, log: Logger): void {
+  #warnOnce({ warning, ...fields }: Problem, log: Logger): void {
     // Each certificate has other dates.
     const key = `${warning} ${warning === wrongClock ? fields.server : fields.reason}`
-    if (!this.#told.has(key)) log.warn(warning, fields)
-    if (this.#told.size >= toldMax) this.#told.clear()
-    this.#told.add(key)
+    if (!this.#warned.has(key)) log.warn(warning, fields)
+    if (this.#warned.size >= warnedMax) this.#warned.clear()
+    this.#warned.add(key)
   }
 
   #settle(): void {

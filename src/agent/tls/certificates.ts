@@ -88,7 +88,7 @@ export class Certificates {
     return () => {
       const dated = new Map(found.flatMap((each) => each.dated).map((each) => [keyOf(each), each]))
       const before = new Set(this.#dated.map(keyOf))
-      if (before.size > 0) for (const [key, each] of dated) if (!before.has(key)) this.#tellOfNew(each)
+      if (before.size > 0) for (const [key, each] of dated) if (!before.has(key)) this.#logNew(each)
       this.#dated = [...dated.values()]
       this.#config = config
       if (this.#internalRpc.set(found[0].settings)) void this.#checkTrust()
@@ -121,7 +121,7 @@ export class Certificates {
     })
   }
 
-  #tellOfNew({ name, file, endMs }: DatedCertificate): void {
+  #logNew({ name, file, endMs }: DatedCertificate): void {
     const expires = new Date(endMs).toISOString()
     this.#parts.log.info('a new certificate is in use', { name, file, expires })
   }

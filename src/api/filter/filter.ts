@@ -33,7 +33,7 @@ const compiledMax = 200
  * The maximum length of a cached expression, in characters. Longer expressions are not cached, because each may take dozens of
  * times its length.
  */
-const keptLengthMax = 1_000
+const cachedLengthMax = 1_000
 /** Ordinary filters cost less than this per row, so they work for any number of rows. */
 const freeUnitsPerRow = 50
 
@@ -52,7 +52,7 @@ export function filterOf(query: QueryString, fields: Fields): Filter {
   const expression = query.empty ? undefined : query.first('filter')
   if (!expression) return none
   return withBudget(
-    expression.length > keptLengthMax ? compileFilter(expression, fields) : cached(expression, fields),
+    expression.length > cachedLengthMax ? compileFilter(expression, fields) : cached(expression, fields),
   )
 }
 

@@ -39,7 +39,7 @@ export class SyntaxFault extends Error {}
 export function parse(text: string, budget: Budget = unlimited, { canOrder = false } = {}): Expression {
   const scanner = new Scanner(text, budget)
   const found = new Parser(scanner, canOrder ? [...symbols, ...orderings] : symbols).whole()
-  if (!found || scanner.faulty) throw new SyntaxFault(scanner.complaint())
+  if (!found || scanner.faulty) throw new SyntaxFault(scanner.errorMessage())
   return found
 }
 

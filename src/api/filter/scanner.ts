@@ -79,7 +79,7 @@ export class Scanner {
   }
 
   /** The error message for an invalid expression. */
-  complaint(): string {
+  errorMessage(): string {
     if (this.faulty)
       return [...this.#faults.values()].map(({ at, text }) => `${this.#place(at)}: ${text}`).join('\n')
     const all = new Set(

@@ -60,7 +60,7 @@ interface CachedAnswer extends EncodedAnswer {
 }
 
 /** Smaller answers are cheaper to encode again than to cache. */
-const keptBytesMin = 512
+const cachedBytesMin = 512
 
 export class Answers implements Cache {
   readonly counters = { hits: 0, encoded: 0, evicted: 0, bytes: 0 }
@@ -86,7 +86,7 @@ export class Answers implements Cache {
    * results are cached for callers with the same permissions.
    */
   get<T>(question: Question<T>, viewer?: Authorizer): EncodedAnswer | Promise<EncodedAnswer> {
-    if (this.#restores !== this.#state.restores) this.#startAnew()
+    if (this.#restores !== this.#state.restores) this.#reset()
     const answer = question.query.run()
     const key = question.form + question.query.key
     const isWhole = !viewer || question.visible.isOpenTo(viewer)
@@ -136,7 +136,7 @@ export class Answers implements Cache {
         }
       }
       const all = await this.#whole(question, key, answer)
-      if (isKept(all) && all.wholeFor.size < viewersMax) all.wholeFor.add(viewer.id)
+      if (isCached(all) && all.wholeFor.size < viewersMax) all.wholeFor.add(viewer.id)
       return all
     }
     this.counters.encoded++
@@ -158,7 +158,7 @@ export class Answers implements Cache {
     const forget = (): boolean => this.#inFlight.get(key)?.answer === answer && this.#inFlight.delete(key)
     const answer = encoded.then(
       // Results that are already cached are stored under the shared key.
-      (done) => (forget() && !isKept(done) ? this.#keep(key, done) : done),
+      (done) => (forget() && !isCached(done) ? this.#keep(key, done) : done),
       (error: unknown) => {
         forget()
         throw error
@@ -172,7 +172,7 @@ export class Answers implements Cache {
     const { body } = answer
     const older = this.#cached.get(key)
     if (older) this.#forget(key, older)
-    if (!Buffer.isBuffer(body) || body.length < keptBytesMin || body.length > this.#bytesMax) return answer
+    if (!Buffer.isBuffer(body) || body.length < cachedBytesMin || body.length > this.#bytesMax) return answer
     const fresh = { ...answer, body: ownBytes(body), used: false, wholeFor: new Set<string>() }
     this.#cached.set(key, fresh)
     this.counters.bytes += sizeOf(key, fresh)
@@ -182,7 +182,7 @@ export class Answers implements Cache {
   }
 
   /** After a restore, the same index may have another answer. */
-  #startAnew(): void {
+  #reset(): void {
     this.#restores = this.#state.restores
     this.#inFlight.clear()
     this.#cached.clear()
@@ -218,7 +218,7 @@ const viewersMax = 10_000
 
 const isByRow = (visible: object): boolean => 'isShown' in visible
 
-const isKept = (answer: EncodedAnswer): answer is CachedAnswer => 'wholeFor' in answer
+const isCached = (answer: EncodedAnswer): answer is CachedAnswer => 'wholeFor' in answer
 
 /** Encodes the rows of a long list that the caller may see. */
 async function encodePart<T>(

@@ -104,14 +104,14 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ]),
 
   ...sharing({ isShareable: true, scope: 'partition' }, [
-    get('/v1/coordinate/datacenters', coordinates.ifKept(coordinates.listDatacenters), {
+    get('/v1/coordinate/datacenters', coordinates.ifEnabled(coordinates.listDatacenters), {
       needsNoState: true,
       coversAllDatacenters: true,
       permission: 'none',
     }),
-    get('/v1/coordinate/nodes', coordinates.ifKept(coordinates.listNodes), { permission: 'by-record' }),
-    get('/v1/coordinate/node/', coordinates.ifKept(coordinates.readNode), { permission: nodeRead }),
-    put('/v1/coordinate/update', coordinates.ifKept(coordinates.update), { permission: 'by-record' }),
+    get('/v1/coordinate/nodes', coordinates.ifEnabled(coordinates.listNodes), { permission: 'by-record' }),
+    get('/v1/coordinate/node/', coordinates.ifEnabled(coordinates.readNode), { permission: nodeRead }),
+    put('/v1/coordinate/update', coordinates.ifEnabled(coordinates.update), { permission: 'by-record' }),
   ]),
 
   put('/v1/event/fire/', events.fire, { ...withoutLeader, scope: 'cluster', permission: eventWrite }),

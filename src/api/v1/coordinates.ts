@@ -16,7 +16,7 @@ import { nodeNameIn } from './catalog-rights.ts'
 const dimensions = 8
 
 /** Clients use the error to find out whether coordinates are enabled. */
-export function ifKept(run: Run<RegistryContext>): Run<RegistryContext> {
+export function ifEnabled(run: Run<RegistryContext>): Run<RegistryContext> {
   return (context, call) =>
     context.settings.coordinates
       ? run(context, call)

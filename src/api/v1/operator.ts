@@ -74,7 +74,10 @@ export async function writeAutopilot(context: RegistryContext, { query, request 
 type HealthOfOne = GroupHealth['servers'][number]
 
 /** The fields that both endpoints have in common. */
-function judgedJson({ registry }: RegistryContext, server: HealthOfOne): Readonly<Record<string, unknown>> {
+function serverHealthJson(
+  { registry }: RegistryContext,
+  server: HealthOfOne,
+): Readonly<Record<string, unknown>> {
   const stableSince = new Date(registry.nowMs() - server.stableForMs)
   return {
     ID: server.id,
@@ -97,7 +100,7 @@ export function readServerHealth(context: RegistryContext, { request }: Call): A
     Healthy: healthy,
     FailureTolerance: failureTolerance,
     Servers: servers.map((server) => ({
-      ...judgedJson(context, server),
+      ...serverHealthJson(context, server),
       SerfStatus: server.status,
       Leader: server.leader,
       Voter: server.voter,
@@ -112,7 +115,7 @@ export function readAutopilotState(context: RegistryContext, { request }: Call):
   const rows = servers.map((server) => [
     server.id,
     {
-      ...judgedJson(context, server),
+      ...serverHealthJson(context, server),
       NodeStatus: server.status,
       Status: server.leader ? 'leader' : server.voter ? 'voter' : 'non-voter',
       NodeType: 'voter',

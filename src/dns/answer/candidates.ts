@@ -36,10 +36,10 @@ export const evaluateChosen: ToCandidate = (instance) => chosenCandidateOf(healt
 /** Returns whether an instance belongs in the answer. */
 export function listedOf(
   instances: readonly Instance[],
-  judge: ToCandidate,
+  evaluate: ToCandidate,
   { weighted }: DnsConfig,
 ): (instance: Instance) => boolean {
-  if (!weighted) return (instance) => judge(instance).standing !== 'out'
-  const weightOf = trafficWeights(instances, judge)
+  if (!weighted) return (instance) => evaluate(instance).standing !== 'out'
+  const weightOf = trafficWeights(instances, evaluate)
   return (instance) => weightOf(instance) > 0
 }

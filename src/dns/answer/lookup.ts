@@ -189,15 +189,15 @@ export class Lookup {
       return this.#declared(declaration, name.slice(dot + 1), asked, name.slice(0, dot))
     }
     const isSelected = (each: Instance): boolean => tag === '' || hasTag(each, (own) => own === tag)
-    const judge = found?.isLikeService ? judgeOf(this.#settings, isSelected) : evaluateChosen
-    const usable = all.filter(listedOf(all, judge, this.#settings))
+    const evaluate = found?.isLikeService ? judgeOf(this.#settings, isSelected) : evaluateChosen
+    const usable = all.filter(listedOf(all, evaluate, this.#settings))
     this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0 })
     if (!found || usable.length === 0) return this.#nothing(asked, rcode.noSuchName)
     const { isOrdered, isForCaller } = found
     const ttl = found.isLikeService ? serviceTtl(ttls, name) : found.ttl
     const origin = { ttl, datacenter: found.datacenter ?? datacenter }
     return {
-      ...this.#service(usable, judge, asked, origin),
+      ...this.#service(usable, evaluate, asked, origin),
       isOrdered,
       isForCaller,
     }
@@ -275,7 +275,7 @@ export class Lookup {
 
   #service(
     instances: readonly Instance[],
-    judge: ToCandidate,
+    evaluate: ToCandidate,
     asked: Request,
     found: { readonly ttl?: number | undefined; readonly datacenter: string | undefined } = asked,
   ): Answer {
@@ -293,7 +293,14 @@ export class Lookup {
           else if (found.lead.length > 0 && !chains.has(name)) chains.set(name, this.#chain(name, asked))
           return found?.lead.length === 0 ? found.rows.slice(0, 3).map(({ record }) => record) : []
         })
-      const rows = serviceRows(instances, { ...asked, datacenter, ttl, additionalMeta, addressesOf, judge })
+      const rows = serviceRows(instances, {
+        ...asked,
+        datacenter,
+        ttl,
+        additionalMeta,
+        addressesOf,
+        evaluate,
+      })
       if (rows.length === 0) return this.#nothing(asked, rcode.none)
       return answerOf({
         rows,
@@ -303,7 +310,7 @@ export class Lookup {
       })
     }
     const addresses = instances.map((each) => serviceAddress(each, asked.type))
-    const weights = this.#settings.weighted ? addressWeights(instances, asked.type, judge) : undefined
+    const weights = this.#settings.weighted ? addressWeights(instances, asked.type, evaluate) : undefined
     const answer = this.#addresses(addresses, ttl, asked, weights)
     if (!answer) return this.#nothing(asked, rcode.none)
     return { ...answer, rowsMax: this.#settings.aRecordLimit || Number.POSITIVE_INFINITY }

@@ -17,7 +17,7 @@ export interface RowSettings {
   /** The labels that names are compressed against. Undefined if compression is disabled. */
   readonly question: readonly string[] | undefined
   readonly additionalMeta: boolean
-  readonly judge: ToCandidate
+  readonly evaluate: ToCandidate
   /** Returns records of a name in our own domain. They start with a pointer placeholder. */
   readonly addressesOf: (name: string) => readonly Buffer[]
 }
@@ -46,7 +46,7 @@ export function serviceRows(instances: readonly Instance[], settings: RowSetting
   const rows = new Map<string, Row>()
   const targets = new Map<string, Target>()
   // Clients of SRV records give equal shares if all have weight 0.
-  const isByWeight = followsWeights(instances, settings.judge)
+  const isByWeight = followsWeights(instances, settings.evaluate)
   for (const instance of instances) {
     const { node, service } = instance
     const key = `${node.name} ${service.address} ${service.port}`
@@ -55,7 +55,7 @@ export function serviceRows(instances: readonly Instance[], settings: RowSetting
     if (!target || rows.has(key)) continue
     targets.set(name, target)
     const { ttl, owner, question } = settings
-    const weight = isByWeight ? settings.judge(instance).weight : 0
+    const weight = isByWeight ? settings.evaluate(instance).weight : 0
     const record = srvRecord(target.name, { owner, ttl, weight, port: service.port })
     const targetAt = owner.length + srvTargetAt
     rows.set(key, rowWithTarget(record, { target, targetAt, isShort: question !== undefined }))
@@ -67,9 +67,9 @@ export function serviceRows(instances: readonly Instance[], settings: RowSetting
 export function addressWeights(
   instances: readonly Instance[],
   type: number,
-  judge: ToCandidate,
+  evaluate: ToCandidate,
 ): ReadonlyMap<string, number> {
-  const weightOf = trafficWeights(instances, judge)
+  const weightOf = trafficWeights(instances, evaluate)
   const weights = new Map<string, number>()
   for (const instance of instances) {
     const address = serviceAddress(instance, type)

@@ -101,16 +101,16 @@ export class BootstrapSnapshot {
   async #announce(file: OwnFile, pool: TaggedPool, running: Cancellation): Promise<void> {
     const { state, clock, log } = this.#parts
     const isNeeded = (): boolean => this.isAwaited() && !running.cancelled
-    const tell = (): void => {
+    const publish = (): void => {
       const { tags } = pool.self()
       if (tags[snapshotTag] !== file.tag) pool.setTags({ ...tags, [snapshotTag]: file.tag })
     }
     const ifLasting = lasting<string>(clock, warningDelayMs)
     let logged: string | undefined
-    for (tell(); isNeeded(); await pause(clock, lookEveryMs, running)) {
+    for (publish(); isNeeded(); await pause(clock, lookEveryMs, running)) {
       await file.verify(state.adoption(0, { formatLevel: newestLevel }), isNeeded)
       if (!isNeeded()) break
-      tell()
+      publish()
       const found = this.#isFormed() ? undefined : this.#problem()
       const problem = file.problem === undefined ? ifLasting(found) : found
       if (problem !== undefined && problem !== logged) log.warn(problem, { condition: 'awaiting-snapshot' })

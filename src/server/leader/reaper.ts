@@ -18,7 +18,7 @@ const lookEveryMs = 30_000
  * Maximum number of tombstones of each kind. They take about 200 bytes each, and every list of keys scans those with
  * its prefix.
  */
-const keptMax = 65_536
+const retainedMax = 65_536
 /** Removed with one log entry, which takes every server a few milliseconds. */
 const reapedAtOnce = 1_024
 
@@ -34,7 +34,7 @@ export function reapTombstones({ registry, clock }: ReaperParts): LeaderTask {
       marks.push({ atMs: nowMs, index: state.applied })
       let due = 0
       while (marks[0] && marks[0].atMs + keepMs <= nowMs) due = marks.shift()?.index ?? due
-      const upTo = Math.max(due, state.surplusTombstones(keptMax))
+      const upTo = Math.max(due, state.surplusTombstones(retainedMax))
       while (!leading.cancelled && state.hasTombstones(upTo))
         await registry.write({ type: 'reap-tombstones', upTo, atMost: reapedAtOnce })
       return lookEveryMs

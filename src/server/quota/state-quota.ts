@@ -149,7 +149,7 @@ export class StateQuota {
   }
 
   async #admitNow<T>(command: Command, propose: () => Promise<T>): Promise<T> {
-    const bytes = this.#judge(command)
+    const bytes = this.#checkGrowth(command)
     this.#pendingBytes += bytes
     try {
       return await propose()
@@ -159,7 +159,7 @@ export class StateQuota {
   }
 
   /** Returns the growth, or throws if it is not allowed. */
-  #judge(command: Command): number {
+  #checkGrowth(command: Command): number {
     const { state, raft } = this.#parts
     const nodeLimitError = state.nodeLimitError(command)
     if (nodeLimitError !== undefined) throw failure('api.too-large', { reason: nodeLimitError })

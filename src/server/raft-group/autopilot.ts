@@ -12,7 +12,7 @@ import type { ServerDirectory } from '../../agent/membership/server-directory.ts
 import type { FormatLevels } from './format-levels.ts'
 import { canWork, nextChange } from './raft-members.ts'
 import { leaderMoved } from '../registry.ts'
-import { failureTolerance, judge, type HealthView, type ServerHealth } from './server-health.ts'
+import { failureTolerance, evaluateHealth, type HealthView, type ServerHealth } from './server-health.ts'
 import { statusChange } from './status-change.ts'
 
 interface AutopilotParts {
@@ -67,7 +67,7 @@ export class Autopilot implements GroupOperator {
   health(): GroupHealth {
     const { raft, servers, clock } = this.#parts
     const { configuration, id: leader } = this.#lead()
-    const health = judge(this.#healthView(), this.#health)
+    const health = evaluateHealth(this.#healthView(), this.#health)
     return {
       healthy: configuration.servers.every(({ id }) => health.get(id)?.healthy),
       failureTolerance: failureTolerance(configuration, health),
@@ -126,7 +126,7 @@ export class Autopilot implements GroupOperator {
   async #look(): Promise<boolean> {
     const { raft, state, servers, levels, clock, log } = this.#parts
     const nowMs = clock.nowMs()
-    this.#health = judge(this.#healthView(), this.#health)
+    this.#health = evaluateHealth(this.#healthView(), this.#health)
     for (const [id, untilMs] of this.#barredUntilMs) if (untilMs <= nowMs) this.#barredUntilMs.delete(id)
     const { configuration, id: self } = raft.status()
     const change = nextChange({

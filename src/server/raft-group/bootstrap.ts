@@ -103,14 +103,14 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
 
 /** Returns a function that tells whether a server expects another number, and logs that once. */
 function disagreementCheck(expect: number, log: Logger): (found: readonly ServerMember[]) => boolean {
-  let told = ''
+  let lastLogged = ''
   return (found) => {
     const other = found.find((server) => server.expect !== 0 && server.expect !== expect)
     if (!other) return false
     const fields = { here: expect, [other.node]: other.expect }
-    if (other.node !== told)
+    if (other.node !== lastLogged)
       log.error('servers have different values of -bootstrap-expect, so no cluster can form', fields)
-    told = other.node
+    lastLogged = other.node
     return true
   }
 }

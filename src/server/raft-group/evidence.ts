@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Recording } from '../../raft/index.ts'
 
 /** Saves the inputs that led to a violated Raft invariant, for debugging. The process is about to exit. */
-export function keepRecording(recording: Recording, dataDir: string, log: Logger): void {
+export function saveRecording(recording: Recording, dataDir: string, log: Logger): void {
   const file = join(dataDir, `raft-inputs-${new Date().toISOString().replaceAll(':', '-')}.json`)
   try {
     writeFileSync(file, JSON.stringify(recording))

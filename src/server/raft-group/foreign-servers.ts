@@ -11,11 +11,11 @@ interface WarningParts {
 
 /** Logs a warning whenever other Consul servers are in our pool. The returned function stops this. */
 export function warnOfForeign({ pool, servers, log }: WarningParts): () => void {
-  let told: string | undefined
+  let lastLogged: string | undefined
   const look = (): void => {
     const found = describeForeign(servers)
-    if (found !== undefined && found !== told) log.warn(found)
-    told = found
+    if (found !== undefined && found !== lastLogged) log.warn(found)
+    lastLogged = found
   }
   look()
   return pool.onEvent(look)

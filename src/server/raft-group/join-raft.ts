@@ -17,7 +17,7 @@ import type { StateStore } from '../../state/index.ts'
 import { stateMachine } from '../machine.ts'
 import type { Agreement } from './agreement/agreement.ts'
 import { refuseConsulData } from './consul-data.ts'
-import { keepRecording } from './evidence.ts'
+import { saveRecording } from './evidence.ts'
 import { convertWhenPossible } from './log-format.ts'
 import { markLog, refuseLostLog } from './log-marker.ts'
 import { measuredMachine, measuredSnapshots, measuredTransport } from './measured-parts.ts'
@@ -87,7 +87,7 @@ export async function joinRaft(
           raftLog.error('set the Raft data aside; it may hold writes that the cluster lacks', { folder })
       },
       onFatal(error, recording) {
-        if (recording && dataDir !== undefined) keepRecording(recording, dataDir, log)
+        if (recording && dataDir !== undefined) saveRecording(recording, dataDir, log)
         onFatal(error)
       },
     },

@@ -64,7 +64,7 @@ async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void>
   const { raft, servers, clock, log } = parts
   const untilMs = clock.nowMs() + handoverMsMax
   let ledAtMs = clock.nowMs()
-  let told: Awaited | undefined
+  let lastLogged: Awaited | undefined
   const answered = new Set<string>()
   while (clock.nowMs() < Math.min(untilMs, ledAtMs + leaderlessMsMax)) {
     const running = await runningOthers(parts)
@@ -74,9 +74,9 @@ async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void>
     const others = servers.alive().filter(({ id }) => answered.has(id))
     const next = awaited(parts, leaves, others)
     if (!next) return
-    if (next !== told)
+    if (next !== lastLogged)
       log.info(`voting for up to ${handoverMsMax / 1_000} s, until the leader ${purposes[next]}`)
-    told = next
+    lastLogged = next
     // A leader never removes itself.
     if (next === 'removal') await resign(raft, servers, log)
     await statusChange(parts, { limitMs: lookEveryMs })

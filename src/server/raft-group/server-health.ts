@@ -25,7 +25,7 @@ export interface HealthView {
 const unheard: Replica = { silentMs: Infinity, lastIndex: 0, lastTerm: 0 }
 
 /** `before`: the previous result, from which the time of the last change follows. */
-export function judge(
+export function evaluateHealth(
   view: HealthView,
   before: ReadonlyMap<ServerId, ServerHealth>,
 ): ReadonlyMap<ServerId, ServerHealth> {

@@ -5,7 +5,7 @@ import type { RaftEvent, TimelineEntry } from '../../ports/operator.ts'
 
 const retentionMs = 3_600_000
 /** Limits memory in an unstable group. */
-const keptMax = 1_000
+const retainedMax = 1_000
 
 interface TimedEvent {
   readonly atMs: number
@@ -61,7 +61,9 @@ export class Timeline {
 
   #forget(): void {
     const sinceMs = this.#clock.nowMs() - retentionMs
-    const first = this.#kept.findIndex(({ atMs }, at) => atMs >= sinceMs && this.#kept.length - at <= keptMax)
+    const first = this.#kept.findIndex(
+      ({ atMs }, at) => atMs >= sinceMs && this.#kept.length - at <= retainedMax,
+    )
     const forgotten = this.#kept.splice(0, first === -1 ? this.#kept.length : first)
     this.#before = forgotten.findLast(({ event }) => event.kind === 'leadership') ?? this.#before
   }

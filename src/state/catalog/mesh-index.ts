@@ -77,14 +77,15 @@ export class MeshIndex {
     if (old?.name !== now?.name) this.destinationChanged(instance.service)
   }
 
-  #replace(instance: Instance, old?: ServiceRecord, now?: ServiceRecord, tell?: MeshIndexEvents): void {
+  #replace(instance: Instance, old?: ServiceRecord, now?: ServiceRecord, listener?: MeshIndexEvents): void {
     const [before, after] = [old && meshNameOf(old), now && meshNameOf(now)]
-    if (old && before !== undefined) this.#remove(instance, old, foldCase(before), tell)
-    if (now && after !== undefined) this.#add(instance, now, foldCase(after), tell)
-    recount(this.#counts.inMesh, before, after, tell)
-    recount(this.#counts.plain, plainNameOf(old), plainNameOf(now), tell)
+    if (old && before !== undefined) this.#remove(instance, old, foldCase(before), listener)
+    if (now && after !== undefined) this.#add(instance, now, foldCase(after), listener)
+    recount(this.#counts.inMesh, before, after, listener)
+    recount(this.#counts.plain, plainNameOf(old), plainNameOf(now), listener)
     const [was, is] = [meshGatewayNameOf(old), meshGatewayNameOf(now)]
-    if (was !== is) recount(this.#meshGateways, was, is, { nameChanged: () => tell?.gatewayNamesChanged() })
+    if (was !== is)
+      recount(this.#meshGateways, was, is, { nameChanged: () => listener?.gatewayNamesChanged() })
   }
 
   /** Called when readers see an instance differently. */
@@ -107,24 +108,24 @@ export class MeshIndex {
     }
   }
 
-  #add(instance: Instance, service: ServiceRecord, name: string, tell?: MeshIndexEvents): void {
+  #add(instance: Instance, service: ServiceRecord, name: string, listener?: MeshIndexEvents): void {
     const [slot, behind] = [slotOf(service), destinationSlotOf(service)]
     const listed = this.#byName.get(name) ?? new OrderedMap()
     listed.set(slot, instance)
     this.#byName.set(name, listed)
     this.#nameAt.set(slot, name)
     if (behind) this.#sidecars.set(behind, (this.#sidecars.get(behind) ?? new Set()).add(instance))
-    tell?.move(connectTopic(name), false)
+    listener?.move(connectTopic(name), false)
   }
 
-  #remove(instance: Instance, service: ServiceRecord, name: string, tell?: MeshIndexEvents): void {
+  #remove(instance: Instance, service: ServiceRecord, name: string, listener?: MeshIndexEvents): void {
     const [slot, behind] = [slotOf(service), destinationSlotOf(service)]
     const [listed, sidecars] = [this.#byName.get(name), this.#sidecars.get(behind)]
     listed?.delete(slot)
     if (listed?.size === 0) this.#byName.delete(name)
     this.#nameAt.delete(slot)
     if (sidecars?.delete(instance) && sidecars.size === 0) this.#sidecars.delete(behind)
-    tell?.move(connectTopic(name), !this.#byName.has(name))
+    listener?.move(connectTopic(name), !this.#byName.has(name))
   }
 }
 
@@ -143,18 +144,18 @@ function destinationSlotOf({ node, proxy }: ServiceRecord): string {
 
 type NameEvents = Pick<MeshIndexEvents, 'nameChanged'>
 
-function recount(counts: Map<string, number>, before?: string, after?: string, tell?: NameEvents): void {
+function recount(counts: Map<string, number>, before?: string, after?: string, listener?: NameEvents): void {
   if (before === after) return
-  if (before !== undefined) count(counts, before, -1, tell)
-  if (after !== undefined) count(counts, after, 1, tell)
+  if (before !== undefined) count(counts, before, -1, listener)
+  if (after !== undefined) count(counts, after, 1, listener)
 }
 
-function count(counts: Map<string, number>, name: string, step: number, tell?: NameEvents): void {
+function count(counts: Map<string, number>, name: string, step: number, listener?: NameEvents): void {
   const before = counts.get(name) ?? 0
   if (before + step === 0) counts.delete(name)
   else counts.set(name, before + step)
   if (before > 0 && before + step > 0) return
-  tell?.nameChanged(name)
+  listener?.nameChanged(name)
 }
 
 /** A row that has not changed stays the same object. */

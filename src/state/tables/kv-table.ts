@@ -18,7 +18,7 @@ import { keyBytes } from '../usage/footprint.ts'
 import type { Watchers } from '../watchers.ts'
 
 /** Number of cached lists between two writes. They contain references, not copies of values. */
-const rememberedListsMax = 64
+const cachedListsMax = 64
 /**
  * Deletes of more keys than this are stored as a range. This must never change, because it affects indexes.
  */
@@ -254,7 +254,7 @@ export class KvTable {
     const { prefix, separator } = cut
     const short = this.#readyList(prefix)
     if (!short) return this.#longList(prefix, () => namePages(this.#view(), cut))
-    return this.#remembered(`keys:${separator.length}:${separator}${prefix}`, () => {
+    return this.#cachedList(`keys:${separator.length}:${separator}${prefix}`, () => {
       return { index: short.index, value: shownNames(short.value, cut) }
     })
   }
@@ -330,7 +330,7 @@ export class KvTable {
       if (record.createIndex !== 0) value.push(record)
       return undefined
     })
-    return end < 0 ? undefined : this.#remembered(question, () => ({ index, value }))
+    return end < 0 ? undefined : this.#cachedList(question, () => ({ index, value }))
   }
 
   #longList<T>(prefix: string, pages: () => Iterable<readonly T[]>): Answer<readonly T[]> {
@@ -478,11 +478,11 @@ export class KvTable {
   }
 
   /** All watchers of a list wake in the same turn, so it is created once for all of them. */
-  #remembered<T>(question: string, answer: () => Answer<readonly T[]>): Answer<readonly T[]> {
+  #cachedList<T>(question: string, answer: () => Answer<readonly T[]>): Answer<readonly T[]> {
     const known = this.#lists.get(question)
     if (known) return known as Answer<readonly T[]>
     const fresh = answer()
-    if (this.#lists.size >= rememberedListsMax) this.#lists.clear()
+    if (this.#lists.size >= cachedListsMax) this.#lists.clear()
     this.#lists.set(question, fresh)
     return fresh
   }

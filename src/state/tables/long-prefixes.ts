@@ -15,7 +15,7 @@ interface Counted {
   steps: Iterable<unknown> | undefined
 }
 
-const keptMax = 64
+const cachedMax = 64
 
 /**
  * Sizes of prefixes with many keys. Counting the keys takes a pass over all of them. Afterwards each change
@@ -63,7 +63,7 @@ export class LongPrefixes {
   /** Forgets the oldest, but none that is being counted: its clients would start again, and displace others in turn. */
   #makeRoom(): void {
     for (const [prefix, { steps }] of this.#counted) {
-      if (this.#counted.size < keptMax) return
+      if (this.#counted.size < cachedMax) return
       if (!steps) this.#counted.delete(prefix)
     }
   }

@@ -7,7 +7,11 @@ import {
   nextChange,
   type GroupView,
 } from '../../../src/server/raft-group/raft-members.ts'
-import { judge, majorityOf, type ServerHealth } from '../../../src/server/raft-group/server-health.ts'
+import {
+  evaluateHealth,
+  majorityOf,
+  type ServerHealth,
+} from '../../../src/server/raft-group/server-health.ts'
 import { awaitedBeforeStop } from '../../../src/server/raft-group/stopping.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
 import type { Server } from '../../../src/raft/index.ts'
@@ -299,7 +303,7 @@ describe('servers that stop', () => {
       }
       const others = servers.filter(({ id, status }) => id !== 'b' && status === 'alive')
       return [
-        next(group, servers, { health: judge(view, new Map()) } as Scene)?.at(-1),
+        next(group, servers, { health: evaluateHealth(view, new Map()) } as Scene)?.at(-1),
         awaitedBeforeStop({ self: 'b', leaves: true, configuration, others, cleanupDeadServers: true }),
       ]
     }

@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest'
-import { failureTolerance, judge, type ServerHealth } from '../../../src/server/raft-group/server-health.ts'
+import {
+  failureTolerance,
+  evaluateHealth,
+  type ServerHealth,
+} from '../../../src/server/raft-group/server-health.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
 import type { Replica } from '../../../src/raft/index.ts'
 
@@ -8,7 +12,7 @@ const configuration = { servers: [{ id: 'a', address: 'a:8300', voter: true }] }
 
 function judged(replica: Replica | undefined, status: ServerMember['status'] | undefined, nowMs = 0) {
   return (before: ReadonlyMap<string, ServerHealth> = new Map()) =>
-    judge(
+    evaluateHealth(
       {
         configuration,
         replicas: new Map(replica && [['a', replica]]),

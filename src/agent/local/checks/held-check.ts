@@ -81,7 +81,7 @@ export function rulesOf(rules: CheckRules): CheckRules {
  * Whether two checks have the same action, so that a running check need not restart. Comparing them as text treats undefined and
  * missing fields alike.
  */
-export function doesTheSame(a: HeldCheck, b: HeldCheck): boolean {
+export function hasSameAction(a: HeldCheck, b: HeldCheck): boolean {
   return JSON.stringify([a.action, rulesOf(a)]) === JSON.stringify([b.action, rulesOf(b)])
 }
 

@@ -4,7 +4,7 @@
  * `api-health@shop-2`.
  */
 import type { CheckData } from '../../../state/records.ts'
-import { doesTheSame, type HeldCheck } from './held-check.ts'
+import { hasSameAction, type HeldCheck } from './held-check.ts'
 
 /** The checks of one registration. `held`: the existing checks, which keep their IDs. */
 export function withOwnIds(
@@ -16,7 +16,7 @@ export function withOwnIds(
     const { id, serviceId } = check.data
     const first = given.get(id)
     // Some libraries send the same check twice, as `Check` and in `Checks`.
-    if (first && doesTheSame(first, check)) continue
+    if (first && hasSameAction(first, check)) continue
     const holder = held.get(id)?.serviceId
     const ownId = `${id}@${serviceId}`
     const isTaken = first || (holder ? serviceId && holder !== serviceId : held.has(ownId))

@@ -37,7 +37,7 @@ export function grpcProbe({ address, tls, guard }: Extract<CheckAction, { kind: 
         // The response has 7 bytes.
         if (answer.body.length < 7) answer.body.push(chunk)
       })
-      call.on('end', () => conclude(judge(answer, address)))
+      call.on('end', () => conclude(resultOf(answer, address)))
       // The session reports the error that ended the call.
       call.on('error', () => session.destroy())
       call.end(framed(service))
@@ -54,7 +54,7 @@ interface Answer {
   readonly body: Buffer[]
 }
 
-function judge({ headers, body }: Answer, address: string): ProbeResult {
+function resultOf({ headers, body }: Answer, address: string): ProbeResult {
   const { ':status': httpStatus, 'grpc-status': code, 'grpc-message': message = '' } = headers
   if (code !== '0') {
     const name = codes[Number(code ?? 2)] ?? 'Unknown'

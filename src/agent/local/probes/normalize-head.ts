@@ -28,7 +28,7 @@ export function normalizeHead(socket: Duplex): void {
     end = end.slice(-2) + text
     if (blankLine.test(end)) {
       head = withoutInterim(head)
-      if (blankLine.test(head)) return release(tidied(head))
+      if (blankLine.test(head)) return release(normalized(head))
     }
     return head.length <= headBytesMax || release(head)
   }
@@ -45,7 +45,7 @@ const interim = /^HTTP\/\d\.\d +1(?!01)\d\d\b.*?\n\r?\n/s
 const statusLine = /^HTTP\/\d\.\d +(\d{3})(?: (.*))?$/
 
 /** Keeps only what a check needs: the status, the redirect target and the length of the body. */
-function tidied(answer: string): string {
+function normalized(answer: string): string {
   const end = answer.search(blankLine)
   const body = answer.slice(answer.indexOf('\n', end + 1) + 1)
   const [first = '', ...lines] = answer

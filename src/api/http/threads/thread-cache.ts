@@ -7,7 +7,7 @@ import type { Grant, ToMain } from './messages.ts'
 import { callerOf, type Relay } from './relay.ts'
 import { slotCount, type SharedMemory } from './shared-memory.ts'
 
-const keptBytesMax = 32 * 1_048_576
+const cachedBytesMax = 32 * 1_048_576
 const keyLengthMax = 4_096
 /** A response that is not requested between two sweeps is evicted. */
 const sweepEveryMs = 2_500
@@ -82,7 +82,7 @@ export class ThreadCache {
     return relay.ask(request, slot, (grant, reply) => {
       this.#requested.delete(key)
       if (!grant) return void this.#freeSlots.push(slot)
-      if (this.#bytes + reply.body.length > keptBytesMax) return this.#release(slot)
+      if (this.#bytes + reply.body.length > cachedBytesMax) return this.#release(slot)
       this.#byKey.set(key, { ...grant, slot, reply: { ...reply, body: ownBytes(reply.body) }, isUsed: true })
       this.#bytes += reply.body.length
       this.#sweeper ??= setTimeout(this.#sweep, sweepEveryMs).unref()

@@ -58,7 +58,7 @@ export class View implements StreamOwner {
     this.#owner = owner
     this.#main = new Stream(parts, this)
     // A missing name is only sent to a server once, however often new names reopen the stream.
-    this.#recent = new Stream(parts, this, (entry) => !entry.contact || isKept(entry))
+    this.#recent = new Stream(parts, this, (entry) => !entry.contact || isRetained(entry))
   }
 
   /** Starts following the entries from disk. */
@@ -177,8 +177,8 @@ export class View implements StreamOwner {
     const kept: Entry[] = []
     let missing = [...this.#main.entries].filter(isMissing).length
     for (const entry of this.#recent.entries) {
-      if (isKept(entry) && isMissing(entry) && ++missing > missingMax) entry.isRepeated = false
-      if (isKept(entry)) kept.push(entry)
+      if (isRetained(entry) && isMissing(entry) && ++missing > missingMax) entry.isRepeated = false
+      if (isRetained(entry)) kept.push(entry)
       else if (nowMs - entry.loadedAtMs >= sweepMs && entry.waiting === 0) this.#owner.onAnswered(this, entry)
     }
     if (kept.length >= recentMax || nowMs - (kept[0]?.createdAtMs ?? nowMs) > recentMs) this.#merge(kept)
@@ -200,6 +200,6 @@ export class View implements StreamOwner {
 
 const isMissing = ({ hasExisted, isWatched }: Entry): boolean => !hasExisted && !isWatched
 
-function isKept({ contact, hasExisted, isRepeated, isPinned, kind }: Entry): boolean {
+function isRetained({ contact, hasExisted, isRepeated, isPinned, kind }: Entry): boolean {
   return contact !== undefined && (hasExisted || isRepeated || isPinned || kind === 'rights')
 }

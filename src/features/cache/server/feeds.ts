@@ -154,11 +154,11 @@ export class Feeds {
       shared.unwatch = this.#state.watch(feed.source.topics(), () => this.#touch(shared))
     }
     try {
-      if (await feed.refresh(this.#state, watchAgain)) for (const tell of followers) tell()
+      if (await feed.refresh(this.#state, watchAgain)) for (const notify of followers) notify()
       refresh.resolve()
     } catch (error) {
       this.#close(shared)
-      for (const tell of followers) tell(error)
+      for (const notify of followers) notify(error)
       refresh.reject(error)
       if (shared.next === refresh) shared.next = undefined
     }
