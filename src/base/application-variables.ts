@@ -47,7 +47,7 @@ export function setAside(environment: Record<string, string | undefined>, names:
   }
 }
 
-/** The environment with the variables that were set aside. */
+/** Returns the environment for child processes, with the variables that were set aside restored. */
 export function forPrograms(environment: Environment): Environment {
   const restored = { ...environment }
   for (const name of Object.keys(environment).filter((each) => each.startsWith(prefix))) {

@@ -32,7 +32,7 @@ const ranges = new RegExp(`(${member}|.)(?:-(${escape}|[^\\]]))?`, 'gsu')
 /** The compiled size of a part of an expression. */
 interface Size {
   readonly instructions: number
-  /** Instructions that test a class of Unicode. */
+  /** The number of instructions that test a Unicode class. */
   readonly unicode: number
   readonly choices: number
 }

@@ -8,7 +8,7 @@ export const version: string = (
   JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as { version: string }
 ).version
 
-/** Firewalls of web servers refuse requests without one. */
+/** Web application firewalls reject requests without a user agent. */
 export const userAgent = `proconsul/${version}`
 
 /** The release of Consul that a member of the gossip pool runs, from its tags. Undefined if it runs Proconsul. */

@@ -7,7 +7,7 @@ import { snapshotCommands } from './commands/snapshot-table.ts'
 
 export interface Entry {
   readonly purpose: string
-  /** Commands are loaded when they run: most need little. */
+  /** Commands are loaded on demand, because most need only a few modules. */
   load(): Promise<Command>
 }
 

@@ -48,7 +48,7 @@ export interface RaftData {
   readonly id: string
   readonly lastIndex: number
   readonly lastTerm: number
-  /** A majority certainly had all entries up to this index. */
+  /** All entries up to this index are known to be committed. */
   readonly commit: number
   readonly servers: readonly Voter[]
 }

@@ -9,7 +9,7 @@ export interface Program {
   readonly environment: Readonly<Record<string, string>>
   /** Whether it reads our standard input; otherwise it gets none. */
   readonly withInput: boolean
-  /** Its standard input, instead of ours. */
+  /** Text to pass as the program's standard input, instead of inheriting ours. */
   readonly input?: string
 }
 

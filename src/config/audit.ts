@@ -16,7 +16,7 @@ export const audit = setting('audit', {
 const fixed = { type: 'file', format: 'json', delivery_guarantee: 'best-effort' } as const
 const sinkFields = [...Object.keys(fixed), 'path', 'rotate_bytes', 'rotate_duration', 'rotate_max_files']
 
-/** The files to write; none if it is off. */
+/** Returns the audit files to write; none if auditing is disabled. */
 function auditFiles(blocks: readonly Block[], { problems }: Resolver): readonly LogFileConfig[] {
   const refuse = (reason: string): void => void problems.push(`audit: ${reason}`)
   const unknown = blocks.flatMap(Object.keys).find((name) => !['enabled', 'sink'].includes(name))

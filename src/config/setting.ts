@@ -15,7 +15,7 @@ type Debug<T> = string | ((value: T) => DebugFields)
 
 /** One value of the configuration. */
 export interface Field<T = unknown> {
-  /** The settings that the field consists of. */
+  /** The settings that determine this field. */
   readonly settings: readonly Setting[]
   /** Whether a running agent takes the new value after a reload. */
   readonly reloads: boolean

@@ -138,7 +138,7 @@ function readVersion(resolver: Resolver, { key, text }: Source): TlsVersion {
   return 'TLSv1.2'
 }
 
-/** Consul's names and those of OpenSSL. */
+/** Maps Consul's cipher suite names to OpenSSL's. */
 export const suites: Readonly<Record<string, string>> = {
   TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: 'ECDHE-ECDSA-AES128-GCM-SHA256',
   TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384: 'ECDHE-ECDSA-AES256-GCM-SHA384',

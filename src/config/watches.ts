@@ -198,7 +198,7 @@ function required(json: Json, name: string, sentence: string): string {
   return value
 }
 
-/** Accepts a single text as a list of one. */
+/** Accepts a single string as a one-element list. */
 function texts(json: Json, name: string): readonly string[] {
   const value = [json[name] ?? []].flat()
   if (value.every((each) => typeof each === 'string')) return value.filter((each) => each !== '')

@@ -11,7 +11,7 @@ import { Live, send } from '../parts/live.js'
  */
 
 const path = '/v1/catalog/override'
-/** The most that the agent accepts in one request. */
+/** The maximum number of changes that the agent accepts in one request. */
 const changesMax = 1_000
 
 /** @param {Target} target */

@@ -14,7 +14,7 @@ import { lengthOptions, originLine } from './overrides.js'
 
 const path = '/v1/health/silence'
 
-/** Draws nothing with servers that have no silences. */
+/** Renders nothing if the servers do not support silences. */
 export class Silences {
   /** @type {Live<Silence[]>} */
   #live

@@ -33,7 +33,7 @@ export class Picture {
   #redraw
   /** Stays until the next layout is ready. @type {{ layout: Layout, part: Part, subject: string } | undefined} */
   #shown
-  /** The vertex that Tab reaches. */
+  /** The vertex that receives focus on Tab. */
   #current = ''
   /** The vertex under the pointer or with the focus. */
   #pointed = ''

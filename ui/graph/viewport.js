@@ -44,7 +44,7 @@ export class Viewport {
     return this.#chosen ?? Math.max(readableZoom, Math.min((width - 18) / this.#size.width, high))
   }
 
-  /** The zoom at which its height fits. */
+  /** The zoom level at which the full height fits. */
   get #wholeHeight() {
     const own = this.#hasOwnHeight ? this.#element?.offsetHeight : undefined
     return Math.max(240, (own ?? innerHeight - besideWindowPx) - 2) / this.#size.height

@@ -45,7 +45,7 @@ class TimelineView {
   #list
   /** Undefined until the reader chooses. */
   #hours = ranges.find((hours) => String(hours) === parameter('range'))
-  /** All of them if none is chosen. */
+  /** The selected kinds of events; empty means all. */
   #kinds = new Set(parameter('kind').split(',').filter(Boolean))
 
   /** @param {Page} page */

@@ -1,4 +1,4 @@
-/** Events as rows below the names of their days. */
+/** Renders events as rows, grouped by day. */
 import { endingDetail, endingTexts } from '../catalog/service-health.js'
 import { keyLink, nodeLink, serviceLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'

@@ -210,7 +210,7 @@ export class AccessControl extends Endpoints {
     return this.read(path`/v1/acl/templated-policy/name/${name}`, options)
   }
 
-  /** The policy that a template results in. */
+  /** Returns the policy that a template generates. */
   previewTemplatedPolicy(
     name: string,
     variables: { readonly Name?: string } = {},

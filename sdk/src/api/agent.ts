@@ -80,7 +80,7 @@ export class Agent extends Endpoints {
     return this.write('PUT', path`/v1/agent/force-leave/${node}`, { options, query: { prune } })
   }
 
-  /** The agent reads its configuration again. */
+  /** Makes the agent reload its configuration. */
   reload(options?: RequestOptions): Promise<void> {
     return this.write('PUT', path`/v1/agent/reload`, { options })
   }
@@ -122,7 +122,7 @@ export class Agent extends Endpoints {
     return this.write('PUT', path`/v1/agent/service/deregister/${id}`, { options })
   }
 
-  /** While it is on, the service counts as critical. */
+  /** The service is considered critical while maintenance mode is enabled. */
   setServiceMaintenance(
     id: string,
     isOn: boolean,

@@ -27,9 +27,9 @@ import type { ReadOptions, RequestOptions } from './options.ts'
 import { parseJson, type Read } from './read.ts'
 
 export interface ServiceOptions extends ReadOptions {
-  /** Instances must have all of them. */
+  /** Only instances that have all of these tags. */
   readonly tags?: readonly string[] | undefined
-  /** The metadata that their nodes must have. */
+  /** Only instances whose node has this metadata. */
   readonly nodeMeta?: Metadata | undefined
   /** Sorts by the distance to this node; `_agent` means the agent's node. */
   readonly near?: string | undefined
@@ -170,12 +170,12 @@ const healthy = ({ passing = false, ...options }: HealthOptions): ReadOptions =>
 }
 
 export interface TimelineOptions extends ReadOptions {
-  /** Each takes one name or several. */
+  /** Each of these filters takes one name or a list of names. */
   readonly service?: string | readonly string[] | undefined
   readonly node?: string | readonly string[] | undefined
   /** The ID of an instance. */
   readonly instance?: string | readonly string[] | undefined
-  /** Leaves out what passes or is starting. */
+  /** Omits services that are passing or starting. */
   readonly failing?: boolean | undefined
 }
 
@@ -190,7 +190,7 @@ export interface HistoryOptions extends Omit<TimelineOptions, 'failing'> {
   readonly before?: number | undefined
   /** Default: 1,000. */
   readonly limit?: number | undefined
-  /** Also the entries about what is gone or flapping. */
+  /** Also returns entries about services that are gone or flapping. */
   readonly states?: boolean | undefined
 }
 

@@ -96,7 +96,7 @@ export class Operator extends Endpoints {
     return this.write('POST', path`/v1/operator/keyring`, { options, body: { Key: key } })
   }
 
-  /** Encrypts with this key from now on. */
+  /** Makes this key the primary encryption key. */
   useKey(key: string, options?: RequestOptions): Promise<void> {
     return this.write('PUT', path`/v1/operator/keyring`, { options, body: { Key: key } })
   }

@@ -157,7 +157,7 @@ export class Sessions extends Endpoints {
     return this.write('PUT', path`/v1/session/create`, { options, body: session })
   }
 
-  /** Releases its locks. */
+  /** Destroys the session and releases its locks. */
   destroy(id: string, options?: RequestOptions): Promise<boolean> {
     return this.write('PUT', path`/v1/session/destroy/${id}`, { options })
   }

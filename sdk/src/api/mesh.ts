@@ -107,7 +107,7 @@ export class Connect extends Endpoints {
     )
   }
 
-  /** Creates it, or replaces the one with these ends. */
+  /** Creates the intention, or replaces the one with the same source and destination. */
   setIntention(
     { source, destination }: Pair,
     intention: IntentionRule,

@@ -30,7 +30,7 @@ export interface ReadOptions extends RequestOptions {
   readonly waitMs?: number | undefined
 }
 
-/** The parameters that `options` stand for. */
+/** Converts `options` to query parameters. */
 export function parametersOf(options: ReadOptions): QueryParameters {
   const { datacenter, consistency, filter, index, waitMs } = options
   return {

@@ -27,7 +27,7 @@ export interface ReadRequest<T> {
 }
 
 const waitMsMax = 300_000
-/** For the few endpoints that cannot wait for changes. */
+/** The polling interval for the few endpoints that do not support blocking queries. */
 const pollMs = 5_000
 
 export class Read<T> implements Promise<T>, AsyncIterable<T> {
@@ -150,7 +150,7 @@ export function proxyError({ target }: Http): ConnectionError {
   )
 }
 
-/** It may succeed later without a change of the request. */
+/** Whether the error is transient, so that the same request may succeed later. */
 export function isPassing(error: unknown): boolean {
   return error instanceof ConnectionError || (error instanceof ApiError && mayRepeat(error, true))
 }

@@ -18,7 +18,7 @@ export interface Instance {
   readonly status: Status
   /** It stays in use whatever its status, because most of its service failed at once. */
   readonly isProtected?: true
-  /** Its share of the requests, compared with the others. */
+  /** The instance's share of requests, relative to the other instances. */
   readonly weight: number
   /** The availability zone of the instance or of its node; empty if unknown. */
   readonly zone: string

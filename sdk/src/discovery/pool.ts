@@ -9,7 +9,7 @@ import type { FindOptions } from './watch.ts'
 const retryMs = 5_000
 
 interface PoolOptions extends FindOptions {
-  /** Narrows the instances that the agent names. */
+  /** Filters the instances that the agent returns. */
   readonly select?: (instance: Instance) => boolean
 }
 

@@ -111,7 +111,7 @@ class Connections {
   }
 }
 
-/** Adds services to what an agent can connect to. */
+/** Extends a Node.js HTTP agent so that it can connect to services. */
 function withServices<One extends HttpAgent>(
   agent: One,
   client: Client,

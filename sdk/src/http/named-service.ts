@@ -11,7 +11,7 @@ interface Reading {
   pool?: ServicePool
 }
 
-/** Each reading may need a watch of its own. */
+/** Each interpretation of a host name may need its own watch. */
 const serviceLabelsMax = 16
 
 /** In the order of the agent's DNS: the last label as the service, then the longest name. */

@@ -21,7 +21,7 @@ export interface LeaseTerms {
   readonly leaseMs: number
 }
 
-/** The servers' default, and the most that they accept. */
+/** The servers' default lock delay, and the maximum that they accept. */
 const lockDelayMsUsual = 15_000
 const lockDelayMsMax = 60_000
 /** With less, a slow election would stop the holder. So a very short lock delay does not cover the lease. */

@@ -157,7 +157,7 @@ interface Taking extends LockOptions {
   readonly waits: boolean
 }
 
-/** Ends the session unless it gets the lock. */
+/** Destroys the session if the lock is not acquired. */
 async function take(client: Client, key: string, options: Taking): Promise<Lock | undefined> {
   const { value = ownName(), session, signal, waits } = options
   try {

@@ -39,7 +39,7 @@ export interface Token extends TokenDefinition, Stored {
   readonly SecretID: string
   readonly Description: string
   readonly CreateTime: string
-  /** Who logged in at an identity provider. */
+  /** The user who logged in through an identity provider. */
   readonly Person?: string
 }
 

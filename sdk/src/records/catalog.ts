@@ -11,7 +11,7 @@ export interface TaggedAddress {
 export interface NamedPort {
   readonly Name: string
   readonly Port: number
-  /** Exactly one port of a service has this. */
+  /** Set on exactly one port of a service. */
   readonly Default?: boolean
 }
 

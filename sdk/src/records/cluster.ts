@@ -114,7 +114,7 @@ export interface NotificationStatus {
   readonly Format: string
   /** The origin of the URL, or the program. */
   readonly Receiver: string
-  /** Failures without a recovery so far. */
+  /** The number of announced failures that have not recovered yet. */
   readonly Announced: number
   /** Messages that the receiver has not accepted yet. */
   readonly Queued: number
@@ -125,7 +125,7 @@ export interface NotificationStatus {
   readonly Error: string
   /** Why the watch holds notifications back; empty if it does not. */
   readonly Blocked: string
-  /** A leader of release 0.4.0 lacks these four. */
+  /** This field and the next three are missing if the leader runs release 0.4.0. */
   readonly Filter?: string
   /** Why the watch may miss failures. */
   readonly Warnings?: readonly string[]
@@ -136,7 +136,7 @@ export interface NotificationStatus {
 
 export interface NotificationTrial extends Pick<NotificationStatus, 'Name' | 'Receiver'> {
   readonly Accepted: boolean
-  /** What the receiver said, or why it was not reached. */
+  /** The receiver's response, or the reason why it was unreachable. */
   readonly Answer: string
 }
 

@@ -3,14 +3,14 @@ export interface Consumer {
   /** The agent that it queried. Empty if that is unknown, or in another datacenter. */
   readonly Node: string
   readonly Address: string
-  /** Its token. Empty without access control. */
+  /** The consumer's token. Empty without ACLs. */
   readonly AccessorID: string
   /** `agent` stands for an unknown client behind an agent that does not report its consumers. */
   readonly Via: 'http' | 'stream' | 'dns' | 'watch' | 'xds' | 'agent'
   /** The service that a proxy or a gRPC library acts for. Only with `xds`. */
   readonly Caller?: string
   readonly LastSeen: string
-  /** It has a blocking query or a stream open. */
+  /** Whether the consumer has a blocking query or a stream open. */
   readonly Watching: boolean
   /** The prepared query that it used. */
   readonly Query?: string
@@ -20,7 +20,7 @@ export interface KeyConsumer extends Consumer {
   /** The index of the last response that it received. */
   readonly Index: number
   readonly UpToDate: boolean
-  /** It read the key through this prefix. */
+  /** Set if the consumer read the key through a prefix query. */
   readonly Prefix?: string
 }
 

@@ -12,7 +12,7 @@ export type EndCause = 'crashed' | 'failing' | 'node-failed' | 'stopped'
 export interface HealthChange {
   /** Grows by one with each entry. Pass it as `after` or `before` to continue. */
   readonly ID: number
-  /** Entries that one write has caused share it. */
+  /** Entries caused by the same write share an index. */
   readonly Index: number
   readonly Time: string
   /** The last four only come with the option `states`. */

@@ -24,7 +24,7 @@ export interface IntentionRule extends MeshRecord {
 }
 
 export interface Intention extends IntentionRule, Indexes {
-  /** Only those from `createIntention` have one. */
+  /** Only intentions created with `createIntention` have an ID. */
   readonly ID?: string
   /** A service, or `*`. */
   readonly SourceName: string
@@ -145,7 +145,7 @@ export interface DiscoveryChain extends MeshRecord {
   readonly ServiceName: string
   readonly Datacenter: string
   readonly Protocol: string
-  /** No router, splitter or resolver shapes it. */
+  /** True if no router, splitter or resolver affects the chain. */
   readonly Default?: boolean
   readonly StartNode: string
   readonly Nodes: Readonly<Record<string, ChainNode>>
@@ -170,7 +170,7 @@ export interface ChainTarget extends ServiceReference {
   readonly SNI: string
 }
 
-/** What the upstream of one proxy changes about a chain. */
+/** The settings of a discovery chain that a proxy's upstream overrides. */
 export interface ChainOverrides extends MeshRecord {
   readonly OverrideProtocol?: string
   /** Such as `5s`. */
@@ -258,7 +258,7 @@ export interface XdsStream extends MeshRecord {
   readonly LastRejection: (MeshRecord & { readonly Message: string; readonly Current: boolean }) | null
   /** Agents of 0.4.0 send none of the following. */
   readonly State?: 'following' | 'waiting' | 'outdated' | 'refused' | 'deregistered' | 'disconnected'
-  /** Why it does not follow, and since when; or empty. */
+  /** Why the proxy is out of sync, and since when; empty if it is in sync. */
   readonly Reason?: string
   readonly Since?: string
   readonly Connected?: boolean

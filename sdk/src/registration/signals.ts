@@ -1,10 +1,10 @@
-/** Ends what is running before a signal ends the process. */
+/** Runs shutdown handlers before a signal terminates the process. */
 const isWindows = process.platform === 'win32'
 // Windows reports Ctrl-Break as SIGBREAK, and the closing of the console as SIGHUP.
 const names: readonly NodeJS.Signals[] = isWindows ? ['SIGINT', 'SIGBREAK', 'SIGHUP'] : ['SIGTERM', 'SIGINT']
 const endings = new Set<() => Promise<void>>()
 
-/** The returned function ends that. */
+/** Registers a shutdown handler, and returns a function that unregisters it. */
 export function onStop(run: () => Promise<void>): () => void {
   if (endings.size === 0) for (const name of names) process.on(name, stop)
   endings.add(run)

@@ -94,7 +94,7 @@ const unapplied = new Set([
 /** The request may have been carried out. */
 const unclear = new Set(['raft.outcome-unknown', 'link.lost', 'link.timeout', 'dc.unreachable'])
 
-/** `isRepeatable`: carrying it out twice does no harm. */
+/** `isRepeatable` means that the request is idempotent. */
 export function mayRepeat(error: unknown, isRepeatable: boolean): boolean {
   if (error instanceof ConnectionError) return isRepeatable || error.isUnsent
   if (!(error instanceof ApiError)) return false

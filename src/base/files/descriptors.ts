@@ -74,7 +74,7 @@ export class DescriptorBudget {
     return true
   }
 
-  /** For connections that the system itself refused. */
+  /** Records a connection that the operating system refused. */
   noteRefusal(): void {
     this.#refused += 1
     this.#refusedAtMs = this.#sources.nowMs()

@@ -15,7 +15,7 @@ export interface HttpResponse {
 }
 
 export interface OpenResponse extends Omit<HttpResponse, 'body'> {
-  /** Read it to its end, or destroy it. */
+  /** The caller must consume or destroy the body. */
   readonly body: IncomingMessage
 }
 

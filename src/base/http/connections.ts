@@ -42,7 +42,7 @@ export interface Hop {
 /** The same keep-alive settings as in Go. */
 const keepAliveOptions: AgentOptions = { keepAlive: true, keepAliveMsecs: 15_000, timeout: 90_000 }
 
-/** Agents that keep nothing, which all clients can share. */
+/** HTTP agents without keep-alive, which all clients can share. */
 const sharedAgents = processLocal(() => new Map<string, Agent>())
 
 export class Connections {

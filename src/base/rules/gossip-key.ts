@@ -1,4 +1,4 @@
-/** Encryption keys of gossip, and the operations on them. */
+/** Gossip encryption keys and the operations on them. */
 
 /**
  * Returns why the key is invalid, with Go's error message, or undefined. The result never contains the key.

@@ -15,7 +15,7 @@ export interface Health {
 export interface Candidate {
   /** `kept`: only protection lets it take traffic. */
   readonly standing: 'healthy' | 'kept' | 'out'
-  /** Its own, which may be 0. */
+  /** The instance's own weight, which may be 0. */
   readonly weight: number
 }
 

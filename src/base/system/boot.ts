@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { uptime } from 'node:os'
 
 export interface Boot {
-  /** To be saved beside what must not outlive this boot. */
+  /** Identifies this boot. Save it with data that must not survive a reboot. */
   readonly id: string
   /** The host has booted within the last two minutes. */
   readonly isRecent: boolean

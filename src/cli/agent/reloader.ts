@@ -31,7 +31,7 @@ export class Reloader {
     this.#certificates = config ? tlsFilesOf(config.tls) : []
   }
 
-  /** Earlier reload requests wait for this. */
+  /** Reload requests that arrive earlier wait until this is called. */
   serve(agent: RunningAgent): void {
     this.#agent.resolve(agent)
   }

@@ -42,7 +42,7 @@ const idleMs = 60_000
 const textBytesMax = 64 * 1_048_576
 /** AWS replaces temporary credentials at least five minutes before they expire. */
 const credentialsAgeMsMax = 60_000
-/** S3 sends these with a status that is otherwise final. */
+/** Error codes that are retryable although their HTTP status normally is not. */
 const temporaryCodes =
   /<Code>(?:InternalError|SlowDown|RequestTimeout|ExpiredToken|BadDigest|OperationAborted)</
 

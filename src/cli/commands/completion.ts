@@ -70,7 +70,7 @@ const executable = join(import.meta.dirname, '../../../bin/proconsul')
 interface ShellFile {
   /** Relative to the home folder. */
   readonly file: string
-  /** The user has this shell only if this exists. */
+  /** The shell is considered to be in use only if this path exists. */
   readonly onlyIf: string
   /** The file contains only the completion, so uninstalling deletes it. */
   readonly ownFile?: true

@@ -68,7 +68,7 @@ async function findVersions(
 const header = ['Version', 'Written', 'Bytes', 'Value']
 const previewMax = 50
 
-/** Has columns for the token only if a version names one. */
+/** Includes the token columns only if a version has an author. */
 function tableOf(versions: readonly Version[]): string {
   if (!versions.some(({ Author }) => Author)) return columns([header, ...versions.map(rowOf)])
   const rows = versions.map((each) =>

@@ -30,7 +30,7 @@ interface PersonToken {
 }
 
 const callbackPath = '/oidc/callback'
-/** Servers accept a state for this long. */
+/** How long the servers accept a login's `state` parameter. */
 const waitMinutes = 10
 const foreign = 'This is not the callback URL for this login.'
 

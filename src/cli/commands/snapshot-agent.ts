@@ -82,7 +82,7 @@ async function runForever({ plan, intervalMs, flags, cli }: Schedule): Promise<v
   metrics?.close()
 }
 
-/** Flags have priority over those in files. */
+/** Command-line flags take precedence over config files. */
 export const snapshotAgent: Command = {
   help: command.help,
   run(argv, cli) {

@@ -28,7 +28,7 @@ export interface ServerStatus {
   readonly lastTerm: number
   /** Whether all committed writes are in its state. */
   readonly isSettled: boolean
-  /** All that vote, with this one. */
+  /** All voting servers, including this one. */
   readonly servers: readonly RaftServer[]
 }
 

@@ -12,7 +12,7 @@ export class TargetNotEmptyError extends CliError {}
 export class Copier {
   readonly #cluster: NewCluster
   #mayReplace: boolean
-  /** What the new cluster contains since the last copy. */
+  /** The content of the new cluster after the last copy. */
   #copied: Content | undefined
   /** What it may contain instead, because the copy failed and may have arrived nevertheless. */
   #attempted: Content | undefined

@@ -12,7 +12,7 @@ export interface FollowParts {
   readonly watch: LeaderWatch
   readonly copier: Copier
   readonly progress: Progress
-  /** An agent of Consul at this address. */
+  /** Returns a client for the Consul agent at this address. */
   readonly agentAt: (address: string) => AgentApi
 }
 
@@ -20,7 +20,7 @@ export interface Moved {
   readonly content: Content
   /** What the new cluster lacks or has differently. Should be empty. */
   readonly missing: readonly string[]
-  /** The server of Consul that still runs. */
+  /** The Consul server that is still running. */
   readonly lastServer: string
 }
 

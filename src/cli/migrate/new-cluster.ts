@@ -20,7 +20,7 @@ export class NewCluster {
     return this.ask((agent) => agent.get<AgentSelf>('/v1/agent/self'))
   }
 
-  /** Asks one agent after another until one does it. */
+  /** Tries each agent in turn until the request succeeds. */
   async ask<T>(request: (agent: AgentApi) => Promise<T>): Promise<T> {
     const problems: unknown[] = []
     for (const address of this.#addresses()) {

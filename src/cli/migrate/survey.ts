@@ -16,7 +16,7 @@ interface Declarations {
 export class Survey {
   readonly content: Content
   readonly #ofFeatures: readonly Findings[]
-  /** By the name of their table. */
+  /** Records keyed by table name. */
   readonly #declared: ReadonlyMap<string, Stamped[]>
   readonly #refusedServices: string[] = []
   readonly #proxies: ServiceRecord[] = []

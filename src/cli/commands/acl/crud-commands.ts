@@ -39,7 +39,7 @@ function whichFlags({ noun, ids, byName }: RecordKind<never>): WhichFlags {
   } as const
 }
 
-/** Where the record is that the flags name. */
+/** Returns the API path of the record that the flags identify. */
 export async function pathOf(
   kind: RecordKind<never>,
   api: AgentApi,

@@ -5,7 +5,7 @@ import { CliError } from '../../cli-error.ts'
 interface Kind {
   readonly name: string
   readonly list: string
-  /** Words that stand for ids. */
+  /** Aliases for fixed IDs. */
   readonly fixed?: Readonly<Record<string, string>>
 }
 

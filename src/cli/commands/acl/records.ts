@@ -1,4 +1,4 @@
-/** Records of access control, as agents send them. */
+/** ACL records, as agents return them. */
 
 export interface Link {
   readonly ID?: string

@@ -93,7 +93,7 @@ const appendFlags = Object.fromEntries(
 
 const older = { kind: 'boolean', help: 'Older way to keep the existing ones' } as const
 
-/** With these, flags that replace something add to it. */
+/** These flags make the replacing flags append instead. */
 const mergeFlags = {
   'merge-policies': older,
   'merge-roles': older,

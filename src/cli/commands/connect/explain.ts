@@ -62,7 +62,7 @@ const command = agentCommand({
   },
 })
 
-/** The exit code 1 means "no", so no error may have it. */
+/** Exit code 1 means "no", so errors must use another code. */
 export const explain: Command = {
   ...command,
   run: (argv, cli) =>

@@ -147,7 +147,7 @@ function readAuthority(ca: string, key: string) {
   )
 }
 
-/** The first number that no file has. */
+/** Returns file names with the first unused number. */
 function freeNames(prefix: string): { readonly certFile: string; readonly keyFile: string } {
   for (let number = 0; ; number++) {
     const [certFile, keyFile] = [`${prefix}-${number}.pem`, `${prefix}-${number}-key.pem`]
