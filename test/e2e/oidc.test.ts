@@ -149,7 +149,7 @@ test('without a browser, the command takes the address at which the login ends, 
   expect(await ended).toEqual({
     code: 1,
     output: expect.stringMatching(
-      /Paste the address[^]*not the address[^]*no binding rule matches guest@example.com.*"sales"/,
+      /Paste the address[^]*not the callback URL[^]*no binding rule matches guest@example.com.*"sales"/,
     ),
   })
   expect(existsSync(join(folder, 'guest'))).toBe(false)
