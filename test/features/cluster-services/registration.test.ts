@@ -110,9 +110,9 @@ test.each([
   [{ DockerContainerID: 'c', Args: ['true'], Interval: '1s' }, 'no docker checks'],
   [{ AliasService: 'b' }, 'no alias checks'],
   [{ OSService: 'b', Interval: '1s' }, 'no os_service checks'],
-  [{ HTTP: 'http://0x7f.1/', Interval: '1s' }, 'aims at 127.0.0.1'],
-  [{ TCP: ':80', Interval: '1s' }, 'aims at localhost'],
-  [{ GRPC: '[::1]:80/shop', Interval: '1s' }, 'aims at ::1'],
+  [{ HTTP: 'http://0x7f.1/', Interval: '1s' }, 'it targets 127.0.0.1'],
+  [{ TCP: ':80', Interval: '1s' }, 'it targets localhost'],
+  [{ GRPC: '[::1]:80/shop', Interval: '1s' }, 'it targets ::1'],
   [{ CheckID: 'serfHealth', TTL: '1s' }, 'reserved'],
 ])('the check %j is refused, and nothing is registered', async (Check, reason) => {
   const world = await clusterWorld()

@@ -248,7 +248,11 @@ describe('a wrong label is named with its remedy', () => {
       { ...named({ SERVICE_PORT: '8080' }), ports: two },
       0,
     ],
-    ['SERVICE_8443_NAME is wrong; 8443 is the port', { labels: { SERVICE_8443_NAME: 'a' }, ports: two }, 0],
+    [
+      'SERVICE_8443_NAME is wrong; 8443 is the host port',
+      { labels: { SERVICE_8443_NAME: 'a' }, ports: two },
+      0,
+    ],
     [
       'SERVICE_8080_CHECK_TCP has no effect, because port 8080 has no service; 8080 is the host port',
       { ...named({ SERVICE_8080_CHECK_TCP: '1' }), ports: two },

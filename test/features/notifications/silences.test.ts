@@ -30,8 +30,8 @@ test('a silence replaces the earlier one of its target, and can be removed once'
 })
 
 test.each([
-  [{ Service: '' }, 'give either Service or Node'],
-  [{ Node: 'host-1' }, 'give either Service or Node'],
+  [{ Service: '' }, 'specify either Service or Node'],
+  [{ Node: 'host-1' }, 'specify either Service or Node'],
   [{ Service: '*' }, 'do not support wildcards'],
   [{ Service: 'a'.repeat(513) }, 'may have 512'],
   [{ Reason: ' ' }, 'needs a Reason'],

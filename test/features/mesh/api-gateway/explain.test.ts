@@ -33,7 +33,7 @@ const byAgent = { Matches: [{ Headers: [{ Name: 'User-Agent', Match: 'present' }
 const inFile = { Subject: 'shop.pem', NotBefore: '2029-01-01', NotAfter: '2030-01-03', Remedy: 'renew it' }
 
 rows([
-  ['a TCP route leads there', through(gateway(sql), tcpRoute('db')), 'yes', 'offers db on port 5432'],
+  ['a TCP route leads there', through(gateway(sql), tcpRoute('db')), 'yes', 'exposes db on port 5432'],
   ['intentions apply', { ...through(gateway(sql), tcpRoute('db')), ...denied }, 'no', 'failed: '],
   ['the gateway has no config entry', through(), 'no', 'has no config entry'],
   ['no route names the service', through(gateway(sql)), 'no', 'no route of the API gateway'],

@@ -147,7 +147,7 @@ describe('other hosts', () => {
       'an allow',
       called(there('db', {})),
       'yes',
-      'unchecked: db on there: its agent reports that Envoy follows it',
+      'unchecked: db on there: its agent reports that Envoy is in sync',
     ],
     ['a deny', denying(there('db', {})), 'no', 'denies it'],
     ['a proxy that is behind', denying(there('db', { state: 'behind' })), 'unknown', 'is out of sync'],
@@ -242,7 +242,7 @@ describe('callers', () => {
       'the spelling of the question picks the upstream',
       upstreams({ DestinationName: 'DB' }, { LocalBindPort: 2 }),
       'yes',
-      'offers db at 127.0.0.1:2',
+      'exposes db at 127.0.0.1:2',
     ],
     ['an upstream without a port', upstreams({ LocalBindPort: 0 }), 'no', 'no upstream db'],
     [

@@ -247,7 +247,7 @@ describe('gRPC without a proxy', () => {
         ...asking({}),
       },
       'yes',
-      'warning: passed over',
+      'warning: skipped',
     ],
     [
       'it follows splits',
@@ -373,7 +373,12 @@ describe('gateways', () => {
       'no',
       'and not for example.org',
     ],
-    ['a host that no leaf may name', door(['*.service.consul']), 'unknown', 'cannot name *.service.consul'],
+    [
+      'a host that no leaf may name',
+      door(['*.service.consul']),
+      'unknown',
+      'cannot include *.service.consul',
+    ],
     [
       'intentions see the headers that it adds',
       { ...door([], { RequestHeaders: { Set: { 'X-Door': '1' } } }), ...byHeader, ...asking({}) },

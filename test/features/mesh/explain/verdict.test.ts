@@ -143,7 +143,7 @@ test.each<[string, Partial<Facts>, string, string]>([
     'permissions for a native service',
     { ...guarded({ kind: '' }), ...asking({}) },
     'unknown',
-    "asks 'authorize'",
+    "calls 'authorize'",
   ],
   [
     'the default of the servers',

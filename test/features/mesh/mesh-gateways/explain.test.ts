@@ -47,7 +47,12 @@ function through(
 }
 
 rows([
-  ['healthy gateways pass calls', through('local', [up, up]), 'yes', 'calls pass the mesh gateways in dc0'],
+  [
+    'healthy gateways pass calls',
+    through('local', [up, up]),
+    'yes',
+    'calls pass through the mesh gateways in dc0',
+  ],
   ['local needs a gateway here', through('local', [down, up]), 'no', 'gateways in dc0: 0 of 1 healthy'],
   ['local needs a gateway there', through('local', [up, known([])]), 'no', 'gateways in dc1: 0 of 0 healthy'],
   ['a gateway that follows passes calls', withGateway({}), 'yes', 'gateways in dc0: 1 of 1 healthy'],
@@ -69,7 +74,12 @@ rows([
     'unknown',
     'edge-proxy on here is out of sync with its agent',
   ],
-  ['remote needs none here', through('remote', [down, up]), 'yes', 'calls pass the mesh gateways in dc1'],
+  [
+    'remote needs none here',
+    through('remote', [down, up]),
+    'yes',
+    'calls pass through the mesh gateways in dc1',
+  ],
   [
     'gateways that cannot be read leave it open',
     through('remote', [up, { problem: 'no server responded in time' }]),
@@ -92,7 +102,7 @@ rows([
     'the built-in proxy passes gateways too',
     { ...through('local', [up, up]), ...running(builtIn('web'), stream('db')) },
     'yes',
-    'calls pass the mesh gateways in dc1',
+    'calls pass through the mesh gateways in dc1',
   ],
   [
     'modes that are off need no gateway',
