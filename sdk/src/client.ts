@@ -19,7 +19,7 @@ import { ApiError } from './transport/errors.ts'
 import { Http } from './transport/http.ts'
 import type { ClientSettings } from './transport/settings.ts'
 
-/** A client of an agent. The methods solve whole tasks; the groups have one method for each endpoint of the HTTP API. */
+/** A client for an agent. Its methods cover whole tasks; its groups have one method for each endpoint of the HTTP API. */
 export class Client {
   /** @internal */
   readonly http: Http
@@ -65,8 +65,8 @@ export class Client {
   }
 
   /**
-   * Registers a service of this process with the agent, and keeps it registered until `close()`, also if the agent restarts
-   * or loses its data.
+   * Registers a service of this process with the agent, and keeps it registered until `close()`, even if the agent restarts or loses its
+   * data.
    */
   register(service: ServiceOptions): Promise<Registration> {
     return Registration.create(this, service)
@@ -77,7 +77,7 @@ export class Client {
     return findService(this, name, options)
   }
 
-  /** The healthy instances of a service, immediately and after every change, without end. */
+  /** Yields the healthy instances of a service, immediately and after every change. */
   watchService(name: string, options: FindOptions = {}): AsyncGenerator<readonly Instance[], never, void> {
     return watchService(this, name, options)
   }
@@ -87,12 +87,12 @@ export class Client {
     return new ServicePool(this, name, options)
   }
 
-  /** The value of a key, immediately and after every change, without end. Undefined while there is no such key. */
+  /** Yields the value of a key, immediately and after every change. Undefined while the key does not exist. */
   async *watchKey(key: string, options: ReadOptions = {}): AsyncGenerator<KeyValue | undefined, void, void> {
     yield* this.kv.get(key, options)
   }
 
-  /** All keys that begin with `prefix`, then every change, without end. */
+  /** Yields all keys that begin with `prefix`, then every change. */
   watchKeys(prefix: string, options: WatchKeysOptions = {}): AsyncGenerator<KeyChanges, void, void> {
     return watchKeys(this, prefix, options)
   }
@@ -108,8 +108,8 @@ export class Client {
   }
 
   /**
-   * Waits until this process is the leader, runs `run`, and returns its result. If the leadership is lost, `signal` of the
-   * lock is aborted; `run` should end then, and runs again when this process is the next leader.
+   * Waits until this process is the leader, runs `run`, and returns its result. If the leadership is lost, the lock's `signal` is
+   * aborted; `run` should then return, and is called again when this process regains the leadership.
    */
   lead<T>(key: string, run: (leadership: Lock) => Promise<T> | T, options: LockOptions = {}): Promise<T> {
     return lead(this, key, run, options)
@@ -135,7 +135,7 @@ export class Client {
   /** @internal Reports an error that no caller sees. */
   readonly problem = (error: unknown): void => this.http.problem(error)
 
-  /** Closes idle connections. Watches and registrations have an end of their own. */
+  /** Closes idle connections. Watches and registrations must be closed separately. */
   close(): void {
     this.http.close()
   }

@@ -17,7 +17,7 @@ export interface FastifyServiceOptions extends Omit<ServiceOptions, 'server' | '
   readonly client?: Client | undefined
 }
 
-/** Registers the service when the application listens. `app.close()` and SIGTERM take it out of use first. */
+/** Registers the service when the application listens. `app.close()` and SIGTERM drain it first. */
 export default function proconsul(
   app: FastifyLike,
   { client = new Client(), signals = true, ...service }: FastifyServiceOptions,
@@ -33,7 +33,7 @@ export default function proconsul(
     : () => {}
   // Fastify closes the server itself, after other plugins had their turn.
   const rest = { server: app.server, closesServer: false, signals: false }
-  /** Fastify ignores errors of this hook, so the program would run without being registered. */
+  /** Fastify ignores errors of this hook, so the application would run without being registered. */
   const register = async (): Promise<void> => {
     for (let failures = 0; !registration && !closing.signal.aborted; failures += 1) {
       try {

@@ -19,7 +19,7 @@ import type { Read } from './read.ts'
 
 /** Access control: `/v1/acl`. */
 export class AccessControl extends Endpoints {
-  /** Creates the first token, which may do everything. Works once. */
+  /** Creates the first token, which has all permissions. Works only once. */
   bootstrap({ secret, ...options }: RequestOptions & { readonly secret?: string } = {}): Promise<Token> {
     const body = secret === undefined ? undefined : { BootstrapSecret: secret }
     return this.write('PUT', path`/v1/acl/bootstrap`, { options, body })
@@ -37,12 +37,12 @@ export class AccessControl extends Endpoints {
     return this.write('POST', path`/v1/acl/login`, { options, body: login })
   }
 
-  /** Begins the login of a person. Open `AuthURL` in a browser, which returns to `RedirectURI` with a state and a code. */
+  /** Starts a user login. Open `AuthURL` in a browser, which is redirected to `RedirectURI` with a state and a code. */
   oidcAuthUrl(
     login: {
       readonly AuthMethod: string
       readonly RedirectURI: string
-      /** A random secret, with which only this program can finish the login. */
+      /** A random secret, which ensures that only this application can complete the login. */
       readonly ClientNonce: string
       readonly Meta?: Readonly<Record<string, string>>
     },
@@ -51,7 +51,7 @@ export class AccessControl extends Endpoints {
     return this.write('POST', path`/v1/acl/oidc/auth-url`, { options, body: login })
   }
 
-  /** Finishes it, with the parameters `state`, `code` and `iss` that the browser has brought. */
+  /** Completes the login, with the `state`, `code` and `iss` parameters from the browser's redirect. */
   oidcCallback(
     callback: {
       readonly AuthMethod: string
@@ -65,7 +65,7 @@ export class AccessControl extends Endpoints {
     return this.write('POST', path`/v1/acl/oidc/callback`, { options, body: callback })
   }
 
-  /** Deletes the token of the client, which must come from a login. */
+  /** Deletes the client's token, which must come from a login. */
   logout(options?: RequestOptions): Promise<void> {
     return this.write('POST', path`/v1/acl/logout`, { options })
   }
@@ -74,7 +74,7 @@ export class AccessControl extends Endpoints {
     return this.read(path`/v1/acl/replication`, options)
   }
 
-  /** The token of the client itself. */
+  /** The client's own token. */
   ownToken(options?: ReadOptions): Read<Token> {
     return this.read(path`/v1/acl/token/self`, options)
   }

@@ -15,7 +15,7 @@ import type { ReadOptions, RequestOptions } from './options.ts'
 import type { Read } from './read.ts'
 import { endlessLinesIn } from './streams.ts'
 
-/** Registrations with an agent can be repeated: they describe the result. */
+/** Agent registrations are idempotent, so they can be retried. */
 const repeatable = { isRepeatable: true }
 /** Statuses that describe a service's health. */
 const health = { accept: [429, 503] }
@@ -40,7 +40,7 @@ export class Agent extends Endpoints {
     return this.read(path`/v1/agent/metrics`, options)
   }
 
-  /** The metrics of each interval, without end. */
+  /** Streams the metrics of each interval indefinitely. */
   async *metricsStream(options?: RequestOptions): AsyncGenerator<AgentMetrics, void, void> {
     let text = ''
     for await (const line of endlessLinesIn(this.http, path`/v1/agent/metrics/stream`, options)) {
@@ -50,7 +50,7 @@ export class Agent extends Endpoints {
     }
   }
 
-  /** The lines of the agent's log, without end. */
+  /** Streams the agent's log lines indefinitely. */
   monitor(
     options: RequestOptions & { readonly level?: 'trace' | 'debug' | 'info' | 'warn' | 'error' } = {},
   ): AsyncGenerator<string, void, void> {
@@ -218,12 +218,12 @@ export class Agent extends Endpoints {
     return this.read(path`/v1/agent/connect/ca/roots`, options)
   }
 
-  /** The agent renews it. Follow the read to get each new one. */
+  /** The agent renews the certificate. Iterate over the read to get each new one. */
   leafCertificate(service: string, options?: ReadOptions): Read<LeafCertificate> {
     return this.read(path`/v1/agent/connect/ca/leaf/${service}`, options)
   }
 
-  /** The leaves that this agent holds, without their keys. Not in Consul. */
+  /** The leaf certificates that this agent holds, without their keys. Not in Consul. */
   heldCertificates(options?: ReadOptions): Read<readonly HeldCertificate[]> {
     return this.read(path`/v1/agent/connect/ca/leaves`, options)
   }
@@ -238,7 +238,7 @@ export class Agent extends Endpoints {
     call: {
       readonly source: string
       readonly destination: string
-      /** With any of these three, the question is about one HTTP request. */
+      /** With any of these three, the explanation applies to a single HTTP request. */
       readonly method?: string
       readonly path?: string
       readonly headers?: Readonly<Record<string, string>>

@@ -201,7 +201,7 @@ const timeText = (time: Date | string | undefined): string | undefined =>
 
 /** Services and their checks. */
 export class Health extends Endpoints {
-  /** All silences of notifications, or that of one service or node. Only in Proconsul. */
+  /** All notification silences, or the silence of one service or node. Only in Proconsul. */
   silences({
     service,
     node,
@@ -210,7 +210,7 @@ export class Health extends Endpoints {
     return this.read(path`/v1/health/silences`, { ...options, query: { service, node, ...options.query } })
   }
 
-  /** Holds back new notifications about a service or node, and replaces its earlier silence. Only in Proconsul. */
+  /** Suppresses new notifications about a service or node, and replaces its earlier silence. Only in Proconsul. */
   silence(silence: NewSilence, options?: RequestOptions): Promise<boolean> {
     return this.write('PUT', path`/v1/health/silence`, { options, body: silence })
   }
@@ -241,7 +241,7 @@ export class Health extends Endpoints {
     return this.read(path`/v1/health/state/${state}`, narrowed(options))
   }
 
-  /** The changes of health, newest first. Only in Proconsul. */
+  /** Health changes, newest first. Only in Proconsul. */
   history(options: HistoryOptions = {}): Read<readonly HealthChange[]> {
     const { service, node, instance, after, before, limit } = options
     const period = { since: timeText(options.since), until: timeText(options.until) }
@@ -260,7 +260,7 @@ export class Health extends Endpoints {
     return this.read(path`/v1/health/history`, { ...options, query })
   }
 
-  /** The changes of intentions, configuration entries and overrides, and restores, newest first. Only in Proconsul. */
+  /** Changes to intentions, config entries and overrides, as well as restores, newest first. Only in Proconsul. */
   trafficChanges(options: TrafficChangeOptions = {}): Read<readonly TrafficChange[]> {
     const { service, node, instance, limit } = options
     const period = { since: timeText(options.since), until: timeText(options.until) }
@@ -268,12 +268,12 @@ export class Health extends Endpoints {
     return this.read(path`/v1/health/traffic-changes`, { ...options, query })
   }
 
-  /** The same for services, with those that are gone. */
+  /** The timelines of services, including those that are gone. */
   timelines(
     of: 'services',
     options: TimelineOptions & { readonly gone: boolean },
   ): Read<readonly (HealthTimeline | GoneService)[]>
-  /** Since when each has its status, and its last 24 hours. Only in Proconsul. */
+  /** How long each has had its status, and its last 24 hours. Only in Proconsul. */
   timelines(
     of: 'services' | 'instances' | 'nodes',
     options?: TimelineOptions,
@@ -287,7 +287,7 @@ export class Health extends Endpoints {
     return this.read(path`/v1/health/timelines`, { ...options, query })
   }
 
-  /** Forgets a service that is gone. Resolves with false if it is not. Only in Proconsul. */
+  /** Dismisses a service that is gone. Resolves with false if the service is not gone. Only in Proconsul. */
   dismiss(name: string, options?: RequestOptions): Promise<boolean> {
     return this.write('DELETE', path`/v1/health/gone/${name}`, { options })
   }
@@ -325,7 +325,7 @@ export class Queries extends Endpoints {
     return this.write('DELETE', path`/v1/query/${id}`, { options })
   }
 
-  /** Finds the instances, in another datacenter if the query says so. */
+  /** Finds the instances, in another datacenter if the query specifies that. */
   execute(
     idOrName: string,
     { limit, near, ...options }: ReadOptions & { readonly limit?: number; readonly near?: string } = {},

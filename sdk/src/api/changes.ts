@@ -1,6 +1,6 @@
 /**
- * Streams of changes, which only Proconsul has: first the current state, then every change. They end with the connection.
- * `watchKeys` and `watchService` of the client continue them, and work with Consul too.
+ * Change streams, only in Proconsul: first the current state, then every change. A stream ends with its connection. The client's
+ * `watchKeys` and `watchService` reconnect, and also work with Consul.
  */
 import type { HealthEntry } from '../records/catalog.ts'
 import type { KeyRecord } from '../records/keys.ts'

@@ -50,7 +50,7 @@ export class Operator extends Endpoints {
     return this.read(path`/v1/operator/notifications`, options)
   }
 
-  /** Sends a trial message to the receiver of one watch, or of all. Only in Proconsul. */
+  /** Sends a test message to the receiver of one watch, or of all watches. Only in Proconsul. */
   testNotifications({ name, ...options }: RequestOptions & { readonly name?: string } = {}): Promise<
     readonly NotificationTrial[]
   > {

@@ -27,7 +27,7 @@ export interface WriteKeyOptions extends RequestOptions {
   readonly expire?: string | undefined
 }
 
-/** Agents that would ignore `expire` and keep the key forever refuse this as the first `flags` parameter. */
+/** Agents that would ignore `expire` and keep the key forever reject this as the first `flags` parameter. */
 const expiryGuard = 'expire-needs-proconsul-0.4.0'
 
 const decodeKeys = (body: Buffer): readonly KeyValue[] =>
@@ -44,7 +44,7 @@ export class Keys extends Endpoints {
     })
   }
 
-  /** The latest versions of a key, newest first, also if it was deleted. Only in Proconsul. */
+  /** The latest versions of a key, newest first, even if it was deleted. Only in Proconsul. */
   history(key: string, options: ReadOptions = {}): Read<readonly KeyVersion[]> {
     requireKey(key)
     const query = { history: true, ...options.query }
@@ -109,7 +109,7 @@ function requireKey(key: string): void {
   if (key === '') throw new TypeError('the key name must not be empty')
 }
 
-/** A transaction of which one step failed, so that nothing was changed. */
+/** A transaction in which one operation failed, so that nothing was changed. */
 export class TransactionError extends Error {
   override readonly name = 'TransactionError'
   readonly errors: readonly OperationError[]

@@ -1,4 +1,4 @@
-/** The service mesh, its configuration entries, and the peerings of Consul. */
+/** The service mesh, its config entries, and the peerings of Consul. */
 import type { CertificateRoots, MeshRecord } from '../records/cluster.ts'
 import type {
   CaConfiguration,
@@ -15,7 +15,7 @@ import { Endpoints } from './endpoints.ts'
 import type { ReadOptions, RequestOptions } from './options.ts'
 import { parseJson, type Read } from './read.ts'
 
-/** Each is a service or `*`. Put `default/default/` before a name that contains a slash. */
+/** Each is a service or `*`. Prepend `default/default/` to a name that contains a slash. */
 type Pair = { readonly source: string; readonly destination: string }
 
 /** The `ModifyIndex` that the entry must have; 0 means that it must not exist. */
@@ -60,7 +60,7 @@ export class Connect extends Endpoints {
     return (await this.write<ChainReply>('POST', path`/v1/discovery-chain/${service}`, request)).Chain
   }
 
-  /** Whether `MeshGateway.Mode` has its effect in the datacenter. After an upgrade from 0.4.0, it may not. Not in Consul. */
+  /** Whether `MeshGateway.Mode` takes effect in the datacenter. After an upgrade from 0.4.0, it may not. Not in Consul. */
   meshGatewayModes(options?: ReadOptions): Read<{ readonly Enabled: boolean }> {
     return this.read(path`/v1/connect/mesh-gateway-modes`, options)
   }
@@ -80,7 +80,7 @@ export class Connect extends Endpoints {
     return this.read(path`/v1/connect/intentions`, options)
   }
 
-  /** The old API, which gives it an ID. Otherwise use `setIntention`. */
+  /** The legacy API, which gives the intention an ID. Prefer `setIntention`. */
   createIntention(intention: Partial<Intention>, options?: RequestOptions): Promise<{ readonly ID: string }> {
     return this.write('POST', path`/v1/connect/intentions`, { options, body: intention })
   }
@@ -97,7 +97,7 @@ export class Connect extends Endpoints {
     return this.write('DELETE', path`/v1/connect/intentions/${id}`, { options })
   }
 
-  /** Undefined if there is no intention with exactly these ends. */
+  /** Undefined if there is no intention with exactly this source and destination. */
   intention({ source, destination }: Pair, options: ReadOptions = {}): Read<Intention | undefined> {
     const query = { source, destination, ...options.query }
     return this.read(
@@ -193,7 +193,7 @@ export class ConfigEntries extends Endpoints {
     return this.write('DELETE', path`/v1/config/${kind}/${name}`, { options, query: { cas } })
   }
 
-  /** Makes all changes in one step, whatever their order. False, without any change, if a `CAS` does not match. Not in Consul. */
+  /** Applies all changes atomically, regardless of order. Returns false and changes nothing if a `CAS` does not match. Not in Consul. */
   apply(changes: readonly EntryChange[], options?: RequestOptions): Promise<boolean> {
     return this.write('PUT', path`/v1/config-batch`, { options, body: changes })
   }

@@ -10,7 +10,7 @@ export interface RequestOptions {
   readonly timeoutMs?: number | undefined
   /** Do not keep the process running for this request alone. */
   readonly unref?: boolean | undefined
-  /** Called for each warning of a successful write, such as that of a configuration entry. Not in Consul. */
+  /** Called for each warning of a successful write, such as a config entry write. Not in Consul. */
   readonly onWarning?: ((warning: string) => void) | undefined
   /** Further parameters, named as in the URL, such as `{ ns: 'team' }` for Consul Enterprise. */
   readonly query?: QueryParameters | undefined
@@ -18,8 +18,8 @@ export interface RequestOptions {
 
 export interface ReadOptions extends RequestOptions {
   /**
-   * `stale`: any server answers, also without a leader; the answer may be a little old. `consistent`: the leader confirms
-   * the answer. Proconsul does so by default.
+   * `stale`: any server responds, even without a leader, and the data may be slightly out of date. `consistent`: the leader confirms the
+   * response, which is Proconsul's default.
    */
   readonly consistency?: 'stale' | 'consistent' | undefined
   /** Selects rows, such as `Service.Meta.version == "2"`. */

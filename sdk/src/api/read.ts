@@ -9,7 +9,7 @@ export interface Reply<T> {
   readonly data: T
   /** Grows with every change; undefined if the endpoint has none. Pass it on as `index` to wait for a change. */
   readonly index: number | undefined
-  /** How long ago the server that answered heard from the leader. */
+  /** How long ago the responding server last heard from the leader. */
   readonly lastContactMs: number | undefined
   readonly hasLeader: boolean
   /** The agent omitted data that the token cannot read. This is not reported to callers without a token. */
@@ -67,8 +67,8 @@ export class Read<T> implements Promise<T>, AsyncIterable<T> {
   }
 
   /**
-   * Returns the data immediately and after every change, without end. While the agent or the cluster is away, it tries
-   * again. Ends with an error if the request is invalid or denied, or if its signal is aborted.
+   * Yields the data immediately and after every change, indefinitely. Retries while the agent or the cluster is unavailable. Throws if
+   * the request is invalid or denied, or if its signal is aborted.
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<T, never, void> {
     const replies = this.replies()
@@ -94,16 +94,16 @@ export class Read<T> implements Promise<T>, AsyncIterable<T> {
         // Some changes do not concern the data, and there may be many of them.
         else if (reply.index !== index) await pause(backoff(0), signal, unref)
         if (reply.index === undefined) await pause(pollMs, signal, unref)
-        // An index that went back comes from a restored cluster: begin again.
+        // An index that went backwards indicates a restored cluster, so start over.
         index = reply.index !== undefined && reply.index >= (index ?? 0) ? reply.index : undefined
       } catch (error) {
         signal?.throwIfAborted()
-        // A request that was answered before is valid, so later errors of the servers pass.
+        // A request that succeeded before is valid, so later server errors are transient.
         const isTheirs = known !== undefined && isServerFault(error)
         if (!isPassing(error) && !isTheirs) throw error
-        // Agents restart, and close connections. That is only worth a word if it lasts.
+        // Agents restart and close connections. Report that only if the failure persists.
         if (failures > 0) this.#http.problem(error)
-        // An agent that lost its data would wait until they have grown beyond the old index.
+        // Reset the index: an agent that lost its data would block until its index exceeded the old one.
         index = undefined
         await pause(backoff(failures++), signal, unref)
       }

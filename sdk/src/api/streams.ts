@@ -1,4 +1,4 @@
-/** Answers without an end: lines of text, and server-sent events. */
+/** Endless responses: lines of text, and server-sent events. */
 import type { IncomingMessage } from 'node:http'
 import { ApiError, ConnectionError } from '../transport/errors.ts'
 import type { Http } from '../transport/http.ts'
@@ -47,7 +47,7 @@ export async function* linesIn(
   }
 }
 
-/** Node.js only says "aborted". An agent also cuts a stream when it loses the server that sends it. */
+/** Node.js only reports "aborted". An agent also closes a stream when it loses the server that sends it. */
 function interrupted(cause: unknown): Error {
   const error = new Error('the stream was interrupted, because the agent or its server went away', { cause })
   return Object.assign(error, { code: (cause as { readonly code?: string }).code })

@@ -2,14 +2,14 @@
 import type { Instance } from './instance.ts'
 import { trafficWeights, type Weighed } from './traffic.ts'
 
-/** Instances that refused a connection rest this long, unless there is no other. */
+/** Instances that refused a connection are skipped for this long, unless there is no other. */
 const restMs = 5_000
 
 export type Place = Pick<Instance, 'host' | 'zone'> & Weighed
 
 /**
- * Each instance gets its share by weight, in an even order (smooth weighted round robin). Instances in the own zone are
- * preferred as long as there are any.
+ * Each instance gets its share by weight, in an even order (smooth weighted round robin). Instances in the client's zone are preferred as
+ * long as there are any.
  */
 export class Choice<One extends Place = Instance> {
   readonly #nowMs: () => number
@@ -43,7 +43,7 @@ export class Choice<One extends Place = Instance> {
     const left = this.#instances.filter(({ host }) => !tried.has(host))
     const awake = left.filter(({ host }) => (this.#restsUntil.get(host) ?? 0) <= this.#nowMs())
     const able = awake.length > 0 ? awake : left
-    // Weight 0 means no requests, unless nobody in any zone can take them.
+    // Weight 0 means no requests, unless no instance in any zone can take them.
     const weightOf = trafficWeights(able)
     const willing = able.filter((instance) => weightOf(instance) > 0)
     const near = willing.filter(({ zone }) => this.#zone !== '' && zone === this.#zone)

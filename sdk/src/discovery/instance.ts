@@ -16,7 +16,7 @@ export interface Instance {
   readonly tags: readonly string[]
   readonly meta: Metadata
   readonly status: Status
-  /** It stays in use whatever its status, because most of its service failed at once. */
+  /** The instance stays in use regardless of its status, because most of its service failed simultaneously. */
   readonly isProtected?: true
   /** The instance's share of requests, relative to the other instances. */
   readonly weight: number

@@ -18,7 +18,7 @@ export class ServicePool {
   readonly #choice = new Choice()
   readonly #end = new AbortController()
   readonly #listeners = new Set<() => void>()
-  /** Settles once the instances, or the reason why they are unknown, are there. */
+  /** Settles once the instances are known, or the lookup has failed. */
   readonly #known: Promise<void>
   readonly #patienceMs: number
   #isKnown = false
@@ -73,12 +73,12 @@ export class ServicePool {
     await unlessAborted(this.#known, AbortSignal.any(signals)).finally(() => clearTimeout(timer))
   }
 
-  /** Leaves out an instance for some seconds, because it could not be reached. */
+  /** Skips an instance for a few seconds, because it was unreachable. */
   rest(host: string): void {
     this.#choice.rest(host)
   }
 
-  /** Called after every change; the returned function ends that. */
+  /** Calls the listener after every change. The returned function removes it. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)

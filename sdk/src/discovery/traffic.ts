@@ -1,4 +1,4 @@
-/** Who gets traffic. It is a copy of the registry's rule, and a test there holds both equal. */
+/** Decides which instances get traffic. A copy of the registry's rule; a test there keeps the two in sync. */
 import type { Instance } from './instance.ts'
 
 export type Weighed = Pick<Instance, 'weight'> & Partial<Pick<Instance, 'status' | 'isProtected'>>

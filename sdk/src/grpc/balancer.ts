@@ -64,7 +64,7 @@ class Balancer implements experimental.LoadBalancer {
   ): boolean {
     if (!(config instanceof Config)) return false
     if (!endpoints.ok) {
-      // Known instances stay in use while the agent is away.
+      // Known instances stay in use while the agent is unavailable.
       if (this.#connections.size === 0) this.#fail(endpoints.error.details)
       return true
     }
@@ -74,7 +74,7 @@ class Balancer implements experimental.LoadBalancer {
     for (const [key, { leaf }] of this.#connections) {
       if (wanted.has(key)) continue
       this.#connections.delete(key)
-      // Its calls finish first.
+      // The connection's pending calls finish first.
       leaf.destroy()
     }
     for (const endpoint of endpoints.value) {

@@ -63,7 +63,7 @@ export class HealthService {
     this.#state = states.stopping
     for (const call of this.#watchers) {
       if (this.#services.has(call.request.service)) call.write(this.#state)
-      // They would keep the server from closing.
+      // Open watches would prevent the server from closing.
       call.end()
     }
     this.#watchers.clear()

@@ -15,9 +15,8 @@ export interface ChannelSettings {
   /** Default: the agent that the target names, as in `consul://10.0.0.4:8500/cart`, or the one on this host. */
   readonly client?: Client | undefined
   /**
-   * Services and methods, such as `shop.Cart` and `shop.Orders/List`, whose calls do no harm if they are carried out twice.
-   * They are sent to another instance if one fails during the call. Calls that have not reached an instance are always sent
-   * to another one.
+   * Services and methods, such as `shop.Cart` and `shop.Orders/List`, whose calls are idempotent. They are sent to another instance if
+   * one fails during the call. Calls that have not reached an instance are always sent to another one.
    */
   readonly repeatable?: readonly string[] | undefined
 }

@@ -13,7 +13,7 @@ export interface GrpcServiceOptions extends Omit<ServiceOptions, 'server'> {
   readonly port?: number | undefined
   /** Default: without TLS. */
   readonly credentials?: ServerCredentials | undefined
-  /** Names such as `shop.Cart`, for clients that ask for the health of one of them. */
+  /** Names such as `shop.Cart`, for clients that query the health of one of them. */
   readonly services?: readonly string[] | undefined
 }
 
@@ -38,7 +38,7 @@ function closable(
 ): ServerLike {
   return {
     address: () => ({ address: host, port }),
-    // Calls that are under way finish; clients send new ones to other instances.
+    // Calls in progress finish; clients send new ones to other instances.
     close: (done) => server.tryShutdown(done ?? (() => {})),
     closeAllConnections: () => server.forceShutdown(),
     sendClientsAway: () => health.stop(),

@@ -11,7 +11,7 @@ type Connect = (options: ClientRequestArgs) => Duplex | null | undefined
 
 /** A host that has disappeared never responds, so the request goes to another instance. */
 const connectMs = 10_000
-/** Busy connections never end by themselves, and new instances would get no requests. */
+/** Busy connections never close by themselves, so without this limit new instances would get no requests. */
 const reuseMs = 10_000
 
 interface Place {
@@ -22,7 +22,7 @@ interface Place {
 
 /**
  * Node.js fails a request with "socket hang up" if bytes wait on the connection that it gets, because they could be a forged response.
- * After a handshake, they are the session tickets of a fast server. There is no public way to tell it so.
+ * After a handshake, they are the session tickets of a fast server. There is no public API to disable the check.
  */
 function expectingBytes(socket: Duplex): Duplex {
   const { _handle: handle } = socket as { _handle?: { hasPendingRead?: () => boolean } | null }
@@ -57,7 +57,7 @@ class Connections {
     return true
   }
 
-  /** Tries one instance after the other. Nothing was sent yet, so no request can be carried out twice. */
+  /** Tries each instance in turn. Nothing has been sent yet, so no request can be executed twice. */
   async #connect(pool: NamedService, connect: Connect, options: ClientRequestArgs): Promise<Duplex> {
     const tried = new Set<string>()
     let reason: unknown

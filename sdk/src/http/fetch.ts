@@ -3,10 +3,10 @@ import { Client } from '../client.ts'
 import { isUnsent } from '../transport/errors.ts'
 import { noInstance, ServicePools } from './pools.ts'
 
-/** Methods that do no harm if a request is carried out twice, as HTTP defines them. */
+/** The idempotent methods, as HTTP defines them. */
 const repeatable = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'])
 
-/** How many pieces `fetch` may read before it has a connection. */
+/** How many chunks `fetch` may read before it has a connection. */
 const bufferedMax = 8
 
 /** A streamed request body. Only its beginning is buffered, so it cannot be resent once more has been read. */
@@ -45,8 +45,8 @@ class Upload {
 }
 
 /**
- * Like `fetch`, but sends `http://cart.service.consul/…` to a healthy instance of the service. If that cannot be reached, it
- * tries another one, unless the request may have been carried out and must not be repeated.
+ * Like `fetch`, but sends `http://cart.service.consul/…` to a healthy instance of the service. If the instance is unreachable, it tries
+ * another one, unless the request may have been executed and is not idempotent.
  */
 export function serviceFetch(client: Client = new Client()): typeof fetch {
   const pools = new ServicePools(client)

@@ -1,4 +1,4 @@
-/** The service behind a name such as `v1.cart`. Tags and services may both contain dots, so a name has several readings. */
+/** The service behind a name such as `v1.cart`. Tags and services may both contain dots, so a name has several interpretations. */
 import type { Client } from '../client.ts'
 import { isUsable, type Instance } from '../discovery/instance.ts'
 import { ServicePool } from '../discovery/pool.ts'
@@ -7,7 +7,7 @@ import { ApiError } from '../transport/errors.ts'
 interface Reading {
   readonly service: string
   readonly tag: string
-  /** Created when all earlier readings have turned out not to exist. */
+  /** Created once all earlier interpretations have turned out not to exist. */
   pool?: ServicePool
 }
 

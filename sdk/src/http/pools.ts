@@ -15,7 +15,7 @@ export class ServicePools {
     this.#onChange = onChange
   }
 
-  /** Undefined for the names of hosts. */
+  /** Undefined for ordinary host names. */
   find(host: string): NamedService | undefined {
     const known = this.#pools.get(host)
     if (known) return known

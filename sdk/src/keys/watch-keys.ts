@@ -15,9 +15,9 @@ export interface KeyChange {
 /** Changes that happened together. */
 export interface KeyChanges {
   readonly changes: readonly KeyChange[]
-  /** Pass it on as `after` to continue from here, also in another process. */
+  /** Pass it on as `after` to continue from here, even in another process. */
   readonly cursor: number
-  /** `changes` has all existing keys. Forget those that you have from before. */
+  /** `changes` contains all existing keys. Discard any keys that you received earlier. */
   readonly isComplete: boolean
 }
 
@@ -59,10 +59,10 @@ export async function* watchKeys(
         follow = fromQueries
         continue
       }
-      // A request that was answered before is valid, so later errors of the servers pass.
+      // A request that succeeded before is valid, so later server errors are transient.
       const isServerError = place.hadAnswer && isServerFault(error)
       if (!isPassing(error) && !isServerError) throw error
-      // A stream breaks with every change of the leader. That is only worth a word if it lasts.
+      // A stream breaks on every leader change. Report that only if the failure persists.
       if (place.failures > 0) client.problem(error)
     }
     // Servers end streams when they stop, or lose their leader.

@@ -2,8 +2,8 @@ import type { Client } from '../client.ts'
 import { acquire, reacquire, type Lock, type LockOptions } from './lock.ts'
 
 /**
- * Runs `lead` while this process is the leader, and returns its result. If the leadership is lost, `lead` should end; then
- * this process waits to become the leader again.
+ * Runs `lead` while this process is the leader, and returns its result. If the leadership is lost, `lead` should return; then this
+ * process waits to become the leader again.
  */
 export async function lead<T>(
   client: Client,

@@ -17,7 +17,7 @@ interface LeaseWish {
 export interface LeaseTerms {
   readonly ttlMs: number
   readonly lockDelayMs: number
-  /** Counts from the moment when the last successful renewal was sent. */
+  /** Counted from when the last successful renewal was sent. */
   readonly leaseMs: number
 }
 
@@ -41,7 +41,7 @@ interface Lease {
   readonly renew: (signal: AbortSignal) => Promise<boolean>
 }
 
-/** Renews the session. Resolves with the reason when the holder must stop, or with undefined after `unwanted`. */
+/** Renews the session. Resolves with the reason when the holder must stop, or with undefined once `unwanted` is aborted. */
 export async function keepLease(
   { leaseMs, beganMs, renew }: Lease,
   unwanted: AbortSignal,

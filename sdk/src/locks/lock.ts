@@ -14,7 +14,7 @@ export interface LockOptions {
   readonly ttlMs?: number | undefined
   /** Stored in the key while the lock is held. Default: the host and the process. */
   readonly value?: string | undefined
-  /** Ends the wait for the lock. */
+  /** Aborts the wait for the lock. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -97,7 +97,7 @@ export function acquire(client: Client, key: string, options: LockOptions): Prom
   return waitFor(client, key, { ...options, hadSession: false })
 }
 
-/** For a process that held the lock before. It waits for its agent, however long that is away. */
+/** For a process that held the lock before. It waits for its agent, however long the agent is unavailable. */
 export function reacquire(client: Client, key: string, options: LockOptions): Promise<Lock> {
   return waitFor(client, key, { ...options, hadSession: true })
 }
@@ -117,7 +117,7 @@ async function waitFor(
     } catch (error) {
       options.signal?.throwIfAborted()
       hasAgent ||= error instanceof ApiError
-      // Once a session was granted, the options are valid, and errors of the servers pass.
+      // Once a session was granted, the options are known to be valid, so server errors are transient.
       const isServerError = hadSession && isServerFault(error)
       if (!hasAgent || !(isServerError || isTemporary(error))) throw error
       client.problem(error)
@@ -126,7 +126,7 @@ async function waitFor(
   }
 }
 
-/** An agent that has just started is not in the catalog yet, or still counts as failed. These refusals have no code. */
+/** An agent that has just started is not in the catalog yet, or still counts as failed. These rejections have no code. */
 const nodeNotReady =
   /Missing node registration|Missing check '.*' registration|Check '.*' is in critical state/
 

@@ -37,7 +37,7 @@ export class HeldSession {
     void this.#renew(beganMs)
   }
 
-  /** Aborted when the session has ended, or could not be renewed in time. No other process can have its lock before. */
+  /** Aborted when the session has ended, or could not be renewed in time. No other process can acquire its lock before then. */
   get lost(): AbortSignal {
     return this.#lost.signal
   }

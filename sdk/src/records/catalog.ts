@@ -95,7 +95,7 @@ export interface ExposePath {
 /** A service as its own agent knows it. */
 export interface AgentService extends Omit<Service, 'CreateIndex' | 'ModifyIndex'> {
   readonly Datacenter?: string
-  /** Only in Proconsul: why the servers refuse it. */
+  /** Only in Proconsul: why the servers reject the service. */
   readonly SyncError?: string
 }
 
@@ -114,9 +114,9 @@ export interface Check {
   readonly Timeout?: string
 }
 
-/** A check after a run that was requested. */
+/** A check after an on-demand run. */
 export interface CheckRun extends Check {
-  /** What this run found. The check keeps its status until it has as many equal results as it requires. */
+  /** The result of this run. The check keeps its status until it has the required number of consecutive identical results. */
   readonly Result: Pick<Check, 'Status' | 'Output'>
 }
 
@@ -125,7 +125,7 @@ export interface HealthEntry {
   readonly Node: Node
   readonly Service: Service
   readonly Checks: readonly Check[]
-  /** It stays in use although it fails, because most of its service failed at once. */
+  /** The instance stays in use although it is failing, because most of its service failed simultaneously. */
   readonly Protected?: true
 }
 
@@ -154,7 +154,7 @@ export interface AgentServiceHealth {
   readonly Checks: readonly Check[] | null
 }
 
-/** A check to register. One of `HTTP`, `TCP`, `UDP`, `GRPC`, `H2PING`, `TTL`, `Args` and the `Alias…` fields says what to do. */
+/** A check to register. One of `HTTP`, `TCP`, `UDP`, `GRPC`, `H2PING`, `TTL`, `Args` and the `Alias…` fields selects its type. */
 export interface CheckDefinition {
   readonly CheckID?: string
   readonly Name?: string
@@ -321,10 +321,10 @@ export interface OverrideChange {
   readonly Weights?: { readonly Passing: number; readonly Warning?: number }
   /** Added to the registered ones. `!tag` hides one. */
   readonly Tags?: readonly string[]
-  /** Replaces registered values. An empty one hides its key. */
+  /** Replaces registered values. An empty value hides its key. */
   readonly Meta?: Metadata
   readonly Reason?: string
-  /** The parts of this change expire after so long, e.g. `2h`. */
+  /** The parts of this change expire after this duration, e.g. `2h`. */
   readonly TTL?: string
 }
 
@@ -339,12 +339,12 @@ export interface OverrideOrigin {
 }
 
 export interface Override extends Pick<OverrideChange, 'Node' | 'Maintenance' | 'Tags' | 'Meta'> {
-  /** Empty for a node, like the name. */
+  /** Empty for a node, as is `ServiceName`. */
   readonly ServiceID: string
   readonly ServiceName: string
   readonly Weights?: Weights
   readonly Origins: { readonly [Part in Capitalize<OverridePart>]?: OverrideOrigin }
-  /** Since when the instance or node is not in the catalog. */
+  /** When the instance or node left the catalog. */
   readonly AbsentSince?: string
   readonly CreateIndex: number
   readonly ModifyIndex: number

@@ -123,13 +123,13 @@ export interface NotificationStatus {
   readonly FailedAttempts: number
   /** Why the last attempt failed; empty if it succeeded. */
   readonly Error: string
-  /** Why the watch holds notifications back; empty if it does not. */
+  /** Why the watch is holding back notifications; empty if it is not. */
   readonly Blocked: string
   /** This field and the next three are missing if the leader runs release 0.4.0. */
   readonly Filter?: string
   /** Why the watch may miss failures. */
   readonly Warnings?: readonly string[]
-  /** How many refused messages this leader has skipped, and the last of them. */
+  /** How many rejected messages this leader has skipped, and the last of them. */
   readonly Skipped?: number
   readonly LastSkipped?: string
 }

@@ -5,10 +5,10 @@ export type HistoryStatus = Status | 'starting' | 'maintenance' | ''
 
 export type ServiceState = 'passing' | 'starting' | 'degraded' | 'down' | 'gone' | 'flapping' | 'maintenance'
 
-/** Why an instance has left. `stopped` is an orderly end. */
+/** Why an instance left. `stopped` is a graceful shutdown. */
 export type EndCause = 'crashed' | 'failing' | 'node-failed' | 'stopped'
 
-/** An entry in the history of health. Only in Proconsul. */
+/** An entry in the health history. Only in Proconsul. */
 export interface HealthChange {
   /** Grows by one with each entry. Pass it as `after` or `before` to continue. */
   readonly ID: number
@@ -59,7 +59,7 @@ export interface HealthTimeline extends StatusSince {
   readonly Node: string
   readonly ServiceID: string
   readonly ServiceName: string
-  /** The first letter of the worst status in each of the last 96 quarters of an hour, or `-`. */
+  /** The first letter of the worst status in each of the last 96 15-minute slots, or `-`. */
   readonly Strip: string
   readonly Checks: readonly (StatusSince & { readonly CheckID: string })[]
   /** For an instance or a node, its status or `flapping`. Servers before 0.5.0 send none of the following fields. */
@@ -90,7 +90,7 @@ export interface TrafficChange {
   readonly Time: string
   readonly Kind: 'intention' | 'entry' | 'override' | 'restore'
   readonly Action: 'created' | 'changed' | 'deleted' | 'expired'
-  /** Of the entry, the destination of the intention, or the service of the override. */
+  /** The name of the config entry, the intention's destination, or the override's service. */
   readonly Name: string
   readonly EntryKind: string
   /** The caller in an intention. */
@@ -103,6 +103,6 @@ export interface TrafficChange {
   readonly From: string
   readonly To: string
   readonly Reason: string
-  /** Needs access control, and `acl:read`. */
+  /** Requires ACLs and `acl:read`. */
   readonly Author?: { readonly AccessorID: string; readonly Description: string }
 }

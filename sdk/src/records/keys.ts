@@ -94,7 +94,7 @@ export class KeyVersion extends StoredValue implements Omit<VersionRecord, 'Valu
 
 export interface SessionDefinition {
   readonly Name?: string
-  /** Default: that of the agent that receives the request. */
+  /** Default: the node of the agent that receives the request. */
   readonly Node?: string
   /** Such as `15s`. Default: the session needs no renewal. */
   readonly TTL?: string

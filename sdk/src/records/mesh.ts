@@ -1,4 +1,4 @@
-/** The service mesh, with the fields of the HTTP API. Records name their main fields, and may have all others. */
+/** The service mesh, with the fields of the HTTP API. The types list the main fields, and allow any others. */
 import type { Metadata } from './catalog.ts'
 import type { MeshRecord } from './cluster.ts'
 
@@ -90,7 +90,7 @@ export interface HttpRouteRule extends MeshRecord {
 type Route = Named & { readonly Parents?: readonly EntryReference[] | null; readonly Status?: EntryStatus }
 type Certificate = Named & { readonly Certificate: string; readonly PrivateKey: string }
 
-/** How calls reach other datacenters: directly, through the gateways of both, or only through theirs. */
+/** How calls reach other datacenters: directly, through the gateways of both, or only through the remote gateway. */
 type ThroughGateways = { readonly MeshGateway?: { readonly Mode?: '' | 'none' | 'local' | 'remote' } }
 
 export interface EntryKinds {
@@ -140,7 +140,7 @@ export type EntryChange = { readonly CAS?: number } & (
   | { readonly Delete: { readonly Kind: string; readonly Name: string } }
 )
 
-/** The way of a service's traffic from `StartNode` through routers, splitters and resolvers to `Targets`. */
+/** The path of a service's traffic from `StartNode` through routers, splitters and resolvers to `Targets`. */
 export interface DiscoveryChain extends MeshRecord {
   readonly ServiceName: string
   readonly Datacenter: string
@@ -180,12 +180,12 @@ export interface ChainOverrides extends MeshRecord {
 export interface CaConfiguration extends MeshRecord {
   /** `consul`, the built-in CA, or `vault`. */
   readonly Provider: string
-  /** Such as `LeafCertTTL`, or a `VaultCaConfig`. Another key, type of key or root in Vault rotates the root. */
+  /** Such as `LeafCertTTL`, or a `VaultCaConfig`. Changing the key, the key type or the root in Vault rotates the root. */
   readonly Config: MeshRecord
   readonly ForceWithoutCrossSigning?: boolean
 }
 
-/** The `Config` of the provider `vault`. Answers show secrets as `hidden`; sending that word keeps them. */
+/** The `Config` of the `vault` provider. Responses show secrets as `hidden`; sending that value leaves them unchanged. */
 export interface VaultCaConfig extends MeshRecord {
   readonly Address: string
   readonly RootPKIPath: string
@@ -203,7 +203,7 @@ export interface VaultCaConfig extends MeshRecord {
 
 export interface LeafCertificate extends MeshRecord, Indexes {
   readonly SerialNumber: string
-  /** The leaf, followed by the certificates between it and the roots. */
+  /** The leaf certificate, followed by its intermediate certificates. */
   readonly CertPEM: string
   readonly PrivateKeyPEM: string
   readonly Service: string
@@ -262,8 +262,8 @@ export interface XdsStream extends MeshRecord {
   readonly Reason?: string
   readonly Since?: string
   readonly Connected?: boolean
-  /** The services whose calls it refuses, because it rejected a rule for access or TLS. */
+  /** The services whose calls the proxy denies, because it rejected an access or TLS rule. */
   readonly Closed?: readonly string[]
-  /** The services for which it keeps an older route or certificate. */
+  /** The services for which the proxy retains an older route or certificate. */
   readonly HeldBack?: readonly { readonly Service: string; readonly Reason: string }[]
 }

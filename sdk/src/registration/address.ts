@@ -1,4 +1,4 @@
-/** Finds the address under which others reach a service of this process. */
+/** Finds the address at which others can reach a service of this process. */
 import { createSocket } from 'node:dgram'
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'

@@ -7,7 +7,7 @@ import type { CheckDefinition } from '../records/catalog.ts'
  * - `'/health'`: it sends an HTTP request to this path every 10 s, and expects a status from 200 to 299
  * - `'grpc'`: it queries the standard gRPC health service every 10 s
  * - a function: it runs in this process every 10 s, and fails by throwing an error
- * - an object: a check in the words of Consul, such as `{ HTTP: 'http://10.0.0.4:7000/', Interval: '5s' }`
+ * - an object: a check in Consul's format, such as `{ HTTP: 'http://10.0.0.4:7000/', Interval: '5s' }`
  * - `false`: no check
  */
 export type CheckOption = 'tcp' | 'grpc' | `/${string}` | (() => unknown) | CheckDefinition | false
@@ -30,7 +30,7 @@ export function checkOf(
   if (check === false) return undefined
   const removal = { DeregisterCriticalServiceAfter: removeAfter }
   if (typeof check === 'object') return { ...removal, ...check }
-  // It may miss two reports.
+  // The TTL tolerates two missed reports.
   if (typeof check === 'function') return { Name: 'reports its health', TTL: '30s', ...removal }
   const regular = { Interval: `${intervalMs / 1_000}s`, Timeout: '5s', ...removal }
   if (check.startsWith('/')) {
