@@ -279,7 +279,7 @@ export interface KeyVersion {
   Value: string | null
   /** Set on the current version if a session holds the key. */
   LockedAt?: string
-  /** The token that wrote it. Missing if there was none, or if the reader may not know. */
+  /** The token that wrote it. Missing if there was none, or if the user may not see it. */
   Author?: Author
 }
 
@@ -423,7 +423,7 @@ export interface Link {
   Name: string
 }
 
-/** A token, a policy or a role: what only some of them have is optional. */
+/** A token, policy or role. Fields that only some of them have are optional. */
 export interface AccessRecord {
   ID?: string
   AccessorID?: string

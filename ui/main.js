@@ -69,7 +69,7 @@ let tabShown
 /** The dialog of the search, while it is open. @type {Search | undefined} */
 let search
 
-/** Draws the banner of an ended login. It is loaded when that happens. @type {(() => Child) | undefined} */
+/** Draws the banner for an expired login. Loaded on demand. @type {(() => Child) | undefined} */
 let renewal
 
 /** @param {AbortSignal} signal @returns {Page} */
@@ -141,7 +141,7 @@ function later(load) {
   return { title: '', draw: () => [] }
 }
 
-/** Draws at once, so that the field gets the first letter. */
+/** Draws immediately, so that the field receives the first keystroke. */
 function openSearch() {
   search ??= new Search(page, () => {
     search = undefined
@@ -252,7 +252,7 @@ function focusArrival(from) {
   target.focus({ preventScroll: target.matches('h1') })
 }
 
-/** Without it, the view would stay empty. */
+/** Without this notice, the view would stay empty. */
 function absentDatacenter() {
   const name = otherDatacenter()
   const known = datacenters.value
@@ -350,7 +350,7 @@ function foot() {
 }
 
 function leadership() {
-  // The name of a person leads to the same view as the link below, and needs its room.
+  // The user's name links to the same view as the link below, and needs its space.
   if (cluster.isDenied && person()) return undefined
   if (cluster.isDenied)
     return h(
@@ -391,7 +391,7 @@ function banner() {
   return about && h('p.notice.banner', { role: 'alert' }, about)
 }
 
-/** The overview omits what the reader may not see; other views report it. */
+/** The overview omits what the user may not see; other views report it. */
 function denial() {
   const denied = section !== '' && !hasLoginEnded() && page.questions.find(({ isDenied }) => isDenied)
   return denied && h('p.notice', { role: 'alert' }, verbatim(denied.refusal), ' ', loginLink())
@@ -451,7 +451,7 @@ addEventListener('keydown', (event) => {
   if (field && !isGlobal) field.focus()
   else openSearch()
 })
-// Durations grow without any news.
+// Displayed durations grow even when no data changes.
 setInterval(redraw, 10_000)
 open()
 meetSelf(redraw)

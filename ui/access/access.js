@@ -1,4 +1,4 @@
-/** Access control: the token of the reader, and lists of all others. */
+/** Access control: the user's own token, and lists of all other ACL records. */
 import './resources.js'
 import { accessLink, parameter, viewLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
@@ -74,7 +74,7 @@ export const kinds = {
     },
     list: '/v1/acl/auth-methods',
     item: '/v1/acl/auth-method',
-    // In our URLs, `new` is the form for a new one. The agent ignores the case.
+    // In our URLs, `new` opens the creation form. The agent ignores case, so `New` names the same record.
     idOf: ({ Name = '' }) => (Name === 'new' ? 'New' : Name),
   },
   'binding-rules': {
@@ -102,7 +102,7 @@ export function accessHome(page) {
   let self
   const login = new Login(page)
   const logout = new Logout(page.redraw)
-  /** Refused unless the servers are in trial mode. @type {Live<Denial[]> | undefined} */
+  /** The agent rejects this request unless the servers are in trial mode. @type {Live<Denial[]> | undefined} */
   let findings
   /** @type {readonly { name: string, kind: Kind, records: Live<AccessRecord[]> }[]} */
   let lists = []
@@ -110,7 +110,7 @@ export function accessHome(page) {
     title: say('access'),
     draw() {
       if (hasAccessControl() === false) return [heading(say('access')), h('p.empty', say('accessIsOff'))]
-      // Not earlier, because the agent would return 401 if access control is off.
+      // Wait until now, because the agent would return 401 if ACLs are disabled.
       if (hasAccessControl() && secret() !== '' && !self) {
         self = new Live('/v1/acl/token/self', page)
         findings = new Live('/v1/internal/acl/denials', { ...page, questions: [] }, 5_000)
@@ -138,7 +138,7 @@ export function accessHome(page) {
 
 const newestMax = 5
 
-/** Enough to tell tokens apart. The built-in ones differ only at the end. @param {string} id */
+/** Long enough to distinguish tokens. The built-in IDs differ only at the end. @param {string} id */
 const shortId = (id) => (id.startsWith('00000000') ? `…${id.slice(-4)}` : id.slice(0, 8))
 
 /** What the records of a kind are for, and the newest ones. @param {string} name @param {Kind} kind @param {Live<AccessRecord[]>} records */
@@ -249,7 +249,10 @@ export function accessList(page, name) {
   }
 }
 
-/** The names of what gives it permissions. For a method its type, and for a rule its method. @param {AccessRecord} record */
+/**
+ * The names of whatever grants the record permissions. An auth method shows its type, and a binding rule its auth method.
+ * @param {AccessRecord} record
+ */
 const tagsOf = (record) => [
   ...[...(record.Policies ?? []), ...(record.Roles ?? [])].map(({ Name }) => Name),
   ...identitiesOf(record).map(([title, name]) => say('isNow', { name: title ?? '', state: name ?? '' })),
@@ -257,7 +260,7 @@ const tagsOf = (record) => [
   ...(record.AuthMethod ? [say('isNow', { name: say('authMethod'), state: record.AuthMethod })] : []),
 ]
 
-/** The line below the title. Tokens may have equal titles, so theirs is the ID. @param {AccessRecord} record */
+/** The line below the title. Tokens may share a title, so they show their ID. @param {AccessRecord} record */
 function subtitleOf({ AccessorID, BindType, Selector, DisplayName, Description }) {
   if (AccessorID) return h('small.mono', verbatim(AccessorID))
   if (BindType) return Selector ? h('small.mono', verbatim(Selector)) : h('small.warning', say('everybody'))

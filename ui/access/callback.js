@@ -1,4 +1,4 @@
-/** Where an identity provider sends the reader back to. */
+/** The page to which an identity provider redirects the user. */
 import './resources.js'
 import { root, withParameters } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
@@ -15,7 +15,7 @@ import { askToLogIn, Providers, takePendingLogin } from './providers.js'
 /** @param {Page} page */
 export function callbackView(page) {
   const given = new URLSearchParams(location.search)
-  // The code belongs neither in the history nor in a bookmark.
+  // Keep the authorization code out of the browser history and bookmarks.
   history.replaceState(null, '', location.pathname)
   const pending = takePendingLogin()
   let draw = () => [heading(say('loggingIn'))]
@@ -33,9 +33,9 @@ export function callbackView(page) {
   return { title: say('logIn'), draw: () => draw() }
 }
 
-/** Rejects with a message for the reader. @param {PendingLogin | undefined} pending @param {URLSearchParams} given */
+/** Rejects with a message for the user. @param {PendingLogin | undefined} pending @param {URLSearchParams} given */
 async function finish(pending, given) {
-  // Otherwise a link could log the reader in as somebody else, or show its own text as an error.
+  // Otherwise a link could log the user in as somebody else, or show its own text as an error.
   if (!pending || pending.state !== given.get('state')) throw new Error(say('loginOfAnother'))
   const reason = [given.get('error'), given.get('error_description')].filter(Boolean).join(': ')
   if (reason !== '') throw new Error(say('providerRefused', { reason }))

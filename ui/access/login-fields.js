@@ -9,7 +9,7 @@ import { recordRow } from './access.js'
  * @import { Texts } from '../parts/language.js'
  *
  * @typedef {object} Form
- * @property {AccessRecord & { configText?: string }} record with the reader's changes
+ * @property {AccessRecord & { configText?: string }} record with the user's changes
  * @property {boolean} isNew
  * @property {(changes: Record<string, unknown>) => void} change
  * @property {readonly AccessRecord[]} others the binding rules of the method, or the methods that a rule can have
@@ -45,7 +45,7 @@ const configTextOf = ({ configText, Config, Type = '' }) =>
     2,
   )
 
-/** What the agent takes. A secret that the reader has left hidden keeps its value. @param {Form['record']} method */
+/** The request body. A secret that the user has left hidden keeps its value. @param {Form['record']} method */
 export function methodBody({ configText, ...method }) {
   /** @type {Map<string, unknown>} */
   const secrets = new Map()
@@ -181,7 +181,13 @@ function input({ record, change }, field, label, more) {
   return h('label.field', say(label), h('input', { ...more, value: record[field] ?? '', oninput }))
 }
 
-/** Without values, the field cannot change any more. @param {Form} form @param {Field} field @param {keyof Texts} label @param {readonly string[]} values */
+/**
+ * Without values, the field is read-only.
+ * @param {Form} form
+ * @param {Field} field
+ * @param {keyof Texts} label
+ * @param {readonly string[]} values
+ */
 function choice(form, field, label, values) {
   if (values.length === 0) return input(form, field, label, { readonly: true })
   return h(

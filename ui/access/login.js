@@ -1,4 +1,4 @@
-/** Logging in, at an identity provider or with the secret of a token, and logging out. */
+/** Login, through an identity provider or with a token's secret, and logout. */
 import './resources.js'
 import { parameter, root } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
@@ -26,7 +26,7 @@ export class Login {
   }
 
   draw() {
-    // Not earlier, because the agent would return 401 if access control is off.
+    // Wait until now, because the agent would return 401 if ACLs are disabled.
     if (hasAccessControl()) this.#providers ??= new Providers(this.#page)
     const providers = this.#providers
     const hasProviders = Boolean(providers?.methods?.length)
@@ -90,7 +90,7 @@ export class Login {
 }
 
 export class Logout {
-  /** Why the token still exists. */
+  /** Why the token could not be deleted. */
   #problem = ''
   #redraw
 
@@ -115,7 +115,7 @@ export class Logout {
     )
   }
 
-  /** Deletes the token of a person. Others may be in use elsewhere. */
+  /** Deletes only a personal login token. Other tokens may be in use elsewhere. */
   async #logOut() {
     await meetReader()
     if (!person()) return logInWith('')

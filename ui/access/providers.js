@@ -1,4 +1,4 @@
-/** The buttons that send the reader to an identity provider. */
+/** The buttons that send the user to an identity provider. */
 import './resources.js'
 import { root } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
@@ -11,7 +11,7 @@ import { ask, secret } from '../parts/session.js'
  *
  * @typedef {object} Aim what follows the login
  * @property {string} next the view to open
- * @property {string} [replaces] the secret of an ended login, which the tabs that use it exchange for the new one
+ * @property {string} [replaces] the secret of an expired login, which the tabs that use it exchange for the new one
  *
  * @typedef {Aim & { method: LoginChoice, state: string, nonce: string }} PendingLogin
  */
@@ -20,14 +20,14 @@ import { ask, secret } from '../parts/session.js'
 const place = 'proconsul-pending-login'
 const retryMs = 3_000
 
-/** It can be taken once. @returns {PendingLogin | undefined} */
+/** Returns the pending login and removes it from storage. @returns {PendingLogin | undefined} */
 export function takePendingLogin() {
   const text = sessionStorage.getItem(place)
   sessionStorage.removeItem(place)
   return text === null ? undefined : JSON.parse(text)
 }
 
-/** Rejects with a message for the reader. @param {'auth-url' | 'callback'} step @param {LoginChoice} method @param {object} body */
+/** Rejects with a message for the user. @param {'auth-url' | 'callback'} step @param {LoginChoice} method @param {object} body */
 export async function askToLogIn(step, { Name, Datacenter }, body) {
   const request = { method: 'POST', body: JSON.stringify({ AuthMethod: Name, ...body }) }
   const response = await ask(`/v1/acl/oidc/${step}?dc=${encodeURIComponent(Datacenter)}`, request, '').catch(
@@ -40,7 +40,7 @@ export async function askToLogIn(step, { Name, Datacenter }, body) {
 }
 
 export class Providers {
-  /** Undefined until the agent has answered or failed. @type {readonly LoginChoice[] | undefined} */
+  /** Undefined until the request has succeeded or failed. @type {readonly LoginChoice[] | undefined} */
   methods
   #problem = ''
   #redraw
@@ -74,7 +74,7 @@ export class Providers {
     ]
   }
 
-  /** The login takes the place of the page. @param {Aim} aim */
+  /** The login replaces the current page. @param {Aim} aim */
   draw(aim) {
     return this.#buttons((method) => this.#begin(method, aim, window))
   }
@@ -82,7 +82,7 @@ export class Providers {
   /** The login runs in another window, so that this one keeps everything that is unsaved. @param {() => void} [begun] */
   drawRenewal(begun) {
     return this.#buttons(async (method) => {
-      // Browsers allow that only during the click.
+      // Browsers allow popups only during the click.
       const other = open('about:blank', '_blank', 'popup,width=560,height=720')
       if (!other) return this.#report(say('windowBlocked'))
       // The provider's page must not be able to replace this one.
@@ -92,7 +92,7 @@ export class Providers {
     })
   }
 
-  /** Resolves with true if the window is on its way. @param {LoginChoice} method @param {Aim} aim @param {Window} target */
+  /** Resolves with true if the window is navigating to the provider. @param {LoginChoice} method @param {Aim} aim @param {Window} target */
   async #begin(method, { next, replaces }, target) {
     this.#report('')
     // `randomUUID` exists only with HTTPS.

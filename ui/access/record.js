@@ -1,4 +1,4 @@
-/** One token, policy, role, auth method or binding rule: shown, changed, created and deleted. */
+/** Shows, edits, creates and deletes a token, policy, role, auth method or binding rule. */
 import { accessLink, parameter, viewLink } from '../parts/addresses.js'
 import { identityList, kinds, titleOf } from './access.js'
 import { Actions } from '../parts/actions.js'
@@ -38,7 +38,7 @@ class RecordView {
   #roles
   /** The binding rules of an auth method, or the methods that a rule can have. @type {Live<AccessRecord[]> | undefined} */
   #others
-  /** What the reader has changed so far. @type {Partial<AccessRecord>} */
+  /** What the user has changed so far. @type {Partial<AccessRecord>} */
   #changes = {}
   #actions
 
@@ -240,7 +240,7 @@ class RecordView {
     if (!this.#stored) return this.#page.go(accessLink(this.#name, this.#kind.idOf(saved)))
     // Otherwise, the form would show the old values until the next update.
     this.#stored.value = saved
-    // What the reader has typed in the meantime stays.
+    // Keep anything that the user has typed in the meantime.
     if (this.#changes === sent) this.#changes = {}
   }
 

@@ -1,11 +1,11 @@
-/** The banner after the token has expired or was deleted. The view below it stays, with all that is unsaved. */
+/** The banner shown after the token has expired or was deleted. The view below it stays open, with any unsaved changes. */
 import './resources.js'
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { loginLink } from '../parts/visibility.js'
 import { Providers } from './providers.js'
 
-/** Returns the function that draws it. @param {() => void} redraw */
+/** Returns the function that draws the banner. @param {() => void} redraw */
 export function renewalBanner(redraw) {
   const providers = new Providers({ signal: new AbortController().signal, redraw })
   return () =>

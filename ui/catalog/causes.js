@@ -41,7 +41,7 @@ export function stateOfNode({ state, checks }, timeline) {
   return state === alive || own === 'maintenance' ? own : 'critical'
 }
 
-/** Also a service that flaps, while it is down or has no instance. @param {Cause} cause */
+/** Includes a flapping service while it is down or has no instances. @param {Cause} cause */
 export const takesNoTraffic = ({ kind, state, timeline }) =>
   isOutage(state) ||
   (kind === 'service' && state === 'flapping' && (timeline?.Status === 'critical' || timeline?.Status === ''))
@@ -50,7 +50,7 @@ export const takesNoTraffic = ({ kind, state, timeline }) =>
 export const worstChecksFirst = (checks) =>
   checks.toSorted((a, b) => rankOf(a.Status) - rankOf(b.Status) || Number(!a.Output) - Number(!b.Output))
 
-/** Without maintenance, and without what fails during it. @param {readonly Check[]} failing */
+/** Omits maintenance checks, and checks that fail during maintenance. @param {readonly Check[]} failing */
 export function unexpected(failing) {
   const paused = new Set(failing.filter(isMaintenance).map(({ Node, ServiceID }) => `${Node} ${ServiceID}`))
   return failing.filter(
@@ -97,7 +97,7 @@ export function causesOf(nodes, services, failing, timelineOf) {
 }
 
 /**
- * The services that fail for another reason than their nodes.
+ * The services that fail for a reason other than their nodes.
  *
  * @param {readonly Listed[]} services
  * @param {readonly Resident[]} sick
@@ -113,7 +113,7 @@ function ownFailures(services, sick, failing) {
   return services.flatMap((service) => {
     const { Name: name, state, decisive, proxies } = service
     if (!isFailure(state)) return []
-    // Proxies fail with their service, so their checks only explain what its own do not.
+    // Proxies fail with their service, so their checks are used only if the service's own checks do not explain the failure.
     const checks = [decisive, service, ...proxies].map(({ Name }) => byService.get(Name)).find(Boolean) ?? []
     if (checks.length === 0 && decisive.Nodes?.some((node) => sickNames.has(node))) return []
     return {

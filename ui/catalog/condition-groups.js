@@ -6,24 +6,24 @@
  * @typedef {object} ConditionGroup
  * @property {string} code
  * @property {'action' | 'notice'} severity
- * @property {readonly string[]} nodes those that it concerns, as far as the agent names them
- * @property {number} count of all that it concerns
+ * @property {readonly string[]} nodes the affected nodes, as far as the agent names them
+ * @property {number} count of all affected nodes
  * @property {readonly string[]} servers those of `nodes` that are servers
  * @property {readonly { node: string | undefined, text: string }[]} messages without `node`, it is about several
  */
 
-/** Every server reports it, about other nodes. */
+/** Every server reports this condition about other nodes. */
 const outdated = 'health-outdated'
-/** With these, the catalog does not follow the checks of a node. */
+/** With these conditions, the catalog no longer reflects a node's checks. */
 const freezing = new Set([outdated, 'catalog-refuses'])
 
 /** @param {ConditionGroup} group */
 export const needsAction = ({ severity }) => severity === 'action'
 
-/** A watch that fails says nothing about its server. @param {ConditionGroup} group */
+/** A failing watch does not indicate a problem with its server. @param {ConditionGroup} group */
 export const isOfNotifications = ({ code }) => code.startsWith('notifications-')
 
-/** Whether it matters to the services on its nodes. @param {ConditionGroup} group */
+/** Whether the condition affects the services on its nodes. @param {ConditionGroup} group */
 export const isOfInstances = ({ code }) => freezing.has(code) || /^(?:docker|proxy|mesh-leaf)-/.test(code)
 
 /** The nodes whose health may be out of date. @param {readonly ConditionGroup[]} groups */
@@ -31,7 +31,7 @@ export const outdatedNodes = (groups) =>
   new Set(groups.flatMap(({ code, nodes }) => (freezing.has(code) ? nodes : [])))
 
 /**
- * A new leader has not heard all client agents yet, so a code that is missing from an incomplete response has not cleared.
+ * A new leader has not heard from all client agents yet, so a code that is missing from an incomplete response has not cleared.
  *
  * @param {readonly ConditionRow[]} rows @param {readonly ConditionRow[]} earlier @returns {readonly ConditionRow[]}
  */
@@ -40,7 +40,7 @@ export function withEarlierOfClients(rows, earlier) {
   return [...rows, ...earlier.filter(({ Role, Code }) => Role === 'client' && !codes.has(Code))]
 }
 
-/** Those that need action come first. @param {readonly ConditionRow[]} rows @returns {readonly ConditionGroup[]} */
+/** Groups that need action come first. @param {readonly ConditionRow[]} rows @returns {readonly ConditionGroup[]} */
 export function groupConditions(rows) {
   const groups = [...Map.groupBy(rows, ({ Code }) => Code)].map(([code, alike]) => groupOf(code, alike))
   return groups.sort((a, b) => a.severity.localeCompare(b.severity) || a.code.localeCompare(b.code))
@@ -48,11 +48,11 @@ export function groupConditions(rows) {
 
 /** @param {string} code @param {readonly ConditionRow[]} rows @returns {ConditionGroup} */
 function groupOf(code, rows) {
-  // Servers of 0.5.0 name no severity.
+  // Servers of release 0.5.0 report no severity.
   const severity = rows.find(({ Severity }) => Severity)?.Severity ?? 'action'
   if (code === outdated) {
     const nodes = [...new Set(rows.flatMap(({ Affected = [] }) => Affected))]
-    // Only the leader knows of refused tokens.
+    // Only the leader knows about rejected tokens.
     const [fullest] = rows.toSorted((a, b) => b.Message.length - a.Message.length)
     const messages = [{ node: undefined, text: fullest?.Message ?? '' }]
     return { code, severity, nodes, count: nodes.length, servers: [], messages }
@@ -64,7 +64,12 @@ function groupOf(code, rows) {
   return { code, severity, nodes, count: nodes.length + unnamed, servers, messages }
 }
 
-/** What concerns these nodes. @param {readonly ConditionGroup[]} groups @param {readonly string[]} names @returns {readonly ConditionGroup[]} */
+/**
+ * The groups that affect these nodes.
+ * @param {readonly ConditionGroup[]} groups
+ * @param {readonly string[]} names
+ * @returns {readonly ConditionGroup[]}
+ */
 export function concerning(groups, names) {
   const wanted = new Set(names.map((name) => name.toLowerCase()))
   const isWanted = (/** @type {string} */ name) => wanted.has(name.toLowerCase())

@@ -14,7 +14,7 @@ import { concerning, groupConditions, needsAction } from './condition-groups.js'
 export const conditionsPath = '/v1/internal/conditions'
 const namesMax = 5
 
-/** Agents write their messages in English, so the page adds a title in the reader's language. By code. */
+/** Titles by code. Agents write their messages in English, so the page adds a title in the user's language. */
 const titles = /** @type {const} */ ([
   [/^notifications-/, 'ofNotifications'],
   [/-(?:slow|stalled)$/, 'ofSlowDisk'],

@@ -17,7 +17,7 @@ import { ask } from '../parts/session.js'
 const rowsAtOnce = 10
 const ways = /** @type {Readonly<Record<string, string>>} */ ({ http: 'HTTP', dns: 'DNS', xds: 'xDS' })
 
-/** Descriptions of tokens by accessor ID. Empty if the reader may not know. @type {Map<string, string>} */
+/** Descriptions of tokens by accessor ID. Empty if the user may not see them. @type {Map<string, string>} */
 const descriptions = new Map()
 
 export class Consumers {
@@ -144,7 +144,7 @@ function wayOf({ Via, Query, Prefix }) {
 /** @param {Consumer} consumer @param {number} current */
 function versionOf({ UpToDate, Index = 0 }, current) {
   if (UpToDate === undefined) return undefined
-  // The key has changed since the agents answered.
+  // The key has changed since the agents responded.
   if (UpToDate && Index < current) return h('span.unknown', say('loading'))
   return UpToDate ? h('span.passing', say('currentVersion')) : h('span.warning', say('olderVersion'))
 }

@@ -28,7 +28,12 @@ import { shortTagList, tagList } from './tags.js'
 /** @param {Instance} instance */
 export const statusOfInstance = ({ Checks }) => worst(countChecks(Checks))
 
-/** For filters and order. An old "passing" counts as a warning. @param {State} state @param {boolean} isOutdated @returns {State} */
+/**
+ * The state used for filtering and sorting. A stale "passing" counts as a warning.
+ * @param {State} state
+ * @param {boolean} isOutdated
+ * @returns {State}
+ */
 export const shownState = (state, isOutdated) => (isOutdated && state === 'passing' ? 'warning' : state)
 
 /** @param {Pick<Instance, 'Node' | 'Service'>} instance */
@@ -52,7 +57,7 @@ export function textOfInstance(instance) {
   ].join(' ')
 }
 
-/** Draws instances with what can be done with them, and remembers which ones are open. */
+/** Draws instances with their actions, and tracks which ones are expanded. */
 export class InstanceRows {
   /** @type {Set<string>} */
   #open = new Set()

@@ -1,4 +1,4 @@
-/** Services as lists show them: with their state and their proxies, and also if they are gone. */
+/** Services as shown in lists, with their state and proxies. Includes services that are gone. */
 import { countsOf, worst } from '../parts/counts.js'
 import { isFailure, isMaintenance, rankOf, stateOfCounts } from '../parts/vocabulary.js'
 
@@ -8,7 +8,7 @@ import { isFailure, isMaintenance, rankOf, stateOfCounts } from '../parts/vocabu
  *
  * @typedef {Record<'critical' | 'warning' | 'starting' | 'maintenance' | 'passing', number>} InstanceCounts
  * @typedef {ServiceSummary & { state: State, instances: InstanceCounts, timeline: Timeline | undefined }} Rated
- * @typedef {Rated & { proxies: readonly Rated[], decisive: Rated }} Listed `decisive` has given it its state
+ * @typedef {Rated & { proxies: readonly Rated[], decisive: Rated }} Listed `decisive` determines its state
  */
 
 const sidecarSuffix = /-sidecar-proxy$/
@@ -18,7 +18,7 @@ export const hostOf = (name) => name.replace(sidecarSuffix, '')
 
 /**
  * @param {readonly ServiceSummary[]} summaries
- * @param {readonly Timeline[]} timelines empty if the reader gets none
+ * @param {readonly Timeline[]} timelines empty if the user cannot read any
  * @param {readonly Check[]} failing all checks that do not pass
  * @returns {readonly Listed[]}
  */

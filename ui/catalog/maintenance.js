@@ -1,4 +1,4 @@
-/** Maintenance mode and the removal of what is gone. */
+/** Maintenance mode, and the removal of dead nodes and instances. */
 import { localCommand, otherDatacenter } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { say, sentence, verbatim } from '../parts/language.js'
@@ -15,13 +15,13 @@ import { originFields, removeOverride, setOverrides, targetOf } from './override
 const ofNode = '_node_maintenance'
 const ofService = '_service_maintenance:'
 
-/** Whether no agent takes care of a node: it does not respond, or never had one. @param {readonly Check[]} checks */
+/** Whether no agent manages the node: its agent is unresponsive, or it never had one. @param {readonly Check[]} checks */
 export function isAbandoned(checks) {
   const gossip = gossipCheck(checks)
   return gossip === undefined || gossip.Status === 'critical'
 }
 
-/** Only nodes with an agent have it. @param {readonly Check[]} checks */
+/** Only nodes with an agent have this check. @param {readonly Check[]} checks */
 const gossipCheck = (checks) => checks.find(({ CheckID }) => CheckID === 'serfHealth')
 
 /**
@@ -51,10 +51,10 @@ export function maintenanceButtons({ node, service, checks }, actions, overrides
   ]
 }
 
-/** Only the agent of the page can be reached from here. @param {Target} target */
+/** Only the agent that serves the page can be reached from here. @param {Target} target */
 const isOwn = async ({ Node }) => !otherDatacenter() && (await selfWhenKnown())?.Config.NodeName === Node
 
-/** Switches the maintenance mode that the agent itself keeps. @param {Target} target @param {string} query */
+/** Toggles the agent's own maintenance mode. @param {Target} target @param {string} query */
 function switchAtAgent({ ServiceID: id }, query) {
   const path = id ? `/v1/agent/service/maintenance/${encodeURIComponent(id)}` : '/v1/agent/maintenance'
   return send('PUT', `${path}?${query}`)
@@ -73,7 +73,7 @@ function askToStart(target, actions) {
       try {
         await setOverrides([{ Node, ServiceID, Maintenance: reason || say('noMaintenanceReason'), TTL }])
       } catch (error) {
-        // Servers of older releases have no overrides. The agent cannot end its own maintenance after a time.
+        // Older servers do not support overrides, and the agent's own maintenance mode cannot expire.
         if (error instanceof Outage || TTL !== '0s' || !(await isOwn(target))) throw error
         await switchAtAgent(target, `enable=true&reason=${encodeURIComponent(reason)}`)
       }
@@ -105,7 +105,7 @@ async function askToEnd(target, actions, overrides) {
         async run() {
           if (isOverride) return removeOverride(target, 'Maintenance')
           await switchAtAgent(target, 'enable=false')
-          // The list may lack an override that was just set. Servers of older releases refuse this.
+          // The list may lack an override that was just set. Older servers reject this request.
           return removeOverride(target, 'Maintenance').catch(() => {})
         },
       }),

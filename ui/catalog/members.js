@@ -12,7 +12,10 @@ import { residents } from './residents.js'
 /** Most checks pass, so only the failing ones are fetched. */
 export const failingChecks = '/v1/health/state/any?filter=Status%20!=%20passing'
 
-/** Its checks are those of the whole catalog that fail. @typedef {{ known: boolean, value: readonly Resident[], failing: readonly Check[], sources: readonly Live<unknown>[] }} Residents */
+/**
+ * `failing` contains the failing checks of the whole catalog.
+ * @typedef {{ known: boolean, value: readonly Resident[], failing: readonly Check[], sources: readonly Live<unknown>[] }} Residents
+ */
 
 /**
  * Combines the nodes in the catalog with their status in gossip, which is faster and needs no leader. An agent only

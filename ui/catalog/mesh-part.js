@@ -1,4 +1,4 @@
-/** Loads the graph only for services that have calls, and the section on the mesh only for those that take part in it. */
+/** Loads the graph only for services that have calls, and the mesh section only for services in the mesh. */
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { optional } from '../parts/live.js'

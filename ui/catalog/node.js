@@ -53,7 +53,7 @@ export function nodeDetail(page, name) {
       const conditions = conditionsOf([name])
       const isOutdated = outdatedNodes(conditions).size > 0
       const own = ofService.get('') ?? []
-      // Its checks decide what can be done with it.
+      // The node's checks determine which actions are available.
       const found = checks.known ? node.value : undefined
       const instances = found ? instancesOf(found, ofService) : []
       const present = found ? [undefined, ...Object.values(found.Services)] : []

@@ -1,4 +1,4 @@
-/** Where an instance comes from, by the metadata that the Kubernetes sync, Nomad and others write. */
+/** Where an instance comes from, according to the metadata that the Kubernetes sync, Nomad and others write. */
 import { h } from '../parts/dom.js'
 import { sentence } from '../parts/language.js'
 

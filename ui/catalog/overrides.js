@@ -34,7 +34,7 @@ export class Overrides {
 
   /** @param {'node' | 'service'} kind @param {string} name @param {Page} page @param {Actions} actions */
   constructor(kind, name, page, actions) {
-    // The view works without them, and that of a node has no connection left for a blocking query.
+    // The view works without overrides. The node view polls, because it has no connection left for a blocking query.
     const polling = kind === 'node' ? { isPolled: true } : {}
     this.#live = new Live(`${path}s?${kind}=${encodeURIComponent(name)}`, {
       ...page,
@@ -76,7 +76,7 @@ export class Overrides {
     )
   }
 
-  /** Those that wait for an instance to come back. @param {readonly Target[]} present */
+  /** Draws the overrides that are waiting for an instance to return. @param {readonly Target[]} present */
   drawAbsent(present) {
     const keys = new Set(present.map(keyOf))
     const absent = this.all.filter((override) => !keys.has(keyOf(override)))
@@ -136,7 +136,7 @@ export function originLine({ AccessorID, Description, Reason, SetAt, ExpiresAt }
 
 const lengthsInMinutes = { '15m': 15, '1h': 60, '8h': 480, '24h': 1_440, '168h': 10_080 }
 
-/** How long something may last. @param {string} [chosen] */
+/** The options for a duration field. @param {string} [chosen] */
 export const lengthOptions = (chosen) =>
   Object.entries(lengthsInMinutes).map(([value, minutes]) =>
     h('option', { value, selected: value === chosen }, lengthOf(minutes * 60_000)),
@@ -161,7 +161,7 @@ export async function setOverrides(changes) {
   }
 }
 
-/** Without a node, of all instances of the service. @param {Partial<Target>} target @param {OverridePart} part */
+/** Without a node, removes the override for all instances of the service. @param {Partial<Target>} target @param {OverridePart} part */
 export function removeOverride({ Node = '', ServiceID = '', ServiceName = '' }, part) {
   const given = Object.entries({ node: Node, 'service-id': ServiceID, service: ServiceName, part })
   const query = given.flatMap(([name, value]) => (value ? `${name}=${encodeURIComponent(value)}` : []))

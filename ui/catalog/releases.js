@@ -4,7 +4,7 @@
 
 /** What Proconsul reports as `build` until 0.2.0, which has no tag for its own version. */
 const oldBuild = '1.22.0:'
-/** Releases without that tag, by their format level. @type {Readonly<Record<string, string>>} */
+/** Releases without a version tag, by format level. @type {Readonly<Record<string, string>>} */
 const oldReleases = { '': '0.1.0', 2: '0.2.0' }
 
 /** `0.3.0`, or `Consul 1.21.4` for an agent of Consul; empty without an agent. @param {Tags} tags */

@@ -45,5 +45,5 @@ export function residents(nodes, failing, members) {
   return [...registered, ...newcomers].filter(({ state }) => state !== left)
 }
 
-/** The result of gossip, which `state` shows. @param {Check} check */
+/** Whether this is the gossip check, which `state` already reflects. @param {Check} check */
 const isGossip = ({ CheckID }) => CheckID === 'serfHealth'

@@ -10,7 +10,7 @@ import { self } from '../parts/self.js'
  * @import { Actions } from '../parts/actions.js'
  */
 
-/** The IDs of the checks whose result the page waits for. @type {Set<string>} */
+/** The IDs of the checks whose results are pending. @type {Set<string>} */
 const running = new Set()
 
 /**

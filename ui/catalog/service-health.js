@@ -35,7 +35,7 @@ export class ServiceHealth {
     return this.summaries.known && this.#timelines.known
   }
 
-  /** The same list until a response changes. @param {readonly Check[] | undefined} failing */
+  /** Returns the same array until a response changes. @param {readonly Check[] | undefined} failing */
   listed(failing) {
     const from = /** @type {const} */ ([this.summaries.value, this.#timelines.all, failing])
     if (!this.#last?.from.every((answer, place) => answer === from[place]))
@@ -44,7 +44,7 @@ export class ServiceHealth {
   }
 }
 
-/** “2 of 5 healthy”, in the colour of what that means. @param {Rated} service @param {'healthyOf' | 'proxiesHealthy'} [text] */
+/** “2 of 5 healthy”, coloured by the service's state. @param {Rated} service @param {'healthyOf' | 'proxiesHealthy'} [text] */
 export function healthyShare({ instances, state }, text = 'healthyOf') {
   const [healthy, count] = [healthyOf(instances), totalOf(instances)]
   const tone = state === 'flapping' && healthy === 0 ? 'critical' : toneOf(state)

@@ -29,12 +29,12 @@ import { Traffic } from './traffic.js'
  * @import { Page } from '../parts/live.js'
  */
 
-/** In characters. Longer lists of tags are in full only below the instances, which matter more. */
+/** In characters. Longer tag lists are shown in full only below the instances, which matter more. */
 const tagsAboveMax = 80
 
 /** @param {Page} page @param {string} name */
 export function serviceDetail(page, name) {
-  // The page shows the real status of protected instances, whatever their metadata asks for.
+  // The page shows the real status of protected instances, regardless of their metadata.
   const target = `/v1/health/service/${encodeURIComponent(name)}?protect-status=critical`
   /** @type {Live<Instance[]>} */
   const instances = new Live(target, page)

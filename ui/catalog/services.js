@@ -105,7 +105,7 @@ class InstanceSearch {
   }
 }
 
-/** Only the servers are registered. Callers without rights see not even those. @param {readonly ServiceSummary[]} services */
+/** Whether only the servers are registered. Users without permissions see not even those. @param {readonly ServiceSummary[]} services */
 function isNew(services) {
   return services.length > 0 && services.every(({ Name }) => Name === 'consul')
 }
@@ -147,7 +147,7 @@ function whyOf({ Name, Nodes, timeline, state }, checks) {
   return sentence('onNode', { node: ofNodes[0].Node, reason: reason(ofNodes) })
 }
 
-/** Why a service that does not fail has fewer healthy instances than it has instances. @param {Listed} service */
+/** Explains why a service that is not failing has instances that do not count as healthy. @param {Listed} service */
 function exceptions({ instances: { maintenance, starting } }) {
   return [
     maintenance > 0 && say('instancesInMaintenance', { count: maintenance }),
@@ -157,7 +157,7 @@ function exceptions({ instances: { maintenance, starting } }) {
     .join(' · ')
 }
 
-/** Claims no health for proxies that the reader does not see. @param {Listed} service */
+/** Shows no health status for proxies that the user cannot see. @param {Listed} service */
 function meshMark({ Kind, proxies, ConnectedWithProxy, ConnectNative, state }) {
   const count = proxies.reduce((sum, { instances }) => sum + totalOf(instances), 0)
   const ofProxies = worstState(proxies.map((proxy) => proxy.state))

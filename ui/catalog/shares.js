@@ -15,7 +15,7 @@ export const weightOf = (instance) =>
     : instance.Service.Weights.Passing
 
 /**
- * The share of each instance, from 0 to 1. It is a copy of `src/base/rules/traffic.ts`, and a test holds both equal.
+ * The share of each instance, from 0 to 1. A copy of `src/base/rules/traffic.ts`; a test keeps the two in sync.
  *
  * @param {readonly Instance[]} instances
  */
@@ -32,7 +32,7 @@ export function sharesOf(instances) {
 /** @param {readonly Instance[]} some @param {ReadonlyMap<Instance, number>} shares */
 export const sumOf = (some, shares) => some.reduce((sum, instance) => sum + (shares.get(instance) ?? 0), 0)
 
-/** The instances by each tag that only some of them have. @param {readonly Instance[]} instances */
+/** Groups the instances by each tag that only some of them have. @param {readonly Instance[]} instances */
 export function byTag(instances) {
   const pairs = instances.flatMap((instance) =>
     [...new Set(instance.Service.Tags)].map((tag) => ({ tag, instance })),
@@ -47,7 +47,12 @@ export function byTag(instances) {
   )
 }
 
-/** As an override with this weight would show it. @param {Instance} instance @param {number} weight @returns {Instance} */
+/**
+ * Returns the instance as it would look with an override of this weight.
+ * @param {Instance} instance
+ * @param {number} weight
+ * @returns {Instance}
+ */
 export function withWeight(instance, weight) {
   return {
     ...instance,
@@ -56,7 +61,7 @@ export function withWeight(instance, weight) {
 }
 
 /**
- * The weight for each of `chosen` and for each of `others`, so that the first get this percentage together.
+ * The weights for `chosen` and `others` that give `chosen` this percentage in total.
  *
  * @param {number} percent a whole number
  * @param {readonly Instance[]} chosen

@@ -1,4 +1,4 @@
-/** Silences, which hold back the notifications about a service or a node. */
+/** Silences, which suppress notifications about a service or a node. */
 import { nodeLink, serviceLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { dateOf, say, sentence, verbatim } from '../parts/language.js'

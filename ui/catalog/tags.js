@@ -6,13 +6,16 @@ const tagsAtOnce = 3
 /** @param {string} tag */
 const chip = (tag) => h('span', { key: tag }, verbatim(tag))
 
-/** All of them, in full. @param {readonly string[] | null} tags */
+/** All tags, unabbreviated. @param {readonly string[] | null} tags */
 export const tagList = (tags) => h('span.tags', [...new Set(tags)].map(chip))
 
 /** Routers are configured with dozens of tags such as `traefik.http.routers.shop.rule=…`. @param {string} tag */
 const familyOf = (tag) => /^[\w-]+\.(?=[^=]*=)/.exec(tag)?.[0] ?? ` ${tag}`
 
-/** For a row. The settings of one program share a label, and what is too much is only counted. @param {readonly string[] | null} tags */
+/**
+ * The tags for a row. Tags with a common prefix share one label, and any overflow is shown as a count.
+ * @param {readonly string[] | null} tags
+ */
 export function shortTagList(tags) {
   const families = [...Map.groupBy(new Set(tags), familyOf)]
   const { single = [], shared = [] } = Object.groupBy(families, ([, all]) =>

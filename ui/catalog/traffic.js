@@ -49,7 +49,7 @@ export class Traffic {
     return (this.#known = { of, shares: sharesOf(of), tags: byTag(of), isEven })
   }
 
-  /** Set if configuration entries divide the calls of the mesh before weights do. It is read only where shares are shown. */
+  /** Set if config entries split mesh traffic before weights apply. Fetched only where shares are shown. */
   get #routing() {
     this.#chain ??= optional(`/v1/discovery-chain/${encodeURIComponent(this.#name)}`, this.#parts.page, 3_000)
     const chain = this.#chain.value?.Chain
@@ -227,9 +227,12 @@ export class Traffic {
   }
 }
 
-/** Without a weight, its instances keep theirs. @typedef {{ name: Child, weight?: number, instances: readonly Instance[] }} Group */
+/**
+ * A group without a weight leaves its instances' weights unchanged.
+ * @typedef {{ name: Child, weight?: number, instances: readonly Instance[] }} Group
+ */
 
-/** The shares that the new weights give with the present health. @param {readonly Group[]} groups */
+/** The shares that the new weights would produce with the current health. @param {readonly Group[]} groups */
 function preview(groups) {
   const after = groups.map(({ weight, instances }) =>
     weight === undefined ? instances : instances.map((each) => withWeight(each, weight)),

@@ -12,13 +12,16 @@ export const healthyOf = ({ passing, warning }) => passing + warning
 /** @param {Health} health */
 export const totalOf = (health) => healthyOf(health) + health.critical + health.starting + health.maintenance
 
-/** Sidecars fail with their instances, also in maintenance. This tells whether more of them do. @param {Vertex} vertex */
+/**
+ * Sidecars fail with their instances, including in maintenance. Returns whether more sidecars fail than that explains.
+ * @param {Vertex} vertex
+ */
 export const hasFailingProxies = ({ Proxies, Instances }) =>
   Proxies !== undefined &&
   Instances !== undefined &&
   Proxies.critical > totalOf(Instances) - healthyOf(Instances)
 
-/** The mesh cannot reach it, although it has healthy instances. @param {Vertex} vertex */
+/** Whether the mesh cannot reach the service although it has healthy instances. @param {Vertex} vertex */
 export const lacksProxies = (vertex) =>
   hasFailingProxies(vertex) && vertex.Proxies !== undefined && healthyOf(vertex.Proxies) === 0
 
@@ -82,7 +85,7 @@ export class Calls {
     return state === 'passing' ? 'passing' : 'unknown'
   }
 
-  /** The worst. @param {readonly string[]} ids @returns {Look} */
+  /** The worst look among these vertices. @param {readonly string[]} ids @returns {Look} */
   #lookOfAll(ids) {
     const found = new Set(ids.map((id) => this.lookOf(this.vertex(id))))
     return looks.find((look) => look !== 'unknown' && found.has(look)) ?? 'unknown'
@@ -123,8 +126,8 @@ export class Calls {
   }
 
   /**
-   * The ways from a service to what makes its calls fail, the shortest first. Each ends where no further call fails. Checks often
-   * pass while an upstream is down, so for a service that fails without such a way, the search goes on through healthy ones.
+   * The paths from a service to the causes of its failing calls, shortest first. Each path ends where no further call fails. Checks
+   * often pass while an upstream is down, so for a failing service without such a path, the search continues through healthy services.
    *
    * @param {string} id
    */
@@ -153,7 +156,7 @@ export class Calls {
     return ways
   }
 
-  /** What makes calls fail in the whole graph. The one that affects most services comes first. */
+  /** The causes of failing calls in the whole graph, ordered by the number of affected services. */
   get causes() {
     if (this.#causes) return this.#causes
     const dead = this.vertices.filter(({ ID }) => this.into(ID).some((edge) => this.#isDead(edge)))
@@ -165,7 +168,7 @@ export class Calls {
       affected: this.#dependents([denied.From]),
     }))
     const explained = new Set(causes.flatMap(({ affected }) => affected))
-    // Of services that wait for each other, the first stands for all.
+    // In a dependency cycle, the first service represents all of them.
     for (const vertex of [...dead.filter(isLast), ...dead.filter((each) => !isLast(each))]) {
       if (explained.has(vertex)) continue
       const affected = this.#dependents([vertex.ID]).slice(1)
@@ -175,7 +178,7 @@ export class Calls {
     return (this.#causes = causes.toSorted((a, b) => b.affected.length - a.affected.length))
   }
 
-  /** These, and all whose calls fail through them. @param {readonly string[]} ids */
+  /** These vertices, and all whose calls fail because of them. @param {readonly string[]} ids */
   #dependents(ids) {
     const found = new Set(ids)
     for (const id of found) for (const edge of this.into(id)) if (this.#isDead(edge)) found.add(edge.From)

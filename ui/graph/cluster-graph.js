@@ -1,4 +1,4 @@
-/** Who calls whom in the whole datacenter. The URL keeps the search, the filter, the group, the selection and the focus. */
+/** Who calls whom in the whole datacenter. The URL stores the search, the filter, the group, the selection and the focus. */
 import '../mesh/resources.js'
 import { Rows } from '../mesh/calls.js'
 import { Explainer } from '../mesh/explain.js'
@@ -25,7 +25,7 @@ import { healthMark, linkOf, nameOf, reasonOf } from './wording.js'
 
 /** A larger graph opens filtered to problems, if there are any. */
 const verticesAtOnceMax = 15
-/** A picture of more is a strip that nobody can read, so they are folded into groups. */
+/** A larger graph is unreadable, so its services are folded into groups. */
 const verticesReadableMax = 40
 const causesMax = 6
 const affectedShownMax = 3
@@ -44,7 +44,7 @@ class ClusterGraph {
   #explainer
   #lists
   #rows
-  /** What the view opened with. It stays, so that the picture does not change by itself. @type {string | undefined} */
+  /** The filter that the view opened with. It is fixed, so that the picture does not change by itself. @type {string | undefined} */
   #usualFilter
   /** @type {{ calls: Calls, subject: string, part: Part } | undefined} */
   #last
@@ -321,7 +321,7 @@ class ClusterGraph {
 /** @param {Calls} calls */
 const hasGroups = ({ vertices }) => vertices.length > verticesReadableMax
 
-/** The one in the URL, or else that of the selected service. @param {Calls} calls @param {Vertex | undefined} selected */
+/** The group in the URL, or else the selected service's group. @param {Calls} calls @param {Vertex | undefined} selected */
 const openGroup = (calls, selected) =>
   groupsOf(calls).find(({ key }) => key === parameter('group')) ??
   groupsOf(calls).find(({ members }) => selected && members.includes(selected))

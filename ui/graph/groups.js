@@ -1,4 +1,4 @@
-/** Folds the services of a large graph into groups, by how their names begin. Health changes no group. Pure. */
+/** Folds the services of a large graph into groups by name prefix. Health does not affect the groups. Pure. */
 
 /**
  * @import { Vertex } from '../mesh/answers.d.ts'
@@ -8,7 +8,7 @@
 
 /** More boxes do not fit a window. */
 const groupsMax = 28
-/** A service without relatives keeps its own box if this many call it. */
+/** A service with no similarly named services keeps its own box if it has this many callers. */
 const busyCallersMin = 5
 /** Limits for the alphabetical ranges, which hold services that fit no group. */
 const range = { sizeMin: 8, reserved: 2 }
@@ -16,7 +16,7 @@ const range = { sizeMin: 8, reserved: 2 }
 /** @type {WeakMap<Calls, readonly Group[]>} */
 const known = new WeakMap()
 
-/** Every vertex is in exactly one. @param {Calls} calls */
+/** Every vertex belongs to exactly one group. @param {Calls} calls */
 export function groupsOf(calls) {
   const groups = known.get(calls) ?? divide(calls)
   known.set(calls, groups)
@@ -44,7 +44,7 @@ function divide(calls) {
 }
 
 /**
- * A first word that most services share, such as the name of the company, tells nothing, so the next one counts too.
+ * A first word that most services share, such as the company name, distinguishes nothing, so the next word is used too.
  *
  * @param {readonly Vertex[]} services @param {number} words @param {number} sizeMax @returns {Group[]}
  */

@@ -2,7 +2,7 @@
 
 /** @import { Layout, Task } from './layout.js' */
 
-// The agent serves it as `dagre/`; there is no such folder here.
+// The agent serves it as `dagre/`; there is no such directory here.
 const library = '../dagre/dagre.esm.js'
 /** @type {Promise<typeof import('@dagrejs/dagre')>} */
 const loading = import(library)
@@ -14,7 +14,11 @@ addEventListener('message', (/** @type {MessageEvent<Task>} */ { data }) => {
   )
 })
 
-/** dagre gets numbers for names, because it keeps them in plain objects. @param {Task} task @returns {Promise<Layout>} */
+/**
+ * Vertices are passed to dagre as numbers, because it stores names as keys of plain objects.
+ * @param {Task} task
+ * @returns {Promise<Layout>}
+ */
 async function layOut({ ids, pairs, size }) {
   const { Graph, layout } = await loading
   const graph = new Graph()

@@ -1,4 +1,4 @@
-/** Where vertices and lines go. Health does not move anything: only other calls lead to a new layout. */
+/** Positions vertices and lines. Health changes move nothing; only a change in the calls causes a new layout. */
 import { chord, ringLayout } from './ring.js'
 
 /**
@@ -73,7 +73,7 @@ export class Layouts {
 }
 
 /**
- * Straight through columns, and curved between them. `middle` is that of the last curve.
+ * Lines run straight through columns and curve between them. `middle` is the midpoint of the last curve.
  *
  * @param {Layout} layout
  * @param {Edge} edge
@@ -85,7 +85,7 @@ export function lineOf({ places, bends, ports }, { From, To }) {
   if (!from || !to || !between) return undefined
   const way = Math.sign(to.x - from.x) || 1
   const half = (way * size.width) / 2
-  // A call back does not hide the call forth.
+  // Offset a reverse call, so that it does not hide the forward call.
   const shift = way < 0 ? 12 : 0
   let [x, y] = [from.x + half, from.y + shift]
   let path = `M${x} ${y}`

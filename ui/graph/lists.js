@@ -17,7 +17,7 @@ import { evidenceTags, healthMark, linkOf, reasonOf } from './wording.js'
 
 const waysMax = 5
 
-/** The names for `connect explain`. Undefined unless the call passes the mesh. @param {Calls} calls @param {Edge} edge */
+/** The names for `connect explain`. Undefined unless the call goes through the mesh. @param {Calls} calls @param {Edge} edge */
 export function questionOf(calls, { From, To, Verdict, Evidence, Through }) {
   const [source, destination] = [calls.vertex(From).Name, Through?.[0] ?? calls.vertex(To).Name]
   return source && destination && (Verdict || Evidence.includes('xds')) ? { source, destination } : undefined
@@ -88,7 +88,12 @@ export function aboutHosts({ Hosts: hosts = [], Candidates: candidates = [], Cou
   ]
 }
 
-/** From a service to each cause of its failing calls. @param {Calls} calls @param {string} id @param {(vertex: Vertex) => Child} [titleOf] */
+/**
+ * The paths from a service to each cause of its failing calls.
+ * @param {Calls} calls
+ * @param {string} id
+ * @param {(vertex: Vertex) => Child} [titleOf]
+ */
 export function waysOf(calls, id, titleOf = linkOf) {
   const ways = calls.waysToCauses(id)
   const row = (/** @type {readonly Edge[]} */ way) => {
@@ -115,7 +120,7 @@ export function waysOf(calls, id, titleOf = linkOf) {
   )
 }
 
-/** What the graph may lack. @param {Live<Graph>} live */
+/** Notes on what may be missing from the graph. @param {Live<Graph>} live */
 export function gapsOf(live) {
   const gaps = [
     live.refusal !== '' && sentence('graphOutdated', { reason: live.refusal }),

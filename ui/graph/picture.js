@@ -16,14 +16,14 @@ import { descriptionOf, groupText, healthText, markOf, nameOf } from './wording.
  * @typedef {object} Scene
  * @property {Calls} calls
  * @property {Part} part
- * @property {string} subject changes when the reader asks for another part, and not with the data
+ * @property {string} subject changes when the user selects another part, and not with the data
  * @property {string} [selected] the ID of a vertex
  * @property {boolean} [dims] whether what does not touch the selected vertex fades
  * @property {(vertex: Vertex) => string | (() => void)} targetOf the address that a vertex leads to, or what it does
  * @property {(edge: Edge) => void} onEdge
  */
 
-/** The layout of more takes too long, and nobody could read it. */
+/** Larger graphs take too long to lay out, and are unreadable. */
 const drawnMax = { vertices: 600, edges: 2_000 }
 const order = ['passing', 'warning', 'critical']
 
@@ -208,7 +208,11 @@ export class Picture {
   }
 }
 
-/** Between a vertex and its most urgent neighbour, so that a small window shows both. @param {Layout} layout @param {Calls} calls */
+/**
+ * The point between a vertex and its most urgent neighbour, so that a small window shows both.
+ * @param {Layout} layout
+ * @param {Calls} calls
+ */
 function centreOf(layout, calls, id = leftmost(layout)?.[0] ?? '') {
   const upstreams = calls.sorted(calls.outOf(id), 'To').filter(({ To }) => layout.places.has(To))
   const place = layout.places.get(id)

@@ -11,7 +11,11 @@ const spacePx = 14
 const clearancePx = 36
 const sizeMin = { width: 1_000, height: 590 }
 
-/** Those that mostly call are on the left, and those that are mostly called on the right. @param {Task} task @returns {Layout} */
+/**
+ * Groups that mostly make calls are on the left, and groups that mostly receive calls are on the right.
+ * @param {Task} task
+ * @returns {Layout}
+ */
 export function ringLayout({ ids, pairs, size }) {
   const flow = new Map(ids.map((id) => [id, 0]))
   for (const [from, to] of pairs) flow.set(from, (flow.get(from) ?? 0) - 1).set(to, (flow.get(to) ?? 0) + 1)
@@ -44,7 +48,7 @@ export function ringLayout({ ids, pairs, size }) {
   return layout
 }
 
-/** Lines leave a box beside the place where others arrive. @param {Port} from @param {Port} to @param {number} reachMax */
+/** Outgoing lines are offset from the point where incoming lines arrive. @param {Port} from @param {Port} to @param {number} reachMax */
 export function chord(from, to, reachMax) {
   const reach = Math.min(reachMax, 24 + Math.hypot(to.at.x - from.at.x, to.at.y - from.at.y) / 3)
   const [start, leaving] = [beside(from, 0, 9), beside(from, reach, 9)]

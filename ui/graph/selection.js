@@ -18,7 +18,12 @@ const edgesUnfoldedMax = 30
 const rowsMax = 12
 const looks = ['critical', 'warning', 'passing']
 
-/** Its callers, its upstreams, and the ways to the causes of its failing calls. @param {Calls} calls @param {string} id @returns {Part} */
+/**
+ * A service's callers, its upstreams, and the paths to the causes of its failing calls.
+ * @param {Calls} calls
+ * @param {string} id
+ * @returns {Part}
+ */
 export function around(calls, id) {
   const edges = new Set([...calls.into(id), ...calls.outOf(id), ...calls.waysToCauses(id).flat()])
   return partOf(
@@ -57,7 +62,12 @@ export function grouped(calls) {
   return { ...partOf(calls, { edges, more: [] }, boxes), isRing: true }
 }
 
-/** The services of one group. Other groups are boxes on both sides, and what is in trouble keeps its own. @param {Calls} calls @param {Group} open @returns {Part} */
+/**
+ * The services of one group. Other groups are boxes on both sides, and services with problems keep their own box.
+ * @param {Calls} calls
+ * @param {Group} open
+ * @returns {Part}
+ */
 export function opened(calls, open) {
   const inside = new Set(open.members.map(({ ID }) => ID))
   const touching = calls.edges.filter(({ From, To }) => inside.has(From) || inside.has(To))
@@ -88,7 +98,7 @@ function boxesAt(calls, open, edges, end) {
   return new Map(drawn.flatMap((box) => (box.Members ?? [box.ID]).map((id) => [id, box])))
 }
 
-/** A single service stands for itself. @param {Group} group @param {string} role @param {readonly Vertex[]} members @returns {Vertex} */
+/** A single service is drawn as itself. @param {Group} group @param {string} role @param {readonly Vertex[]} members @returns {Vertex} */
 function boxOf({ key, label }, role, members) {
   const [first, second] = members
   if (first && !second) return first
@@ -110,14 +120,14 @@ function merged(calls, edges, boxAt) {
   return [...lines.values()]
 }
 
-/** Any of the words, so that several services can be seen together. @param {string} words */
+/** Matches any of the words, so that several services can be shown together. @param {string} words */
 export function finder(words) {
   const wanted = words.toLowerCase().split(/\s+/).filter(Boolean)
   return (/** @type {Vertex} */ { Name, Hosts = [] }) =>
     wanted.length === 0 || wanted.some((word) => (Name ?? Hosts.join(' ')).toLowerCase().includes(word))
 }
 
-/** Callers in trouble stay, and the others share the rows that are left. @param {Calls} calls @param {readonly Edge[]} edges */
+/** Callers with problems are always shown, and the others share the remaining rows. @param {Calls} calls @param {readonly Edge[]} edges */
 function foldedToFit(calls, edges) {
   const callers = new Set(edges.map(({ From }) => From))
   const isTroubled = (/** @type {Edge} */ { From }) => calls.isInTrouble(calls.vertex(From))
@@ -127,7 +137,12 @@ function foldedToFit(calls, edges) {
   )
 }
 
-/** One vertex stands for the callers beyond the first, of which those in trouble come first. @param {Calls} calls @param {readonly Edge[]} all @param {(into: readonly Edge[]) => number} maxOf */
+/**
+ * Folds the callers beyond the limit into one vertex. Callers with problems are kept first.
+ * @param {Calls} calls
+ * @param {readonly Edge[]} all
+ * @param {(into: readonly Edge[]) => number} maxOf
+ */
 function folded(calls, all, maxOf) {
   /** @type {Vertex[]} */
   const more = []
@@ -146,7 +161,7 @@ function folded(calls, all, maxOf) {
 function partOf(calls, { edges, more }, kept) {
   const ends = edges.flatMap(({ From, To }) => [From, To]).filter(calls.has)
   const vertices = [...new Set([...kept, ...ends.map(calls.vertex)]), ...more]
-  // The same calls get the same layout, in whatever order they come.
+  // Sort, so that the layout does not depend on the order of the calls.
   return {
     vertices: vertices.toSorted((a, b) => a.ID.localeCompare(b.ID)),
     edges: edges.toSorted((a, b) => a.From.localeCompare(b.From) || a.To.localeCompare(b.To)),

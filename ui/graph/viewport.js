@@ -22,7 +22,7 @@ const draggedPx = 4
 export class Viewport {
   /** @type {HTMLElement | undefined} */
   #element
-  /** Undefined until the reader zooms. @type {number | undefined} */
+  /** Undefined until the user zooms. @type {number | undefined} */
   #chosen
   #size = { width: 1, height: 1 }
   /** What to scroll to once it is drawn. @type {{ point: Point, at?: Point } | undefined} */
@@ -50,7 +50,7 @@ export class Viewport {
     return Math.max(240, (own ?? innerHeight - besideWindowPx) - 2) / this.#size.height
   }
 
-  /** Starts again, with this point in the middle. @param {Point | undefined} point */
+  /** Resets the viewport, centred on this point. @param {Point | undefined} point */
   reset(point = { x: 0, y: 0 }) {
     this.#chosen = undefined
     this.show(point)
@@ -102,7 +102,7 @@ export class Viewport {
   #attach(element) {
     this.#element = element
     new ResizeObserver(this.#redraw).observe(element)
-    // A plain turn of the wheel scrolls. Pinching on a touchpad arrives with Ctrl.
+    // The wheel alone scrolls. A touchpad pinch arrives as a wheel event with Ctrl.
     const onWheel = (/** @type {WheelEvent} */ event) => {
       if (!event.ctrlKey && !event.metaKey) return
       event.preventDefault()
@@ -142,7 +142,7 @@ export class Viewport {
     const ending = new AbortController()
     const move = (/** @type {PointerEvent} */ event) => {
       const [x, y] = [event.clientX - clientX, event.clientY - clientY]
-      // With the capture, the end of a drag is no click on what lies below.
+      // Capturing the pointer prevents the end of a drag from counting as a click.
       if (Math.hypot(x, y) > draggedPx) element.setPointerCapture(pointerId)
       element.scrollTo(scrollLeft - x, scrollTop - y)
     }

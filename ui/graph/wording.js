@@ -72,7 +72,7 @@ export function groupText(calls, { Members: members = [], Group: group }) {
   const [first, second] = troubled
   if (!first) return say(group?.label ? 'countServices' : 'countReaders', { count: members.length })
   if (second) return say('troubledOf', { troubled: troubled.length, count: members.length })
-  // The box has little room, and already shows how the name begins.
+  // The box has little room, and already shows the name's prefix.
   const [name, prefix] = [nameOf(first), group?.key ?? '']
   const rest = name.startsWith(prefix) && name.slice(prefix.length + 1)
   return say('isNow', { name: rest || name, state: wordOf(first) })
@@ -92,11 +92,11 @@ export function markOf(calls, vertex) {
 export const healthMark = (calls, vertex) =>
   h('span.condition', { class: calls.lookOf(vertex) }, markOf(calls, vertex), healthText(vertex))
 
-/** What its worst check says. @param {Vertex} vertex */
+/** The output of the worst check. @param {Vertex} vertex */
 export const reasonOf = ({ Instances, Proxies }) =>
   verbatim(withoutColours(Instances?.Reason ?? Proxies?.Reason ?? ''))
 
-/** How the call is known. @param {Edge} edge */
+/** The evidence for the call. @param {Edge} edge */
 export function evidenceTags({ Evidence: all, Through: through = [] }) {
   const shown = all.length > 1 ? all.filter((each) => each !== 'intention') : all
   return h(

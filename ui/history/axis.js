@@ -15,7 +15,7 @@ export const placesOf = ({ from, to }) =>
 export function axis(period) {
   const label = period.to - period.from > dayMs ? shortDayOf : minuteOf
   const ticks = placesOf(period)
-    // Others would stick out, or cover the word at the end.
+    // Ticks closer to the edges would stick out, or cover the label at the end.
     .filter(({ place }) => place > 0.03 && place < 0.93)
     .map(({ at, place }) =>
       h(

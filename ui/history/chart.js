@@ -1,4 +1,4 @@
-/** Health, traffic, keys and leaders on one axis of time. The list below it has the same facts as text. */
+/** Health, traffic, keys and leaders on one time axis. The list below shows the same data as text. */
 import { h } from '../parts/dom.js'
 import { dayOf, lengthOf, minuteOf, say, sentence, verbatim, written, zoneOf } from '../parts/language.js'
 import { toneOf } from '../parts/states.js'
@@ -12,7 +12,7 @@ import { stateOfChange } from './events.js'
  */
 
 const columns = 60
-/** The colours of the bars of health. */
+/** The colours of the health bars. */
 const legend = /** @type {const} */ ([
   ['is-c', 'critical'],
   ['is-w', 'warning'],

@@ -1,4 +1,4 @@
-/** The timeline of the whole cluster. The URL keeps period, kinds and search. */
+/** The timeline of the whole cluster. The URL stores the period, event kinds and search. */
 import { parameter, withParameter } from '../parts/addresses.js'
 import { clusterNow } from '../parts/clock.js'
 import { h } from '../parts/dom.js'
@@ -43,7 +43,7 @@ class TimelineView {
   #feed
   #search
   #list
-  /** Undefined until the reader chooses. */
+  /** Undefined until the user chooses. */
   #hours = ranges.find((hours) => String(hours) === parameter('range'))
   /** The selected kinds of events; empty means all. */
   #kinds = new Set(parameter('kind').split(',').filter(Boolean))
@@ -71,7 +71,7 @@ class TimelineView {
     const to = Math.max(clusterNow(), events[0]?.at ?? 0)
     const hours = this.#hours ?? fittingHours(to - (events.at(-1)?.at ?? to))
     const period = { from: to - hours * hourMs, to }
-    // A search for a sidecar leaves out its service, and so finds all its events.
+    // A search for a sidecar excludes its service, so none of the sidecar's events are dropped as echoes.
     const matching = withoutEchoes(
       this.#search.matching(events, { textOf }).filter(({ at }) => at >= period.from),
     )

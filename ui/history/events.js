@@ -30,7 +30,7 @@ const groupedKeysMin = 5
 const momentOf = ({ Time, Index }, id) => ({ id, at: Date.parse(Time), index: Index })
 
 /**
- * Newest first. A list with `limit` rows may lack earlier ones, so the others end where it does.
+ * Newest first. A list with `limit` rows may be truncated, so the other lists are cut off at the same time.
  *
  * @param {Sources} sources
  * @param {number} limit
@@ -79,12 +79,12 @@ function withoutOverrides(health, traffic) {
   return health.filter(({ Kind, Index, Node }) => Kind !== 'maintenance' || !reported.has(`${Index} ${Node}`))
 }
 
-/** The event of a node names the services that it affects. They get no events of their own. @param {readonly HealthChange[]} changes */
+/** A node's event lists the affected services, which get no events of their own. @param {readonly HealthChange[]} changes */
 function healthEvents(changes) {
   const keyOf = (/** @type {HealthChange} */ { Index, Kind, ServiceName }) =>
     `${Index} ${Kind} ${ServiceName}`
   const ofInstances = new Set(changes.filter(({ ServiceID }) => ServiceID !== '').map(keyOf))
-  // That a service flaps with its instance is one event.
+  // A service that flaps together with its instance counts as one event.
   const distinct = changes.filter((change) => change.Node !== '' || !ofInstances.has(keyOf(change)))
   return [...Map.groupBy(distinct, ({ Index, Node }) => `${Index} ${Node}`).values()].flatMap((together) => {
     const ofNode = together.filter(({ ServiceID }) => ServiceID === '')
@@ -107,7 +107,7 @@ function healthEvents(changes) {
   })
 }
 
-/** The registration has already said that. @param {HealthChange} change */
+/** The registration event already covers a new check. @param {HealthChange} change */
 const isNewCheck = ({ Kind, From, To }) => Kind === 'check' && From === '' && To === 'starting'
 
 /** The state that a change is marked with. Undefined if it is neither good nor bad. @param {HealthChange} change @returns {State | undefined} */
@@ -118,7 +118,7 @@ export function stateOfChange({ Kind, To, Cause = '' }) {
   return ((Kind === 'check' || Kind === 'node') && To) || undefined
 }
 
-/** For a short list, which one service must not fill. @param {readonly Event[]} events */
+/** Filters events for a short list, so that one service cannot fill it. @param {readonly Event[]} events */
 export const essentials = (events) => withoutEchoes(withoutFlaps(events))
 
 /** Leaves out the single failures and recoveries around the time when something began to flap. @param {readonly Event[]} events */
@@ -138,7 +138,7 @@ function withoutFlaps(events) {
   )
 }
 
-/** Leaves out what a sidecar only does because its service does. @param {readonly Event[]} events */
+/** Omits sidecar events that merely mirror those of the sidecar's service. @param {readonly Event[]} events */
 export function withoutEchoes(events) {
   const keyOf = (/** @type {HealthChange} */ { Node, Kind, To }, /** @type {string} */ name) =>
     `${Node} ${Kind} ${To} ${name}`

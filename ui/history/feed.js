@@ -53,7 +53,7 @@ export class Feed {
     return this.#leaders?.value ?? []
   }
 
-  /** The same object until a response changes. */
+  /** Returns the same object until a response changes. */
   get value() {
     const sources = {
       health: this.#health.value,

@@ -24,7 +24,7 @@ export function links(names, hrefOf) {
   return count > 0 ? sentence('andMore', { names: list(shown), count }) : list(shown)
 }
 
-/** Those that are there, with dots between them. @param {readonly Child[]} all */
+/** Joins the facts that are present with dots. @param {readonly Child[]} all */
 export function facts(all) {
   const present = all.filter(Boolean)
   return present.length > 0 && present.map((fact, place) => [place > 0 && ' · ', fact])

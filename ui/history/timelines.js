@@ -1,4 +1,4 @@
-/** Since when a service, instance or node has its status, and its last 24 hours. */
+/** How long a service, instance or node has had its status, and its last 24 hours. */
 import { clusterNow } from '../parts/clock.js'
 import { h } from '../parts/dom.js'
 import { dateOf, lengthOf, minuteOf, say } from '../parts/language.js'
@@ -14,7 +14,7 @@ import { axis } from './axis.js'
  */
 
 const slotMs = 15 * 60_000
-/** By the letters of a strip. */
+/** Keyed by the letters of a strip. */
 const words = /** @type {const} */ ({
   p: 'passing',
   w: 'warning',
@@ -71,7 +71,7 @@ export class Timelines {
   /** @param {string} name */
   ofService = (name) => this.#find(keyOf('', name))
 
-  /** Without an ID, of the node itself. @param {string} node */
+  /** Without an ID, returns the node's own timeline. @param {string} node */
   on = (node, id = '') => this.#find(keyOf(node, id))
 
   /** @param {Instance} instance */
@@ -139,10 +139,10 @@ function drawStrip(letters, isOfService) {
 /** The last columns of a row. @param {Timeline | undefined} timeline */
 export const past = (timeline) => timeline && h('span.past', since(timeline), strip(timeline))
 
-/** In place of “Passing for …”, where the catalog does not follow the checks. */
+/** Shown instead of “Passing for …” when the catalog no longer reflects the checks. */
 export const lastKnown = () => h('span.since.is-w', say('lastKnownPassing'))
 
-/** The same in large, at the top of a view. @param {Timeline | undefined} timeline */
+/** A large version of the strip, for the top of a view. @param {Timeline | undefined} timeline */
 export function lastDay(timeline, isOutdated = false) {
   if (!timeline) return undefined
   const to = (Math.floor(clusterNow() / slotMs) + 1) * slotMs

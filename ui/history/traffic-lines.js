@@ -27,7 +27,7 @@ export function trafficLine(change, similar) {
   return {
     look: isDrained ? 'mark maintenance' : 'rerouted',
     title,
-    // A phone cuts off the end.
+    // The author comes first, because phones truncate the line.
     detail: facts([author, about, Reason && Reason !== To && verbatim(Reason)]),
   }
 }

@@ -1,4 +1,4 @@
-/** Configuration as text with colours. Each line is drawn on its own, so that long texts can be edited quickly. */
+/** Syntax highlighting for configuration. Each line is drawn separately, so that long texts stay fast to edit. */
 import { h } from '../parts/dom.js'
 
 /**

@@ -23,7 +23,7 @@ const contextLines = 2
  * @returns {readonly Line[]}
  */
 export function difference(before, after) {
-  // The end of the last line begins no further one.
+  // A trailing newline does not start another line.
   const end = before.endsWith('\n') && after.endsWith('\n') ? -1 : undefined
   let [old, current] = [0, 0]
   /** @type {Line[]} */

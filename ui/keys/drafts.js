@@ -1,4 +1,4 @@
-/** Unsaved text of keys. It is kept until it is saved or discarded, also while other views are open. */
+/** Unsaved text of keys. It is kept until it is saved or discarded, even while other views are open. */
 import { encodeKey, inDatacenter } from '../parts/addresses.js'
 
 /**

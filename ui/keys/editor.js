@@ -17,7 +17,7 @@ import { faultIn, formats } from './formats.js'
  * @property {(text: string) => void} change
  */
 
-/** The text field is transparent, and lies on the same text in colours. @param {Field} field */
+/** The text field is transparent, and overlays a highlighted copy of the text. @param {Field} field */
 export function codeField({ label, text, format, readonly, isFocused, change }) {
   return h(
     'div.code-field',
@@ -37,12 +37,12 @@ export function codeField({ label, text, format, readonly, isFocused, change }) 
   )
 }
 
-/** A new line starts below the text of the current one. @param {KeyboardEvent & { target: HTMLTextAreaElement }} event */
+/** A new line keeps the indentation of the current one. @param {KeyboardEvent & { target: HTMLTextAreaElement }} event */
 function keepIndentation(event) {
   if (event.key !== 'Enter' || event.ctrlKey || event.metaKey || event.shiftKey || event.isComposing) return
   const before = event.target.value.slice(0, event.target.selectionStart)
   const indentation = /^[ \t]+/.exec(before.slice(before.lastIndexOf('\n') + 1))?.[0]
-  // Unlike a new value, this command can be undone.
+  // Unlike setting the value, this command can be undone.
   if (indentation && document.execCommand('insertText', false, `\n${indentation}`)) event.preventDefault()
 }
 
@@ -62,7 +62,7 @@ export function formatChoice(format, choose) {
 /** Time without typing before a text is checked. */
 const checkDelayMs = 150
 
-/** Checks the newest text, and remembers the result. */
+/** Validates the latest text, and caches the result. */
 export class SyntaxCheck {
   #of = ''
   /** @type {Fault | undefined} */

@@ -52,7 +52,7 @@ export function kvFolder(page, folder) {
   return {
     title: name ?? say('keys'),
     draw() {
-      // A key may have the same name as the folder. Consul's page creates folders that way.
+      // A key may have the same name as the folder. Consul's UI creates folders that way.
       const entries = (keys.value ?? []).filter((key) => key !== folder)
       const isMarked = entries.length < (keys.value?.length ?? 0)
       return [
@@ -152,7 +152,7 @@ function entryRow(key, folder, entry) {
   return h('li', { key }, row)
 }
 
-/** Browsers remove these from URLs, also if they are encoded. @param {string} key */
+/** Browsers remove `.` and `..` from URLs, even if they are encoded. @param {string} key */
 const hasAddress = (key) => key !== '.' && key !== '..'
 
 /** What can be done with all keys in a folder. @param {Page} page @param {string} folder @param {Actions} actions */

@@ -1,4 +1,4 @@
-/** The formats of configuration in keys: which one a text has, whether it is valid, and how to lay it out. */
+/** Detects, validates and formats the configuration formats of key values. */
 import { faultInJson } from './json-fault.js'
 import { tidyYaml } from './yaml-layout.js'
 
@@ -15,7 +15,7 @@ export const formats = { json: 'JSON', yaml: 'YAML', hcl: 'HCL' }
 /** @type {Readonly<Record<string, Format>>} */
 const endings = { json: 'json', yaml: 'yaml', yml: 'yaml', hcl: 'hcl', nomad: 'hcl', tf: 'hcl' }
 
-/** By the name of the key, otherwise by how the text begins. @param {string} key @param {string} text */
+/** Detects the format from the key name, or else from the start of the text. @param {string} key @param {string} text */
 export function formatOf(key, text) {
   const ending = /\.(\w+)$/.exec(key)?.[1]?.toLowerCase() ?? ''
   if (Object.hasOwn(endings, ending)) return endings[ending]
@@ -29,7 +29,7 @@ export function formatOf(key, text) {
 /** The first line of INI or TOML. */
 const section = /^\s*\[\[?(?!(?:true|false|null)\])[a-z_][^\n,[\]]*\]\]?[ \t]*(?:[#;\r\n]|$)/i
 
-/** By the codes of the library. @type {Readonly<Record<string, keyof Texts>>} */
+/** Keyed by the library's error codes. @type {Readonly<Record<string, keyof Texts>>} */
 const yamlProblems = {
   BAD_INDENT: 'badIndentation',
   TAB_AS_INDENT: 'tabAsIndentation',
@@ -68,7 +68,7 @@ export async function tidied(format, text) {
 
 /** Loaded only for keys in this format. @returns {Promise<typeof import('yaml')>} */
 function yaml() {
-  // The agent serves it as `yaml/`; there is no such folder here.
+  // The agent serves it as `yaml/`; there is no such directory here.
   const library = '../yaml/index.js'
   return import(library)
 }
@@ -98,7 +98,7 @@ const isClosing = (/** @type {string} */ token) => /^[}\])]$/.test(token)
 const hclTokens =
   /#.*|\/\/.*|\/\*[^]*?\*\/|<<-?([\p{L}\d_-]+)\n(?:[^]*?\n)??[ \t]*\1(?=[ \t]*(?:\n|$))|<<|"(?:[^"\\\n]|\\.)*"|["{}[\]()]|\n/gu
 
-/** Only its structure, because programs accept different things. @param {string} text @returns {Fault | undefined} */
+/** Checks only the structure, because applications accept different dialects. @param {string} text @returns {Fault | undefined} */
 function faultInHcl(text) {
   /** @type {{ open: string, line: number }[]} */
   const open = []

@@ -1,4 +1,4 @@
-/** The versions of a key: who changed what, and a way back. */
+/** The versions of a key: who changed what, and how to restore one. */
 import { tokenOf } from '../history/names.js'
 import { h } from '../parts/dom.js'
 import { dateOf, say, sentence } from '../parts/language.js'
@@ -13,7 +13,7 @@ import { bytesOf, contentsOf } from './value.js'
  * @import { Page } from '../parts/live.js'
  */
 
-/** Comparing takes a while, and views render often. @type {WeakMap<KeyVersion, Child>} */
+/** Diffing is slow, and views render often. @type {WeakMap<KeyVersion, Child>} */
 const compared = new WeakMap()
 
 export class History {
@@ -35,7 +35,7 @@ export class History {
 
   /** @param {KeyValue | undefined} current */
   draw(current) {
-    // Servers of older releases ignore the question and return the key.
+    // Older servers ignore the `history` parameter and return the key itself.
     const versions = (this.#versions.value ?? []).filter(({ Deleted }) => Deleted !== undefined)
     if (versions.length < 2 && !versions[0]?.Time) return undefined
     return h(
@@ -46,7 +46,7 @@ export class History {
         versions.map((version, place) =>
           h(
             'li',
-            // So that a click restores what the reader saw when a version is added above.
+            // Keyed, so that a click restores the version that the user saw, even if a newer one is added above.
             { key: version.ModifyIndex },
             h(
               'header',
@@ -95,7 +95,11 @@ export class History {
     return compared.get(version)
   }
 
-  /** Only over the value that the reader sees. @param {KeyVersion} version @param {KeyValue | undefined} current */
+  /**
+   * Uses check-and-set, so it only overwrites the value that the user sees.
+   * @param {KeyVersion} version
+   * @param {KeyValue | undefined} current
+   */
   #askToRestore(version, current) {
     const expiry = current?.Expire ? `&expire=${current.Expire}` : ''
     const query = `cas=${current?.ModifyIndex ?? 0}&flags=${version.Flags}${expiry}`

@@ -50,7 +50,7 @@ export function readEntries(text) {
 const areFlags = (flags) =>
   typeof flags === 'string' && /^(?:0|[1-9]\d*)$/.test(flags) && BigInt(flags) < 2n ** 64n
 
-/** As the agent writes it; undefined if it is not Base64. @param {unknown} value */
+/** Returns the canonical form that the agent uses; undefined if the value is not Base64. @param {unknown} value */
 function base64Of(value) {
   if (typeof value !== 'string') return undefined
   const text = value.replaceAll(/[\r\n]/g, '')
@@ -65,7 +65,7 @@ export function sharedFolders(entries) {
 }
 
 /**
- * The folder of the file that most likely stands for the open one: the same, or one as deep.
+ * The folder in the file that most likely corresponds to the open one: the same folder, or one at the same depth.
  *
  * @param {readonly Entry[]} entries
  * @param {string} folder

@@ -1,6 +1,6 @@
 /**
- * Writes the keys of an import. They may need several requests, so the agent first checks each of them in a trial that
- * cannot succeed. Then only an outage or a concurrent write can interrupt the import.
+ * Writes the keys of an import. This may take several requests, so the agent first validates each in a dry run that cannot succeed. After
+ * that, only an outage or a concurrent write can interrupt the import.
  */
 import { stringifyWithFlags } from '../parts/exact-flags.js'
 import { say } from '../parts/language.js'

@@ -43,13 +43,13 @@ class KeyView {
   #history
   #consumers
   #syntax
-  /** What the reader chose instead of the likely one. @type {{ format: Format | undefined } | undefined} */
+  /** The format that the user chose instead of the detected one. @type {{ format: Format | undefined } | undefined} */
   #chosen
-  /** A folder of the same name, which people often mean. @type {Live<string[]> | undefined} */
+  /** A folder with the same name, which is often what the user meant. @type {Live<string[]> | undefined} */
   #folder
   /** After an edit, the focus returns to the button that started it. */
   #hasEdited = false
-  /** The reader has opened the editor, so it gets the focus. It also opens if somebody else deletes the key. */
+  /** Set if the user opened the editor, which then gets the focus. The editor also opens if somebody else deletes the key. */
   #isAskedToEdit = true
 
   /** @param {Page} page @param {string} key */
@@ -216,7 +216,7 @@ class KeyView {
     )
   }
 
-  /** The first time takes a while. What the reader types in the meantime stays. @param {Format} format @param {string} text */
+  /** The first call is slow. Anything that the user types in the meantime is kept. @param {Format} format @param {string} text */
   async #tidy(format, text) {
     const tidy = await tidied(format, text)
     if (tidy === undefined) throw new Error(say('notTidied'))
@@ -312,7 +312,7 @@ class KeyView {
   /** @param {KeyValue} record */
   async #delete(record) {
     const isGone = await change('DELETE', `${this.#path}?cas=${record.ModifyIndex}`)
-    // If the reader has opened another view in the meantime, stay there.
+    // If the user has opened another view in the meantime, stay there.
     if (this.#page.signal.aborted) return
     if (!isGone) throw new Error(say('notDeleted'))
     this.#page.go(this.#above)
@@ -320,7 +320,7 @@ class KeyView {
 }
 
 /**
- * Whether the key has this text now, also if the agent did not say so.
+ * Whether the key now has this text, even if the agent never confirmed the write.
  *
  * @param {Draft} draft
  * @param {KeyValue | undefined} record
@@ -330,7 +330,7 @@ function isSaved({ text, state, attempted }, record) {
   return record !== undefined && text === attempted && textOf(record) === text
 }
 
-/** As a text field has it. @param {KeyValue} record */
+/** The value with the line endings that a text field uses. @param {KeyValue} record */
 const textOf = (record) => contentsOf(record).text?.replaceAll('\r\n', '\n')
 
 /** @param {Draft} draft @param {boolean} isFaulty */

@@ -1,4 +1,4 @@
-/** Whole folders: exported to a file, or deleted. The file is that of `proconsul kv export`. */
+/** Exports or deletes whole folders. The file format is that of `proconsul kv export`. */
 import { inDatacenter, keyLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { parseWithFlags, stringifyWithFlags } from '../parts/exact-flags.js'
@@ -42,7 +42,7 @@ export async function exportFolder(folder) {
   }))
   const name = folder.replaceAll('/', '-').slice(0, -1)
   saveFile(`${name || 'keys'}.json`, `${stringifyWithFlags(entries, '\t')}\n`)
-  // The reader may rely on the file as a backup.
+  // The user may rely on the file as a backup.
   if (mayOmit(found)) throw new Error(say('exportIncomplete', { count: entries.length }))
 }
 

@@ -18,7 +18,7 @@ import { codeLines } from './code.js'
 
 /** @typedef {Pick<KeyValue, 'Value'>} Content */
 
-/** Decoding a long value takes a while, and views render often. @type {WeakMap<Content, Contents>} */
+/** Decoding a long value is slow, and views render often. @type {WeakMap<Content, Contents>} */
 const decoded = new WeakMap()
 
 /** @param {Content} record */

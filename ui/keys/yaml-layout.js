@@ -1,8 +1,8 @@
-/** Lays out YAML without changing a value. */
+/** Formats YAML without changing any value. */
 
 /** @typedef {typeof import('yaml')} Library */
 
-/** Programs disagree on what `0755` or `no` mean, so every scalar is read as text. */
+/** Parsers disagree on what `0755` or `no` mean, so every scalar is read as text. */
 const asText = { schema: 'failsafe', resolveKnownTags: false, uniqueKeys: false }
 
 /**
@@ -36,7 +36,7 @@ export function tidyYaml(yaml, text) {
   return contentOf(yaml, tidy) === contentOf(yaml, text) ? tidy : undefined
 }
 
-/** Everything that a program can read from it. @param {Library} yaml @param {string} text */
+/** Everything that a parser can read from the text. @param {Library} yaml @param {string} text */
 function contentOf(yaml, text) {
   /** @type {unknown[]} */
   const content = []

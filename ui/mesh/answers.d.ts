@@ -49,7 +49,7 @@ export interface Vertex {
   Candidates?: string[]
   Members?: readonly string[]
   Group?: { key: string; label: string }
-  /** Of `more`: no caller is drawn beside it. */
+  /** Only for `more`: it represents all callers, so none is drawn beside it. */
   IsAll?: boolean
 }
 

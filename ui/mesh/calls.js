@@ -16,14 +16,14 @@ import { linkTo, permissionList, verdictMark } from './wording.js'
  */
 
 const rowsAtOnce = 10
-/** Each is a request. The routing of further upstreams is shown as unknown. */
+/** Each chain costs a request. The routing of further upstreams is shown as unknown. */
 const chainsMax = 100
 
 /** @param {Page} page @param {string} name @returns {Live<{ Chain: Chain }>} */
 export const followChain = (page, name, everyMs = 3_000) =>
   optional(`/v1/discovery-chain/${encodeURIComponent(name)}`, page, everyMs)
 
-/** What stands for an answer that is missing. @param {Live<unknown>} live */
+/** The placeholder for a missing response. @param {Live<unknown>} live */
 export function unknown({ refusal, headers }) {
   if (refusal !== '') return h('p.empty', sentence('cannotKnow', { reason: refusal }))
   return h('p.empty', say(headers ? 'verdictUnknown' : 'loading'))
@@ -178,7 +178,7 @@ function callRow(key, title, { verdict, intention }, policy, { health, explain, 
   )
 }
 
-/** The page cannot tell which service it leads to. @param {Upstream} upstream */
+/** A row for an upstream whose target service the page cannot determine. @param {Upstream} upstream */
 function foreignRow({ DestinationName: name, DestinationPeer: peer }) {
   return h(
     'li',

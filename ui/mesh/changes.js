@@ -32,7 +32,11 @@ export function intentionCommand(verb, { SourceName, DestinationName }, ...flags
 export const commandBlock = (line, title = say('sameCommand')) =>
   h('div.command', h('small', title), h('pre', { translate: 'no', tabindex: 0 }, line))
 
-/** As the leader has it. The API has no check-and-set for one intention. @param {Ends} ends @returns {Promise<Intention | undefined>} */
+/**
+ * Reads the intention from the leader. The API has no check-and-set for a single intention.
+ * @param {Ends} ends
+ * @returns {Promise<Intention | undefined>}
+ */
 export async function stored(ends) {
   const response = await ask(inDatacenter(pathOf(ends))).catch(() => {
     throw new Outage(say('noResponse'))
@@ -42,10 +46,10 @@ export async function stored(ends) {
   throw new Error(say('changeRejected', { reason: reasonOf(response, await response.text()) }))
 }
 
-/** What it does, for comparisons. @param {Intention | undefined} intention */
+/** The intention's effect, for comparisons. @param {Intention | undefined} intention */
 export const effectOf = (intention) => JSON.stringify([intention?.Action, intention?.Permissions])
 
-/** Rejects unless it still does what the reader saw. @param {Intention} seen */
+/** Rejects if the intention's effect has changed since the user saw it. @param {Intention} seen */
 async function unchanged(seen) {
   const now = await stored(seen)
   if (!now || effectOf(now) !== effectOf(seen)) throw new Error(say('intentionChanged'))
@@ -65,7 +69,7 @@ export function reversal(intention) {
     name: say(Action),
     async run() {
       const { ID, SourceName, DestinationName, Description, Meta } = await unchanged(intention)
-      // By its ends, it would lose its ID and metadata.
+      // Writing it by source and destination would drop its ID and metadata.
       const path = ID ? `${root}/${ID}` : pathOf(intention)
       await write('PUT', path, JSON.stringify({ SourceName, DestinationName, Action, Description, Meta }))
     },
@@ -85,7 +89,7 @@ export function deletion(intention) {
 /** @returns {Draft} */
 const emptyDraft = () => ({ SourceName: '', DestinationName: '', Action: 'allow', Description: '' })
 
-/** Keeps what was typed until it is saved, so that the reader can correct it after a refusal. */
+/** Keeps the input until it is saved, so that the user can correct it after a rejection. */
 export class Creation {
   #draft = emptyDraft()
   #page

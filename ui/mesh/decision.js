@@ -10,7 +10,7 @@
 export const verdictOf = ({ Action, Permissions }) =>
   Permissions?.length ? 'by-request' : (Action ?? 'unknown')
 
-/** Sources match exactly, destinations in any case. @param {string} source @param {string} destination */
+/** Sources are case-sensitive; destinations are not. @param {string} source @param {string} destination */
 const keyOf = (source, destination) => JSON.stringify([source, destination.toLowerCase()])
 
 /**
@@ -38,5 +38,5 @@ export function decider(intentions, policy) {
 /** Intentions apply to the services at the end of a chain, not to its name. @param {Chain} chain */
 export const servicesOf = ({ Targets }) => [...new Set(Object.values(Targets).map(({ Service }) => Service))]
 
-/** For a query, where what precedes a slash would count as a namespace. @param {string} name */
+/** Escapes a name for a query, where anything before a slash would be read as a namespace. @param {string} name */
 export const queryName = (name) => (/\/|^peer:/.test(name) ? `default/default/${name}` : name)

@@ -1,4 +1,4 @@
-/** Unsaved work on the mesh. It is kept until it is saved or discarded, also while other views are open. */
+/** Unsaved work on the mesh. It is kept until it is saved or discarded, even while other views are open. */
 import { otherDatacenter } from '../parts/addresses.js'
 
 /** @type {Drafts<any>[]} */
@@ -16,7 +16,7 @@ export class Drafts {
     all.push(this)
   }
 
-  /** A draft in the datacenter shown. It stays the same one if the reader leaves while it is saved. @param {string} name */
+  /** A draft in the current datacenter. The handle stays bound to it if the user navigates away during a save. @param {string} name */
   at(name) {
     const key = `${otherDatacenter()} ${name}`
     return {

@@ -1,4 +1,4 @@
-/** The list of all configuration entries. */
+/** The list of all config entries. */
 import { entryLink, viewLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { heading } from '../parts/heading.js'

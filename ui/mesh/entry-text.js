@@ -1,4 +1,4 @@
-/** Configuration entries as the text that is edited. Pure. */
+/** Converts config entries to and from editable text. Pure. */
 
 /** @import { Entry } from './answers.d.ts' */
 
@@ -59,7 +59,7 @@ const derivedInSources = [
 const without = (value, names) =>
   Object.fromEntries(Object.entries(value).filter(([name]) => !names.includes(name)))
 
-/** Without what the servers add. @param {Entry} entry */
+/** Omits the fields that the servers add. @param {Entry} entry */
 export function textOf(entry) {
   const { Sources: sources } = entry
   const own = without(entry, stamps)
@@ -70,14 +70,14 @@ export function textOf(entry) {
   )
 }
 
-/** Writing the entry ends the IDs that the old API gave to its intentions. @param {Entry} entry */
+/** Writing the entry drops the IDs that the legacy API gave to its intentions. @param {Entry} entry */
 export const hasLegacyIds = ({ Sources: sources }) =>
   Array.isArray(sources) && sources.some((each) => each.LegacyID)
 
-/** The kind of `mesh` has no name in JSON. @param {Entry} entry @returns {Entry} */
+/** An entry of kind `mesh` has no name in JSON. @param {Entry} entry @returns {Entry} */
 export const withName = (entry) => (entry.Name ? entry : { ...entry, Name: entry.Kind })
 
-/** Which entry a text describes. Names of fields match in any case. Undefined unless it is a JSON object. @param {string} text */
+/** Which entry a text describes. Field names are case-insensitive. Undefined unless it is a JSON object. @param {string} text */
 export function idIn(text) {
   try {
     const fields = new Map(
@@ -96,7 +96,7 @@ export function idIn(text) {
 /** @param {unknown} value @returns {any[]} */
 const rowsOf = (value) => (Array.isArray(value) ? value : [])
 
-/** The names and numbers that tell entries apart in a list. @param {Entry} entry @returns {readonly string[]} */
+/** The names and numbers that distinguish entries in a list. @param {Entry} entry @returns {readonly string[]} */
 export function gistOf(entry) {
   /** @type {Record<string, any>} */
   const { Protocol, Config, Splits, Routes, Subsets, Redirect, Sources, Listeners, Services, Rules, Status } =

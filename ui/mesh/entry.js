@@ -1,4 +1,4 @@
-/** One configuration entry. It is written and deleted only over the version that the reader has seen. */
+/** One config entry. Writes and deletes use check-and-set against the version that the user has seen. */
 import { codeLines } from '../keys/code.js'
 import { differenceView } from '../keys/difference-view.js'
 import { SyntaxCheck, changes, codeField, faultNotice } from '../keys/editor.js'
@@ -147,7 +147,7 @@ class EntryView {
     )
   }
 
-  /** Only while it would replace nothing that the reader typed. @param {Draft} draft */
+  /** Offered only while it would not replace anything that the user typed. @param {Draft} draft */
   #kindChoice(draft) {
     const { Kind, Name = '' } = idIn(draft.text) ?? {}
     const onchange = (/** @type {{ target: HTMLSelectElement }} */ { target }) =>

@@ -38,7 +38,7 @@ export class Explainer {
   #page
   #graph
   #request = { method: '', path: '', header: '' }
-  /** A text says why there is none. @type {Explanation | string | undefined} */
+  /** A string explains why there is no result. @type {Explanation | string | undefined} */
   #answer
   #asking = new AbortController()
 

@@ -101,7 +101,7 @@ function row(intention, policy, actions) {
       endsOf(intention, linkTo),
       h('small', say('precedenceIs', { precedence: Precedence })),
       verdictMark(verdictOf(intention)),
-      // Only its entry can change one for a peer. One with permissions would lose them by a single action.
+      // A peer's intention can only be changed through its config entry. One with permissions would lose them if given a single action.
       !SourcePeer &&
         h(
           'span.actions',

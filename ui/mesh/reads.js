@@ -1,4 +1,4 @@
-/** Reads of the mesh. They poll, because the views that use them have no connection left. */
+/** Mesh queries. They poll, because the views that use them have no connection left for a blocking query. */
 import { optional } from '../parts/live.js'
 import { queryName } from './decision.js'
 
@@ -10,7 +10,7 @@ import { queryName } from './decision.js'
 
 export const root = '/v1/connect/intentions'
 
-/** After a refusal, the last answer may no longer hold. @template T @param {Live<T> | undefined} live */
+/** After a rejection, the last response may be stale. @template T @param {Live<T> | undefined} live */
 export const current = (live) => (live?.refusal === '' ? live.value : undefined)
 
 /** The intentions that apply to a service, and the default. */
@@ -29,7 +29,7 @@ export class Matches {
     return answer && (Object.values(answer)[0] ?? [])
   }
 
-  /** Older servers do not tell it. @returns {Verdict} */
+  /** Older servers do not report the default policy. @returns {Verdict} */
   get policy() {
     const policy = this.live.headers?.get('X-Proconsul-Default-Intention-Policy')
     return policy === 'allow' || policy === 'deny' ? policy : 'unknown'

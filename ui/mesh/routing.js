@@ -63,7 +63,7 @@ function destination(chain, node) {
   }
   const others = (resolver.Failover?.Targets ?? []).map((id) => target(chain, id))
   const { ConnectTimeout: connect = usualConnectTimeout, RequestTimeout: request } = resolver
-  // The resolver has nanoseconds.
+  // The resolver's timeout is in nanoseconds.
   const timeout = typeof request === 'number' ? `${request / 1e9}s` : request
   return list([
     target(chain, resolver.Target),

@@ -1,4 +1,4 @@
-/** What the page of a service says about its part in the mesh. */
+/** The mesh section of a service's page. */
 import './resources.js'
 import { worstChecksFirst } from '../catalog/causes.js'
 import { statusOfInstance } from '../catalog/instances.js'

@@ -1,4 +1,4 @@
-/** The shares that the splitter of a service gives, and the dialog that changes them. */
+/** The traffic shares of a service's splitter, and the dialog that changes them. */
 import './resources.js'
 import { shareRow } from '../catalog/traffic.js'
 import { countChecks, worst } from '../parts/counts.js'
@@ -18,7 +18,7 @@ import { putEntry, warningsNotice } from './writes.js'
  * @import { SplitterEntry } from './answers.d.ts'
  */
 
-/** Each is a request. */
+/** Each count costs a request. */
 const countedMax = 12
 
 export class Splitter {
@@ -113,7 +113,7 @@ export class Splitter {
     const texts = entry.Splits.map(({ Weight }) => String(Weight))
     const type = (/** @type {number} */ at, /** @type {HTMLInputElement} */ { value, valueAsNumber }) => {
       texts[at] = value
-      // Of two, the other one gets the rest.
+      // With two splits, the other one gets the remainder.
       if (texts.length === 2 && valueAsNumber >= 0 && valueAsNumber <= 100)
         texts[1 - at] = String(Math.round(10_000 - 100 * valueAsNumber) / 100)
       this.#page.redraw()

@@ -19,7 +19,10 @@ const verdicts = /** @type {const} */ ({
 /** @param {Verdict} verdict */
 export const verdictText = (verdict) => say(verdicts[verdict])
 
-/** A sign and a word. A denial is often what was meant, so it has neither the colours nor the shapes of health. @param {Verdict} verdict */
+/**
+ * An icon and a word. A denial is often intended, so it uses neither the colours nor the shapes of health states.
+ * @param {Verdict} verdict
+ */
 export const verdictMark = (verdict) =>
   h('span.verdict', { class: verdict }, h('i.sign', { class: verdict }), verdictText(verdict))
 
@@ -74,7 +77,7 @@ export function permissionList(intention, policy) {
   )
 }
 
-/** All of them must hold. Undefined if there are none. @param {HttpMatch} [match] */
+/** All conditions must match. Undefined if there are none. @param {HttpMatch} [match] */
 export function conditionsOf(match = {}) {
   const { PathExact: Exact, PathPrefix: Prefix, PathRegex: Regex, CaseInsensitive: IgnoreCase } = match
   const conditions = list([

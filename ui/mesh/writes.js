@@ -1,14 +1,14 @@
-/** Writes to the mesh. The agent may accept one and still warn, and the view that follows shows that. */
+/** Mesh writes. The agent may accept a write with warnings, which the next view shows. */
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { send } from '../parts/live.js'
 
 /** @import { Entry } from './answers.d.ts' */
 
-/** Of the last write, with the path of the view that shows them. @type {{ at: string, texts: readonly string[] }} */
+/** The warnings of the last write, with the path of the view that shows them. @type {{ at: string, texts: readonly string[] }} */
 let warnings = { at: '', texts: [] }
 
-/** Resolves with false if `?cas` did not hold. @param {'PUT' | 'POST' | 'DELETE'} method @param {string} path @param {string} [body] */
+/** Resolves with false if the `?cas` check failed. @param {'PUT' | 'POST' | 'DELETE'} method @param {string} path @param {string} [body] */
 export async function write(method, path, body) {
   const take = (/** @type {Headers} */ headers) => {
     warnings = { at: location.pathname, texts: JSON.parse(headers.get('X-Proconsul-Warnings') ?? '[]') }
@@ -42,5 +42,5 @@ export function warningsNotice() {
 /** @param {Pick<Entry, 'Kind' | 'Name'>} entry */
 export const entryPath = ({ Kind, Name }) => `${encodeURIComponent(Kind)}/${encodeURIComponent(Name)}`
 
-/** Only over the version with this index; 0 for a new entry. @param {string} text @param {number} index */
+/** Uses check-and-set with this index; 0 creates a new entry. @param {string} text @param {number} index */
 export const putEntry = (text, index) => write('PUT', `/v1/config?cas=${index}`, text)

@@ -1,4 +1,4 @@
-/** The services and nodes that failed in the last 24 hours, also if they have recovered. */
+/** The services and nodes that failed in the last 24 hours, even if they have recovered. */
 import { past } from '../history/timelines.js'
 import { nodeLink, serviceLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
@@ -11,7 +11,7 @@ import { say, verbatim } from '../parts/language.js'
 
 const rowsAtOnce = 6
 
-/** Critical quarters of an hour weigh more than any number of warnings. @param {string} name @param {Timeline} timeline */
+/** A critical 15-minute slot outweighs any number of warnings. @param {string} name @param {Timeline} timeline */
 function failure(name, timeline) {
   const count = (/** @type {string} */ letter) => timeline.Strip.split(letter).length - 1
   return { name, timeline, severity: 100 * count('c') + count('w') }

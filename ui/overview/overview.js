@@ -60,7 +60,7 @@ export function overview(page, cluster) {
       if (health.summaries.isDenied) return nothingToSee()
       const sources = [cluster, ...health.sources, ...everyone.sources]
       const isCurrent = !agent.lostAt && !sources.some(hasFailed)
-      // They may tell why the rest is missing.
+      // The warnings may explain why the rest is missing.
       if (!(cluster.known || cluster.isDenied) || !everyone.known || !health.known)
         return isCurrent ? [warnings, h('p.empty', say('loading'))] : [unknownState(), warnings]
       const nodes = everyone.value

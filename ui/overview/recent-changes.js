@@ -1,4 +1,4 @@
-/** The latest events of the cluster. Where the servers keep no history, the page reports what it sees while it is open. */
+/** The latest events of the cluster. Where the servers store no history, the page reports what it sees while it is open. */
 import { EventList } from '../history/event-list.js'
 import { essentials } from '../history/events.js'
 import { Feed } from '../history/feed.js'

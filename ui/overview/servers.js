@@ -8,7 +8,7 @@ import { say, verbatim } from '../parts/language.js'
 
 /** The failure tolerance in words. @param {readonly Server[]} servers */
 export function outlook(servers) {
-  // The reader may not see them.
+  // The user may lack permission to see the servers.
   if (servers.length === 0) return ''
   const voters = servers.filter(({ voter }) => voter)
   const up = voters.filter((server) => server.up).length

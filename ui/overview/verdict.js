@@ -1,4 +1,4 @@
-/** What the headline of the overview says. Pure, so the cluster simulator can check it. */
+/** Chooses the overview's headline. Pure, so the cluster simulator can check it. */
 import { alive, causesOf, takesNoTraffic } from '../catalog/causes.js'
 import { isOfNotifications, needsAction } from '../catalog/condition-groups.js'
 
@@ -57,7 +57,7 @@ export function verdictOf(facts) {
 const isLost = ({ voter, up }) => voter && !up
 
 /**
- * Only the loss of the leader comes before failing services.
+ * Only the loss of the leader takes priority over failing services.
  *
  * @param {Facts} facts @param {readonly Server[]} servers @param {readonly Cause[]} causes
  * @returns {{ kind: Kind, count?: number } | undefined}

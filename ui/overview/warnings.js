@@ -40,7 +40,7 @@ export class Warnings {
     return groupConditions([...listed, ...ownConditions(this.own.value, listed)])
   }
 
-  /** The agent that serves the page says nothing about another datacenter. */
+  /** The conditions of the agent that serves the page do not apply to another datacenter. */
   get ofDatacenter() {
     return otherDatacenter() === '' ? this.#all : groupConditions(this.#listed())
   }
@@ -51,7 +51,7 @@ export class Warnings {
 }
 
 /**
- * Those that the servers do not list: a report takes 30 s, and needs a leader.
+ * The agent's conditions that the servers do not list yet: a report takes 30 s, and needs a leader.
  *
  * @param {Self | undefined} self
  * @param {readonly ConditionRow[]} listed

@@ -1,4 +1,4 @@
-/** Whether the notifications get through. */
+/** Whether notifications are being delivered. */
 import { clusterNow } from '../parts/clock.js'
 import { h } from '../parts/dom.js'
 import { lengthOf, say, sentence, verbatim } from '../parts/language.js'
@@ -16,7 +16,7 @@ const path = '/v1/operator/notifications'
 export class Watches {
   /** @type {Live<Watch[]>} */
   #live
-  /** The receivers' answers to trial messages, by watch. @type {Map<string, { Accepted: boolean, Answer: string }>} */
+  /** The receivers' responses to test messages, by watch. @type {Map<string, { Accepted: boolean, Answer: string }>} */
   #answers = new Map()
   #actions
 

@@ -1,4 +1,4 @@
-/** Actions with consequences: they ask first, and report what went wrong. */
+/** Actions with consequences: they ask for confirmation, and report errors. */
 import { h } from './dom.js'
 import { placeOf } from './focus.js'
 import { say } from './language.js'
@@ -37,12 +37,12 @@ export class Actions {
     this.#redraw()
   }
 
-  /** Forgets what went wrong, because the reader tries again. */
+  /** Clears the error, because the user is retrying. */
   clear() {
     this.#problem = undefined
   }
 
-  /** Without asking. @param {() => Promise<unknown>} run */
+  /** Runs an action without asking for confirmation. @param {() => Promise<unknown>} run */
   async run(run) {
     this.clear()
     try {
@@ -55,7 +55,7 @@ export class Actions {
     this.#redraw()
   }
 
-  /** The reader can try again as soon as the agent has a leader. @param {Outage} outage */
+  /** Clears the error once the agent has a leader, so that the user can retry. @param {Outage} outage */
   async #forgetAfter(outage) {
     await whenAvailable()
     if (this.#problem !== outage) return

@@ -51,7 +51,7 @@ const itemLink = (list, name) =>
 /** A key, or a folder if it ends with a slash. @param {string} key */
 export const keyLink = (key) => viewLink(`kv/${encodeKey(key)}`)
 
-/** A configuration entry. @param {{ Kind: string, Name: string }} entry */
+/** A config entry. @param {{ Kind: string, Name: string }} entry */
 export const entryLink = ({ Kind, Name }) =>
   viewLink(`entries/${encodeURIComponent(Kind)}/${encodeURIComponent(Name)}`)
 
@@ -59,7 +59,7 @@ export const entryLink = ({ Kind, Name }) =>
 export const accessLink = (kind, id) => viewLink(`access/${kind}${id ? `/${encodeURIComponent(id)}` : ''}`)
 
 /**
- * For a path. Agents and browsers remove empty, `.` and `..` parts, unless the slashes beside them are encoded too.
+ * Encodes a key for a URL path. Agents and browsers remove empty, `.` and `..` segments, unless the adjacent slashes are encoded too.
  *
  * @param {string} key
  */
@@ -79,7 +79,7 @@ export function command(words, ...args) {
   return localCommand(words, ...(isUsual ? [] : [`-http-addr=${location.host}`]), ...args)
 }
 
-/** The same for the agent on the host where it is typed. @param {string} words @param {readonly string[]} args */
+/** Like `command`, but for the agent on the host where the command is run. @param {string} words @param {readonly string[]} args */
 export function localCommand(words, ...args) {
   return `proconsul ${[words, ...args.map(quoted)].join(' ')}`
 }

@@ -1,4 +1,4 @@
-/** The time by the agent's clock, so that a wrong clock of the reader does not change how long something has lasted. */
+/** The time according to the agent's clock, so that a wrong clock in the browser does not distort durations. */
 
 /** The header has whole seconds, and a response takes some time. */
 const toleranceMs = 5_000

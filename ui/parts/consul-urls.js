@@ -1,4 +1,4 @@
-/** Where the views of Consul's page are here, because runbooks, alerts and bookmarks contain their URLs. */
+/** Maps the URLs of Consul's UI to our views, because runbooks, alerts and bookmarks contain them. */
 
 /** Views below a datacenter. @type {Readonly<Record<string, (rest: readonly string[]) => readonly string[]>>} */
 const views = {
@@ -21,7 +21,7 @@ function keyOf(parts) {
 }
 
 /**
- * Our path and parameters for a URL of Consul's page: `dc1/kv/app/motd/edit` is `kv/app/motd?dc=dc1`. Undefined if it is
+ * Our path and parameters for a URL of Consul's UI: `dc1/kv/app/motd/edit` is `kv/app/motd?dc=dc1`. Undefined if it is
  * not one of them.
  *
  * @param {string} path below the root of the page, still encoded

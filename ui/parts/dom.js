@@ -50,7 +50,7 @@ export function draw(parent, children) {
     const node = drawNode(key === undefined ? place : keyed?.get(key), child)
     if (node === place) place = place.nextSibling
     else parent.insertBefore(node, place)
-    // What is replaced must not be compared with the next child, which would then be replaced too.
+    // Remove the replaced node, or it would be compared with the next child, which would then be replaced too.
     if (old && node !== old && key === undefined && keyOf(drawn.get(old)) === undefined) {
       place = old.nextSibling
       old.remove()

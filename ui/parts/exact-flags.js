@@ -1,4 +1,4 @@
-/** The flags of a key have 64 bits, and locks use all of them. A number of JavaScript would round them. */
+/** Key flags have 64 bits, and locks use all of them. A JavaScript number would round them. */
 
 /** Like `JSON.parse`, but flags become strings with the digits as written. @param {string} text */
 export const parseWithFlags = (text) =>

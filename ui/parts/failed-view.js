@@ -7,7 +7,7 @@ import { say, verbatim } from './language.js'
 /** @param {unknown} error @param {() => void} redraw */
 export function failedView(error, redraw) {
   let reason = String(error)
-  // A browser remembers a failed module until the page loads again. Without the agent, that would lose the page.
+  // Browsers cache a failed module load until the page reloads. Reloading while the agent is down would lose the page.
   const retry = async () => {
     if ((await fetch(root).catch(() => undefined))?.ok) return reloadAt('h1')
     reason = say('noResponse')

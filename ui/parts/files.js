@@ -1,9 +1,9 @@
-/** Text that leaves the page: into the clipboard, or into a file. */
+/** Copies text to the clipboard, or saves it to a file. */
 import { h } from './dom.js'
 import { say } from './language.js'
 
 const thanksMs = 2_000
-/** What was copied last, for as long as the button says so. */
+/** The text that was copied last, for as long as the button confirms it. */
 let copied = ''
 
 /** @param {string} text @param {() => void} redraw @param {string} [title] */
@@ -39,7 +39,7 @@ async function copy(text) {
   if (focused instanceof HTMLElement) focused.focus()
 }
 
-/** What file systems reject, and what would show the name in another order. */
+/** Characters that file systems reject, or that would reorder the displayed name. */
 const unfit = /[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069/\\:*?"<>|]/gu
 
 /** @param {string} name @param {BlobPart} content */

@@ -1,4 +1,4 @@
-/** Keeps the focus, and what the reader is about to press, where they are while the view changes. */
+/** Keeps the focus, and whatever the user is about to click, in place while the view changes. */
 
 const reachable = 'a[href], button, input, select, textarea, summary, [tabindex="0"]'
 
@@ -24,7 +24,7 @@ export function focusIn(element) {
   return Boolean(first)
 }
 
-/** For an element that appears after an action, unless the reader has moved on. @param {HTMLElement} element */
+/** For an element that appears after an action, unless the user has moved on. @param {HTMLElement} element */
 export function takeFocus(element) {
   const focused = document.activeElement
   if (!focused || focused.matches('body, h1')) element.focus({ preventScroll: true })
@@ -58,7 +58,7 @@ for (const type of ['pointermove', 'focusin', 'keydown'])
     if (target instanceof Element && target.closest('li')) aimedAt = performance.now()
   })
 
-/** Keeps the rows of a list in their places while the reader is about to press one. */
+/** Keeps the rows of a list in place while the user is about to click one. */
 export class SteadyRows {
   /** @type {readonly unknown[]} */
   #shown = []
@@ -69,7 +69,7 @@ export class SteadyRows {
     this.#redraw = redraw
   }
 
-  /** The rows to show now: those of before until the reader rests. @template T @param {readonly T[]} newest */
+  /** The rows to show now: the previous ones, until the user stops moving. @template T @param {readonly T[]} newest */
   of(newest) {
     const leftMs = aimedAt + aimingMs - performance.now()
     if (newest === this.#shown || this.#shown.length === 0 || leftMs <= 0) this.#shown = newest

@@ -72,7 +72,7 @@ export function checkList(checks, buttonsOf, timeline) {
   )
 }
 
-/** Scripts write codes for the colours of a terminal. @param {string} text */
+/** Strips the terminal colour codes that scripts write. @param {string} text */
 export const withoutColours = (text) => text.replaceAll(/\p{Cc}\[[\d;]*m/gu, '')
 
 /** Long output can be scrolled with the keyboard. @param {string} given */
@@ -82,11 +82,11 @@ function output(given) {
     : h('p.empty', say('noOutput'))
 }
 
-/** The worst of the failing checks and what it says, in a line. @param {readonly Check[]} checks worst first */
+/** A one-line summary of the worst failing check and its output. @param {readonly Check[]} checks worst first */
 export function reason(checks) {
   const [first] = checks
   if (!first) return []
-  // The same check on further instances says nothing new.
+  // The same check on other instances adds no information.
   const count = new Set(checks.map(({ Name }) => Name)).size - 1
   const [line = ''] = withoutColours(first.Output || first.Notes)
     .trim()

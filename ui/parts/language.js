@@ -20,12 +20,12 @@ const place = 'proconsul-language'
 /** @param {string} tag such as `zh-Hans-CN` @returns {tag is keyof typeof languages} */
 const isKnown = (tag) => Object.hasOwn(languages, tag)
 
-/** The one that the reader chose here, otherwise the first one of the browser that the page has. */
+/** The language that the user chose here, or else the first supported browser language. */
 export const language =
   [localStorage.getItem(place) ?? '', ...navigator.languages]
     .map((tag) => tag.split('-')[0] ?? '')
     .find(isKnown) ?? 'en'
-/** Dates and numbers look as they do in the reader's own country. */
+/** Dates and numbers use the user's regional format. */
 const locale = navigator.languages.find((tag) => tag.startsWith(language)) ?? language
 document.documentElement.lang = language === 'zh' ? 'zh-CN' : language
 
@@ -36,7 +36,7 @@ const plural = new Intl.PluralRules(language)
 const numbers = new Intl.NumberFormat(locale)
 const percents = new Intl.NumberFormat(locale, { style: 'percent', maximumFractionDigits: 1 })
 
-/** For views that bring their own. @param {Readonly<Record<string, Text>>} more */
+/** For views that load their own texts. @param {Readonly<Record<string, Text>>} more */
 export const addTexts = (more) => void Object.assign(texts, more)
 
 /** @param {number} share from 0 to 1 */
@@ -61,7 +61,7 @@ export function say(id, values) {
 }
 
 /**
- * The same as part of the document. Values may be elements or other sentences. Strings are names that somebody chose.
+ * Like `say`, but returns document nodes. Values may be elements or other sentences. Strings are treated as user-supplied names.
  *
  * @param {keyof Texts} id
  * @param {Readonly<Record<string, Child>>} values
@@ -83,12 +83,11 @@ function patternOf(id, count) {
   return (plural.select(Number(count)) === 'one' && found.one) || found.other
 }
 
-/** Numbers get the reader's separators. @param {string | number | undefined} value */
+/** Numbers get the user's separators. @param {string | number | undefined} value */
 export const written = (value) => (typeof value === 'number' ? numbers.format(value) : (value ?? ''))
 
 /**
- * A name or text that somebody chose. Browsers do not translate it, and its direction does not affect what is around
- * it.
+ * A user-supplied name or text. Browsers do not translate it, and its direction does not affect the surrounding text.
  *
  * @param {string | undefined} text
  */
@@ -134,7 +133,7 @@ export const minuteOf = (date) => minutes.format(date)
 /** @param {Date} date */
 export const shortDayOf = (date) => shortDates.format(date)
 
-/** The reader's time zone, such as “CET” or “GMT+8”. @param {Date} date */
+/** The user's time zone, such as “CET” or “GMT+8”. @param {Date} date */
 export const zoneOf = (date) =>
   zones.formatToParts(date).find(({ type }) => type === 'timeZoneName')?.value ?? ''
 

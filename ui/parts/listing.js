@@ -15,12 +15,12 @@ import { countStates, rankOf, states } from './vocabulary.js'
 /** Rows shown initially. More appear on request, or after a better search. */
 const rowsAtOnce = 100
 
-/** These filters are always there; the others only while they find something. */
+/** These filters are always shown; the others only while they match something. */
 const usualStates = {
   checks: ['critical', 'warning', 'passing'],
   services: ['down', 'degraded', 'passing'],
 }
-/** Links of Consul and of earlier releases ask for services by the status of their checks. @type {Readonly<Record<string, readonly string[]>>} */
+/** Links from Consul and from earlier releases filter services by check status. @type {Readonly<Record<string, readonly string[]>>} */
 const ofStatus = { critical: ['gone', 'down', 'flapping', 'degraded'], warning: ['degraded'] }
 
 /**
@@ -40,7 +40,7 @@ const ofStatus = { critical: ['gone', 'down', 'flapping', 'degraded'], warning: 
  */
 export class Listing {
   #words = parameter('search')
-  /** All of them if none is chosen. */
+  /** The selected statuses. If none is selected, all rows are shown. */
   #statuses
   #usual
   #isByName = parameter('sort') === 'name'
@@ -73,7 +73,7 @@ export class Listing {
       'aria-label': this.#label,
       'aria-keyshortcuts': '/',
       value: this.#words,
-      // The rows for the last letter appear with the next frame.
+      // The rows for the last keystroke appear with the next frame.
       onkeydown: ({ key, isComposing }) => {
         if (key === 'Enter' && !isComposing) requestAnimationFrame(openOnlyRow)
       },
@@ -127,7 +127,7 @@ export class Listing {
     })
   }
 
-  /** Keeps rows in their places while the reader is about to press one. @template T @param {readonly T[]} items @param {Rows<T>} rows */
+  /** Keeps rows in place while the user is about to click one. @template T @param {readonly T[]} items @param {Rows<T>} rows */
   #sorted(items, rows) {
     const sorted = rows.nameOf ? this.#inOrder(items, { ...rows, nameOf: rows.nameOf }) : items
     const shown = this.#steady.of(sorted)
@@ -135,7 +135,7 @@ export class Listing {
   }
 
   /**
-   * Sorts only new items, not after each letter of a search.
+   * Sorts only when the items change, not after each keystroke of a search.
    *
    * @template T
    * @param {readonly T[]} items
@@ -150,7 +150,7 @@ export class Listing {
         : byName.toSorted(
             (a, b) => rankOf(statusOf(a)) - rankOf(statusOf(b)) || severityOf(b) - severityOf(a),
           )
-      // The reader has asked for another order.
+      // The user has chosen another sort order.
       if (this.#last?.isByName !== isByName) this.#steady = new SteadyRows(this.#redraw)
       this.#last = { items, isByName, sorted }
     }
@@ -222,7 +222,7 @@ function openOnlyRow() {
 }
 
 /**
- * The newest items, in the places that they had. Others follow.
+ * The newest items, in their previous positions. New items follow.
  *
  * @template T
  * @param {readonly T[]} newest

@@ -11,13 +11,13 @@ import { ask } from './session.js'
 import { ownTurn } from './turn.js'
 
 const waitSeconds = 8
-/** In place of a blocking query, while another window has the connections. */
+/** The polling interval that replaces blocking queries while another window holds the connections. */
 const turnlessMs = 2_000
 const retryMs = 500
 const optionalRetryMs = 3_000
 /** The agent counts as unreachable after this time. It may itself take 7 s to find a server. */
 const patienceMs = 10_000
-/** Additional time for responses of the leader, in case of an election. */
+/** Extra time for responses from the leader, in case of an election. */
 const electionMs = 10_000
 /** Average time between two responses to the same request, so that long bursts of changes are rendered together. */
 const restMs = 100
@@ -26,11 +26,11 @@ const restMs = 100
 export const agent = {
   /** @type {Date | undefined} */
   lostAt: undefined,
-  /** Status of the response, while something else than the agent answers, such as a proxy. Otherwise 0. */
+  /** The response status while something other than the agent responds, such as a proxy. Otherwise 0. */
   foreignStatus: 0,
   /** Called whenever `lostAt` changes. */
   changed: () => {},
-  /** Reports that it did not respond. */
+  /** Reports that the agent did not respond. */
   lose: () => setLost(agent.lostAt ?? new Date()),
 }
 
@@ -56,11 +56,11 @@ export class Live {
   known
   /** The agent's error message; empty after a success. */
   refusal = ''
-  /** The agent refuses because the reader's token does not allow it. */
+  /** The agent denied the request because the user's token lacks permission. */
   isDenied = false
-  /** The agent says that it omitted records that the reader may not see. */
+  /** The agent reported that it omitted records that the user may not see. */
   isFiltered
-  /** The agent says that it could not ask all other agents. */
+  /** The agent reported that it could not query all other agents. */
   isIncomplete = false
   /** The last request got no response. */
   isUnanswered = false
@@ -71,7 +71,7 @@ export class Live {
   #index = 0
   /** Status and text of the last response. */
   #answer = ''
-  /** Time that it took to read it. */
+  /** How long it took to process the last response. */
   #workMs = 0
   #pace = new Pace()
 
@@ -90,7 +90,7 @@ export class Live {
     void this.#follow(page, everyMs)
   }
 
-  /** False while the value is only remembered from an earlier view. */
+  /** False while the value is only cached from an earlier view. */
   get hasAnswered() {
     return this.#answer !== ''
   }
@@ -183,7 +183,7 @@ export class Live {
 }
 
 /**
- * Data that older servers lack, or that the reader may not see. The view omits it then, without a message.
+ * Data that older servers lack, or that the user may not see. The view then omits it silently.
  *
  * @template T
  * @param {string} path
@@ -210,7 +210,7 @@ function requireAgent(response) {
 export const isFiltered = ({ headers }) => headers.has('X-Consul-Results-Filtered-By-ACLs')
 
 /**
- * A proxy that does not pass `/v1/` answers with its own 404 or its own page. Neither says anything about the cluster.
+ * A proxy that does not forward `/v1/` returns its own 404 or its own page. Neither is a response from the cluster.
  *
  * @param {Response} response
  */
@@ -219,12 +219,16 @@ export function isForeign({ ok, status, headers }) {
   return status === 404 && ![...headers.keys()].some((name) => /^x-(?:pro)?consul-/.test(name))
 }
 
-/** Why the agent rejected a request. Only for URLs with unprintable characters, it does not say so itself. @param {Response} response @param {string} body */
+/**
+ * Why the agent rejected a request. The agent gives no reason only for URLs with unprintable characters.
+ * @param {Response} response
+ * @param {string} body
+ */
 export function reasonOf({ status, statusText }, body) {
   return body.trim() || (status === 400 ? say('unprintableName') : statusText || say('noReason'))
 }
 
-/** Which error it is, or an empty string. @param {Response} response */
+/** The error code, or an empty string. @param {Response} response */
 export const codeOf = (response) => response.headers.get('X-Proconsul-Error') ?? ''
 
 /** @param {string} question @param {{ value: unknown, isFiltered: boolean }} answer */
@@ -274,8 +278,8 @@ export async function whenAvailable() {
 }
 
 /**
- * Sends a change. Resolves with false if a condition (`?cas`) did not hold; rejects with an error message for the
- * reader.
+ * Sends a change. Resolves with false if a condition (`?cas`) failed; rejects with an error message for the
+ * user.
  *
  * @param {'PUT' | 'DELETE'} method
  * @param {string} path

@@ -1,16 +1,16 @@
-/** After a quiet time, this many answers may follow each other at once. */
+/** After a quiet period, this many responses may follow each other without a pause. */
 const burstMax = 3
 
-/** Spreads the answers of a long burst over time, but lets the first ones pass at once. All times are milliseconds. */
+/** Spreads the responses of a long burst over time, but lets the first few through immediately. All times are in milliseconds. */
 export class Pace {
-  /** When the next answer would be due if all of them came evenly. */
+  /** When the next response would be due if all were evenly spaced. */
   #dueAt = 0
 
   /**
-   * How long to wait after an answer before asking again.
+   * How long to wait after a response before the next request.
    *
    * @param {number} now
-   * @param {number} period between two answers, on average
+   * @param {number} period between two responses, on average
    */
   pause(now, period) {
     this.#dueAt = Math.max(this.#dueAt, now) + period

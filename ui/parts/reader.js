@@ -1,4 +1,4 @@
-/** Whose token the page uses, and whether it still exists. It asks at the start, and when a request is refused for the token. */
+/** Tracks whose token the page uses, and whether it still exists. Checks at startup, and when a request is rejected for its token. */
 import { codeOf } from './live.js'
 import { hasAccessControl, selfWhenKnown } from './self.js'
 import { ask, secret, session } from './session.js'
@@ -8,13 +8,13 @@ let known
 /** @type {Promise<void> | undefined} */
 let asking
 
-/** The name of the person who has logged in at an identity provider. */
+/** The name of the user who logged in through an identity provider. */
 export const person = () => (known?.secret === secret() ? known.token?.Person : undefined)
 
 /** Whether the token has expired or was deleted. */
 export const hasLoginEnded = () => known?.secret === secret() && !known.token
 
-/** Resolves when the agent has answered or failed, if there is anything to ask. */
+/** Looks up the token if necessary. Resolves when the request has succeeded or failed. */
 export function meetReader() {
   const isSure = known?.secret === secret() && !(known.token && session.isDoubted)
   if (isSure || secret() === '' || !hasAccessControl()) return undefined
@@ -24,7 +24,7 @@ export function meetReader() {
     .finally(() => (asking = undefined)))
 }
 
-/** In the agent's own datacenter, because others do not know local tokens. @param {string} asked */
+/** Queries the agent's own datacenter, because other datacenters do not know local tokens. @param {string} asked */
 async function look(asked) {
   const response = await ask('/v1/acl/token/self', { signal: AbortSignal.timeout(10_000) })
   if (response.ok) known = { secret: asked, token: await response.json() }

@@ -4,10 +4,10 @@ import { ask } from './session.js'
 
 /** @import { Self } from '../answers.d.ts' */
 
-/** Undefined until it has answered, and if the reader may not know. @type {Self | undefined} */
+/** Undefined until the agent has responded, or if the user lacks permission. @type {Self | undefined} */
 let known
 
-/** Resolves when the agent has answered or failed. */
+/** Resolves when the request has succeeded or failed. */
 let meeting = Promise.resolve()
 
 /** @type {boolean | undefined} */
@@ -20,7 +20,7 @@ export function meetSelf(redraw) {
   meeting = ask('/v1/agent/self')
     .then(async (response) => {
       if (response.ok) known = await response.json()
-      // Endpoints of access control answer 401 while it is off, and then browsers forget the password of a proxy.
+      // ACL endpoints return 401 while ACLs are disabled, which makes browsers forget a proxy's password.
       if (known) isGuarded = known.DebugConfig?.ACLsEnabled === true
       else if (codeOf(response).startsWith('access.')) isGuarded = true
       redraw()
@@ -29,10 +29,10 @@ export function meetSelf(redraw) {
     .finally(() => isGuarded === undefined && setTimeout(meetSelf, retryMs, redraw))
 }
 
-/** Whether the agent checks what callers may do. Undefined until it has answered. */
+/** Whether ACLs are enabled. Undefined until the agent has responded. */
 export const hasAccessControl = () => isGuarded
 
-/** For what depends on it. */
+/** Like `self`, but waits for the agent's response. */
 export async function selfWhenKnown() {
   await meeting
   return known
@@ -40,7 +40,7 @@ export async function selfWhenKnown() {
 
 export const self = () => known
 
-/** A link to what the operator has configured for services, such as their graphs. @param {string} service @param {string} datacenter */
+/** A link to the dashboard that the operator has configured for services. @param {string} service @param {string} datacenter */
 export function dashboardOf(service, datacenter) {
   const template = known?.DebugConfig?.UIConfig?.DashboardURLTemplates?.['service']
   /** @type {Readonly<Record<string, string>>} */

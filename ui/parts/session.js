@@ -1,24 +1,22 @@
-/**
- * The token of the reader. The browser stores it until the tab is closed. A new tab gets it from the open ones.
- */
+/** The user's token. The browser stores it until the tab is closed. A new tab gets it from the open ones. */
 import { reloadAt } from './focus.js'
 
 const place = 'proconsul-token'
 
-/** Stays the same until the page has loaded again, unless it has ended. The page must not act as if another were in use. */
+/** Fixed until the page reloads, unless the token expires. The page must not act as if another token were in use. */
 let stored = sessionStorage.getItem(place) ?? ''
 
-/** Empty if the reader is not logged in. */
+/** Empty if the user is not logged in. */
 export const secret = () => stored
 
 export const session = {
-  /** An agent has answered that it does not know the token. */
+  /** An agent has responded that it does not know the token. */
   isDoubted: false,
   changed: () => {},
 }
 
 const tabs = new BroadcastChannel(place)
-/** A later answer of another tab would interrupt the reader. */
+/** A later reply from another tab would interrupt the user. */
 const answerMs = 10_000
 
 /** Reloads the page, to remove data that needed the old token. @param {string} token empty to log out, in all tabs */
@@ -33,7 +31,11 @@ function use(token) {
   reloadAt('h1')
 }
 
-/** Continues an ended login in all tabs without loading them again, so unsaved edits stay. @param {string} ended @param {string} token */
+/**
+ * Renews an expired login in all tabs without reloading them, so that unsaved edits survive.
+ * @param {string} ended
+ * @param {string} token
+ */
 export function replaceToken(ended, token) {
   tabs.postMessage({ replaced: ended, token })
   continueWith(token)
@@ -45,7 +47,7 @@ function continueWith(token) {
   session.changed()
 }
 
-/** A tab in which the reader has logged out, or is logging in, does not ask. */
+/** A tab in which the user has logged out, or is logging in, does not request the token from other tabs. */
 let isAsking = sessionStorage.getItem(place) === null && !location.pathname.endsWith('/oidc/callback')
 if (isAsking) tabs.postMessage({ isAsking })
 setTimeout(() => (isAsking = false), answerMs)

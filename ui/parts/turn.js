@@ -1,6 +1,6 @@
 /**
- * All windows of a browser share six connections to an agent. So only the visible window that was used last may keep some
- * with blocking queries. The others poll.
+ * All windows of a browser share six connections to an agent, so only the most recently used visible window may hold blocking queries.
+ * The others poll.
  */
 
 const windows = new BroadcastChannel('proconsul-turn')
@@ -12,7 +12,7 @@ export const ownTurn = () => turn.signal
 
 function claim() {
   if (document.hidden) return
-  // The fraction decides between windows that claim at once.
+  // The random fraction breaks ties between windows that claim simultaneously.
   claimedAt = Date.now() + Math.random()
   if (turn.signal.aborted) turn = new AbortController()
   windows.postMessage({ claimedAt })

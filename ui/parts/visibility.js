@@ -1,4 +1,4 @@
-/** The agent omits what the reader may not see, so an empty response does not prove that nothing is there. */
+/** The agent omits what the user may not see, so an empty response does not prove that nothing is there. */
 import { root, viewLink, withParameters } from './addresses.js'
 import { h } from './dom.js'
 import { say } from './language.js'
@@ -7,7 +7,7 @@ import { secret } from './session.js'
 
 /** @import { Child } from './dom.js' */
 
-/** The agent reports omissions only to readers with a token. @param {readonly { isFiltered: boolean }[]} responses */
+/** The agent reports omissions only to users with a token. @param {readonly { isFiltered: boolean }[]} responses */
 export const mayOmit = (...responses) =>
   responses.some(({ isFiltered }) => isFiltered) || (secret() === '' && hasAccessControl() !== false)
 

@@ -1,4 +1,4 @@
-/** The words for health. The servers decide which one applies; counts only stand in where they do not say. */
+/** The health states. The servers decide which one applies; counts are a fallback where they report none. */
 
 /**
  * @import { Check, Timeline } from '../answers.d.ts'
@@ -19,7 +19,7 @@ export const states = [
   'passing',
 ]
 
-/** The worst has the lowest. @param {State} state */
+/** The worst state has the lowest rank. @param {State} state */
 export const rankOf = (state) => states.indexOf(state)
 
 /** @param {readonly State[]} some */
@@ -36,11 +36,11 @@ export function countStates(items, stateOfItem) {
 /** Starting and maintenance are not failures. @param {State} state */
 export const isFailure = (state) => rankOf(state) < rankOf('starting')
 
-/** It takes no traffic, although it should. Only this is red. @param {State} state */
+/** Whether it receives no traffic although it should. Only these states are red. @param {State} state */
 export const isOutage = (state) => rankOf(state) < rankOf('flapping')
 
 /**
- * Of a service whose timeline the reader does not get.
+ * The state of a service whose timeline is not available to the user.
  *
  * @param {Readonly<Partial<Record<'passing' | 'warning' | 'critical' | 'maintenance', number>>>} instances
  * @returns {ServiceState}
@@ -54,7 +54,7 @@ export function stateOfCounts({ passing = 0, warning = 0, critical = 0, maintena
 export const isMaintenance = ({ CheckID }) => /^_(?:node_maintenance$|service_maintenance:)/.test(CheckID)
 
 /**
- * Of an instance or a node. Only its timeline knows whether it starts or flaps.
+ * The state of an instance or a node. Only its timeline shows whether it is starting or flapping.
  *
  * @param {readonly Check[]} checks
  * @param {Timeline} [timeline]

@@ -108,7 +108,7 @@ export class Search {
     return response.json()
   }
 
-  /** Messages and stack traces have IDs and addresses of instances. */
+  /** Error messages and stack traces contain instance IDs and addresses, so users search for those. */
   async #findInstances() {
     const search = this.#words.trim()
     const path = `/v1/internal/ui/services?stale&search=${encodeURIComponent(search)}`
@@ -118,7 +118,7 @@ export class Search {
     this.#page.redraw()
   }
 
-  /** Without services that their name or a tag finds anyway. @param {string} search */
+  /** Omits services that already match by name or tag. @param {string} search */
   #instanceGroup(search) {
     const words = search.toLowerCase().split(/\s+/)
     const isByName = (/** @type {ServiceSummary} */ { Name, Tags }) =>
@@ -174,7 +174,7 @@ export class Search {
       const options = best.map(({ record }) => source.optionOf(record))
       return { title: source.title, count, options: withAll(options, count, source.view, search) }
     })
-    // They come last, because they arrive last, and must not move what the reader has chosen.
+    // Instances come last, because they arrive last and must not move the user's selection.
     this.#found = { of, groups: [...groups, this.#instanceGroup(search)].filter(({ count }) => count > 0) }
     return this.#found.groups
   }

@@ -1,4 +1,4 @@
-/** The texts about the state of the cluster and its past. They are loaded together with the general ones. */
+/** The texts about the cluster's state and history. They are loaded together with the general ones. */
 export const texts = {
   // Overview
   cannotSeeCluster: 'You cannot see this cluster',
@@ -64,7 +64,7 @@ export const texts = {
   termFromTo: 'Term {term}: {from} to {to}',
   termSince: 'Term {term}: since {from}',
 
-  // The past
+  // History
   timeline: 'Timeline',
   openTimeline: 'Open the timeline',
   passingFor: 'Passing for {time}',

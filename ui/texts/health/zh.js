@@ -58,7 +58,7 @@ export const texts = {
   termFromTo: '任期 {term}：{from} 至 {to}',
   termSince: '任期 {term}：自 {from} 起',
 
-  // The past
+  // History
   timeline: '时间线',
   openTimeline: '打开时间线',
   passingFor: '已正常 {time}',

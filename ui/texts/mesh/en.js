@@ -201,7 +201,7 @@ export const texts = {
   rulesChanged: 'Someone changed this intention while you were editing. It is now:',
   rulesDeleted: 'Someone deleted this intention while you were editing.',
 
-  // Configuration entries
+  // Config entries
   configEntries: 'Config entries',
   searchEntries: 'Search entries',
   newEntry: 'New entry',

@@ -195,7 +195,7 @@ export const texts = {
   rulesChanged: '在您编辑期间，此调用规则已被修改。它现在是：',
   rulesDeleted: '在您编辑期间，此调用规则已被删除。',
 
-  // Configuration entries
+  // Config entries
   configEntries: '配置条目',
   searchEntries: '搜索配置条目',
   newEntry: '新建配置条目',
