@@ -43,7 +43,7 @@ export interface ReceivedEvent extends UserEvent {
   readonly lTime: number
 }
 
-/** A question from one member to all others, or to some of them. */
+/** A query from one member to all others, or to some of them. */
 export interface Query {
   /** Names that start with `_serf_` are reserved for serf itself. */
   readonly name: string
@@ -267,7 +267,7 @@ export interface GossipPool {
    * it is used. So `use` and `remove` change nothing if that would lock out any member.
    */
   manageKeys(task: KeyTask): Promise<KeyReport>
-  /** The keys that this member sends to nobody, in base64, each with the fingerprint that stands for it. */
+  /** The keys that this member never sends, in base64, each with its fingerprint. */
   withheldKeys(): ReadonlyMap<string, string>
   /** Our network coordinate. See `roundTripMs`. */
   coordinate(): Coordinate

@@ -18,9 +18,9 @@ export type { SnapshotMeta }
 
 /** What a server must know about itself at its next start, even if its log is damaged. */
 export interface LogNotes {
-  /** It has never stored all that a leader had committed. */
+  /** The server has never stored everything that a leader had committed. */
   readonly isCatchingUp: boolean
-  /** No other server could repair it. */
+  /** The server is the only voter, so no other server could repair it. */
   readonly isOnlyVoter: boolean
 }
 
@@ -41,8 +41,8 @@ export interface StoredLog {
 }
 
 /**
- * A call that fails with a shortage may be repeated, and one that reads may report damage (`store-errors.ts`). After any
- * other error the process must end.
+ * A call that fails with a shortage may be retried, and one that reads may report damage (`store-errors.ts`). After any other error the
+ * process must exit.
  */
 export interface LogStore {
   /**
@@ -136,7 +136,7 @@ export interface IncomingSnapshot {
 
 /** Must be deterministic: the same entries lead to the same results and the same state on every server. */
 export interface StateMachine {
-  /** Synchronous. Invalid user input must give a result, not an exception. An exception ends the process. */
+  /** Synchronous. Invalid user input must give a result, not an exception. An exception terminates the process. */
   apply(index: LogIndex, data: Buffer): unknown
   /** Called after each batch of applied entries. This is the moment to wake watchers. */
   flush(): void

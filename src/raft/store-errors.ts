@@ -3,7 +3,7 @@ import { isOverQuota } from '../base/files/disk-space.ts'
 
 export type Shortage = 'disk-full' | 'out-of-files'
 
-/** The operation failed for lack of a resource, and may be repeated. */
+/** The operation failed for lack of a resource, and may be retried. */
 export function withShortage<E extends Error>(error: E, shortage: Shortage): E {
   return Object.assign(error, { shortage })
 }
@@ -12,7 +12,7 @@ export function shortageOf(error: unknown): Shortage | undefined {
   return (error as { readonly shortage?: Shortage } | undefined)?.shortage
 }
 
-/** What an error of the system says is lacking, if anything. */
+/** The resource that a system error reports as exhausted, if any. */
 export function systemShortage(error: unknown): Shortage | undefined {
   const reason = error as NodeJS.ErrnoException
   if (reason.code === 'ENOSPC' || isOverQuota(reason)) return 'disk-full'

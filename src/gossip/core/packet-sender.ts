@@ -10,7 +10,7 @@ export const packetBytesMax = 1_400
 const compoundHeadBytes = 2
 /** Each message in a compound packet is preceded by its length. */
 const partBytes = 2
-/** The memberlist protocol version from which on checksums are supported. */
+/** The first memberlist protocol version that supports checksums. */
 const checksumVersion = 5
 
 /** A longer message never fits into a packet. */

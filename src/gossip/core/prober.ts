@@ -8,7 +8,7 @@ import type { Health } from './health.ts'
 import { isDown, type Peer, type Roster } from './roster.ts'
 import type { SwimListener } from './swim.ts'
 
-/** The memberlist protocol versions from which on members send nacks and answer pings over TCP. */
+/** The first memberlist protocol versions in which members send nacks and answer pings over TCP. */
 const nackVersion = 4
 const streamPingVersion = 3
 /**
@@ -101,8 +101,7 @@ export class Prober {
     })
     this.#pending.set(seqNo, {
       acked: (payload) => {
-        // A later acknowledgement may have come through another member, or answer the second
-        // packet, so it says nothing about the distance.
+        // A later acknowledgement may have come through another member, or answer the second packet, so it does not measure the distance.
         const tookMs = timers.nowMs - startMs
         if (tookMs < timing.probeTimeoutMs) listener.answered(peer, payload, tookMs)
         finish(true)
@@ -190,7 +189,7 @@ export class Prober {
     )
   }
 
-  /** The packet also informs a suspect of the suspicion, so that it can refute it at once. */
+  /** The packet also informs a suspect of the suspicion, so that it can refute it immediately. */
   #ping(peer: Peer, seqNo: number): void {
     const { sender, self } = this.#parts
     const ping = this.#encodePing(peer.name, seqNo)

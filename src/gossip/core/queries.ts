@@ -1,4 +1,4 @@
-/** Queries to many members at once: sending them, answering them, and relaying answers. */
+/** Queries to many members: sending them, answering them, and relaying answers. */
 import type { Address } from '../../base/net/address.ts'
 import { failure } from '../../base/failure.ts'
 import type { PoolMember, Query, QueryListener, ReceivedQuery } from '../ports.ts'
@@ -24,7 +24,7 @@ const queryBytesMax = 1_024
 const responseBytesMax = 1_024
 /** More relays would let a small query cause a flood of answers. */
 const relayFactorMax = 5
-/** The memberlist protocol version from which on a member relays answers. */
+/** The first memberlist protocol version in which members relay answers. */
 const relayVersion = 5
 const idMax = 0x7fff_ffff
 

@@ -1,7 +1,7 @@
 /** A member that announces its restart is not declared dead while it is away, so its services stay available. */
 import type { Tags } from '../wire/serf-messages.ts'
 
-/** Only the process that stops has this tag. Members that do not know it pass it on like any other. */
+/** Only a stopping process has this tag. Members that do not know it pass it on like any other. */
 export const restartTag = 'restarting'
 
 /** Enough to replace a container. Nobody checks the member's services meanwhile, so it must stay short. */

@@ -198,8 +198,8 @@ export class Serf implements SwimListener {
   }
 
   merge({ nodes, userState }: PushPull, joining: boolean): void {
-    // The first members that we reach may be as new as we are, so their clocks say nothing about the pool
-    // that we join through them. A member that lost contact with others was already part of the pool.
+    // The first members that we reach may be as new as we are, so their clocks reveal nothing about the pool that we join through them. A
+    // member that lost contact with others was already part of the pool.
     const isNew =
       joining && this.events.clock.time === 1 && this.members().every(({ status }) => status !== 'failed')
     this.swim.merge(nodes, joining)

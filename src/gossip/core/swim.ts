@@ -28,7 +28,7 @@ import { Suspicion } from './suspicion.ts'
 const uint32Max = 0xffff_ffff
 /** More than any real pool has. Forged members must not fill the memory. */
 const peersMax = 65_536
-/** In probe intervals: how long we suspect a member at least, even if others say that it is dead. */
+/** The minimum time for which we suspect a member, in probe intervals, even if others report it dead. */
 const refutationProbes = 2
 
 /** The layer above, which distinguishes members that left from those that failed. */
@@ -432,7 +432,7 @@ export class Swim {
     this.#parts.listener.down(peer)
   }
 
-  /** Something false or outdated was said about us. A higher incarnation overrules it. */
+  /** A false or outdated claim about us is circulating. A higher incarnation overrides it. */
   #refute(accused: number): void {
     if (this.#leaving) return
     this.health.change(1)

@@ -47,8 +47,8 @@ export function answerKeyQueries(pool: Pick<GossipPool, 'onQuery'>, { ring, log 
 }
 
 /**
- * Whether a message must be dropped while a key is withheld. Members that have only the new key trust whatever we pass
- * on, and answer with that key. So we pass on nothing about keys between them and holders of an older key.
+ * Whether a message must be dropped while a key is withheld. Members that have only the new key trust whatever we relay, and respond with
+ * that key. We therefore relay no key messages between them and holders of an older key.
  */
 export function endangersKey(
   message: SerfMessage,
@@ -92,10 +92,10 @@ function listKeys(ring: Keyring | undefined, bytesMax: number): Buffer {
 type QueryPool = Pick<GossipPool, 'members' | 'query'>
 
 /**
- * Applies a change to all members. A member that lacks the key used by others is cut off.
- * So a key is used only once all members have it, and removed only if none uses it.
- * Otherwise, no member is asked to change anything. The exceptions lock out a thief: a fingerprint is used
- * although members lack its key, and once that is in use, members that cannot read it do not prevent a removal.
+ * Applies a change to all members. A member that lacks the key used by others is cut off. So a key is used only once all members have it,
+ * and removed only if none uses it. Otherwise, no member is asked to change anything. The exceptions lock out an attacker with a stolen
+ * key: a fingerprint is used although members lack its key, and once that is in use, members that cannot read it do not prevent a
+ * removal.
  */
 export async function manageKeys(pool: QueryPool, task: KeyTask, own?: Keyring): Promise<KeyReport> {
   if (task.kind === 'remove' || (task.kind === 'use' && !isFingerprint(task.key))) {
@@ -115,7 +115,7 @@ function refusalReason({ kind, key }: KeyTask, ring: KeyAnswer | undefined): str
   if (!ring) return 'no answer'
   if (kind === 'remove')
     return ring.primaryKey === key ? 'Removing the primary key is not allowed' : undefined
-  // If the list was truncated or refused, only an attempt can tell.
+  // If the list was truncated or rejected, the only way to find out is to try.
   const isWhole = ring.result && ring.message === ''
   return isWhole && !ring.keys.includes(key) ? 'Requested key is not in the keyring' : undefined
 }

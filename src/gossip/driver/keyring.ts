@@ -16,7 +16,7 @@ import type { PoolEncryption } from '../ports.ts'
 
 const textOf = (key: KeyObject): string => key.export().toString('base64')
 
-/** Long enough to compare keys, too short to find one. */
+/** Long enough to compare keys, but too short to recover one. */
 export const digestOf = (key: string): string =>
   createHmac('sha256', Buffer.from(key, 'base64')).update('proconsul key tag').digest('hex').slice(0, 8)
 
@@ -66,7 +66,7 @@ export class Keyring {
     return this.#keys[0] as KeyObject
   }
 
-  /** `run` is called after each change. The returned function forgets it. */
+  /** `run` is called after each change. The returned function removes the listener. */
   onChange(run: () => void): () => void {
     return this.#listeners.add(run)
   }
@@ -106,7 +106,7 @@ export class Keyring {
     await this.#inTurn(async () => {}).catch(() => {})
   }
 
-  // Each change resolves with undefined, or with the reason why it was refused, in serf's words.
+  // Each change resolves with undefined, or with the reason why it was rejected, using serf's messages.
 
   /** Also accepts messages encrypted with this key from now on. */
   install(raw: Buffer): Promise<string | undefined> {
@@ -136,7 +136,7 @@ export class Keyring {
       const withheld = this.#findWithheld(raw)
       const key = this.#find(raw) ?? withheld
       if (key === this.primary) return 'Removing the primary key is not allowed'
-      // Every member knows the fingerprint, so a thief could stop the replacement.
+      // Every member knows the fingerprint, so an attacker with a stolen key could block the replacement.
       if (withheld && textOf(withheld) === this.#configured)
         return 'Removing the key in encrypt is not allowed'
       return key && this.#keys.filter((other) => other !== key)

@@ -1,6 +1,6 @@
 /**
- * Remembers the live members and the newest Lamport times across restarts. The file has serf's snapshot
- * format: lines are appended, and later lines about the same thing replace earlier ones.
+ * Persists the live members and the newest Lamport times across restarts. The file has serf's snapshot format: lines are appended, and
+ * later lines about the same thing replace earlier ones.
  */
 import { appendFile, mkdir, readFile, truncate } from 'node:fs/promises'
 import { dirname } from 'node:path'

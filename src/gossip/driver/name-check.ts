@@ -11,7 +11,7 @@ interface NameCheckParts {
   readonly name: string
   readonly address: Address
   readonly streams: Pick<Streams, 'ask'>
-  /** Identifies our own pings, because a record of our past may lead back to this agent. */
+  /** Identifies our own pings, because a stale record of us may lead back to this agent. */
   readonly seqNo: number
   readonly timeoutMs: number
 }

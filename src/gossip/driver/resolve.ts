@@ -1,7 +1,7 @@
 import { lookup } from '../../base/dial/lookup.ts'
 import { parseAddress, type Address } from '../../base/net/address.ts'
 
-/** Without EDNS, the DNS interface of Consul and ours answer with so many addresses, drawn at random. */
+/** Without EDNS, Consul's DNS interface and ours answer with this many randomly chosen addresses. */
 const sampleSize = 3
 const rounds = { max: 30, withoutNews: 4 }
 
@@ -12,7 +12,7 @@ export async function resolveAddress(text: string, defaultPort: number): Promise
   return (await lookupAll(parsed.host)).map((host) => ({ host, port: parsed.port }))
 }
 
-/** Asks again while the answers differ. */
+/** Repeats the lookup while it keeps returning new addresses. */
 export async function lookupAll(
   name: string,
   ask: (name: string) => Promise<readonly string[]> = lookup,

@@ -8,9 +8,8 @@ interface Heartbeat {
 }
 
 /**
- * Limits how many bytes of appends are in flight to a peer. Heartbeats share the connection's bandwidth with
- * them, if not our send queue then that of a router. So no more is in flight than the connection carries in
- * half an election timeout, as measured with heartbeats.
+ * Limits how many bytes of appends are in flight to a peer. Heartbeats share the connection with appends, and queue behind them here or
+ * in a router. The limit is what the connection carries in half an election timeout, as measured with heartbeats.
  */
 export class AppendWindow {
   readonly #delayMsMax: number
@@ -42,10 +41,10 @@ export class AppendWindow {
     const bytes = (heartbeat.bytes * this.#delayMsMax) / tookMs
     const [fewer, more] = [this.#bytesMax / 4, this.#bytesMax * 2]
     if (tookMs > this.#delayMsMax) {
-      // A single late answer may only mean that a process was paused, so shrink to a quarter at most.
+      // A single late reply may only mean that a process was paused, so shrink to no less than a quarter.
       if (heartbeat.bytes > 0) this.#bytesMax = Math.max(bytes, fewer, this.#bytesMin)
     } else if (heartbeat.bytes > this.#bytesMax / 2) {
-      // An idle connection shows nothing about its capacity.
+      // An idle connection reveals nothing about its capacity.
       this.#bytesMax = Math.max(this.#bytesMax, Math.min(bytes, more))
     }
   }

@@ -2,7 +2,7 @@ import { decodeConfiguration } from './membership.ts'
 import type { Parts } from './parts.ts'
 import { EntryType, type Entry, type LogIndex, type Message, type MessageOf } from './types.ts'
 
-/** Makes the log match the leader's, which it must do up to `prevIndex`. Returns up to where the two now agree. */
+/** Makes the log match the leader's; it must already match up to `prevIndex`. Returns the index up to which the two now agree. */
 export function acceptAppend(parts: Parts, append: MessageOf<'append'>): LogIndex {
   const { log, membership } = parts
   const { prevIndex, entries } = append

@@ -4,9 +4,9 @@ import type { LogIndex, Loss, MessageOf, ServerId, Term } from './types.ts'
 type Append = MessageOf<'append'>
 
 /**
- * How far this log is known to equal the leader's. Raft assumes that they agree up to the commit index, which is false
- * after disks went back to old copies. Even index and term may then name two different entries. So a follower first
- * has its leader send its last committed entry again, and compares each entry from there on.
+ * Tracks how far this log is known to match the leader's. Raft assumes that they agree up to the commit index, which is false after disks
+ * were restored from old copies. Even the same index and term may then identify two different entries. A follower therefore has the
+ * leader resend the follower's last committed entry, and compares every entry from there on.
  */
 export class Comparison {
   readonly #log: Log
@@ -46,7 +46,7 @@ export class Comparison {
     this.#begin(0)
   }
 
-  /** The leader may come back from an old copy, and win the same term again. */
+  /** The leader may restart from an old copy of its disk, and win the same term again. */
   peerLost(peer: ServerId): void {
     if (peer === this.#leader) this.#begin(this.#matched ?? this.#matchedBefore)
   }
@@ -56,12 +56,12 @@ export class Comparison {
     if (commit > 0 && commit <= this.#matchedBefore) this.reached(this.#matchedBefore)
   }
 
-  /** The sender takes any answer to a snapshot as an acknowledgement, so its heartbeats prove nothing any more. */
+  /** The sender treats any reply to a snapshot as an acknowledgement, so its heartbeats no longer prove anything. */
   snapshotOffered(): void {
     this.#matchedBefore = 0
   }
 
-  /** A snapshot that this log leads to can only be compared by its term. That must do if the leader has nothing else. */
+  /** A snapshot whose last entry is in this log can only be compared by its term. That has to suffice if the leader has nothing else. */
   snapshotEndsAt(index: LogIndex, term: Term): void {
     const isReplacing = !this.#log.has(index, term)
     if (isReplacing || this.matched !== undefined || index === this.#snapshotIndex) this.reached(index)

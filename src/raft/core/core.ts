@@ -78,8 +78,7 @@ class Core implements RaftCore {
   tick(nowMs: number): void {
     const { outbox, settings, time } = this.#parts
     time.advance(nowMs)
-    // A server that cannot write can neither commit entries nor win votes.
-    // It would only keep others from taking over.
+    // A server that cannot write can neither commit entries nor win votes. It would only prevent others from taking over.
     const stuckMs = outbox.isWriting ? time.awakeMs - this.#writeBeganMs : 0
     const isStuck = stuckMs > 4 * settings.electionMaxMs
     this.#election.tick(isStuck)
@@ -127,7 +126,7 @@ class Core implements RaftCore {
       const why = this.#rejectConfiguration(this.#leadership, data)
       if (why !== undefined) return { ok: false, why }
     }
-    // All parts are appended at once, so no later leader can put an entry between them.
+    // All parts are appended together, so no later leader can put an entry between them.
     let rest = data
     for (; type === EntryType.command && rest.length > settings.entryBytesMax;) {
       this.#append(EntryType.part, rest.subarray(0, settings.entryBytesMax))
@@ -298,7 +297,7 @@ class Core implements RaftCore {
         this.#divergence = this.#comparison.checkReadIndex(message.id, message.index)
         for (const token of this.#forwarded.answered(message.id)) outbox.answerRead(token, message.index)
         this.#repair?.answered(message.id, message.index)
-        // So the reads need not wait until the leader announces its commit index.
+        // Commit now, so that the reads need not wait for the leader to announce its commit index.
         if (message.index !== undefined) this.committed(message.index, term)
         break
     }
@@ -343,7 +342,7 @@ class Core implements RaftCore {
     log.commitTo(Math.max(log.commit, Math.min(commit, matched)))
     if (round === 0) return
     outbox.send(leader, { kind: 'heartbeat-reply', term, round })
-    // An idle leader sends no append that this server could refuse.
+    // An idle leader sends no append that this server could reject.
     if (commit > matched) this.#refuse(leader, term, commit)
     const id = this.#comparison.requestId ?? this.#repair?.request
     if (id !== undefined) outbox.send(leader, { kind: 'read-index', term, id })
@@ -360,7 +359,7 @@ class Core implements RaftCore {
     if (index > log.commit && log.term(index) === term) log.commitTo(index)
   }
 
-  /** Accepting promises that the entries are durable; refusing promises nothing. */
+  /** Accepting promises that the entries are durable; rejecting promises nothing. */
   #acknowledge(leader: ServerId, term: Term, matchIndex: LogIndex): void {
     const reply = { kind: 'append-reply', term, ok: true, matchIndex, hintIndex: 0 } as const
     this.#parts.outbox.sendOnceDurable(leader, reply)
@@ -412,8 +411,8 @@ class Core implements RaftCore {
   }
 
   /**
-   * Returns why a configuration is refused. These rules keep the majorities of consecutive configurations
-   * overlapping (thesis 4.1 and its correction of 2015).
+   * Returns why a configuration is rejected. These rules keep the majorities of consecutive configurations overlapping (thesis 4.1 and
+   * its correction of 2015).
    */
   #rejectConfiguration(leadership: Leadership, data: Buffer): Refusal | undefined {
     const { log, membership } = this.#parts

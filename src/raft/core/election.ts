@@ -21,7 +21,7 @@ export class Election {
   #isDiskStuck = false
   /** When the last disk write ended, in awake time. */
   #writtenAtMs = 0
-  /** Pre-votes for replacing a leader that asked for it. This server follows that leader meanwhile. */
+  /** Pre-votes for replacing a leader that requested a takeover. This server keeps following that leader meanwhile. */
   #takeOver: { readonly votes: Set<ServerId>; readonly term: Term; readonly untilMs: number } | undefined
   /** No pre-vote starts before this, in awake time. */
   #heldBackUntilMs = 0
@@ -53,7 +53,7 @@ export class Election {
     return this.#lastContactAtMs === undefined ? undefined : this.#parts.time.nowMs - this.#lastContactAtMs
   }
 
-  /** Undefined unless this server follows a leader that it has just heard. */
+  /** Undefined unless this server follows a leader that it has just heard from. */
   get idleUntilMs(): number | undefined {
     const { settings, time } = this.#parts
     if (this.#role !== 'follower' || this.#leader === undefined) return undefined
@@ -64,7 +64,7 @@ export class Election {
     return time.awakeMs < untilMs ? time.realTimeOf(untilMs) : undefined
   }
 
-  /** Undefined on a leader, and if the timeout has expired and something else holds the election up. */
+  /** Undefined on a leader, and if the timeout has expired and something else blocks the election. */
   get timeoutAtMs(): number | undefined {
     const { time } = this.#parts
     if (this.#role === 'leader' || time.awakeMs >= this.#electionDueMs) return undefined
@@ -106,8 +106,8 @@ export class Election {
   }
 
   /**
-   * A broken stream to the leader usually means that its process died, so the election starts early. A random
-   * delay keeps the followers from starting it all at once.
+   * A broken stream to the leader usually means that its process died, so the election starts early. A random delay keeps the followers
+   * from starting it simultaneously.
    */
   peerLost(peer: ServerId): void {
     if (peer !== this.#leader) return
@@ -145,8 +145,8 @@ export class Election {
   }
 
   /**
-   * The leader waits in vain. If the disks of a majority have had nothing to write, its entries do not arrive, and
-   * another leader may help. If the disks are the reason, none would.
+   * The leader's entries are not being committed. If the disks of a majority have had nothing to write, the entries are not arriving, and
+   * another leader may help. If the disks are the cause, no leader would.
    */
   onTakeOver(): void {
     const { id, settings, time } = this.#parts
@@ -163,7 +163,7 @@ export class Election {
     if (isMajority(membership.voters, takeOver.votes.add(voter))) this.onTimeoutNow()
   }
 
-  /** A leader that gives way has the longest log, and would win again. So it lets the others try first. */
+  /** A leader that yields has the longest log and would win again, so it lets the others try first. */
   holdBack(): void {
     this.#heldBackUntilMs = this.#parts.time.awakeMs + 2 * this.#parts.settings.electionMaxMs
   }
@@ -171,7 +171,7 @@ export class Election {
   /** A candidate's own vote counts like any other: once it is durable. */
   persisted(tookMs: number): void {
     this.#writtenAtMs = this.#parts.time.awakeMs
-    // Its requests leave only now, and the disks of the voters may be as slow.
+    // A candidate's vote requests are sent only now, and the voters' disks may be just as slow.
     if (this.#role === 'candidate')
       this.#electionDueMs += 2 * Math.min(tookMs, this.#parts.settings.electionMaxMs)
     if (this.#role === 'candidate' && this.ballot.isDurable) this.#countVote(this.#parts.id)

@@ -24,8 +24,8 @@ export class Timestamps {
 }
 
 /**
- * What a follower knows about the leader's commit index. A heartbeat may have waited in a queue for long, so its time of
- * arrival says nothing. It is dated from the arrival of an earlier heartbeat, whose answer the leader had by then.
+ * What a follower knows about the leader's commit index. A heartbeat may have been queued for a long time, so its arrival time is
+ * meaningless. It is dated from the arrival of an earlier heartbeat, whose reply the leader had received by then.
  */
 export class LeaderCommit {
   #freshness: Freshness | undefined
@@ -44,7 +44,7 @@ export class LeaderCommit {
 
   onHeartbeat({ term, commit, round, report }: MessageOf<'heartbeat'>, nowMs: number): void {
     if (report === undefined) {
-      // A leader of 0.5.0 tells its whole commit index only in appends.
+      // A 0.5.0 leader sends its full commit index only in appends.
       this.#freshness = { commit: Math.max(commit, this.#inAppends), atMs: nowMs }
       return
     }

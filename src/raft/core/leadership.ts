@@ -24,7 +24,7 @@ interface Transfer {
   readonly to: ServerId
   /** When to give up, in awake time. */
   readonly deadlineMs: number
-  /** From when to ask the transferee to do without the entries that it lacks. */
+  /** When to start asking the transferee to take over without the entries that it lacks. */
   readonly takeOverMs: number
   /** The transferee has the whole log and was told to campaign. */
   isTimeoutNowSent: boolean
@@ -40,16 +40,16 @@ export class Leadership {
   readonly #reads = new ReadRounds()
   /** When each round was sent. */
   readonly #sentRounds = new Timestamps()
-  /** No other server had been elected by then. An answer may arrive late, so this is when its heartbeat was sent. */
+  /** No other server had been elected by this time. A reply may arrive late, so this is when its heartbeat was sent. */
   #confirmedAtMs: number
   #heartbeatDueMs = 0
   #transfer: Transfer | undefined
   #isUnannounced = false
-  /** Set while a quorum is silent: when this leader steps down unless it answers, in awake time. */
+  /** Set while a quorum is silent: when this leader steps down unless the quorum replies, in awake time. */
   #stepDownMs: number | undefined
-  /** Of the commit index. */
+  /** Detects a stalled commit index. */
   readonly #stall = new Stall()
-  /** How often a voter was asked to take over during this stall, and when the next one is, in awake time. */
+  /** How often a voter was asked to take over during this stall, and when the next request is due, in awake time. */
   #asked = { count: 0, nextMs: 0 }
 
   constructor(parts: Parts, term: Term) {
@@ -69,7 +69,7 @@ export class Leadership {
     return this.isReady ? { commit: this.#parts.log.commit, atMs: this.#confirmedAtMs } : undefined
   }
 
-  /** True if peers have not been told the newest commit index. The next append does it, or `announceCommit`. */
+  /** True if peers have not been sent the newest commit index. The next append or `announceCommit` sends it. */
   get isUnannounced(): boolean {
     return this.#isUnannounced
   }
@@ -170,7 +170,7 @@ export class Leadership {
 
   peerLost(peer: ServerId): void {
     this.#peers.get(peer)?.lost()
-    // Reads may be waiting for this peer alone, so ask the others at once.
+    // Reads may be waiting for this peer alone, so ask the others immediately.
     this.#heartbeatDueMs = 0
   }
 
@@ -237,7 +237,7 @@ export class Leadership {
       this.#announceTo(peer, progress)
       this.#peers.delete(peer)
     }
-    // Nothing follows from a leader that steps down.
+    // A leader that is stepping down sends no further append, so announce the commit index now.
     if (this.isOver) this.announceCommit()
     this.#continueTransfer()
     if (this.isReady && this.#reads.begin(log.commit)) {
@@ -260,7 +260,7 @@ export class Leadership {
     return Math.min(match, this.#parts.log.commit) <= sentCommit
   }
 
-  /** Lets the most up-to-date voter campaign at once, so that nobody has to wait for an election timeout. */
+  /** Lets the most up-to-date voter campaign immediately, so that nobody has to wait for an election timeout. */
   nominateSuccessor(): void {
     const successor = this.#mostUpToDateVoter()
     if (successor !== undefined) this.#parts.outbox.send(successor, { kind: 'timeout-now', term: this.term })
@@ -274,8 +274,8 @@ export class Leadership {
   }
 
   /**
-   * Heartbeats may pass where entries do not, for example if large packets are lost. This server goes on leading until
-   * another one campaigns, so reads continue if none can.
+   * Heartbeats may get through where entries do not, for example if large packets are dropped. This server remains leader until another
+   * one campaigns, so reads continue if none can.
    */
   #watchStalls(): void {
     const { log, settings, time } = this.#parts
@@ -285,7 +285,7 @@ export class Leadership {
     else if (time.awakeMs >= this.#asked.nextMs) this.#askToTakeOver()
   }
 
-  /** Asks the voters in turn. Each term begins with another, or two could keep asking each other. */
+  /** Asks the voters in turn. Each term starts with a different voter, or two servers could keep asking each other. */
   #askToTakeOver(): void {
     const { id, membership, outbox, settings, time } = this.#parts
     const others = membership.voters.filter((voter) => voter !== id)
@@ -305,10 +305,7 @@ export class Leadership {
     )[0]?.[0]
   }
 
-  /**
-   * Tells the transferee to campaign once it has the whole log. The
-   * others refuse their vote to a shorter one.
-   */
+  /** Tells the transferee to campaign once it has the whole log. The others would not vote for a shorter log. */
   #continueTransfer(): void {
     const transfer = this.#transfer
     if (transfer === undefined || transfer.isTimeoutNowSent) return
@@ -386,9 +383,8 @@ export class Leadership {
   }
 
   /**
-   * Confirming reads takes a quorum, not every peer. So only the peers that answered last are asked
-   * at once. The others get the next regular heartbeat, in case one of the first is silent. With
-   * three servers this halves the cost of reads.
+   * Confirming reads takes a quorum, not every peer. So only the peers that answered last are asked immediately. The others get the next
+   * regular heartbeat, in case one of the first is silent. With three servers this halves the cost of reads.
    */
   #heartbeatQuorum(): void {
     const { id, membership } = this.#parts

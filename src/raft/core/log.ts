@@ -109,7 +109,7 @@ export class Log {
     return data === undefined || (this.#entries[index - this.#beforeIndex - 1]?.data.equals(data) ?? true)
   }
 
-  /** True if a log with this entry cannot have the committed ones, as that of every leader must (§5.4). */
+  /** True if a log with this entry cannot contain our committed entries, as every leader's log must (§5.4). */
   contradicts(index: LogIndex, term: Term, data?: Buffer): boolean {
     if (index > this.#commit) return term < (this.term(this.#commit) as Term)
     return index < this.#beforeIndex ? term > this.#beforeTerm : !this.has(index, term, data)

@@ -29,7 +29,7 @@ export class Progress {
   answeredAtMs = 0
   /** First index of the entries being read from the store for this peer. */
   fetching: LogIndex | undefined
-  /** Of `match`. */
+  /** Detects a stalled `match` index. */
   readonly stall = new Stall()
   #mode: 'probe' | 'replicate' | 'snapshot' = 'probe'
   #match: LogIndex = 0
@@ -122,7 +122,7 @@ export class Progress {
     this.#mode = 'snapshot'
   }
 
-  /** It is not known what the peer has: probe from here. */
+  /** The peer's log is unknown, so probe from this index. */
   restart(next: LogIndex): void {
     this.#probe(next)
   }
@@ -136,7 +136,7 @@ export class Progress {
     // kept its ID.
     if (this.#mode === 'probe' && index === this.#match) this.#match = 0
     if (index > this.#match) this.#probe(Math.min(agreed + 1, index))
-    // The refusal may be late. If not, the peer repeats it, and no append is under way that would reveal more.
+    // The rejection may be stale. If it is not, the peer repeats it; no append is in flight that would reveal more.
     else if (index === this.#match && this.#inFlight.length === 0) this.#probe(index + 1)
   }
 

@@ -70,8 +70,8 @@ interface ReadRequest {
 }
 
 /**
- * Reads on a follower. All that arrive between two `takeEffects` share one request to the leader. An answer counts only for its
- * own request, and IDs are never reused: an answer to an older request would be a stale read.
+ * Reads on a follower. All that arrive between two `takeEffects` share one request to the leader. A reply counts only for its own
+ * request, and IDs are never reused: a reply to an older request would be a stale read.
  */
 export class ForwardedReads {
   #tokens: number[] = []

@@ -6,7 +6,7 @@ import type { LogIndex, Loss } from './types.ts'
  * steps have a fixed order:
  *
  * 1. The server accepts an append or a snapshot. The leader then counts no more than the server has.
- * 2. It asks for a read index. That covers everything that was committed with the lost acknowledgements.
+ * 2. It requests a read index. That covers everything that was committed with the lost acknowledgements.
  * 3. It stores the log up to there.
  */
 export class Repair {
@@ -15,7 +15,7 @@ export class Repair {
   hasMatched = false
   #target: LogIndex | undefined
 
-  /** `requestId`: of all its read requests. An answer to any of them will do. */
+  /** All read requests of the repair share `requestId`, because a reply to any of them will do. */
   constructor(requestId: number) {
     this.#requestId = requestId
   }

@@ -1,6 +1,6 @@
 import type { LogIndex } from './types.ts'
 
-/** Measures for how long an index has stood still although it has further to go. */
+/** Measures how long an index has not advanced although it is behind its target. */
 export class Stall {
   #index: LogIndex = 0
   #sinceMs: number | undefined

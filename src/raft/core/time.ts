@@ -1,7 +1,7 @@
-/** An idle server sleeps only while it has heard from the others within so many heartbeat intervals. */
+/** An idle server sleeps only while it has heard from the others within this many heartbeat intervals. */
 export const quietHeartbeats = 2
 
-/** A leader counts as current while a majority has answered a heartbeat that it sent within so many intervals. */
+/** A leader counts as current while a majority has answered a heartbeat that it sent within this many intervals. */
 export const currentHeartbeats = 3
 
 /**
@@ -26,7 +26,7 @@ export class Time {
     this.awakeMs += Math.min(passedMs, countedMsMax)
   }
 
-  /** A sleep that the core has allowed is no stall, also if its timer is a little late. */
+  /** A sleep that the core allowed does not count as a stall, even if its timer is slightly late. */
   wake(nowMs: number): void {
     this.advance(nowMs, (quietHeartbeats + 0.5) * this.#tickMaxMs)
   }

@@ -54,11 +54,11 @@ export interface SnapshotMeta {
 export interface HardState {
   readonly term: Term
   readonly votedFor: ServerId | undefined
-  /** Set from the moment when damage cost this server entries, until a leader has replaced them. */
+  /** Set from the moment this server loses entries to corruption until a leader has replaced them. */
   readonly loss?: Loss
 }
 
-/** The log ended at this entry at most. If its end is unknown, that is the largest index in the server's term. */
+/** An upper bound for the lost log's last entry. If the end is unknown, this is the largest possible index in the server's term. */
 export interface Loss {
   readonly index: LogIndex
   readonly term: Term
@@ -98,7 +98,7 @@ export type Message =
       /** No higher than what the receiver has acknowledged. */
       readonly commit: LogIndex
       readonly round: number
-      /** Leaders of 0.5.0 send none. */
+      /** Missing in heartbeats from 0.5.0 leaders. */
       readonly report?: CommitReport
     }
   | { readonly kind: 'heartbeat-reply'; readonly term: Term; readonly round: number }
@@ -126,10 +126,10 @@ export type Message =
       readonly index: LogIndex | undefined
     }
 
-/** The leader's whole commit index, from which a follower learns the age of its state. It commits nothing. */
+/** The leader's full commit index, from which a follower learns the age of its state. It commits nothing. */
 export interface CommitReport {
   readonly commit: LogIndex
-  /** For how long no majority has confirmed the leader. 0 while it is healthy. */
+  /** How long the leader has gone without confirmation by a majority. 0 while it is healthy. */
   readonly ageMs: number
   /** The last round that the receiver has answered. 0 makes the report void. */
   readonly answered: number
@@ -181,7 +181,7 @@ export interface ReadIndexAnswer {
 
 /** What the driver must do next. Lists may be empty but are never undefined. */
 export interface Effects {
-  /** Send at once, without waiting for the disk: appends, heartbeats, pre-votes. */
+  /** Send immediately, without waiting for the disk: appends, heartbeats, pre-votes. */
   readonly send: readonly Envelope[]
   /** Present only while no earlier write is in progress. */
   readonly persist: Persist | undefined
@@ -198,7 +198,7 @@ export interface Effects {
    * newest snapshot, then call `snapshotSent`.
    */
   readonly snapshots: readonly ServerId[]
-  /** Other servers do not know the newest commit index. Call `announceCommit`, unless an append soon tells them. */
+  /** Other servers do not know the newest commit index. Call `announceCommit`, unless an append will carry it soon. */
   readonly isUnannounced: boolean
 }
 
@@ -220,7 +220,7 @@ export interface CoreStatus {
   readonly term: Term
   readonly leader: ServerId | undefined
   readonly commit: LogIndex
-  /** Its index exceeds `commit` while this server lacks entries. Undefined until a leader has told it. */
+  /** Its index exceeds `commit` while this server lacks entries. Undefined until a leader has reported it. */
   readonly freshness: Freshness | undefined
   readonly lastIndex: LogIndex
   readonly lastTerm: Term
@@ -245,7 +245,7 @@ export interface CoreStatus {
   readonly loss: Loss | undefined
   /** Set once the leader turns out to lack committed entries of this log. The driver must then stop using the core. */
   readonly divergence: Loss | undefined
-  /** Leader only: nothing has been committed for so long that it asks others to take over. */
+  /** Leader only: nothing has been committed for so long that the leader asks others to take over. */
   readonly isGivingWay: boolean
 }
 
@@ -326,9 +326,9 @@ export type ProposeOutcome =
 export interface RaftCore {
   /** Takes monotonic milliseconds. Calls may come late, but time must not run backwards. */
   tick(nowMs: number): void
-  /** Until when ticks may be left out, if no input arrives. Undefined while something is pending. */
+  /** Until when ticks may be skipped if no input arrives. Undefined while something is pending. */
   idleUntilMs(): number | undefined
-  /** Passes the time without running any timeout. While ticks are left out, call this before each other input. */
+  /** Advances time without firing any timeout. While ticks are skipped, call this before every other input. */
   wake(nowMs: number): void
   /** When a tick would start an election. Undefined if none is ahead. */
   electionTimeoutAtMs(): number | undefined
@@ -343,7 +343,7 @@ export interface RaftCore {
   /** The result appears in `Effects.reads`. The caller chooses tokens and never reuses one. */
   readIndex(token: number): void
   persisted(seq: number): void
-  /** Leader only: tells the others the commit index without waiting for the next append. */
+  /** Leader only: announces the commit index without waiting for the next append. */
   announceCommit(): void
   /** A server reported outside of Raft's messages, in this term, that it has applied the entry at this index. */
   committed(index: LogIndex, term: Term): void
@@ -354,7 +354,7 @@ export interface RaftCore {
    * it could not be sent if `end` is undefined.
    */
   snapshotSent(peer: ServerId, end: LogIndex | undefined): void
-  /** Call this before a snapshot is received. False if it contradicts committed entries, and must be refused. */
+  /** Call this before a snapshot is received. False if it contradicts committed entries, and must be rejected. */
   admits(snapshot: SnapshotMeta, from: ServerId): boolean
   /**
    * Call this when a received snapshot is durable. If it returns true, the snapshot replaces

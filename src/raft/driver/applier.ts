@@ -59,7 +59,7 @@ export class Applier {
     return this.#newest
   }
 
-  /** Applies one slice. Returns true if the next one can follow at once. */
+  /** Applies one slice. Returns true if the next one can follow immediately. */
   advance(commit: LogIndex): boolean {
     const before = this.applied
     if (before >= commit) return false
@@ -100,8 +100,7 @@ export class Applier {
     this.#isReading = true
     this.#old = await this.#parts.old.read(index)
     this.#isReading = false
-    // Without the entry, this server would never answer again. After a restart it
-    // finds a snapshot, or reports what is missing.
+    // Without the entry, this server would never respond again. After a restart it finds a snapshot, or reports what is missing.
     const isThere = this.#old.length > 0 || this.applied >= index
     invariant(isThere, 'the log keeps entries until they are applied', { index })
   }

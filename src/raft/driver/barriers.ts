@@ -55,7 +55,7 @@ export class Barriers {
     return wait
   }
 
-  /** True if readers usually have company, and should wait for it. */
+  /** True if reads usually arrive in groups, so that it pays to wait and batch them. */
   get isCrowded(): boolean {
     return this.#served > 1
   }

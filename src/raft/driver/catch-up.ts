@@ -17,7 +17,7 @@ export class CatchUp {
     return this.#isDone
   }
 
-  /** True while only a leader can tell how far this server has to get. */
+  /** True while only a leader can determine how far this server has to catch up. */
   get needsLeader(): boolean {
     return this.#target === undefined
   }

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts'
 /** How long the commit index waits for an append that announces it, before it is sent alone. */
 const announceMs = 2
 
-/** The next append announces the commit index too. If there is none for a while, a message of its own does. */
+/** The next append announces the commit index too. If none follows soon, a separate message does. */
 export class CommitAnnouncer {
   readonly #clock: Clock
   readonly #announce: () => void
@@ -25,7 +25,7 @@ export class CommitAnnouncer {
     this.#cancelTimer?.()
   }
 
-  /** The timer is not cancelled by appends, because starting one costs more than that it runs in vain. */
+  /** Appends do not cancel the timer, because restarting it costs more than a spurious wake-up. */
   readonly #onTimer = (): void => {
     this.#cancelTimer = undefined
     if (this.#unannouncedSinceMs === undefined) return

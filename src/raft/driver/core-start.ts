@@ -56,7 +56,7 @@ export async function openStores(parts: RaftParts, settings: RaftSettings): Prom
   return { stored: await store.open(), snapshot }
 }
 
-/** The log is of no use without the snapshot that it continues, but it still tells which entries this server had. */
+/** The log is of no use without the snapshot that it continues, but it still shows which entries this server had. */
 async function lossOfSnapshot(
   { stored, snapshot }: StoredState,
   { store }: RaftParts,

@@ -10,7 +10,7 @@ const slowTicks = 6
 const stalledTicks = 128
 const retryTicks = 10
 const idleTicks = 10
-/** A disk is slow from so many slow writes in a row until there was none for `recoveredTicks`. */
+/** A disk counts as slow after this many consecutive slow writes, until there has been none for `recoveredTicks`. */
 const slowWritesMin = 4
 const recoveredTicks = 800
 
@@ -25,12 +25,12 @@ interface WriterParts {
 
 type Write = Omit<Persist, 'seq' | 'after'>
 
-/** Writes to the log, waits as long as the disk lacks something, and reports how the disk is doing. */
+/** Writes to the log, retries for as long as a resource is short, and reports the disk's health. */
 export class LogWriter {
   readonly #parts: WriterParts
   #stored: Pick<StoredLog, 'hard' | 'commit' | 'notes'>
   #writing: Promise<void> | undefined
-  /** Since the current attempt began, or since the last write ended. */
+  /** Ticks since the current attempt began, or since the last write ended. */
   #ticks = 0
   #slowWrites = 0
   #ticksSinceSlow = 0
@@ -54,14 +54,14 @@ export class LogWriter {
   }
 
   /**
-   * The commit index is stored with the next entries. If none follow, it gets a write of its own, or a server that
-   * restarts without a leader would deny the last writes. Returns undefined if there is nothing to do.
+   * The commit index is stored with the next entries. If none follow, it gets a write of its own, or a server that restarts without a
+   * leader would not serve the last writes. Returns undefined if there is nothing to do.
    */
   flushIfIdle(commit: LogIndex): Promise<void> | undefined {
     return this.#ticks >= idleTicks ? this.#flush(commit) : undefined
   }
 
-  /** True if ticks may be left out: nothing is to be written, and no duration is being counted. */
+  /** True if ticks may be skipped: nothing is to be written, and no duration is being counted. */
   isIdle(commit: LogIndex): boolean {
     return !this.#writing && !this.#lacks(commit) && !this.#parts.conditions.has('disk-slow')
   }

@@ -54,7 +54,7 @@ export class OldEntryReader {
     return entries.filter(({ index }) => index <= beforeIndex)
   }
 
-  /** `excuse` returns undefined for an error that does not pass. */
+  /** `excuse` returns undefined for an error that is not transient. */
   async #retrying<T>(attempt: () => Promise<T>, excuse: (error: unknown) => string | undefined): Promise<T> {
     for (;;) {
       try {

@@ -86,7 +86,7 @@ export class Proposals {
   }
 }
 
-/** Explains why a proposal was refused. It never entered the log, so the caller may safely retry. */
+/** Explains why a proposal was rejected. It never entered the log, so the caller may safely retry. */
 export function refusal(why: Extract<ProposeOutcome, { ok: false }>['why'], waiting: number): Error {
   switch (why) {
     case 'not-leader':

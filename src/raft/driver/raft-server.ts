@@ -233,10 +233,7 @@ class Driver implements RaftServer {
     return term > 0 || lastIndex > 0 || loss !== undefined
   }
 
-  /**
-   * The first entry appears to come from a leader that is lost immediately.
-   * So the core needs no special way to start.
-   */
+  /** The first entry appears to come from a leader that is lost immediately, so the core needs no special bootstrap path. */
   async bootstrap(configuration: Configuration): Promise<boolean> {
     if (this.#stopped || this.hasState()) return false
     const data = encodeConfiguration(configuration)
@@ -329,7 +326,7 @@ class Driver implements RaftServer {
     this.#parts.clock.soon(this.#pump)
   }
 
-  /** Carries out the effects of an input at once, unless there are so many that they should share the cost. */
+  /** Carries out an input's effects immediately, unless inputs are so frequent that they should be batched. */
   #react(): void {
     if (this.#applier.newest > 1) return this.#schedule()
     if (this.#isReacting) return

@@ -1,6 +1,6 @@
 /**
- * Keeps the last inputs of the core. If it violates an invariant, they are saved, and `npm run sim -- --replay=FILE`
- * repeats them away from the server. Of user data only the lengths are kept, since the core looks at nothing else.
+ * Records the core's most recent inputs. If the core violates an invariant, they are saved, and `npm run sim -- --replay=FILE` replays
+ * them offline. Of user data only the lengths are kept, since the core looks at nothing else.
  */
 import { seededRandom } from '../../base/random.ts'
 import { createRaftCore } from '../core/core.ts'

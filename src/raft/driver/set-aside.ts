@@ -8,7 +8,7 @@ const retryMs = 3_000
 
 type Parts = Pick<RaftParts, 'store' | 'snapshots' | 'clock' | 'keepFiles' | 'onDiverged' | 'onFatal'>
 
-/** Takes a log and snapshots out of use that are not the cluster's. The next start repairs the server like a damaged one. */
+/** Quarantines a log and snapshots that have diverged from the cluster's. The next start repairs the server as if it were damaged. */
 export class SetAside {
   readonly #parts: Parts
   readonly #conditions: Conditions

@@ -19,14 +19,14 @@ import { TimeSlice } from '../../base/steps.ts'
 import type { SnapshotSettings } from './types.ts'
 
 const repeatLogMs = 600_000
-/** Under load, turns of the event loop are long and rare. A snapshot gets this share of each, or it would never end. */
+/** Under load, turns of the event loop are long and rare. A snapshot gets this share of each, or it would never finish. */
 const shareOfTurn = 1 / 4
-/** How much of a received snapshot is read between two looks at the clock. */
+/** How much of a received snapshot is read between clock checks. */
 const stepBytes = 16_384
-/** The disk is checked for space after so many times `retryMs`. */
+/** The free disk space is checked at this multiple of `retryMs`. */
 const roomRetries = 3
 
-/** Snapshots that only make room write a megabyte per second at most. */
+/** Snapshots that are taken only to free disk space write at most one megabyte per second. */
 const restMsOf = (snapshot: StoredSnapshot | undefined): number => (snapshot?.size ?? 0) / 1_000
 
 interface SnapshotParts {
@@ -127,8 +127,8 @@ export class Snapshots {
   }
 
   /**
-   * The state in memory is intact, so a snapshot of it replaces whatever is damaged. One is taken at once, since a peer
-   * may be waiting, and another when the entries that share a file with the damage are committed.
+   * The state in memory is intact, so a snapshot of it replaces whatever is damaged. One is taken immediately, since a peer may be
+   * waiting, and another when the entries that share a file with the damage are committed.
    */
   replaceDamaged(reason: string): void {
     const { conditions, core } = this.#parts
@@ -167,8 +167,8 @@ export class Snapshots {
   }
 
   /**
-   * Call this regularly. On a nearly full disk, only the newest snapshot and the log after it are kept. A new one follows,
-   * since users may have deleted data. Returns undefined if it is too early to look at the disk again.
+   * Call this regularly. On a nearly full disk, only the newest snapshot and the log after it are kept. A new one follows, since users
+   * may have deleted data. Returns undefined if it is too early to check the disk again.
    */
   makeRoomIfDue(): Promise<void> | undefined {
     if (this.#taking || this.#parts.clock.nowMs() < this.#roomAtMs) return undefined
@@ -188,7 +188,7 @@ export class Snapshots {
     })
   }
 
-  /** Retries keep failing for the same reason until an operator makes room, so log it only now and then. */
+  /** Retries keep failing for the same reason until an operator frees disk space, so rate-limit the log message. */
   #logFailure(reason: string): void {
     const { clock, log } = this.#parts
     const nowMs = clock.nowMs()
@@ -264,8 +264,8 @@ export class Snapshots {
   async receive({ snapshot, content }: IncomingSnapshot): Promise<Received | undefined> {
     const { applier, core, machine, snapshots } = this.#parts
     const { commit, durable } = core.status()
-    // The sender takes a refusal as proof that this server has stored everything up to there, and never sends
-    // it again. So entries that are only in memory do not count.
+    // The sender takes a rejection as proof that this server has stored everything up to there, and never sends it again. So entries that
+    // are only in memory do not count.
     if (snapshot.index <= Math.min(commit, Math.max(durable, this.#newest?.index ?? 0))) return undefined
     const restore = machine.restore('snapshot')
     const writing = snapshots.write(snapshot, this.#whileRunning(content, restore))

@@ -3,7 +3,7 @@ import { isOnlyVoter } from '../core/membership.ts'
 import { currentHeartbeats } from '../core/time.ts'
 import type { CoreSettings, CoreStatus, LogIndex } from '../core/types.ts'
 
-/** The time since the latest moment whose commit index this server has applied. Hearing a leader does not prove that. */
+/** The time since the latest moment whose commit index this server has applied. Contact with a leader does not prove freshness. */
 export class StateAge {
   readonly #leaderToleranceMs: number
   readonly #commits = new Timestamps()

@@ -1,6 +1,6 @@
 import type { Configuration, CoreStatus, LogIndex, ServerId } from '../core/types.ts'
 
-/** True if listeners need not know. Checked in every pump, so it avoids comparing whole objects. */
+/** True if listeners need not be notified. Checked in every pump, so it avoids comparing whole objects. */
 export function isSame(status: CoreStatus, before: CoreStatus): boolean {
   return (
     status.role === before.role &&

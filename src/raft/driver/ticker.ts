@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts'
 
-/** Heartbeats postpone a follower's timer again and again. It still fires this often, for work that no message starts. */
+/** Heartbeats keep postponing a follower's timer. It still fires this often, for work that no message triggers. */
 const sleepTicksMax = 40
 
 /** The driver's timer. It fires once per tick while something is pending, and otherwise when the next thing is due. */
@@ -12,7 +12,7 @@ export class Ticker {
   #atMs = 0
   #firedAtMs = 0
   #isSleeping = false
-  /** Something was pending since the timer last fired. So a busy server does not start a timer for each request. */
+  /** Something has been pending since the timer last fired. This saves a busy server from starting a timer for each request. */
   #wasBusy = true
   #isStopped = false
 

@@ -22,16 +22,16 @@ export interface RaftParts {
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
-  /** True while the owner knows a reason why the state must answer no reads. */
+  /** True while the owner knows of a reason why the state must not serve reads. */
   readonly isStateWithheld?: () => boolean
-  /** Called in the turn in which this server finds that it has diverged, and stops answering reads. */
+  /** Called in the turn in which this server finds that it has diverged, and stops serving reads. */
   readonly onDiverged?: () => void
-  /** Resolves when a copy of the log and the snapshots is durable that nothing will ever remove. */
+  /** Resolves once a permanent copy of the log and the snapshots is durable. */
   readonly keepFiles: (reason: string) => Promise<void>
   /**
-   * A sync failed or an invariant was violated, and the process must end. After `raft.diverged`, it is enough to stop
-   * this server and start one with an empty state. Called at most once. If the core
-   * violated an invariant, `recording` contains the inputs that led to it.
+   * A sync failed or an invariant was violated, and the process must exit. After `raft.diverged`, it is enough to stop this server and
+   * start one with an empty state. Called at most once. If the core violated an invariant, `recording` contains the inputs that led to
+   * it.
    */
   readonly onFatal: (error: Error, recording?: Recording) => void
 }
@@ -64,9 +64,9 @@ export interface RaftSettings {
 export interface RaftStatus extends CoreStatus {
   readonly applied: LogIndex
   /**
-   * The age of the state: milliseconds since it last contained all that a leader had committed. It also grows on a server
-   * that hears the leader but cannot keep up, and on a leader that no majority confirms. 0 on a healthy leader, undefined if
-   * that was never so since the start.
+   * The age of the state: milliseconds since it last contained all that a leader had committed. It also grows on a server that hears from
+   * the leader but cannot keep up, and on a leader that no majority confirms. 0 on a healthy leader, undefined if the state has not been
+   * current since startup.
    */
   readonly sinceLeaderMs: number | undefined
   /** `host:port` of the leader, if there is one. */
@@ -85,7 +85,7 @@ export type ConditionCode =
   | 'repairing'
   /** Its files are damaged, but its state is intact and is about to replace them. */
   | 'damaged'
-  /** Its history or state is not the cluster's. It has stopped, and sets its files aside. */
+  /** Its history or state differs from the cluster's. It has stopped, and sets its files aside. */
   | 'diverged'
 
 /** A running member of a Raft group. */
@@ -109,13 +109,13 @@ export interface RaftServer {
   waitApplied(index: LogIndex, timeoutMs: number, term?: Term): Promise<void>
   status(): RaftStatus
   /**
-   * False while this server has no state yet, or less than it once knew to be committed. Its state must then answer no
-   * stale read. So it is while the state is withheld, or the server has diverged. Cheap enough for every request.
+   * False while this server has no state yet, or less than it once knew to be committed; it must then serve no stale reads. Also false
+   * while the state is withheld, or after the server has diverged. Cheap enough for every request.
    */
   isCaughtUp(): boolean
   /** Empty on a healthy server. Cheap enough for every request. */
   conditions(): readonly Condition<ConditionCode>[]
-  /** Why no leader is to be expected soon, if the disk of this server is the reason or shares it. */
+  /** Why no leader can be expected soon, if this server's disk is the cause or part of it. */
   whyNoLeader(): string | undefined
   /** Leader only: the other servers. Empty on other servers. */
   replicas(): ReadonlyMap<ServerId, Replica>
@@ -129,9 +129,8 @@ export interface RaftServer {
   /** Leader only: adds, removes or changes one server. Rejects like `propose`. */
   changeConfiguration(next: Configuration): Promise<void>
   /**
-   * Leader only: resolves when another server leads, which is `to` if given. Meanwhile,
-   * proposals are refused with `raft.not-leader`. Rejects with `raft.not-leader` or
-   * `raft.transfer-failed`, in which case this server may still lead.
+   * Leader only: resolves when another server leads, which is `to` if given. Meanwhile, proposals are rejected with `raft.not-leader`.
+   * Rejects with `raft.not-leader` or `raft.transfer-failed`, in which case this server may still lead.
    */
   transferLeadership(to?: ServerId): Promise<void>
   /**
@@ -147,7 +146,7 @@ export interface RaftServer {
    * configuration, when a leader becomes `ready`, when the server has caught up, and when a condition begins or ends.
    */
   onStatus(listener: (status: RaftStatus) => void): () => void
-  /** The state is wrong. Does what a server does by itself if its log contradicts the leader's. */
+  /** Discards a wrong state, in the same way as when the server's log contradicts the leader's. */
   discardState(reason: string): void
   stop(): Promise<void>
 }

@@ -74,10 +74,7 @@ export class UserRestore {
     return index
   }
 
-  /**
-   * An incomplete restore keeps all servers from taking snapshots. If
-   * the leader changes, the next one discards it.
-   */
+  /** An incomplete restore prevents all servers from taking snapshots. If the leader changes, the next one discards it. */
   async #abandon(): Promise<void> {
     while (this.#leader.isLeading()) {
       try {

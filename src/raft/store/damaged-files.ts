@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path'
 import { syncFolder } from '../../base/files/replace-file.ts'
 import { systemShortage } from '../store-errors.ts'
 
-/** The directory for files that a repair takes out of use. It keeps those of the last repair, if the disk has room. */
+/** The directory for files that a repair quarantines. It retains the files of the last repair, if the disk has room. */
 export class DamagedFiles {
   readonly folder: string
   #prepared: Promise<unknown> | undefined

@@ -1,7 +1,6 @@
 /**
- * The log of a server, in its data directory. Format 2 keeps the entries in files of its own, and format 1 in LevelDB. Both have a
- * LevelDB directory with the owner of the log and the format. It lets in only one process, and makes older releases refuse a
- * format that they do not know.
+ * A server's log in its data directory. Format 2 stores the entries in segment files, and format 1 in LevelDB. Both have a LevelDB
+ * directory that records the log's owner and format. It locks out other processes, and makes older releases reject an unknown format.
  */
 import { failure, RegistryError } from '../../base/failure.ts'
 import { invariant } from '../../base/invariant.ts'
@@ -30,7 +29,7 @@ export interface LogIdentity {
 export interface LogSettings {
   /** Size of the first file. */
   readonly fileBytes?: number
-  /** For a program that only reads the log. */
+  /** For tools that only read the log. */
   readonly keepsFormat?: boolean
   /** Without these, a damaged log is refused. */
   readonly repair?: RepairSettings
@@ -52,10 +51,10 @@ export class DiskLog implements LogStore {
   readonly #settings: LogSettings
   readonly #metadata: Metadata
   #database: Database | undefined
-  /** What the database says. */
+  /** The identity record in the database. */
   #owner: IdentityRecord | undefined
   #opened: LevelLog | SegmentedLog | undefined
-  /** It is in the log, but its metadata could not be written. */
+  /** A batch that is in the log, but whose metadata could not be written. */
   #halfWritten: Batch | undefined
 
   constructor(folder: string, identity: LogIdentity, settings: LogSettings = {}) {
@@ -76,7 +75,7 @@ export class DiskLog implements LogStore {
     }
   }
 
-  /** To be called when no server of the cluster needs format 1 any more. A log gets the newest one at the next start. */
+  /** Call this when no server in the cluster needs format 1 any more. The log is converted to the newest format at the next start. */
   async forgetOldReleases(): Promise<void> {
     if (!(this.#opened instanceof LevelLog)) return
     await this.#database?.batch([{ type: 'put', key: convertKey, value: Buffer.alloc(0) }], { sync: true })
@@ -88,7 +87,7 @@ export class DiskLog implements LogStore {
     const isNew =
       hard.term !== facts?.hard.term || hard.votedFor !== facts.hard.votedFor || hard.loss !== facts.hard.loss
     const written = this.#halfWritten === batch ? undefined : this.#log.persist(batch)
-    // Both at once, so that an election waits for one sync.
+    // Write both concurrently, so that an election waits for only one sync.
     const saved = isNew ? this.#saveHardState(hard) : undefined
     saved?.catch(() => {})
     await written
@@ -119,7 +118,7 @@ export class DiskLog implements LogStore {
 
   async reset(index: LogIndex, term: Term, hard: HardState): Promise<void> {
     this.#halfWritten = undefined
-    // A loss is recorded before the entries go.
+    // A loss is recorded before the entries are removed.
     await this.#saveHardState(hard)
     await this.#log.reset(index, term, hard)
     await this.#save({ checkpoint: this.#checkpoint })
@@ -159,7 +158,7 @@ export class DiskLog implements LogStore {
     await this.#declare(hard).catch(() => {})
   }
 
-  /** Makes the database tell whether the log is under repair. */
+  /** Records in the database whether the log is under repair. */
   async #declare({ loss }: HardState): Promise<void> {
     const owner = this.#owner
     if (!owner || owner.format === 1) return
@@ -270,7 +269,7 @@ export class DiskLog implements LogStore {
   /** Returns a log of format 1, or undefined for format 2. */
   async #find(): Promise<LevelLog | undefined> {
     const { facts } = this.#metadata
-    // LevelDB would do without its newest writes.
+    // Without its journal file, LevelDB would silently lose its newest writes.
     if (facts?.format === 1 && !(await databaseFiles(this.#folder)).some((path) => path.endsWith('.log'))) {
       throw damaged(this.#folder, 'the LevelDB journal is missing')
     }
@@ -302,13 +301,13 @@ export class DiskLog implements LogStore {
     return identity
   }
 
-  /** The last write makes the copy the log. After a crash before it, the next start copies again. */
+  /** The final write switches to the converted log. After a crash before that write, the next start converts again. */
   async #convert(database: Database, old: LevelLog, identity: IdentityRecord): Promise<boolean> {
     const log = this.#files
     try {
       await copy(old, log)
     } catch {
-      // The disk has no room for both. The server works with the old one, which also reports its own damage.
+      // The disk has no room for both logs. The server continues with the old one, which also reports its own damage.
       await log.discard()
       return false
     }

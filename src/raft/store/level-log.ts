@@ -42,7 +42,7 @@ const emptyStart: Position = { index: 0, term: 0 }
 /** Number of blocks removed per write. Writes that wait behind it are delayed by a few milliseconds. */
 const removedBlocksMax = 4_096
 
-/** Keeps the log in LevelDB: format 1, which 0.1.0 and 0.2.0 created. */
+/** Stores the log in LevelDB: format 1, which 0.1.0 and 0.2.0 created. */
 export class LevelLog implements LogStore {
   readonly #folder: string
   readonly #db: Database
@@ -121,7 +121,7 @@ export class LevelLog implements LogStore {
     return this.#moveStart(() => this.#replace({ index, term }, hard))
   }
 
-  /** LevelDB may end the process when it reads a damaged table, so its files are checked only at the start. */
+  /** LevelDB may crash the process when it reads a damaged table, so its files are checked only at the start. */
   async *verify(): AsyncIterable<number> {}
 
   /** The database stays open. */

@@ -1,4 +1,4 @@
-/** Errors that say what to do about a log that cannot be used. */
+/** Errors that explain what to do about an unusable log. */
 import { isOverQuota } from '../../base/files/disk-space.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { systemShortage, withDamage, withShortage } from '../store-errors.ts'
@@ -39,7 +39,7 @@ export function explained(folder: string, error: Error): RegistryError {
   )
 }
 
-/** For a write that can be repeated if it only lacked disk space or a file descriptor. */
+/** For a write that can be retried if it only lacked disk space or a file descriptor. */
 export function explainedForRetry(folder: string, error: Error): RegistryError {
   const shortage = systemShortage(error)
   if (shortage === undefined) return explained(folder, error)

@@ -24,10 +24,10 @@ export interface LogFile {
   readonly handle: FileHandle
 }
 
-/** A file to create. Whoever waits for it may change these while it is being filled. */
+/** A file to preallocate. A waiting writer may change these fields while the file is being filled. */
 export interface Preallocation {
   size: number
-  /** Set when a write of this size waits for the file. It then ends as soon as it is long enough, with one sync. */
+  /** Set when a write of this size is waiting for the file. Filling then stops as soon as the file is large enough, with one sync. */
   neededBytes?: number
 }
 
@@ -150,7 +150,7 @@ export async function writeDurably({ handle }: LogFile, bytes: Buffer, at: numbe
   if (!durable) await handle.datasync()
 }
 
-/** The same method of `FileHandle` costs twice as much. */
+/** The equivalent `FileHandle` method costs twice as much. */
 function writePart(fd: number, bytes: Buffer, at: number): Promise<number> {
   return new Promise((resolve, reject) => {
     write(fd, bytes, 0, bytes.length, at, (error, count) => (error ? reject(error) : resolve(count)))

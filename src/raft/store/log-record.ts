@@ -1,9 +1,9 @@
 /**
  * The format of the log, version 2. Each write appends one record or several to a file that was filled with zeros
- * beforehand, so what follows the last record is known. A record begins at a multiple of 32 bytes, with a head that
+ * beforehand, so what follows the last record is known. A record begins at a multiple of 32 bytes, with a header that
  * therefore lies in a single sector:
  *
- *     checksum of the head, checksum of the rest, length of the rest, number of the write, whether more records follow
+ *     checksum of the header, checksum of the rest, length of the rest, number of the write, whether more records follow
  */
 import { crc32 } from 'node:zlib'
 import { ByteReader, ByteWriter, entryHeadBytes } from '../bytes.ts'
@@ -27,7 +27,7 @@ export interface LogRecord {
 
 /** An intact record in a file. */
 export interface Frame {
-  /** Of the write. */
+  /** The sequence number of the write. */
   readonly number: number
   readonly isLast: boolean
   readonly body: Buffer
@@ -122,8 +122,8 @@ export function frameAt(bytes: Buffer, at: number): Frame | undefined {
 }
 
 /**
- * What follows the last intact record of a file. Each write is durable before the next one begins, so a crash can only
- * cut the last one short. It then lacks a sector.
+ * What follows the last intact record of a file. Each write is durable before the next one begins, so a crash can only cut the last one
+ * short. A torn write lacks a sector.
  */
 export function restAfter(bytes: Buffer, at: number, number: number): 'nothing' | 'cut short' | 'damaged' {
   const end = endOfContent(bytes, at)
@@ -149,7 +149,7 @@ export function lastFrame(bytes: Buffer): Frame | undefined {
   return undefined
 }
 
-/** Where the zeros begin with which the file was filled. */
+/** Where the file's zero fill begins. */
 export function endOfContent(bytes: Buffer, from: number): number {
   let end = bytes.length
   while (end > from && bytes[end - 1] === 0) end -= 1

@@ -1,4 +1,4 @@
-/** Takes damaged files of the log out of use at the start, and records what the server may have lost with them. */
+/** Quarantines damaged log files at startup, and records what the server may have lost with them. */
 import { join } from 'node:path'
 import type { Logger } from '../../base/logger.ts'
 import { isOnlyVoter } from '../core/membership.ts'
@@ -15,7 +15,7 @@ import { laterHardState, type Metadata } from './metadata.ts'
 export interface RepairSettings {
   readonly log: Logger
   readonly snapshots: Pick<SnapshotStore, 'newest'>
-  /** An operator has decided to go on with what is left, so no other server is needed. */
+  /** An operator has decided to continue with what is left, so no other server is needed. */
   readonly acceptsLoss: boolean
 }
 

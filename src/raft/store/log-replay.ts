@@ -22,7 +22,7 @@ export interface Checkpoint {
 
 export interface UsedFile {
   readonly size: number
-  /** Of its last complete write. */
+  /** The end of the file's last complete write. */
   end: number
 }
 
@@ -36,7 +36,7 @@ export class Replay {
   readonly outline = new LogOutline()
   /** The files with complete writes, oldest first. */
   readonly used = new Map<number, UsedFile>()
-  /** What follows the last complete write of a file, and is not zeros. */
+  /** Non-zero data after the last complete write of a file. */
   readonly rests: RecordOffset[] = []
   /** Number of the last complete write. */
   write = 0
@@ -114,7 +114,7 @@ export interface LogEnd extends Position {
   readonly hard: HardState
 }
 
-/** The last entry, term and vote of a damaged log. Its last write tells them, if that is certainly the last and intact. */
+/** The last entry, term and vote of a damaged log, taken from its last write if that is intact and certainly the last. */
 export async function findEnd(
   files: LogFiles,
   expected: Checkpoint | undefined,

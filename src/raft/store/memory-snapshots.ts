@@ -6,7 +6,7 @@ interface SnapshotWithContent {
   readonly content: readonly Buffer[]
 }
 
-/** Keeps the newest snapshot in memory, for `-dev`, tests and the simulator. */
+/** Stores the newest snapshot in memory, for `-dev`, tests and the simulator. */
 export class MemorySnapshotStore implements SnapshotStore {
   #kept: SnapshotWithContent | undefined
 

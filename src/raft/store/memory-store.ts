@@ -12,7 +12,7 @@ import type { LogNotes, LogStore, StoredLog } from '../ports.ts'
 
 const noServers: Configuration = { servers: [] }
 
-/** Keeps the log in memory, for `-dev`, tests and the disks of the simulator. */
+/** Stores the log in memory, for `-dev`, tests and the simulator's disks. */
 export class MemoryLogStore implements LogStore {
   /** The entry before the log. Entry n is at position n - 1 - before.index. */
   #before: { readonly index: LogIndex; readonly term: Term } = { index: 0, term: 0 }

@@ -90,7 +90,7 @@ export class Metadata {
     })
   }
 
-  /** Writes the checkpoint soon. It survives the end of the process, and a power loss once the system has flushed it. */
+  /** Writes the checkpoint soon. It survives a process crash, and a power loss once the system has flushed it. */
   advance(checkpoint: Checkpoint): void {
     this.#checkpoint = checkpoint
     this.#timer ??= setTimeout(() => void this.#writeCheckpoint(), checkpointEveryMs).unref()
@@ -183,7 +183,7 @@ function decode(block: Buffer): Copy | undefined {
   }
 }
 
-/** Joins what the log and this file know. Either may lack the last change, which was then never announced. */
+/** Merges the hard state from the log and from this file. Either may lack the last change, which was then never announced. */
 export function laterHardState(log: HardState, kept: HardState | undefined): HardState {
   const isLater = kept && (kept.term > log.term || (kept.term === log.term && log.votedFor === undefined))
   const { term, votedFor } = isLater ? kept : log

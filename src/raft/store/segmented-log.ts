@@ -12,7 +12,7 @@ import { blocksOf } from './record.ts'
 /** Each file has twice the size of the one before, so that small clusters need little space. */
 const defaultFileBytes = 1_048_576
 const fileBytesMax = 16_777_216
-/** On a nearly full disk. */
+/** The file size on a nearly full disk. */
 const fileBytesMin = 65_536
 
 /** More than the longest record. */
@@ -26,7 +26,7 @@ interface Spare {
   readonly file: Promise<LogFile>
 }
 
-/** Keeps the log in files of its own: format 2. */
+/** Stores the log in segment files: format 2. */
 export class SegmentedLog implements LogStore {
   readonly #folder: string
   readonly #files: LogFiles
@@ -37,9 +37,9 @@ export class SegmentedLog implements LogStore {
   #current: LogFile | undefined
   #at = 0
   #spare: Spare | undefined
-  /** Of the last write. */
+  /** The sequence number of the last write. */
   #number = 0
-  /** What a write that ran out of space may have left. Only file systems that copy on write run out within a file. */
+  /** The remains of a write that ran out of space. Only copy-on-write file systems run out of space within a preallocated file. */
   #leftover: RecordOffset | undefined
   /** The file that was current when damage was found. It gets no more writes, so that compaction can remove it too. */
   #damagedFile = 0
@@ -271,7 +271,7 @@ export class SegmentedLog implements LogStore {
           neededBytes: Math.min(this.#firstFileBytes, fileBytesMin),
         })
     this.#at = last?.end ?? 0
-    // A killed process may have left its last write only in the cache of the system.
+    // A killed process may have left its last write only in the page cache.
     await this.#current.handle.datasync()
   }
 

@@ -29,7 +29,7 @@ interface GrpcPeerTransportParts {
 
 interface GrpcPeerTransportSettings {
   readonly node: ServerId
-  /** The name of the cluster, which is its datacenter. Servers of other clusters are refused. */
+  /** The name of the cluster, which is its datacenter. Servers of other clusters are rejected. */
   readonly cluster: string
 }
 
@@ -241,7 +241,7 @@ export class GrpcPeerTransport implements PeerTransport {
     this.#lose(from, 'the peer closed its stream')
   }
 
-  /** The other server keeps retrying, so each refusal is logged only once. */
+  /** The other server keeps retrying, so each rejection is logged only once. */
   #logRefusal(reason: string, fields: Readonly<Record<string, string | undefined>>): void {
     const refused = JSON.stringify(fields)
     if (refused === this.#lastRefused) return
@@ -250,7 +250,7 @@ export class GrpcPeerTransport implements PeerTransport {
   }
 }
 
-/** What the metadata of a stream says about the server that opened it and the intended receiver. */
+/** The sender and intended receiver of a stream, according to its metadata. */
 interface Caller {
   readonly from: ServerId | undefined
   readonly to: ServerId | undefined

@@ -1,4 +1,4 @@
-/** One question to another server and its answer, on a connection of their own. Raft does not look at either. */
+/** A single request to another server and its response, on a separate connection. Both are opaque to Raft. */
 import type { Frame, Frame__Output } from '../../gen/proconsul/raft/v1/Frame.ts'
 import { OutgoingStream, type SecuredTarget } from '../../rpc/outgoing-stream.ts'
 import { raftService } from './service.ts'

@@ -8,7 +8,7 @@ export const givingWay =
   'the other servers answer heartbeats but store no entries, so this leader asks one of them to take over; check the ' +
   'network of this server, also for large packets (MTU), and their disks'
 
-/** Notices a leader that commits nothing, because the others answer its heartbeats but do not store its entries. */
+/** Detects a leader that commits nothing because the others reply to its heartbeats but do not store its entries. */
 export class CommitWatch {
   readonly #conditions: Conditions
   readonly #tickMs: number
@@ -20,7 +20,7 @@ export class CommitWatch {
     this.#tickMs = tickMs
   }
 
-  /** Why new proposals are refused, if they are. */
+  /** Why new proposals are rejected, if they are. */
   get refusal(): string | undefined {
     if (this.#ticks < stalledTicks) return undefined
     const seconds = Math.floor((this.#ticks * this.#tickMs) / 1_000)

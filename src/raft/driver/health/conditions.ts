@@ -37,7 +37,7 @@ export class Conditions {
     return this.#current
   }
 
-  /** The message of a condition that keeps this server from being elected. */
+  /** The message of a condition that prevents this server from being elected. */
   get blocker(): string | undefined {
     return this.#current.find(({ code }) => obstacles.has(code))?.message
   }
@@ -46,7 +46,7 @@ export class Conditions {
     return this.#current.some((each) => each.code === code)
   }
 
-  /** A condition that has begun already only gets the new message. */
+  /** If the condition is already active, only its message is updated. */
   begin(code: Code, message: string): void {
     const isNew = !this.has(code)
     this.#current = [...this.#current.filter((each) => each.code !== code), { code, message }]

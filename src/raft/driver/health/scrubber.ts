@@ -6,7 +6,7 @@ import type { Snapshots } from '../snapshots.ts'
 
 /** 4 MiB per second. */
 const bytesPerMs = 4_194
-/** Between two passes, the scrubber rests at least so many times as long as it worked. */
+/** Between passes, the scrubber rests for at least this multiple of the time that it worked. */
 const restFactor = 10
 
 interface ScrubberParts {

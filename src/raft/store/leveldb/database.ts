@@ -19,8 +19,8 @@ export async function openDatabase(folder: string): Promise<Database> {
   const { Level: Storage } = await import('level')
   await mkdir(folder, { recursive: true })
   await hideFromOthers(folder)
-  // LevelDB itself would skip damage or crash because of it.
-  // It is not locked yet, so the first look may have met the changes of another process.
+  // LevelDB itself would skip damage or crash because of it. The directory is not locked yet, so the first check may have raced with
+  // another process.
   const damage = (await findDamage(folder)) && (await findDamage(folder))
   if (damage) throw damaged(folder, damage)
   const database = new Storage(folder, {
@@ -61,7 +61,7 @@ async function findDamage(folder: string): Promise<string | undefined> {
   }
 }
 
-/** The log contains secrets, and LevelDB creates files that every user may read. The group may be there for backups. */
+/** The log contains secrets, and LevelDB creates files that every user may read. Group access is kept for backups. */
 async function hideFromOthers(folder: string): Promise<void> {
   const { mode } = await stat(folder)
   // Some volumes belong to another user, or have no permissions.

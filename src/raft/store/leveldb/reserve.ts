@@ -1,10 +1,10 @@
-/** LevelDB writes a few small files whenever it is opened. A file of filler keeps room for them on a full disk. */
+/** LevelDB writes a few small files whenever it is opened. A filler file reserves space for them on a full disk. */
 import { randomBytes } from 'node:crypto'
 import { appendFile, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 
 const reserveBytes = 262_144
-/** Another program may take what is released, so some is kept for further attempts. */
+/** Another process may take the released space, so some is held back for further attempts. */
 const stepBytes = 65_536
 
 const pathIn = (folder: string): string => join(folder, 'reserve')
@@ -20,7 +20,7 @@ export async function releaseReserve(folder: string): Promise<boolean> {
   return size > 0
 }
 
-/** Takes as much as there is. Zeros would take no space on a file system that compresses. */
+/** Reserves as much as is available. Zeros would take no space on a compressing file system. */
 export async function refillReserve(folder: string): Promise<void> {
   const missing = reserveBytes - (await sizeIn(folder))
   if (missing > 0) await appendFile(pathIn(folder), randomBytes(missing), { mode: 0o640 }).catch(() => {})

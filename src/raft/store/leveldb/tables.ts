@@ -1,5 +1,5 @@
 /**
- * LevelDB keeps older data in tables, `NNNNNN.ldb`, and trusts their content. A single wrong bit can end the process
+ * LevelDB keeps older data in tables, `NNNNNN.ldb`, and trusts their content. A single wrong bit can crash the process
  * with nothing but an assertion. This code checks the tables beforehand.
  *
  * A table (LevelDB's `table_format.md`) is a sequence of blocks, each followed by a type and a masked CRC32C. Its
