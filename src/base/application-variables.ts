@@ -1,13 +1,13 @@
 /**
- * Proconsul often runs in the environment of a Node.js application, whose variables would also steer our runtime and libraries. They
- * get another name at the start, and their own back for the programs that we run.
+ * Proconsul often inherits the environment of a Node.js application, whose variables would also affect our runtime and libraries. These
+ * variables are renamed at startup, and restored for child processes.
  */
 type Environment = Readonly<Record<string, string | undefined>>
 
 /** Node.js reads these before our code runs, so whatever starts it sets them aside. The files in `bin/` have the same list. */
 export const readAtStart: readonly string[] = [
   'NODE_OPTIONS',
-  // Whoever can write to this folder can put code into the process.
+  // Anyone who can write to this directory can inject code into the process.
   'NODE_COMPILE_CACHE',
   'NODE_DEBUG',
   'NODE_DEBUG_NATIVE',
@@ -65,6 +65,6 @@ const heapOptionsIn = (options = ''): string[] =>
 export const hasOwnHeapOption = (environment: Environment): boolean =>
   /(old.space|heap).size/.test(environment['PROCONSUL_NODE_OPTIONS'] ?? '')
 
-/** The only options that an agent still takes from `NODE_OPTIONS`, after that was set aside. */
+/** The heap options are the only part of the original `NODE_OPTIONS` that an agent still honours. */
 export const inheritedHeapOptions = (environment: Environment): string[] =>
   hasOwnHeapOption(environment) ? [] : heapOptionsIn(environment[`${prefix}NODE_OPTIONS`])

@@ -1,4 +1,4 @@
-/** A map that drops the entries which were set longest ago, when it has too many or they take too much memory. */
+/** A map that evicts the least recently set entries when it exceeds its entry or memory limit. */
 export class BoundedMap<Key, Value> extends Map<Key, Value> {
   bytes = 0
   readonly #bounds: Bounds<Key, Value>
@@ -36,6 +36,6 @@ export interface Bounds<Key, Value> {
   readonly countMax?: number
   /** Runs after an entry was dropped to make room. */
   onEvict?(key: Key): void
-  /** `bytesOf` must give the same for an entry each time. */
+  /** `bytesOf` must always return the same size for an entry. */
   readonly memory?: { bytesOf(key: Key, value: Value): number; bytesMax(): number }
 }

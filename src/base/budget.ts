@@ -6,7 +6,7 @@ import { failure } from './failure.ts'
 
 /** For work that cannot pause, and so delays all other requests. */
 export const uninterruptedUnitsMax = 100_000
-/** For work in steps, which only takes their processor time. */
+/** For work that yields between steps, and so only competes with other requests for CPU time. */
 export const steppedUnitsMax = 10_000_000
 
 export class Budget {
@@ -14,7 +14,7 @@ export class Budget {
   readonly #reason: string
   #spent = 0
 
-  /** `reason` says what is too costly, and what to do about it. */
+  /** `reason` explains what is too costly and how to fix it. */
   constructor(reason: string, unitsMax: number = uninterruptedUnitsMax) {
     this.#reason = reason
     this.#unitsMax = unitsMax
@@ -35,5 +35,5 @@ export class Budget {
   }
 }
 
-/** For what is stored or configured, and so must stay usable. */
+/** For stored or configured expressions, which must remain usable. */
 export const unlimited: Budget = new Budget('', Infinity)

@@ -5,8 +5,8 @@ export type ConditionCode = keyof typeof conditionTable
 /** A current problem on an agent, which clears automatically when its cause is gone. */
 export interface Condition<Code extends ConditionCode = ConditionCode> {
   readonly code: Code
-  /** Names the thing, the value and the remedy. */
+  /** Names the affected resource, the value and the remedy. */
   readonly message: string
-  /** The nodes that it is about, if those are others than the one that raises it. */
+  /** The affected nodes, if they differ from the node that raises the condition. */
   readonly affected?: readonly string[]
 }

@@ -1,6 +1,6 @@
 import type { Clock } from './clock.ts'
 
-/** Filters out brief states. The returned function gives its argument back once it has got no other for `delayMs`. */
+/** Debounces a state. The returned function returns its argument once that has been unchanged for `delayMs`. */
 export function lasting<T>(
   clock: Pick<Clock, 'nowMs'>,
   delayMs: number,

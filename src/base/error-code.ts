@@ -1,4 +1,4 @@
-/** The error code in a reply, so that programs need not compare error texts. */
+/** The error code in a reply, so that clients need not match error messages. */
 import type { RegistryError } from './failure.ts'
 import { UnconfirmedError } from './unconfirmed-error.ts'
 

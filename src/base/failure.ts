@@ -89,7 +89,7 @@ export const failures = {
         ? 'it will rise shortly; try again'
         : `upgrade ${d.servers}, or remove format_level from the configuration there`),
   },
-  /** The machine lacks something that the agent needs, such as a folder, a port or a permission. */
+  /** The machine lacks something that the agent needs, such as a directory, a port or a permission. */
   'agent.cannot-start': { status: 500, say: (d: { reason: string }) => d.reason },
   'agent.cannot-leave': {
     status: 409,
@@ -245,7 +245,7 @@ export const failures = {
 export type FailureCode = keyof typeof failures
 type Details<C extends FailureCode> = Parameters<(typeof failures)[C]['say']>
 
-/** Messages quote values, and a key may have been pasted into any field. It may be cut off, and escaped as JSON. */
+/** Messages quote values, and a private key may have been pasted into any field. The key may be truncated or JSON-escaped. */
 const privateKey = /(PRIVATE KEY-----)(?:[\w+/=\s]|\\+[nrt/])+(?:-----END[ A-Z]*-*)?/gi
 
 /** An expected failure. Users see its message, and logs also contain its cause. */

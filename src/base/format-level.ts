@@ -7,8 +7,8 @@ export const firstLevel = 1
 export const newestLevel = 5
 
 /**
- * Every behaviour that depends on the format level of the cluster, with the level that enables it. Code asks for a gate by its name.
- * The levels of released gates never change. The core's own commands and snapshot records have their level beside their number, in
+ * Every behaviour that depends on the format level of the cluster, with the level that enables it. Code looks up a gate by its name. The
+ * levels of released gates never change. The core's own commands and snapshot records have their level beside their number, in
  * `core-commands.ts` and `snapshot-format.ts`.
  */
 export const gates = {

@@ -20,8 +20,8 @@ export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error'
 /** Access to the log lines as they are written. */
 export interface LogFeed {
   /**
-   * Calls `take` with every line of at least this level, including the newline, whatever level is
-   * written elsewhere. The returned function ends it.
+   * Calls `take` with every line of at least this level, including the newline, whatever level is written elsewhere. The returned
+   * function unsubscribes.
    */
   follow(options: LogOptions, take: (line: string) => void): () => void
 }

@@ -1,9 +1,8 @@
 /**
- * Returns the same bytes for long-term storage. A slice keeps its whole block of memory alive, such as a
- * batch of log entries or, in a program that embeds an agent, Node's pool of short buffers. Buffers that fill
- * most of their block are returned unchanged, and others are copied, so memory use is at most twice the sum
- * of the lengths. `Buffer.from` would copy into the pool again: when keys are overwritten at random, it
- * grows to six times the size of the live values.
+ * Returns the same bytes for long-term storage. A slice keeps its whole block of memory alive, such as a batch of log entries or, in an
+ * application that embeds an agent, Node's pool of short buffers. Buffers that fill most of their block are returned unchanged, and
+ * others are copied, so memory use is at most twice the sum of the lengths. `Buffer.from` would copy into the pool again: when keys are
+ * overwritten at random, it grows to six times the size of the live values.
  */
 export function ownBytes(bytes: Buffer): Buffer {
   if (bytes.length * 2 >= bytes.buffer.byteLength) return bytes
@@ -15,8 +14,8 @@ export function ownBytes(bytes: Buffer): Buffer {
 const blockBytes = 65_536
 
 /**
- * The same for thousands of short buffers that are released in the order in which they came: they share blocks with each
- * other, but with nothing else. A copy takes 0.1 µs, and one of `ownBytes` over 2 µs.
+ * Like `ownBytes`, for thousands of short buffers that are released in FIFO order: they share blocks only with each other. A copy takes
+ * 0.1 µs, compared with over 2 µs for `ownBytes`.
  */
 export class OwnBlocks {
   #block: Buffer = Buffer.alloc(0)

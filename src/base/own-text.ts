@@ -1,15 +1,15 @@
 /**
- * Returns the same text for long-term storage. V8 cuts a string by pointing into it: a name from the address of a request
- * would keep that whole address alive, and limits count only the name. `structuredClone` would return the same string.
+ * Copies a string for long-term storage. V8 substrings point into their parent, so a name taken from a request URL would keep the whole
+ * URL alive, while limits count only the name. `structuredClone` would return the same string.
  */
 export function ownText(text: string): string {
   return JSON.parse(JSON.stringify(text)) as string
 }
 
-/** A copy takes about a microsecond, which parts of shorter texts are not worth. */
+/** A copy takes about a microsecond, which is not worthwhile for substrings of shorter strings. */
 const sharedLengthMax = 512
 
-/** The same for what every request cuts from `whole`. */
+/** Like `ownText` for hot paths: copies `part` only if `whole` is much longer. */
 export function ownPart(part: string, whole: string): string {
   return whole.length - part.length > sharedLengthMax ? ownText(part) : part
 }

@@ -1,6 +1,6 @@
 /**
- * Estimates from its text what compiling a regular expression takes, in the units of a `Budget`. The length says little:
- * `a{1000}` has a thousand instructions, and `(?i)[B-𞤀]` folds the case of 125,000 characters.
+ * Estimates the cost of compiling a regular expression, in `Budget` units. Length is a poor guide: `a{1000}` has a thousand instructions,
+ * and `(?i)[B-𞤀]` folds the case of 125,000 characters.
  */
 
 const units = {
@@ -18,7 +18,7 @@ const units = {
 /** The number of ranges in the largest Unicode classes. */
 const unicodeRanges = 700
 const lastFoldedCodePoint = 0x1_e9_43
-/** The parser refuses more. */
+/** The parser rejects higher counts. */
 const repetitionsMax = 1_000
 
 const escape = String.raw`\\(?:[pPx]\{[^{}]*\}|[pP].|x..|[0-7]{1,3}|.)`

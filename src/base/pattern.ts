@@ -37,7 +37,7 @@ const units = {
 
 /** The total for all compiled expressions. Evicted ones are recompiled on demand. */
 const programsBytesMax = 32 * 1_048_576
-/** The states of one automaton. With more it starts again, or gives up. */
+/** The memory limit for one automaton's states. Above it, the automaton resets or gives up. */
 const statesBytesMax = 2 * 1_048_576
 /** The memory that a compiled expression retains, per unit of cost. */
 const bytesPerUnit = 150
@@ -49,21 +49,21 @@ const loaded = processLocal(() => ({ patterns: new Map<string, LoadedPattern>(),
 export function compilePattern(source: string, budget: Budget = unlimited): Pattern {
   const known = loaded.patterns.get(source)
   const cost = known?.cost ?? compileCost(source)
-  // Also for a known one, so that the answer does not depend on earlier requests.
+  // Charge for cached patterns too, so that the outcome does not depend on earlier requests.
   budget.spend(cost)
-  // A part of a request would keep all of it in memory.
+  // A substring of a request would keep the whole request in memory.
   return known ?? new LoadedPattern(ownText(source), cost)
 }
 
 /** In the units of a `Budget`. */
 export const compileCost = (source: string): number => (source.length > lengthMax ? 0 : patternCost(source))
 
-/** Throws `pattern.malformed`. Keeps nothing, because only proxies run the expression. */
+/** Throws `pattern.malformed`. Caches nothing, because only proxies run the expression. */
 export function checkPattern(source: string): void {
   compile(source)
 }
 
-/** Matches whole texts. Without limits, so it is only for expressions that we made ourselves. */
+/** Matches whole strings. Has no cost limit, so use it only for expressions that we generate. */
 export function wholeMatcher(source: string): (text: string) => boolean {
   const compiled = RE2JS.compile(source)
   return (text) => compiled.matches(text)
@@ -139,7 +139,7 @@ class Program {
   constructor(compiled: RE2JS) {
     const engine = compiled.re2()
     this.#compiled = compiled
-    // It would search the text once for each word of the expression, without being counted.
+    // The prefilter would scan the text once for each word of the expression, without being charged to the budget.
     engine.prefilter = null
     this.#automaton = engine.prefixComplete || engine.onepass ? undefined : this.#metered(engine.dfa)
   }

@@ -7,7 +7,7 @@ interface Reply {
   readonly body: Buffer
 }
 
-/** Consul sends no codes, and neither do transactions or the reports of proxies. No other place may look at such a text. */
+/** Consul sends no error codes, nor do transactions or proxy reports. This is the only place that may match error messages. */
 const codesByText: readonly (readonly [RegExp, string])[] = [
   [/^Unknown (?:service|check) ID '/, 'catalog.unknown-id'],
   [/ACL not found$/, 'access.unknown-token'],

@@ -1,4 +1,4 @@
-/** Long work in steps, so that heartbeats and short requests need not wait for it. */
+/** Splits long-running work into steps, so that it does not delay heartbeats and short requests. */
 import { performance } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers'
 import type { Clock } from './clock.ts'
@@ -11,12 +11,12 @@ export type Turns = Pick<Clock, 'nowMs' | 'soon'>
 
 /** How long work may block the event loop. */
 const sliceMs = 2
-/** Work on more items waits for its first turn too, so that many long requests together delay others no more than one. */
+/** Larger jobs also wait before their first slice, so that many long requests delay others no more than a single one would. */
 const shortItemsMax = 1_000
 
 const waiting = processLocal<(() => void)[]>(() => [])
 
-/** All requests share these turns, and only one of them continues in each. */
+/** All requests share one queue, and only one of them resumes per event loop turn. */
 const sharedTurns: Turns = {
   nowMs: () => performance.now(),
   soon(run) {
@@ -31,13 +31,13 @@ function continueOne(): void {
 
 export const hasPausedWork = (): boolean => waiting.length > 0
 
-/** The time that one piece of work has left in this turn. Loops that also await other things use it directly. */
+/** The time that a job has left in this event loop turn. Loops that also await other things use this class directly. */
 export class TimeSlice {
   readonly #turns: Turns
   readonly #shareOfWait: number
   #endMs: number
 
-  /** `shareOfWait` lengthens a slice after a long turn, for work that must also end under full load. */
+  /** `shareOfWait` lengthens the slice after a long wait, for work that must finish even under full load. */
   constructor(turns = sharedTurns, shareOfWait = 0) {
     this.#turns = turns
     this.#shareOfWait = shareOfWait
@@ -48,7 +48,7 @@ export class TimeSlice {
     return this.#turns.nowMs() >= this.#endMs
   }
 
-  /** Resolves in a later turn of the event loop, with new time. */
+  /** Resolves in a later turn of the event loop, with a fresh slice. */
   async renew(): Promise<void> {
     const pausedMs = this.#turns.nowMs()
     await new Promise<void>((resolve) => this.#turns.soon(resolve))
@@ -69,7 +69,7 @@ export class TurnQueue {
     this.#slice = new TimeSlice(sharedTurns, shareOfWait)
   }
 
-  /** The time of the work that directly follows counts. */
+  /** The work that directly follows the wait is charged to the slice. */
   wait(): Promise<void> {
     return (this.#last = this.#last.then(() => (this.#slice.isUsedUp ? this.#slice.renew() : undefined)))
   }
@@ -78,8 +78,8 @@ export class TurnQueue {
 const jobsMax = 3
 
 /**
- * For work that takes memory in proportion to the state until it ends. Each owner runs one job at a time, and owners take
- * turns, so the many jobs of one do not hold up the others. A job must not wait for another job of the same queue.
+ * For work that takes memory in proportion to the state while it runs. Each owner runs one job at a time, and owners take turns, so an
+ * owner with many jobs does not block the others. A job must not wait for another job of the same queue.
  */
 export function fairSemaphore(): <T>(owner: string, job: () => Promise<T>) => Promise<T> {
   const lastOf = processLocal(() => new Map<string, Promise<void>>())

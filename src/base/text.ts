@@ -60,7 +60,7 @@ const scalar = new RegExp(
   'uy',
 )
 
-/** Returns the position of a backslash that spoils the string at `at`, as in a path on Windows. */
+/** Returns the position of an invalid backslash escape in the string at `at`, as in a Windows path. */
 function unknownEscapeIn(text: string, at: number): number | undefined {
   stringStart.lastIndex = at
   return stringStart.test(text) && text[stringStart.lastIndex] === '\\' ? stringStart.lastIndex : undefined

@@ -1,8 +1,8 @@
-/** The warnings of a successful write. They travel in a header, so that the body stays Consul's. */
+/** The warnings of a successful write. They are sent in a header, so that the body remains compatible with Consul. */
 
 export const warningsHeader = 'X-Proconsul-Warnings'
 
-/** Reverse proxies often take 4 kB for all response headers. */
+/** Reverse proxies often limit response headers to 4 kB in total. */
 const bytesMax = 2_900
 const lengthMax = 450
 
@@ -13,7 +13,7 @@ function asciiJson(value: unknown): string {
   )
 }
 
-/** A JSON list of texts. Its last one counts those that did not fit. */
+/** A JSON array of strings. If some warnings do not fit, the last item reports how many. */
 export function warningsHeaders(warnings: readonly string[]): Readonly<Record<string, string>> {
   if (warnings.length === 0) return {}
   const shown: string[] = []
@@ -26,7 +26,7 @@ export function warningsHeaders(warnings: readonly string[]): Readonly<Record<st
   return { [warningsHeader]: asciiJson(left > 0 ? [...shown, `and ${left} more warnings`] : shown) }
 }
 
-/** Takes the value of the header. Anything but such a list counts as no warnings. */
+/** Parses the header value. Anything but an array of strings counts as no warnings. */
 export function warningsIn(value: unknown): readonly string[] {
   try {
     const json: unknown = JSON.parse(String(value))

@@ -116,7 +116,7 @@ export class AgentApi {
     )
   }
 
-  /** The JSON of a 200. */
+  /** Returns the JSON body of a 200 response. */
   async get<T>(path: string, query?: Query): Promise<T> {
     const { body } = await this.send('GET', path, query && { query })
     return this.read(body)
@@ -148,7 +148,7 @@ export class AgentApi {
     return response
   }
 
-  /** For parts that also run inside an agent. Requests have the token of the command. */
+  /** For code that also runs inside an agent. Requests use the command's token. */
   readonly handler: ApiHandler = async ({ method, path, query, body, cancellation }) => {
     const stop = new AbortController()
     const forget = cancellation.onCancel(() => stop.abort())
@@ -252,7 +252,7 @@ function readToken(file: string): string {
   }
 }
 
-/** Consul and older releases refuse newer requests with texts that do not name the cause. */
+/** Consul and older releases reject newer requests with messages that do not explain the cause. */
 function remedyForOlder(bodyText: string): string {
   if (!bodyText.includes(expiryGuard) && !bodyText.includes('not a recognized HTTP API endpoint')) return ''
   return '\nThe agent or its servers may run Consul or an older Proconsul. Upgrade them, or choose another agent with -http-addr.'

@@ -1,4 +1,4 @@
-/** What a command is, and how most are built: flags in, requests to an agent, text out. */
+/** The command interface, and a helper for the common case: parse flags, send requests to an agent, print text. */
 import { parseFlags, type FlagTable, type FlagValues } from '../config/flags.ts'
 import { AgentApi, idleFlags, reachFlags } from './agent-api.ts'
 import { CliError } from './cli-error.ts'

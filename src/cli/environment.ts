@@ -1,7 +1,7 @@
 import type { StartAgent } from '../boot.ts'
 import type { Program, RunningProgram } from './program.ts'
 
-/** Everything that commands use outside themselves, except the agent that they send requests to. */
+/** The commands' interface to the outside world, apart from the agent's API. */
 export interface CliEnvironment {
   /** The program name as typed: `proconsul` or `consul`. */
   readonly program: string

@@ -1,4 +1,4 @@
-/** The message of a syntax error in JSON, with its line. V8 names none for an unexpected token. */
+/** Returns the message of a JSON syntax error with its line, which V8 omits for an unexpected token. */
 export function describeJsonError(text: string, { message }: Error): string {
   if (message.startsWith('Unexpected end')) return `${message} ${placeOf(text, text.length)}`
   if (!isUnexpectedToken(message)) return message

@@ -2,8 +2,8 @@ import { keyPath } from '../base/rules/key-path.ts'
 import type { AgentApi, Query } from './agent-api.ts'
 
 /**
- * The answer for a key or a prefix; undefined if it does not exist. Scripts with an extra slash request
- * `config//port`. If there is no such key, they mean `config/port`, as with Consul.
+ * The response body for a key or a prefix; undefined if it does not exist. Scripts with an extra slash request `config//port`. If there
+ * is no such key, they mean `config/port`, as with Consul.
  */
 export async function findKeys(api: AgentApi, key: string, query: Query): Promise<Buffer | undefined> {
   const call = { query, accept: 404 }

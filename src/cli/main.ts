@@ -10,13 +10,13 @@ import { system } from '../base/system/system.ts'
 import { signalsOf } from './signals.ts'
 
 setAside(process.env, readLater)
-// Node.js has opened our cache, and the programs that we run must not write to it.
+// Node.js has already opened our compile cache, and child processes must not write to it.
 delete process.env['NODE_COMPILE_CACHE']
 
 /** An agent keeps running when its output fails, and so does a proxy. For any other command the output is the purpose. */
 const isAgent = process.argv[2] === 'agent' || process.argv.slice(2, 4).join(' ') === 'connect proxy'
 
-// Node.js cuts short buffers from shared blocks of 64 KiB, and each one that is kept holds its whole block. No limit sees that.
+// Node.js slices short buffers from shared 64 KiB blocks. Each retained buffer pins its whole block, which no limit accounts for.
 if (isAgent) Buffer.poolSize = 0
 
 const flushMsMax = 2_000

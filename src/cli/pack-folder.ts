@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import { paddingOf, tarEnd, tarHeader } from '../archive/tar.ts'
 
-/** Writes the files of a folder, without subfolders, into a .tar.gz that contains them under the folder's name. */
+/** Writes a directory's files, without subdirectories, into a .tar.gz that contains them under the directory's name. */
 export async function packFolder(folder: string, archive: string): Promise<void> {
   await pipeline(Readable.from(tar(folder)), createGzip(), createWriteStream(archive))
 }

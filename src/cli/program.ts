@@ -18,7 +18,7 @@ export interface RunningProgram {
   readonly pid: number | undefined
   /** Undefined after success, otherwise the reason of the failure. */
   readonly ended: Promise<string | undefined>
-  /** Also signals the processes that it started, unless it reads our input. Does nothing if it has ended. */
+  /** Also signals its descendants, unless it reads our input. Does nothing if the program has exited. */
   signal(name: NodeJS.Signals): void
 }
 
@@ -77,13 +77,13 @@ function spawnProgram({ command, args, environment, withInput, input }: Program)
   return system.programs.spawn([command, ...args], {
     env: { ...process.env, ...environment },
     stdio: [input !== undefined ? 'pipe' : withInput ? 'inherit' : 'ignore', 'inherit', 'inherit'],
-    // A process group can be ended as a whole, but cannot read from the terminal.
+    // A process group can be terminated as a whole, but cannot read from the terminal.
     detached: !withInput,
   })
 }
 
 function follow(child: ChildProcess, { withInput, input }: Program): RunningProgram {
-  // Many programs end before they have read all of it.
+  // Many programs exit before they have read all of their input.
   child.stdin?.on('error', () => {})
   child.stdin?.end(input)
   const ended = new Promise<string | undefined>((resolve) => {

@@ -24,7 +24,7 @@ export async function runCommandLine(typed: readonly string[], cli: CliEnvironme
   }
 }
 
-/** Consul's aliases of commands, as the commands that they stand for. */
+/** Translates Consul's command aliases. */
 function translate(argv: readonly string[], { environment }: CliEnvironment): readonly string[] {
   const [first = '', ...rest] = argv
   const { COMP_LINE: line, COMP_POINT: point } = environment
@@ -72,7 +72,7 @@ function groupLength(argv: readonly string[], names: readonly string[]): number 
   return length
 }
 
-/** Commands of Consul for features that do not exist here, by their first words. */
+/** Consul commands for unsupported features, keyed by their first words. */
 const absent: Readonly<Record<string, string>> = {
   'connect redirect-traffic':
     'transparent proxies; list the upstreams of each sidecar, and call them at their local ports',

@@ -12,7 +12,7 @@ export function signalsOf(
         for (const [name, meaning] of Object.entries(stopSignals)) source.once(name, () => resolve(meaning))
       }),
     onSignal(name, run) {
-      // On Windows, SIGHUP is no request to reload: the console is closing.
+      // On Windows, SIGHUP means that the console is closing, not that the agent should reload.
       if (!(name in stopSignals)) source.on(name, run)
     },
   }

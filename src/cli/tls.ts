@@ -69,7 +69,7 @@ function attempt<T>(run: () => T): T {
   }
 }
 
-/** Errors of Node.js for failed TLS connections, with their remedies. */
+/** Node.js TLS connection errors, with their remedies. */
 const tlsProblems: readonly (readonly [said: RegExp, sentence: string])[] = [
   [
     /^[^]*(self-signed certificate|unable to (verify|get))[^]*$/,
@@ -93,7 +93,7 @@ const closedEarlySentence =
 
 export interface TlsProblem {
   readonly sentence: string
-  /** The agent may only have stopped. */
+  /** The failure may be transient: the agent may simply have stopped. */
   readonly mayPass: boolean
 }
 

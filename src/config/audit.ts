@@ -12,7 +12,7 @@ export const audit = setting('audit', {
   convert: auditFiles,
 })
 
-/** What each field of a sink can be. Those with a single value are there because Consul has them. */
+/** The allowed values of a sink's fields. Fields with only one value exist for compatibility with Consul. */
 const fixed = { type: 'file', format: 'json', delivery_guarantee: 'best-effort' } as const
 const sinkFields = [...Object.keys(fixed), 'path', 'rotate_bytes', 'rotate_duration', 'rotate_max_files']
 
@@ -39,7 +39,7 @@ function auditFiles(blocks: readonly Block[], { problems }: Resolver): readonly 
   })
 }
 
-/** Throws an error with a sentence if it makes no sense. */
+/** Throws a descriptive error if the sink is invalid. */
 function readSink(fields: Block): LogFileConfig {
   const unknown = Object.keys(fields).find((name) => !sinkFields.includes(name))
   if (unknown !== undefined)

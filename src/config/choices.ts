@@ -114,7 +114,7 @@ export class Choices {
 
 const foreignBlocks = new Set([...foreignSettings.keys()].flatMap(blocksAround))
 
-/** A feature may declare settings in a block of Consul, such as `cache`. The other keys there keep the block's fate. */
+/** A feature may declare settings inside a Consul block, such as `cache`. The block's other keys are handled like the block itself. */
 function foreignAround(key: string, { blocks }: Schema): ForeignSetting | undefined {
   const block = blocksAround(key).findLast((each) => blocks.has(each) && foreignSettings.has(each))
   return block === undefined ? undefined : foreignSettings.get(block)

@@ -1,6 +1,6 @@
-/** `provider=aws tag_key=a tag_value=b` in `retry_join`: agents that a cloud provider knows. */
+/** Cloud auto-join: `provider=aws tag_key=a tag_value=b` in `retry_join`. */
 
-/** Names and meaning are those of Consul. `endpoint` is the address of the provider's API. */
+/** The option names and meanings match Consul's. `endpoint` is the address of the provider's API. */
 const optionsOf = {
   aws: `region tag_key tag_value addr_type access_key_id secret_access_key session_token service ecs_cluster ecs_family
     endpoint`.split(/\s+/),
@@ -83,7 +83,7 @@ const problemIn: Readonly<Record<CloudName, (options: Options) => string | undef
   },
 }
 
-/** As Consul shows them: also hides harmless values such as `tag_key`. */
+/** Redacts as Consul does, which also hides harmless values such as `tag_key`. */
 export function hideSecrets(text: string): string {
   return text.replaceAll(
     /([^\s=]*(?:key|secret|token)[^\s=]*\s*=\s*)("(?:[^"\\]|\\.)*"|'[^']*'|\S+)/gi,

@@ -10,9 +10,7 @@ import { isObject, type Block } from './values.ts'
 
 export type Format = 'json' | 'hcl'
 
-/**
- * Reads files, and the files of folders in alphabetical order, into `choices`. `format` overrides the file extension.
- */
+/** Reads files, and the files in directories in alphabetical order, into `choices`. `format` overrides the file extension. */
 export function readConfigFiles(paths: readonly string[], choices: Choices, format?: Format): void {
   for (const path of paths) {
     attempt(path, choices, () => {

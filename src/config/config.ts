@@ -13,7 +13,7 @@ export interface AgentConfig extends Resolved<typeof coreSettings> {
   readonly [schemaKey]: Schema
 }
 
-/** What the core reads of the settings that access control declares. */
+/** The ACL settings that the core reads. The access control feature declares them. */
 interface AccessConfig {
   readonly enabled: boolean
   readonly trial: boolean

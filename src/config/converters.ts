@@ -30,7 +30,7 @@ export interface PortRange {
   readonly max: number
 }
 
-/** For two settings of the kind `any`: release 0.3.0 started with every value. Undefined if they disable the range. */
+/** Reads two settings of kind `any`, because release 0.3.0 accepted any value. Undefined if they disable the range. */
 export function portRangeOf(
   prefix: string,
   ends: Readonly<Record<keyof PortRange, unknown>>,

@@ -137,7 +137,7 @@ function resolveDefinitions(choices: Choices): Definitions {
   }
 }
 
-/** Release 0.3.0 started with any kind, and with a `proxy` without values, so their faults are only warnings. */
+/** Release 0.3.0 accepted any kind, and a `proxy` without values, so these problems are only warnings. */
 function readService(block: Block, warn: (warning: string) => void): ServiceRegistration {
   const settings = Object.entries(block).filter(([name, value]) => fold(name) !== 'proxy' || !isVoid(value))
   const body = asInFiles(decode(Object.fromEntries(settings), readServiceBody), warn)
@@ -188,7 +188,7 @@ function straighten(value: unknown, isFreeForm = false): unknown {
   if (Array.isArray(value)) return value.map((item) => straighten(item, isFreeForm))
   if (!isObject(value)) return value
   const fields = Object.entries(value).map(([name, field]) => {
-    // The keys in the `config` of a proxy are not ours.
+    // The keys in a proxy's `config` are free-form.
     const folded = isFreeForm ? 'config' : fold(name)
     if (typeof field === 'number' && times.has(folded)) return [name, String(field)]
     const isList = lists.has(folded)

@@ -11,7 +11,7 @@ export const needsToken = ({ acl }: AgentConfig): boolean =>
 const isOpen = (host: string): boolean => !isLoopback(host)
 const isPublic = (host: string): boolean => isOpen(host) && (isAnyAddress(host) || !isPrivate({ ip: host }))
 
-/** Half a sentence for each port, shown at the start of an agent. */
+/** A phrase for each port, shown when the agent starts. */
 export function describeHttp(config: AgentConfig): string {
   const { clientHosts } = config
   return `${clientHosts.some(isOpen) ? callers(config) : 'only for this host'}, not encrypted`
@@ -94,7 +94,7 @@ function openServerPort(config: AgentConfig): string[] {
   return isOpenToAll ? serverPortAdvice(config) : []
 }
 
-/** What would be safer still, for a configuration that is no danger. */
+/** Hardening recommendations for a configuration that is not dangerous. */
 export function recommendationsFor(config: AgentConfig): string[] {
   return openServerPort(config).length > 0 ? [] : serverPortAdvice(config)
 }

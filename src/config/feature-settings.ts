@@ -6,7 +6,7 @@ import type { DebugFields, Resolved, Section } from './setting.ts'
 export interface FeatureSettings<S extends Section = Section> {
   /** The field of the configuration that holds the values. */
   readonly name: string
-  /** The heading in the manual. An entry inside a block of the core, such as `dns_config`, stands with that block. */
+  /** The heading in the manual. A setting inside a core block, such as `dns_config`, is listed with that block. */
   readonly title: string
   readonly fields: S
   /** The types of `watches` that the feature reads and runs. The core skips them. */

@@ -1,18 +1,17 @@
 /**
- * Settings of Consul that this agent knows but does not support. Settings that only tune or add something are
- * accepted with a warning. Settings that protect are rejected: an agent must never run less securely than it was
- * configured to.
+ * Consul settings that this agent recognizes but does not support. Settings that only tune or add something are accepted with a warning.
+ * Security settings are rejected: an agent must never run less securely than it was configured to.
  */
 import type { Kind } from './values.ts'
 
 export interface ForeignSetting {
   readonly flag?: string
   readonly kind: Kind
-  /** `moot`: the effect holds anyway, or concerns something that this agent never does. */
+  /** `moot`: the agent already behaves this way, or the setting concerns something that it never does. */
   readonly fate: 'moot' | 'no-effect' | 'refused'
   /** Completes the error message: what is missing, and the remedy. */
   readonly reason?: string
-  /** Values that protect nothing, and names of such settings below this one. They only cause a warning. */
+  /** Values and nested settings with no security effect. They only cause a warning. */
   readonly harmless?: readonly string[]
 }
 

@@ -47,7 +47,7 @@ const timings = {
   },
 } as const
 
-/** The part of a pool's timing that users have set. The defaults belong to the pool. */
+/** The timing values that the user has set. The pool provides the defaults. */
 export type GossipTiming = { readonly [Name in keyof typeof timings | 'reconnectTimeoutMs']?: number }
 
 const hours = (ms: number): string => `${ms / 3_600_000}h`

@@ -141,7 +141,7 @@ function joinTargets(
   return rule({ start, retry }, combine, options)
 }
 
-/** Agents that a cloud provider knows. */
+/** The cloud auto-join searches in these lists. */
 function searchesIn(
   lists: readonly List[],
   resolver: Resolver,

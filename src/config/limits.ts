@@ -53,7 +53,7 @@ export const limitSettings = {
       example: '67108864',
     }),
   },
-  /** Undefined: the quota follows the memory and the disk. */
+  /** Undefined: the quota is derived from the available memory and disk space. */
   stateBytesMax: setting('limits.state_max_size', {
     kind: 'number',
     default: 0,
@@ -116,7 +116,7 @@ export const limitSettings = {
     example: '200',
     reloads: true,
   }),
-  /** What a server accepts from all clients together. */
+  /** The rate limits for all clients of a server combined. */
   requests: {
     mode: setting('limits.request_limits.mode', {
       kind: 'text',

@@ -41,7 +41,7 @@ const loadingFlags = {
 
 interface LoadingValues {
   readonly dev?: boolean
-  /** Files and folders in the order given. */
+  /** Files and directories in the order given. */
   readonly files?: readonly string[]
   readonly format?: string
   readonly fragments?: readonly string[]
@@ -62,7 +62,7 @@ const foreignFlags: FlagTable = Object.fromEntries(
 export interface Loaded {
   /** Undefined if there are problems. */
   readonly config: AgentConfig | undefined
-  /** Files and folders that were read, in the order given. */
+  /** Files and directories that were read, in the order given. */
   readonly files: readonly string[]
   /** Values from files and flags. */
   readonly given: ReadonlyMap<Setting, Value>

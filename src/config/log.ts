@@ -14,7 +14,7 @@ export interface LogFileConfig {
   readonly keep: number
 }
 
-/** The names that syslog knows. */
+/** The syslog facility names. */
 const facilities = /^(KERN|USER|MAIL|DAEMON|AUTH|SYSLOG|LPR|NEWS|UUCP|CRON|AUTHPRIV|FTP|LOCAL[0-7])$/
 
 const defaultFacility = 'LOCAL0'

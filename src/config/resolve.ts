@@ -32,7 +32,7 @@ const enablingNames = [
   ['acl_replication_token', 'acl.tokens.replication'],
 ] as const
 
-/** Across files, Consul does not always choose the same one of two names as we do. */
+/** If files set both the old and the new name, Consul does not always pick the same one as we do. */
 function warnOfContradictions({ choices, warnings }: Resolver): void {
   for (const [older, key] of [...choices.schema.olderNames, ...enablingNames]) {
     const [one, other] = [choices.writtenAs(older), choices.writtenAs(key)]

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { AgentConfig } from './config.ts'
 
 export interface PortSecurity {
-  /** Half a sentence, e.g. `encrypted, for agents with the gossip key`. */
+  /** A phrase such as `encrypted, for agents with the gossip key`. */
   readonly summary: string
   /** A recommendation to improve security; undefined if there is none. */
   readonly advice: string | undefined

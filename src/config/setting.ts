@@ -38,7 +38,7 @@ type Default<K extends Kind> = Literal<K> | ((resolver: Resolver) => ValueOf[K] 
 
 interface Entry<K extends Kind> {
   readonly kind: K
-  /** The default in words: what a constant means (`no limit`), or what a function follows (`same as -bind`). */
+  /** Describes the default: what a constant means (`no limit`), or what a function derives it from (`same as -bind`). */
   readonly defaultMeans?: string
   /** Replaces the default with `-dev`. */
   readonly inDev?: Literal<K>
@@ -81,7 +81,7 @@ export type Convert<From, To> = (value: From, resolver: Resolver, key: string) =
 export function setting<K extends Kind, D extends Default<K> | undefined = undefined, T = Plain<K, D>>(
   key: string,
   entry: Entry<K> & {
-    /** A constant, or a function if the default follows other settings or the host. */
+    /** A constant, or a function if the default depends on other settings or the host. */
     readonly default?: D
     readonly convert?: Convert<Plain<K, D>, T>
     readonly debug?: Debug<NoInfer<T>>
@@ -106,8 +106,8 @@ export function setting<K extends Kind, D extends Default<K> | undefined = undef
 }
 
 /**
- * A field that several settings decide together. It reloads if all of them do. `combine` can read settings that belong
- * to other fields from the resolver.
+ * A field that is derived from several settings. It reloads if all of them do. `combine` can read settings that belong to other fields
+ * from the resolver.
  */
 export function rule<S extends Section, T>(
   inputs: S,

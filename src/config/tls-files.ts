@@ -45,7 +45,7 @@ export class UnusableFile extends Error {}
 
 const certificateBlock = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[^-]+-----END [A-Z0-9 ]+-----/g
 
-/** The distinct certificates in a file, or in all files of a folder. Throws `UnusableFile`. */
+/** The distinct certificates in a file, or in all files of a directory. Throws `UnusableFile`. */
 export function readAuthorities(
   { file, folder }: { readonly file?: string | undefined; readonly folder?: string | undefined },
   /** The names of the settings, for error messages. */
@@ -53,7 +53,7 @@ export function readAuthorities(
 ): string[] {
   if (file) return [...new Set(readCertificates(names.file, file))]
   if (!folder) return []
-  // Such folders may also contain an index, a note or a dangling link.
+  // Such directories may also contain an index, a note or a dangling link.
   const found = filesBelow(names.folder, folder).flatMap(
     (path) => read(names.folder, path).match(certificateBlock) ?? [],
   )
@@ -129,7 +129,7 @@ function readKey(setting: string, file: string): KeyObject {
         `openssl pkey -in ${file} -out NEW_FILE`,
     )
   }
-  // Programs also write the type of the curve, or the certificate, into this file.
+  // Some tools also write the curve parameters or the certificate to this file.
   const [pem] = /-----BEGIN [A-Z ]*PRIVATE KEY-----[^]+?-----END [A-Z ]*PRIVATE KEY-----/.exec(text) ?? []
   if (pem === undefined) {
     throw new UnusableFile(

@@ -124,14 +124,14 @@ const httpsBlock = block('https', {
   olderNames: { verify_incoming: 'verify_incoming_https' },
 })
 
-/** The xDS server has the field for these. */
+/** The xDS server declares the config field for these settings. */
 export const grpcTlsSettings = block('grpc', {
   purpose: 'on the gRPC port',
   without: ['verify_outgoing', 'verify_server_hostname'],
   inherits: (resolver, field) => field !== 'verify_incoming' || !hasOlderVerifyIncoming(resolver),
 })
 
-/** Consul exempts the gRPC port then: files with that name were written when Envoy needed no certificate. */
+/** With the old setting name, Consul exempts the gRPC port: such files were written when Envoy needed no certificate. */
 const hasOlderVerifyIncoming = ({ choices }: Resolver): boolean =>
   choices.writtenAs('verify_incoming') !== undefined
 

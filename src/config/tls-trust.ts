@@ -6,10 +6,7 @@ import { checkServerName } from '../rpc/agent-name.ts'
 import { contextOptions } from '../rpc/tls-options.ts'
 import type { TlsConfig } from './tls.ts'
 
-/**
- * Only warnings, because other agents may trust different CAs. `settings` are those of
- * `config.internalRpc`.
- */
+/** Only warnings, because other agents may trust different CAs. `settings` come from `config.internalRpc`. */
 export async function trustWarnings(config: TlsConfig, settings: TlsSettings | undefined): Promise<string[]> {
   const { internalRpc, serverName, autoEncrypt } = config
   if (!settings?.certificate || settings.authorities.length === 0 || autoEncrypt.tls) return []
@@ -45,7 +42,7 @@ const anyPurpose = '2.5.29.37.0'
 
 function explain(code: string | undefined, subject: Subject): string | undefined {
   const { own, trusted } = subject
-  // Dates have their own warnings.
+  // Validity dates have their own warnings.
   if (code === undefined || code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') return undefined
   if (code === 'INVALID_PURPOSE') return wrongPurpose(subject)
   if (code === 'DEPTH_ZERO_SELF_SIGNED_CERT' && !own.verify(own.publicKey)) {
@@ -65,7 +62,7 @@ function explain(code: string | undefined, subject: Subject): string | undefined
 }
 
 function wrongPurpose({ role, own }: Subject): string {
-  // Node.js calls the extended key usage so.
+  // Node.js exposes the extended key usage as `keyUsage`.
   const extended = own.keyUsage as readonly string[] | undefined
   if (extended?.includes(purposes[role]) === false) {
     const note = extended.includes(anyPurpose) ? ', and OpenSSL does not accept "any" instead' : ''

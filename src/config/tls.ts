@@ -9,7 +9,7 @@ import type { TlsBlock, tlsSettings } from './tls-settings.ts'
 /** The settings for one type of connection, after inheriting from `tls.defaults`. */
 export interface TlsRules {
   readonly caFile: string | undefined
-  /** A folder of certificates, used if there is no `caFile`. */
+  /** A directory of certificates, used if there is no `caFile`. */
   readonly caPath: string | undefined
   readonly certFile: string | undefined
   readonly keyFile: string | undefined
@@ -37,7 +37,7 @@ export interface AutoEncrypt {
   readonly ipSan: readonly string[]
 }
 
-/** All files and folders in the settings. */
+/** All files and directories in the settings. */
 export const tlsFilesOf = ({ internalRpc, https }: Pick<TlsConfig, 'internalRpc' | 'https'>): string[] =>
   [internalRpc, https]
     .flatMap(({ caFile, caPath, certFile, keyFile }) => [caFile, caPath, certFile, keyFile])
@@ -71,7 +71,7 @@ export function checkTls(resolver: Resolver, { tls, server, ports }: AgentConfig
 
 export function resolveRules(resolver: Resolver, own: TlsBlock, defaults: TlsBlock): TlsRules {
   const values = resolver.get(own)
-  /** Here an empty text overrides the inherited one. */
+  /** For these settings, an empty string overrides the inherited value. */
   const source = (field: 'tls_min_version' | 'tls_cipher_suites' | 'tls_ecdh_curves'): Source => {
     const setting = resolver.given(own[field]) === undefined ? defaults[field] : own[field]
     return { key: setting.key, text: (resolver.given(setting) ?? '').trim() }
@@ -97,7 +97,7 @@ export function resolveRules(resolver: Resolver, own: TlsBlock, defaults: TlsBlo
   }
 }
 
-/** Consul refuses or obeys these values. Earlier releases started with them, so they keep their meaning. */
+/** Consul rejects or honours these values. Earlier releases accepted them, so they keep their meaning. */
 function warnOfIgnoredValues(resolver: Resolver, own: TlsBlock, defaults: TlsBlock): void {
   const warn = (text: string): void => addOnce(resolver.warnings, text)
   const { tls_cipher_suites: ciphers, tls_min_version: version } = resolver.get(defaults)

@@ -1,6 +1,6 @@
 /**
- * Writes the log to a file. A file that is large or old enough is renamed with a timestamp, as Consul does, and a new
- * one takes its place. Programs that follow the log find it under the same name.
+ * Writes the log to a file. As in Consul, a file that is large or old enough is renamed with a timestamp and replaced by a new one, so
+ * tools that tail the log always find it under the same name.
  */
 import { close, fstat, fstatSync, open, openSync, statSync, type Stats } from 'node:fs'
 import { readdir, rename, rm } from 'node:fs/promises'
@@ -64,7 +64,7 @@ export class LogFile {
     }
   }
 
-  /** A full or frozen disk must not stop the agent; other outputs of the log still receive every line. */
+  /** A full or stalled disk must not stop the agent; other outputs of the log still receive every line. */
   readonly write = (line: string): void => this.#writer.write(line)
 
   /** Resolves when every line so far is written or lost. */
@@ -72,7 +72,7 @@ export class LogFile {
     return this.#writer.flushed()
   }
 
-  /** Resolves with the room in the current file. Without permission to rename that, the log continues in it. */
+  /** Resolves with the remaining capacity of the current file. If the file cannot be renamed, logging continues in it. */
   async #prepare(): Promise<number> {
     const { bytesMax, rotateMs } = this.#config
     const nowMs = this.#parts.wallNowMs()
@@ -95,7 +95,7 @@ export class LogFile {
   }
 
   async #rotate(nowMs: number, former: number): Promise<void> {
-    // Consul uses nanoseconds; with as many digits, files of both sort correctly. Several files may fill up within a
+    // Consul uses nanoseconds; using as many digits makes the files of both products sort correctly. Several files may fill up within a
     // millisecond.
     const fraction = String(this.#rotations++ % 1_000_000).padStart(6, '0')
     const archive = join(this.#folder, `${this.#stem}${nowMs}${fraction}${this.#ending}`)

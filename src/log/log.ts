@@ -144,10 +144,7 @@ class PinoLog implements Logger, LogFeed {
   }
 }
 
-/**
- * Programs may read the log and expect the format of Consul's:
- * `2026-12-17T09:12:32.091Z [INFO]  raft: leader found: leader=server-1 term=2`
- */
+/** Log parsers may expect Consul's format: `2026-12-17T09:12:32.091Z [INFO]  raft: leader found: leader=server-1 term=2` */
 function asConsul(line: string): string {
   const {
     '@level': level,

@@ -3,8 +3,8 @@ import { LineWriter } from '../base/files/line-writer.ts'
 import { writeWhileRead } from './unread.ts'
 
 /**
- * Writes an agent's output without blocking, and drops what is not consumed. Node.js itself writes to files synchronously, so
- * a frozen disk would stop an agent whose output is redirected to a file.
+ * Writes an agent's output without blocking, and drops what is not consumed. Node.js itself writes to files synchronously, so a stalled
+ * disk would stop an agent whose output is redirected to a file.
  */
 export function openOutput(
   stream: NodeJS.WriteStream & { readonly fd: number },

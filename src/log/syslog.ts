@@ -25,8 +25,8 @@ const severities: Readonly<Record<LogLevel, string>> = {
 }
 
 /**
- * - Ctrl-C and service managers signal all processes of an agent at once, and the last lines of the log matter. So
- *   `logger` ignores these signals and ends when its input does.
+ * - Ctrl-C and service managers signal all processes of an agent together, and the last lines of the log matter. So
+ *   `logger` ignores these signals and exits when its input closes.
  * - The `logger` of util-linux, which most Linux distributions have, splits lines after 1 KiB and ignores a missing
  *   socket unless told otherwise. Other versions lack these options.
  */
@@ -76,7 +76,7 @@ function startLogger(
     else onFailure(complaint || `logger ended with exit code ${code}`)
   })
   logger.stdin.on('error', () => {}) // The 'close' handler reports the reason.
-  // It ends when its input does, which is when this process ends.
+  // `logger` exits when its input closes, which happens when this process exits.
   logger.unref()
   ;(logger.stderr as Socket).unref()
   return (line) => writeWhileRead(logger.stdin, line)

@@ -22,7 +22,7 @@ export interface WatchUpdate {
 
 const retryMs = 5_000
 const retryMsMax = 180_000
-/** A handler must not stay behind for minutes after an outage of the servers. */
+/** A handler must not lag for minutes after a server outage. */
 const outageRetryMsMax = 10_000
 
 /** Returns the delay after this many failures in a row. */

@@ -6,12 +6,12 @@ import { lookup, type Lookup } from './lookup.ts'
 export type Destination = Omit<TcpNetConnectOpts, 'lookup' | 'signal'> | Omit<IpcNetConnectOpts, 'signal'>
 
 interface DialOptions {
-  /** Ends the lookup and the attempts with its reason. It has no effect on the open connection. */
+  /** Aborts the lookup and the connection attempts with the signal's reason. Has no effect once the connection is open. */
   readonly signal?: AbortSignal | undefined
   readonly lookup?: Lookup | undefined
 }
 
-/** As in Go. */
+/** The delay before the next address is tried, as in Go. */
 const nextAttemptMs = 300
 
 /** Undefined for an IP address or a Unix socket. */
@@ -66,7 +66,7 @@ export function dial(
   return promise
 }
 
-/** The two families take turns, so that one without a route costs only one delay. */
+/** Alternates between IPv4 and IPv6, so that an unroutable family costs only one delay. */
 async function addressesOf(destination: Destination, find: Lookup): Promise<readonly Destination[]> {
   const name = nameIn(destination)
   if (name === undefined) return [destination]

@@ -1,4 +1,4 @@
-/** Looks up a name without the thread pool: in the hosts file and at the name servers, as far as that equals `getaddrinfo`. */
+/** Resolves a name without the thread pool, from the hosts file and the name servers, where the result would match `getaddrinfo`. */
 import { Resolver } from 'node:dns/promises'
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
@@ -7,7 +7,7 @@ import { processLocal } from '../system/process-local.ts'
 
 type NameServers = Pick<Resolver, 'resolve4' | 'resolve6'>
 
-/** The texts of the files in `/etc`. One that is missing is empty. */
+/** The contents of the files in `/etc`. A missing file is an empty string. */
 export interface ResolverFiles {
   readonly nsswitch: string
   readonly hosts: string
@@ -25,7 +25,7 @@ export async function lookupDirectly(name: string): Promise<readonly string[]> {
   if (platform !== 'linux' || env['LOCALDOMAIN'] || env['RES_OPTIONS'] || env['HOSTALIASES']) return []
   if (!cached.lookup || performance.now() >= cached.untilMs) {
     const [nsswitch, hosts, resolv] = [read('nsswitch.conf'), read('hosts'), read('resolv.conf')]
-    // It reads the name servers from resolv.conf, and remembers which do not answer.
+    // The resolver reads the name servers from resolv.conf, and tracks which ones are unresponsive.
     const servers = new Resolver({ timeout: 2_000, tries: 3 })
     cached.lookup = new DirectLookup({ nsswitch, hosts, resolv, hostName: hostname() }, servers)
     cached.untilMs = performance.now() + rereadMs
@@ -113,7 +113,7 @@ export class DirectLookup {
         this.#servers.resolve6(candidate),
       ])
       const found = answers.flatMap((each) => (each.status === 'fulfilled' ? each.value : []))
-      // After a timeout the name may still exist, and that in the next domain would be another host.
+      // After a timeout the name may still exist, and a match in the next search domain would be a different host.
       if (found.length > 0 || !answers.every(saysAbsent)) return found
     }
     return []

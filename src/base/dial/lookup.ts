@@ -26,7 +26,7 @@ const namesMax = 16_384
 
 export class Lookups {
   readonly #sources: Sources
-  /** libuv allows no more either, but could not drop a lookup that is no longer needed. */
+  /** libuv has the same limit, but cannot drop a queued lookup that is no longer needed. */
   readonly #threads = new ThreadShare(1 / 2)
   readonly #inFlight = new Map<string, InFlight>()
 
@@ -75,8 +75,8 @@ export class Lookups {
 }
 
 /**
- * As `net.connect` asks: a host without IPv6 does not wait for such addresses. That hint ignores the loopback interface,
- * so on a host with only IPv6 it would hide 127.0.0.1.
+ * Uses the same hint as `net.connect`, so that a host without IPv6 does not wait for IPv6 addresses. The hint ignores the loopback
+ * interface, so on an IPv6-only host it would hide 127.0.0.1.
  */
 async function system(name: string): Promise<readonly string[]> {
   const hints = process.platform === 'win32' || /^localhost\.?$/i.test(name) ? 0 : ADDRCONFIG
@@ -86,7 +86,7 @@ async function system(name: string): Promise<readonly string[]> {
 
 const lookups = processLocal(() => new Lookups({ system, direct: lookupDirectly }))
 
-/** In the order of preference. Rejects with the error of `getaddrinfo`, such as `ENOTFOUND`. */
+/** Returns the addresses in order of preference. Rejects with the error of `getaddrinfo`, such as `ENOTFOUND`. */
 export const lookup: Lookup = async (host) => (isIP(host) ? [host] : lookups.find(host))
 
 /** For callers that can use only one address. */

@@ -1,6 +1,6 @@
 /**
- * Shares the file descriptors of this process. Connections are refused while the rest is needed for more important ones,
- * and the last descriptors are left to files: the Raft log, snapshots and registrations.
+ * Budgets the file descriptors of this process. Connections are rejected when the remaining descriptors are needed for more important
+ * ones, and the last are reserved for files: the Raft log, snapshots and registrations.
  */
 import type { EventEmitter } from 'node:events'
 import { readFileSync, readdirSync, statSync } from 'node:fs'
@@ -22,7 +22,7 @@ const reserveLeft = {
 
 export type SocketKind = keyof typeof reserveLeft
 
-/** So many sockets of each kind count like those of servers, so that one kind cannot lock out another. */
+/** This many sockets of each kind get the same priority as server connections, so that one kind cannot starve another. */
 const guaranteed = 4
 /** Counting takes time in proportion to the open descriptors, except on Linux 6.2 and later. */
 const recountMs = 5_000
@@ -143,7 +143,7 @@ function reportedLimit(): number {
   return Number(userLimits?.open_files?.soft) || Infinity
 }
 
-/** The limit applies to the process, so all agents that a program embeds share this budget. */
+/** The limit applies to the process, so all embedded agents share this budget. */
 export const descriptors = processLocal(
   () => new DescriptorBudget({ nowMs: () => performance.now(), count: countOwn }),
 )

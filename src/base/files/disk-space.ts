@@ -13,8 +13,8 @@ export interface DiskSpace {
 const reservedBytesMax = 67_108_864
 
 /**
- * Disk space that snapshots leave for the log. A snapshot can wait, but if the log cannot be written, the process ends.
- * Smaller on small disks, so that they can hold snapshots too.
+ * Disk space that snapshots leave for the log. A snapshot can wait, but if the log cannot be written, the process exits. Smaller on small
+ * disks, so that they can hold snapshots too.
  */
 export function reservedBytes(totalBytes: number): number {
   return Math.min(reservedBytesMax, totalBytes / 4)

@@ -1,4 +1,4 @@
-/** Appends lines to a log without blocking the event loop, whatever its disk does. */
+/** Appends lines to a log without blocking the event loop, even if the disk stalls. */
 import { write, writeSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -19,8 +19,8 @@ export interface LineTarget {
   /** The open file. */
   readonly descriptor: () => number
   /**
-   * Called before each write; may open another file. Resolves with the bytes after which it must be called again. If it
-   * rejects, the lines are written all the same.
+   * Called before each write; may open another file. Resolves with the number of bytes that can be written before the next call. If it
+   * rejects, the lines are still written.
    */
   readonly prepare?: () => Promise<number>
   readonly onWritten?: (bytes: number) => void
@@ -69,7 +69,7 @@ export class LineWriter {
     await this.#writing
   }
 
-  /** For a process that is ending and has no event loop any more. */
+  /** For use while the process exits, when the event loop no longer runs. */
   flushSync(): void {
     try {
       if (this.#pending.length > 0) writeSync(this.#target.descriptor(), this.#take(Infinity))
@@ -103,7 +103,7 @@ export class LineWriter {
     if (!this.#failure) unsettled.delete(this)
   }
 
-  /** Whole lines, up to the first one that fills the room. */
+  /** Takes whole lines, up to and including the one that reaches `roomBytes`. */
   #take(roomBytes: number): Buffer {
     let [count, bytes] = [0, 0]
     for (const line of this.#pending) {

@@ -4,10 +4,10 @@ import { open, rm } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { system } from '../system/system.ts'
 
-// Half the processor time of `node:fs/promises`, which matters when a thousand services register concurrently.
+// These use half the CPU time of `node:fs/promises`, which matters when a thousand services register concurrently.
 const [rename, writeFile] = [promisify(renameThen), promisify(writeFileThen)]
 
-/** Only its owner may read a file, unless `mode` says otherwise. */
+/** By default, only the owner can read the file. */
 export async function replaceFile(path: string, text: string, mode = 0o600): Promise<void> {
   const temporary = `${path}.new`
   try {
@@ -26,7 +26,7 @@ export async function replacePrivateFile(path: string, text: string): Promise<vo
   await replaceFile(path, text)
 }
 
-/** Only for the start of an agent, or a command: on a frozen disk it blocks the event loop. */
+/** Only for agent startup and CLI commands, because a stalled disk blocks the event loop. */
 export function replaceFileSync(path: string, text: string): void {
   const temporary = `${path}.new`
   try {
@@ -38,7 +38,7 @@ export function replaceFileSync(path: string, text: string): void {
   }
 }
 
-/** After a power failure, a new name is only there if its folder was synced. */
+/** A new file name survives a power failure only if its directory was synced. */
 export async function syncFolder(path: string): Promise<void> {
   if (!system.files.syncsFolders) return
   const handle = await open(path, 'r')

@@ -1,6 +1,6 @@
 /**
- * Runs the writes to an agent's own files: registrations, check results, known members, keys and tokens. On a disk that
- * stands still, each write holds a thread. So only a few run at a time, and callers get an error instead of piling up.
+ * Runs the writes to an agent's own files: registrations, check results, known members, keys and tokens. On a stalled disk, each write
+ * holds a thread. So only a few run at a time, and callers get an error instead of piling up.
  */
 import { performance } from 'node:perf_hooks'
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers'
@@ -9,7 +9,7 @@ import { isOverQuota } from './disk-space.ts'
 import { ThreadShare } from './thread-share.ts'
 
 const defaultStalledMs = 5_000
-/** Time between attempts to write again what could not be written. */
+/** The delay before a failed write is retried. */
 export const writeRetryMs = 1_000
 /** A failure that is not repeated counts as current for this long. */
 const failureVisibleMs = 5 * writeRetryMs
@@ -109,5 +109,5 @@ export function isDiskFull(error: unknown): boolean {
   return cause.code === 'ENOSPC' || isOverQuota(cause)
 }
 
-/** The thread pool belongs to the process, so all agents that a program embeds share this queue. */
+/** The thread pool belongs to the process, so all embedded agents share this queue. */
 export const fileWrites = processLocal(() => new WriteQueue())

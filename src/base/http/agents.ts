@@ -12,7 +12,7 @@ import { toProxyOptions } from './endpoints.ts'
 import { openSocks } from './socks.ts'
 
 export interface DialSettings {
-  /** Ends a connection that is still being opened. Node.js does not pass `signal` on to an agent. */
+  /** Aborts a connection that is still being opened. Node.js does not pass `signal` on to an agent. */
   readonly dialSignal?: AbortSignal | undefined
   readonly dialLookup?: Lookup | undefined
 }
@@ -20,11 +20,11 @@ export interface DialSettings {
 type ConnectOptions = RequestOptions & DialSettings
 type Connected = (error: Error | null, socket?: Duplex) => void
 
-/** With `proxy`, each connection is a tunnel. Node.js has its own, but those cannot be aborted while the proxy does not respond. */
+/** With `proxy`, each connection is a tunnel. Node.js has built-in tunnels, but they cannot be aborted while the proxy does not respond. */
 export async function createAgent(protocol: string, options: AgentOptions, proxy?: Proxy): Promise<Agent> {
   // Loading TLS takes longer than most commands need for their request.
   const tls = protocol === 'https:' ? await import('../tls/https.ts') : undefined
-  // A server does not show its certificate again in a resumed session, and clients that share an agent trust different ones.
+  // A server does not present its certificate again in a resumed session, and clients that share an agent may trust different CAs.
   const secure = tls && new tls.HttpsAgent({ ...options, maxCachedSessions: 0 })
   const agent = secure ?? new Agent(options)
   const startTls = secure?.createConnection.bind(secure)

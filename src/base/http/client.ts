@@ -1,4 +1,4 @@
-/** The client for all outgoing HTTP requests, with the defaults of Go's. The linter keeps other folders from sending their own. */
+/** The client for all outgoing HTTP requests, with Go's defaults. A lint rule prevents other directories from bypassing it. */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { Body } from '../body.ts'
 import { Connections, type ConnectionSettings } from './connections.ts'
@@ -66,7 +66,7 @@ export class HttpClient {
   }
 }
 
-/** Rejects with the code `ETOOLARGE`, and ends the response, if the body is longer than allowed. */
+/** Rejects with the code `ETOOLARGE`, and aborts the response, if the body exceeds the limit. */
 export async function readBody(chunks: AsyncIterable<Buffer>, bytesMax: number): Promise<Buffer> {
   const body = new Body(bytesMax)
   for await (const chunk of chunks) {

@@ -23,7 +23,7 @@ export interface ConnectionSettings {
   readonly environment?: Readonly<Record<string, string | undefined>>
   /** Overrides the proxy environment variables for every host. */
   readonly proxy?: Proxy | undefined
-  /** A Unix socket or named pipe, in the place of the URL's host. */
+  /** A Unix socket or named pipe to connect to instead of the URL's host. */
   readonly socketPath?: string | undefined
   /** Called before each request and redirect. May throw to refuse the host. */
   readonly lookupFor?: (host: string) => Lookup
@@ -60,7 +60,7 @@ export class Connections {
     return socketPath === undefined ? (proxy ?? proxyOf(url, environment)) : undefined
   }
 
-  /** The options with which `request` of `node:http` sends the hop. */
+  /** Returns the `node:http` request options for this hop. */
   async optionsFor(hop: Hop, proxy: Proxy | undefined): Promise<RequestOptions & DialSettings> {
     const { tls, socketPath, lookupFor } = this.#settings
     const { url, method, path, headers } = hop

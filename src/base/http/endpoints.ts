@@ -12,7 +12,7 @@ export function endpointOf({ protocol, hostname, port }: URL): {
   return { protocol, host, port: Number(port || (protocol === 'https:' ? 443 : 80)) }
 }
 
-/** Throws if a percent sign begins no escape. The error does not show the password. */
+/** Throws on invalid percent-encoding. The error does not include the password. */
 export function userAndPassword({ username, password, host }: URL): [string, string] {
   try {
     return [decodeURIComponent(username), decodeURIComponent(password)]
@@ -26,7 +26,7 @@ export function loginOf(url: URL): string | undefined {
   return url.username || url.password ? userAndPassword(url).join(':') : undefined
 }
 
-/** A request to the proxy itself. Its certificate must have its own name, whatever the `Host` header says. */
+/** Options for a request to the proxy itself. Its certificate must match the proxy's name, regardless of the `Host` header. */
 export function toProxyOptions(
   proxy: Proxy,
   path: string,

@@ -23,19 +23,19 @@ export interface HttpRequest {
   /** A bearer token. */
   readonly token?: string | undefined
   readonly signal?: AbortSignal | undefined
-  /** For everything, with redirects and the body of the response. */
+  /** The overall timeout, including redirects and the response body. */
   readonly timeoutMs?: number | undefined
-  /** The longest time in which no byte moves. */
+  /** The longest time without any data being sent or received. */
   readonly idleMs?: number | undefined
-  /** Default: a redirect is the response. */
+  /** By default, redirects are returned instead of followed. */
   readonly redirects?: RedirectRule | undefined
-  /** Headers that only look like credentials follow redirects to other hosts, as in Go. */
+  /** Forwards non-standard headers that look like credentials on redirects to other hosts, as Go does. */
   readonly keepsOwnHeaders?: boolean
-  /** Gets each new connection before anything is read. With it, malformed responses are accepted. */
+  /** Called with each new connection before anything is read. Setting it also enables lenient parsing of malformed responses. */
   readonly repair?: (socket: Duplex) => void
 }
 
-/** There is no complete response. The message does not name the URL, which may hold a secret. */
+/** The request failed without a complete response. The message omits the URL, which may contain a secret. */
 export class HttpError extends Error {
   readonly code: string | undefined
   /** The URL after the last redirect. */
@@ -56,9 +56,9 @@ export class HttpError extends Error {
 export const errorWithCode = (code: string, message: string): Error =>
   Object.assign(new Error(message), { code })
 
-/** Until the connection is open, with its tunnel and its handshake. */
+/** The connect timeout, including the proxy tunnel and the TLS handshake. */
 const connectMsMax = 30_000
-/** An idle stream must notice that the other host has gone. */
+/** TCP keep-alive probes let an idle stream detect a dead peer. */
 const probeAfterMs = 15_000
 const headBytesMax = 1_048_576
 const timerMsMax = 2 ** 31 - 1
@@ -169,7 +169,7 @@ export class Exchange {
     } catch (error) {
       dialing.abort()
       outgoing.destroy()
-      // The server may have closed a keep-alive connection just as the request was sent. Each attempt uses up one of them.
+      // The server may have closed a keep-alive connection just as the request was sent. Each attempt uses up one pooled connection.
       const wasStale = outgoing.reusedSocket && /^(?:ECONNRESET|EPIPE)$/.test((error as HttpError).code ?? '')
       if (wasStale && (method === 'GET' || method === 'HEAD') && !isStream(this.#body)) return this.#send(hop)
       throw error
@@ -197,7 +197,7 @@ export class Exchange {
       this.#interrupt = (error) => response.destroy(error)
       resolve(response)
     })
-    // After an early response, the rest of an upload fails. The response has the reason.
+    // An early response makes the rest of the upload fail. The response explains why.
     outgoing.on('error', reject)
     // Responses that switch protocols, such as 101, cause no other event.
     outgoing.on('close', () => isAnswered || reject(new Error('the server switched to another protocol')))

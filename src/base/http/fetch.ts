@@ -22,11 +22,11 @@ const rules: Readonly<Record<NonNullable<Init['redirect']>, RedirectRule | undef
 
 const withoutBody: ReadonlySet<number> = new Set([204, 205, 304])
 
-/** The function resolves when the whole response has arrived, so the limits also hold for its body. */
+/** The function resolves when the whole response has arrived, so the limits also apply to its body. */
 export function fetchWith({ timeoutMs, bodyBytesMax, signal, ...settings }: FetchSettings = {}): Fetch {
   const client = new HttpClient(settings)
   return async (url, init = {}) => {
-    // Encodes every kind of body, and adds the type that belongs to it.
+    // Encodes any kind of body, and sets the matching content type.
     const content = new Response(init.body as RequestInit['body'], { headers: new Headers(init.headers) })
     const { status, headers, body } = await client.send({
       url,

@@ -1,4 +1,4 @@
-/** Which redirects a request follows, and what it takes along. */
+/** Which redirects a request follows, and which headers it forwards. */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 
 export interface Redirect {
@@ -11,7 +11,7 @@ export interface Redirect {
   readonly keepsCredentials: boolean
 }
 
-/** With false, the redirect is the response. An error fails the request. */
+/** Return false to get the redirect as the response, or throw to fail the request. */
 export type RedirectRule = (redirect: Redirect) => boolean
 
 /** Follows every redirect, like Go's HTTP client. */
@@ -24,7 +24,7 @@ export const redirectsMax = 10
 
 const statuses: ReadonlySet<number> = new Set([301, 302, 303, 307, 308])
 
-/** Undefined unless the response redirects to a valid address of HTTP or HTTPS. */
+/** Undefined unless the response redirects to a valid HTTP or HTTPS URL. */
 export function redirectIn(
   { statusCode: status = 0, headers }: Pick<IncomingMessage, 'statusCode' | 'headers'>,
   from: URL,
@@ -37,12 +37,12 @@ export function redirectIn(
   return { status, from, to, keepsMethod, keepsCredentials: to.hostname === from.hostname && !isDowngrade }
 }
 
-/** Each character of a header stands for one byte, which a URL would turn into two. */
+/** Each character of a header represents one byte, which URL parsing would encode as two. */
 const escaped = (header: string): string =>
   header.replaceAll(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`)
 
 const forFirstHost = /^(?:host|cookie|(?:proxy-)?authorization)$/
-/** Servers name their own headers for credentials freely: `X-Consul-Token`, `X-Api-Key`. */
+/** Servers use arbitrary header names for credentials, such as `X-Consul-Token` and `X-Api-Key`. */
 const likeCredentials = /auth|cookie|credential|key|passw|secret|signature|token/
 
 /** Names are in lower case. `keepsOwn` withholds only the standard headers, and only from other hosts. */

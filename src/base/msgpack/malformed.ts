@@ -1,4 +1,4 @@
-/** Thrown by `Reader`. Those who use it turn it into an error about their own data. */
+/** Thrown by `Reader`. Callers convert it to an error that describes their own data. */
 export class Malformed extends Error {
   /** The minimum number of bytes that are missing. 0 if more bytes cannot help. */
   readonly missingBytes: number

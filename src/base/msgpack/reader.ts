@@ -24,7 +24,7 @@ export class Reader {
     throw new Malformed(`expected a boolean, got tag ${tag}`)
   }
 
-  /** What the next value is. Extensions count as `raw`, and are refused there. */
+  /** The type of the next value. Extensions count as `raw`, and are rejected when read. */
   nextKind(): 'nil' | 'boolean' | 'integer' | 'float' | 'raw' | 'array' | 'map' {
     const tag = this.#peek()
     if (tag === 0xc0) return 'nil'
@@ -57,7 +57,7 @@ export class Reader {
     return tag === 0xca ? this.take(4).readFloatBE() : this.take(8).readDoubleBE()
   }
 
-  /** Returns a view, not a copy. Copy it to keep it for long. */
+  /** Returns a view, not a copy. Copy it before storing it. */
   raw(): Buffer {
     return this.nextIsArray() ? this.#bytesFromArray() : this.take(this.#rawLength())
   }
@@ -108,7 +108,7 @@ export class Reader {
     return this.bytes.subarray(this.#pass(length), this.offset)
   }
 
-  /** Moves behind the next bytes, and returns where they begin. */
+  /** Advances past the next `length` bytes, and returns their offset. */
   #pass(length: number): number {
     const start = this.offset
     const missing = start + length - this.bytes.length

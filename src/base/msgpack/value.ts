@@ -3,16 +3,16 @@ import { Malformed } from './malformed.ts'
 import { Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
-/** Only values to write contain strings. */
+/** Strings occur only in values to be written; reading yields buffers. */
 export type Value = undefined | boolean | number | bigint | string | Buffer | readonly Value[] | Fields
 export interface Fields {
   readonly [name: string]: Value
 }
 
-/** Deeper values are not in any record of Consul. */
+/** No Consul record is nested more deeply. */
 const depthMax = 64
 
-/** Far more than any record or call has. A single byte can become an object of a hundred. */
+/** Far more than any record or call contains. A single byte can decode to an object of a hundred bytes. */
 const valuesMax = 262_144
 
 /** How many more values may be read. */
@@ -70,11 +70,11 @@ function readFields(reader: Reader, depth: number, budget: Budget): Fields {
 
 function setField<T>(fields: Record<string, T>, name: string, value: T): void {
   if (name !== '__proto__') fields[name] = value
-  // An assignment would do something else.
+  // A plain assignment would set the prototype.
   else Object.defineProperty(fields, name, { value, configurable: true, enumerable: true, writable: true })
 }
 
-/** The same fields with other values. Several times as fast as with `Object.entries`. */
+/** Maps the values of an object. Several times faster than `Object.entries`. */
 export function mapFields<A, B>(
   fields: Readonly<Record<string, A>>,
   convert: (value: A) => B,
@@ -119,7 +119,7 @@ function writeNumber(writer: Writer, value: number): void {
   else writer.float(value)
 }
 
-/** As JSON shows it: bytes that are not valid UTF-8 become base64. */
+/** Converts a value to JSON. Bytes that are not valid UTF-8 become base64. */
 export function plain(value: Value): unknown {
   if (Buffer.isBuffer(value)) {
     const text = value.toString()
@@ -131,7 +131,7 @@ export function plain(value: Value): unknown {
   return mapFields(value as Fields, plain)
 }
 
-/** The reverse. */
+/** Converts JSON to a value. */
 export function valueOf(json: unknown): Value {
   if (typeof json !== 'object') return json as Value
   if (json === null) return undefined
@@ -150,7 +150,7 @@ export function fieldsOf(value: Value): Fields {
     : {}
 }
 
-/** The same for a request with a configuration entry, which is bytes: msgpack of its kind, and then of its fields. */
+/** Decodes the config entry in a request. It is a byte string with two msgpack values: the kind, then the fields. */
 export function kindAndFieldsOf(value: Value): Fields {
   if (!Buffer.isBuffer(value)) return fieldsOf(value)
   const reader = new Reader(value)
@@ -164,7 +164,7 @@ export function hasValue(value: Value): boolean {
   return typeof value === 'object' ? Object.values(value).some(hasValue) : Boolean(value)
 }
 
-/** The fields that place a record or a request outside our one catalog, and their values that do not. */
+/** Fields that can place a record or request outside the local catalog, each with the values that mean "local". */
 const scopes: readonly (readonly [field: string, local: readonly string[]])[] = [
   ['PeerName', ['']],
   ['SamenessGroup', ['']],
@@ -200,7 +200,7 @@ export function unixMsOf(value: Value): number | undefined {
     : Number(seconds - unixEpoch) * 1_000 + Math.floor(value.readInt32BE(9) / 1e6)
 }
 
-/** With the offset that stands for UTC. */
+/** Encodes a time as Go does, with the offset that means UTC. */
 export function valueOfUnixMs(ms: number | undefined): Value {
   if (ms === undefined) return undefined
   const bytes = Buffer.alloc(15)

@@ -49,7 +49,7 @@ export class Writer {
     this.append(value)
   }
 
-  /** A byte string in the new form, which readers can tell from text. */
+  /** A byte string in the new form, which readers can distinguish from text. */
   binary(value: Uint8Array): void {
     const { length } = value
     if (length <= 0xff) this.#prefixed(0xc4, length, 1)

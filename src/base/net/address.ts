@@ -21,7 +21,7 @@ export function formatAddress({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
-/** Whether this means all addresses of the host. */
+/** Whether this is a wildcard address. */
 export function isAnyAddress(ip: string): boolean {
   return ip === '0.0.0.0' || /^[0:]+$/.test(ip)
 }

@@ -25,7 +25,7 @@ export function proxyOf({ protocol, hostname, port }: URL, environment: Environm
   return proxyAt(text, name)
 }
 
-/** Throws if it is invalid. `name` says where the text comes from. */
+/** Throws if the proxy URL is invalid. `name` identifies its source in the error message. */
 export function proxyAt(text: string, name: string): Proxy {
   const url = URL.parse(text.includes('://') ? text : `http://${text}`)
   if (url?.hostname && /^(?:https?|socks5h?):$/.test(url.protocol))

@@ -1,6 +1,6 @@
 /**
- * This folder has every use of private parts of Node.js. Any release may change them, and Proconsul can run on a newer one than it
- * ships with, so each agent checks them at start-up. `tls-server.ts` checks its own when a listener opens.
+ * This directory contains all uses of Node.js internals. Any release may change them, and Proconsul can run on a newer one than it ships
+ * with, so each agent checks them at start-up. `tls-server.ts` checks its own when a listener opens.
  */
 import { createServer } from 'node:http'
 import { Socket } from 'node:net'
@@ -10,7 +10,7 @@ import { handleOf, rawSocketOf } from './sockets.ts'
 
 /** Warnings for the log; empty if this Node.js has everything. */
 export function checkNodeInternals(): readonly string[] {
-  // It gets a handle, but neither a descriptor nor an address, because the lookup never completes.
+  // This socket gets a handle, but no descriptor or address, because the lookup never completes.
   const socket = new Socket().connect({ host: 'unresolved.invalid', port: 1, lookup: () => {} })
   const handle = handleOf(socket)
   const effects: Readonly<Record<string, boolean>> = {

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net'
 
 export interface Parser {
   readonly socket: Socket
-  /** The request whose head was last complete. */
+  /** The most recent request whose headers are complete. */
   readonly incoming: { readonly complete: boolean } | null
 }
 

@@ -1,6 +1,6 @@
 /**
- * Lets sockets read into one buffer, instead of a new one for each read. That is the option `onread`, which Node.js offers only
- * for sockets that it connects itself. So this sets the same internal fields later.
+ * Lets sockets read into one buffer, instead of a new one for each read. Node.js offers this as the `onread` option, but only for sockets
+ * that it connects itself, so this module sets the same internal fields afterwards.
  */
 import { Socket } from 'node:net'
 import { handleOf } from './sockets.ts'
@@ -10,13 +10,13 @@ export type TakeBytes = (bytes: Buffer) => void
 
 type Internals = Record<symbol, unknown>
 
-/** Node.js fills it and calls back in one step, so no two sockets use it at the same time. */
+/** Node.js fills the buffer and calls back synchronously, so no two sockets use it at the same time. */
 const buffer = Buffer.allocUnsafeSlow(65_536)
 const fields = findFields()
 
 export const canShareReads = (socket: Socket): boolean => Boolean(fields && handleOf(socket)?.useUserBuffer)
 
-/** Looks where a socket with `onread` keeps its parts. Undefined if this release of Node.js keeps them in another way. */
+/** Finds the internal fields in which a socket stores its `onread` option. Undefined if this Node.js release stores it differently. */
 function findFields(): { readonly buffer: symbol; readonly callback: symbol } | undefined {
   const onread = { buffer, callback: (): boolean => true }
   const sample = new Socket({ onread }) as unknown as Internals
@@ -27,11 +27,11 @@ function findFields(): { readonly buffer: symbol; readonly callback: symbol } | 
 }
 
 /**
- * From now on, `take` gets the bytes of a connected socket in the place of its listeners for `data`. Those go on if Node.js lacks
- * the internals. Call this once for a socket, and not from within one of its callbacks.
+ * Passes the bytes of a connected socket to `take` instead of its `data` listeners. The listeners remain in use if Node.js lacks the
+ * internals. Call this once per socket, and not from within one of its callbacks.
  */
 export function readShared(socket: Socket, take: TakeBytes): void {
-  // What was read already goes first. Each `read` emits `data`.
+  // Deliver buffered data first. Each `read` emits `data`.
   while (socket.read() !== null) continue
   const internals = socket as unknown as Internals
   const handle = handleOf(socket)

@@ -6,8 +6,8 @@ interface ServerInternals {
 }
 
 /**
- * A TLS server drops the option `allowPartialTrustChain`. Marking the CAs as `TRUSTED CERTIFICATE` would need no internals, but
- * OpenSSL then ignores their dates and purposes. Throws if Node.js lacks them, because the server would reject valid clients.
+ * A TLS server drops the option `allowPartialTrustChain`. Marking the CAs as `TRUSTED CERTIFICATE` would need no internals, but OpenSSL
+ * then ignores their dates and purposes. Throws if Node.js lacks the internals, because the server would reject valid clients.
  */
 export function allowPartialTrustChain(server: Server): void {
   const { _sharedCreds: shared } = server as ServerInternals

@@ -30,7 +30,7 @@ export function reservedFor(checkId: string): string | undefined {
     : undefined
 }
 
-/** For the check at this position, of `count` that a service is registered with, if it has no ID of its own. */
+/** The default ID for check number `at` of the `count` checks that a service is registered with. */
 export function defaultCheckId(serviceId: string, at: number, count: number): string {
   return count === 1 ? `service:${serviceId}` : `service:${serviceId}:${at + 1}`
 }

@@ -16,13 +16,13 @@ export const endingOutputLengthMax = 512
 export const isExitCode = (code: unknown): code is number =>
   Number.isInteger(code) && (code as number) >= 0 && (code as number) < 2 ** 32
 
-/** For `/v1/catalog/deregister`. Older servers ignore unknown parameters, but would refuse a field in the body. */
+/** For `/v1/catalog/deregister`. Older servers ignore unknown parameters, but would reject a field in the body. */
 export function endingQuery({ cause, output, exitCode }: Ending): string {
   const code = exitCode === undefined ? '' : `&exit-code=${exitCode}`
   return `cause=${cause}&output=${encodeURIComponent(output.toWellFormed())}${code}`
 }
 
-/** Such as ` with exit code 1`. Empty without a code, and if the output names it. */
+/** Returns a suffix such as ` with exit code 1`. Empty if there is no code, or the output already mentions it. */
 export function exitCodeBeside(output: string, exitCode: number | undefined): string {
   return exitCode === undefined || output.includes(`exit code ${exitCode}`)
     ? ''

@@ -36,7 +36,7 @@ export interface KeyReport {
   readonly answered: number
   /** Number of members that reported a failure. */
   readonly failed: number
-  /** Messages of single members by name, including a note for each one that did not answer. */
+  /** Messages by member name, including a note for each member that did not respond. */
   readonly remarks: ReadonlyMap<string, string>
   /** For `list`: the number of members that have each key. */
   readonly keys: ReadonlyMap<string, number>

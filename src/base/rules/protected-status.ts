@@ -1,4 +1,4 @@
-/** Answers can show a better status for the checks of a protected instance. Their output then begins with the real one. */
+/** Responses can report a better status for the checks of a protected instance. The check output then begins with the real status. */
 
 const prefix = 'Protected against mass failure, but '
 

@@ -1,4 +1,4 @@
-/** The metadata with which an instance asks for protection against mass failure. Pure. */
+/** The metadata with which an instance opts in to protection against mass failure. Pure. */
 import { formatDurationMs, parseDurationMs } from '../duration.ts'
 
 export interface Option<Value> {
@@ -41,7 +41,7 @@ export function valueOf<Value>({ key, parse }: Option<Value>, { meta }: Service)
   return text === undefined ? undefined : parse(text)
 }
 
-/** For how long a protection may keep this instance after it has failed. To deregister it earlier would empty the service. */
+/** How long protection may retain this instance after it fails. Deregistering it earlier would empty the service. */
 export function retentionMsMax(service: Service | undefined): number {
   if (!service || !valueOf(threshold, service)) return 0
   return (valueOf(window, service) ?? window.default) + (valueOf(duration, service) ?? duration.default)

@@ -1,7 +1,4 @@
-/**
- * Who gets traffic, as in docs/draining.md. The SDK and the web UI have copies, which test/base/traffic.test.ts holds
- * equal to this.
- */
+/** Decides which instances get traffic; see docs/draining.md. test/base/traffic.test.ts keeps the copies in the SDK and web UI in sync. */
 
 type Status = 'passing' | 'warning' | 'critical'
 
@@ -13,7 +10,7 @@ export interface Health {
 }
 
 export interface Candidate {
-  /** `kept`: only protection lets it take traffic. */
+  /** `kept`: the instance is eligible for traffic only because it is protected. */
   readonly standing: 'healthy' | 'kept' | 'out'
   /** The instance's own weight, which may be 0. */
   readonly weight: number
@@ -36,13 +33,13 @@ export function candidateOf({ status, isProtected, weights }: Health, onlyPassin
   return { standing, weight: status === 'warning' ? weights.warning : 0 }
 }
 
-/** For the answer to a prepared query, which has a critical instance only if it ignores that check. */
+/** For prepared query results, which include a critical instance only if the query ignores the failing check. */
 export function chosenCandidateOf(health: Health): Candidate {
   const { standing, weight } = candidateOf(health, false)
   return { standing: standing === 'out' ? 'healthy' : standing, weight }
 }
 
-/** False if all that can take traffic get equal shares. In long lists, it usually looks at the first few only. */
+/** False if all eligible instances get equal shares. For long lists, it usually inspects only the first few. */
 export function followsWeights<T>(target: readonly T[], judge: (instance: T) => Candidate): boolean {
   let hasHealthy = false
   let hasKeptWeight = false
@@ -68,7 +65,7 @@ export function trafficWeights<T>(
   }
 }
 
-/** The first that can take traffic gets it, so targets with a healthy instance go before those with only kept ones. */
+/** The first eligible target gets the traffic, so targets with a healthy instance come before those with only protected ones. */
 export function failoverOrder<T>(targets: readonly T[], hasHealthy: (target: T) => boolean): readonly T[] {
   return targets.length < 2
     ? targets

@@ -18,7 +18,7 @@ export function parseHcl(text: string, rules: HclRules = {}): HclObject {
   return buildHcl(text, joinMembers, rules) as HclObject
 }
 
-/** The same, but `build` decides what becomes of each block. */
+/** Like `parseHcl`, but `build` constructs the value of each block. */
 export function buildHcl(text: string, build: ObjectBuilder, rules: HclRules = {}): unknown {
   return new Parser(text.replaceAll('\r\n', '\n'), build, rules).parse()
 }
@@ -237,7 +237,7 @@ class Parser {
     return match
   }
 
-  /** Quotes no words from the text, because one may be a secret without quotes. */
+  /** The error quotes no words from the input, because any of them may be an unquoted secret. */
   #refuse(wanted: string): never {
     const rest = this.#text.slice(this.#at, this.#at + 2)
     const [mark] = /^[^\p{L}\p{Nd}]/u.exec(rest) ?? []

@@ -7,9 +7,9 @@ export const jsonLimits = {
   depth: 128,
   listItems: 16_384,
   objectMembers: 4_096,
-  /** Items and members of the whole text. */
+  /** The total number of array items and object members. */
   values: 262_144,
-  /** The same for requests that need no rights, and whose real bodies have a few fields. */
+  /** A lower limit for requests that need no permissions, whose legitimate bodies have only a few fields. */
   fewValues: 8_192,
   /** Converting long integers takes more than linear time. */
   numberDigits: 512,

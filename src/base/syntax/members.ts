@@ -1,4 +1,4 @@
-/** Objects of JSON and HCL as they are written. Both allow repeated names, of which `JSON.parse` keeps only the last. */
+/** JSON and HCL objects as written. Both formats allow duplicate keys, of which `JSON.parse` keeps only the last. */
 import { parseExact } from './exact-json.ts'
 
 export type Member = readonly [name: string, value: unknown]

@@ -1,4 +1,4 @@
-/** Tells whether the host has rebooted since something was saved. */
+/** Detects whether the host has rebooted since something was saved. */
 import { readFileSync } from 'node:fs'
 import { uptime } from 'node:os'
 
@@ -11,7 +11,7 @@ export interface Boot {
 }
 
 const recentSeconds = 120
-/** The time of a boot moves with the clock, so it proves nothing after this uptime. */
+/** The estimated boot time shifts with the wall clock, so it is unreliable after this much uptime. */
 const estimateSecondsMax = 600
 const toleranceSeconds = 30
 
@@ -20,7 +20,7 @@ export function currentBoot(): Boot {
 }
 
 interface Facts {
-  /** Only Linux has one. Elsewhere, the time of the boot identifies it. */
+  /** Only Linux has a boot ID. Elsewhere, the boot time identifies the boot. */
   readonly kernelId: string | undefined
   readonly uptimeSeconds: number
   readonly wallNowMs: number

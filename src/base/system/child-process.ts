@@ -1,4 +1,4 @@
 import { getBuiltinModule } from 'node:process'
 
-/** Loaded when it is used, because most commands start no program. */
+/** Loaded lazily, because most commands start no child process. */
 export const childProcess = () => getBuiltinModule('node:child_process')

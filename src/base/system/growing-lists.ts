@@ -1,4 +1,4 @@
-/** Lists that are being encoded wait for memory. The oldest always continues, so that one of them ends. */
+/** Backpressure for lists that are being encoded: they wait for memory. The oldest always continues, which prevents a deadlock. */
 import { memory } from './memory.ts'
 import { processLocal } from './process-local.ts'
 

@@ -1,6 +1,6 @@
 /**
- * Reserves the memory of long requests that are in progress. Each has a limit, but a blocking query keeps its address, and
- * what was made of it, for minutes. Requests of ordinary length are not counted, so they are never refused.
+ * Reserves memory for large requests in progress. Each is limited in size, but a blocking query retains its URL and parsed parameters for
+ * minutes. Requests of ordinary size are not counted, so they are never rejected.
  */
 import type { RegistryError } from '../failure.ts'
 import { memory, type Owner, type Release } from './memory.ts'
@@ -8,7 +8,7 @@ import { memory, type Owner, type Release } from './memory.ts'
 /** Parsed parameters, such as a filter, take this many times their length. */
 export const parsedFactor = 16
 const freeBytes = 32_768
-/** What the heap needs for each header besides its characters. */
+/** The heap overhead of each header. */
 const headerBytes = 100
 
 interface Head {
@@ -18,7 +18,7 @@ interface Head {
   readonly headers?: Readonly<Record<string, string>> | undefined
 }
 
-/** What a request of another agent or thread takes while it is in progress. */
+/** The memory that a request from another agent or thread uses while in progress. */
 export function memoryOf({ method = '', path = '', query = '', headers = {} }: Head): number {
   let bytes = method.length + path.length + parsedFactor * query.length
   for (const name in headers) bytes += headerBytes + name.length + (headers[name] as string).length

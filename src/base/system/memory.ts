@@ -1,6 +1,6 @@
 /**
- * The one account for memory that grows with requests. Its total is what the state leaves. An owner may grow in proportion to
- * what is still free, so the largest is refused first, and some memory stays free for the others.
+ * Central accounting for memory that grows with requests. The total is what remains after the state. An owner may grow in proportion to
+ * the free memory, so the largest owner is rejected first, and some memory stays free for the others.
  */
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
@@ -24,7 +24,7 @@ export function memoryLimitBytes(): number {
 /** The container's memory limit if there is one, otherwise the host's memory. */
 export const hostMemoryBytes = (): number => Math.min(process.constrainedMemory() || Infinity, totalmem())
 
-/** `timesFree`: it may hold this multiple of what is free. That is less for objects, because a full heap ends the process. */
+/** `timesFree`: an owner may hold this multiple of the free memory. It is lower for heap objects, because a full heap is fatal. */
 const owners = {
   requests: { timesFree: 1, what: 'requests with long addresses or headers, or many on one connection,' },
   incoming: { timesFree: 3, what: 'requests that are being received' },
@@ -38,7 +38,7 @@ export const memoryOwners = Object.keys(owners) as readonly Owner[]
 
 /** An owner with less than this share of the total is not the cause of a shortage, and is never refused. */
 const guaranteedShare = 1 / 8
-/** For a client that holds nothing yet, so that slow ones cannot lock it out. */
+/** A higher multiple for a client that holds nothing yet, so that slow clients cannot lock it out. */
 const firstTimesFree = 7
 
 export interface Cache {
@@ -46,7 +46,7 @@ export interface Cache {
   shrinkTo(bytes: number): void
 }
 
-/** May be called again. */
+/** Idempotent. */
 export type Release = () => void
 
 export class MemoryAccount {
@@ -67,7 +67,7 @@ export class MemoryAccount {
     this.#hostBytes = hostBytes
   }
 
-  /** It has a floor, so that a state beyond its quota can still be read. */
+  /** The total has a lower bound, so that a state that exceeds its quota can still be read. */
   get totalBytes(): number {
     let stateBytes = 0
     for (const bytesOf of this.#states) stateBytes += bytesOf()
@@ -84,7 +84,7 @@ export class MemoryAccount {
     return this.#held[owner]
   }
 
-  /** Takes the size of a state off the total, until the result is called. */
+  /** Subtracts the size of a state from the total until the returned function is called. */
   addState(stateBytes: () => number): Release {
     this.#states.add(stateBytes)
     return () => void this.#states.delete(stateBytes)
@@ -95,7 +95,7 @@ export class MemoryAccount {
     this.#caches.add(new WeakRef(cache))
   }
 
-  /** Whether the owner may take `bytes` more. Caches are no obstacle, because they shrink. */
+  /** Whether the owner may allocate `bytes` more. Caches do not count, because they can shrink. */
   hasRoom(owner: Owner, bytes: number, isFirstOfClient = false): boolean {
     const [total, held] = [this.totalBytes, this.#held[owner]]
     if (held === 0 || held + bytes <= total * guaranteedShare) return true
@@ -112,7 +112,7 @@ export class MemoryAccount {
     }
   }
 
-  /** Counts memory that is in use already, or with negative `bytes` no longer. */
+  /** Records memory that is already allocated, or freed if `bytes` is negative. */
   add(owner: Owner, bytes: number): void {
     this.#held[owner] += bytes
     this.#heldBytes += bytes
@@ -126,7 +126,7 @@ export class MemoryAccount {
     })
   }
 
-  /** Also for caches, and for work that leaves much garbage. It acts once for each MiB, so that small entries stay cheap. */
+  /** Also called for caches and for work that creates much garbage. Acts once per MiB, so that small entries stay cheap. */
   noteGrowth(bytes: number): void {
     this.#grownBytes += bytes
     if (this.#grownBytes < MiB) return
@@ -134,7 +134,7 @@ export class MemoryAccount {
     this.onGrowth?.()
   }
 
-  /** Caches may take half of what the owners leave. Beyond that, all shrink in proportion. */
+  /** Caches may use half of the memory that owners leave free. Beyond that, all caches shrink proportionally. */
   trimCaches(): void {
     this.#grownBytes = 0
     const [bytes, bytesMax] = [this.cacheBytes, Math.max(0, this.totalBytes - this.#heldBytes) / 2]
@@ -155,7 +155,7 @@ export class MemoryAccount {
 
 export const memory = processLocal(() => new MemoryAccount(memoryLimitBytes(), hostMemoryBytes()))
 
-/** Counts the bytes of a port or a connection for an owner. `bytesMax` keeps it from taking the room of all others. */
+/** Tracks the bytes that a port or connection holds for an owner. `bytesMax` prevents it from starving the others. */
 export class MemoryPool {
   readonly #owner: Owner
   readonly #bytesMax: number
@@ -171,7 +171,7 @@ export class MemoryPool {
     memory.add(this.#owner, bytes)
   }
 
-  /** Why it may not keep what it has, and take `bytes` more. A small addition is only refused for `bytesMax`. */
+  /** Returns an error if the pool may not grow by `bytes`. A small addition is rejected only if it exceeds `bytesMax`. */
   refusal(bytes = 0, isSmall = false): RegistryError | undefined {
     if (this.#bytes + bytes > this.#bytesMax)
       return failure('api.busy', {

@@ -1,4 +1,4 @@
-/** What differs between Windows and the other systems. Code asks `system`, and tests pass the one that they need. */
+/** The differences between Windows and other systems. Code uses `system`, and tests inject the implementation that they need. */
 import type { ChildProcess, SpawnOptions } from 'node:child_process'
 import type { NetworkInterfaceInfo } from 'node:os'
 import { posix } from './posix.ts'
@@ -17,9 +17,9 @@ export interface Programs {
   readonly scriptName: string
   /** Returns the program that shows a web page to the user, unless the session has no screen. */
   browser(url: string, environment: Environment): Argv | undefined
-  /** With `detached`, the program and all that it starts form a group. Throws if it cannot pass the arguments. */
+  /** With `detached`, the program and its descendants form a process group. Throws if it cannot pass the arguments. */
   spawn(argv: Argv, options: SpawnOptions): ChildProcess
-  /** Windows has no signals for other programs, and ends the program with all that it started. */
+  /** Windows cannot signal other processes, so there this terminates the whole process tree. */
   signal(child: ChildProcess, name: NodeJS.Signals, target: 'process' | 'group'): void
 }
 
@@ -28,16 +28,16 @@ export interface Files {
   /** Repeats a rename for a moment while another program, such as a virus scanner, has the file open. */
   retryWhileOpen(rename: () => Promise<void>): Promise<void>
   retryWhileOpenSync(rename: () => void): void
-  /** Where modes have no effect, this keeps other users out of a folder and all that it will contain. */
+  /** Where file modes have no effect, this denies other users access to a directory and its future contents. */
   restrictFolder(path: string): void
-  /** Where modes have no effect, this puts an empty file at `path` that other users cannot read. */
+  /** Where file modes have no effect, this creates an empty file at `path` that other users cannot read. */
   preparePrivateFile(path: string): void
   /** Returns the directory for per-user application settings. */
   configFolder(environment: Environment, home: string): string
 }
 
 export interface Network {
-  /** The options with which our UDP sockets for the wildcard and for single addresses share a port, if any are safe. */
+  /** The options that let our wildcard and single-address UDP sockets share a port. Undefined if no option is safe. */
   readonly udpSharing: { readonly reusePort?: true; readonly reuseAddr?: true } | undefined
   /** Returns the interface with the default route, or undefined if that is unknown. */
   defaultRoute(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]>): string | undefined
@@ -63,7 +63,7 @@ export interface System {
   readonly services: ServiceManager
   /** The signals that ask a process to stop, and what each of them means. */
   readonly stopSignals: Readonly<Partial<Record<NodeJS.Signals, StopSignal>>>
-  /** The reason and the remedy for each thing that cannot work. */
+  /** The reason and the remedy for each unsupported feature. */
   readonly unsupported: Readonly<
     Partial<Record<'syslog' | 'unixSockets' | 'completion' | 'httpThreads', string>>
   >

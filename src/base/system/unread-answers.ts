@@ -14,7 +14,7 @@ const answersByClient = processLocal(() => new Map<string, number>())
 
 /** `answer` is a body, or the stream of a long text. */
 export function holdAnswer(client: string, answer: Buffer | AsyncIterable<Buffer>): Release | RegistryError {
-  // Each reader of a stream has pieces of its own.
+  // Each reader of a stream has its own buffers.
   const [key, bytes] = Buffer.isBuffer(answer) ? [answer, answer.length] : [{}, streamBytes]
   const release = bodies.get(key)?.release ?? memory.reserve('answers', bytes, !answersByClient.has(client))
   if (release instanceof Error) return release

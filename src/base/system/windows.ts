@@ -1,7 +1,4 @@
-/**
- * Windows, through the programs in its folder System32. They print in the language of the machine, so this file reads
- * only their numbers and exit codes.
- */
+/** Windows support, based on the tools in System32. Their output is localized, so this file reads only numbers and exit codes. */
 import type { ChildProcess, SpawnOptions } from 'node:child_process'
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve, win32 } from 'node:path'
@@ -10,7 +7,7 @@ import { forPrograms } from '../application-variables.ts'
 import { childProcess } from './child-process.ts'
 import type { Argv, Environment, Files, Network, Programs, ServiceState, System } from './system.ts'
 
-/** What this file needs of the machine. Tests on other systems replace it. */
+/** The operating system interface. Tests on other systems mock it. */
 export interface Machine {
   readonly environment: Environment
   spawn(command: string, args: readonly string[], options: SpawnOptions): ChildProcess
@@ -49,23 +46,23 @@ export function windows(machine: Machine = thisMachine): System {
   }
 }
 
-/** Returns the whole path, because Windows would look in the current folder first. */
+/** Returns the full path, because Windows would search the current directory first. */
 function tool({ environment }: Machine, name: string): string {
   return win32.join(environment['SystemRoot'] || 'C:\\Windows', 'System32', `${name}.exe`)
 }
 
-/** With these, cmd.exe runs no commands of the registry, and removes exactly the outer quotes of its line. */
+/** With these flags, cmd.exe skips the AutoRun commands in the registry, and strips exactly the outer quotes of its command line. */
 const shellFlags = ['/d', '/s', '/c']
 
 function programsOf(machine: Machine): Programs {
-  /** Only these may be killed: Windows soon gives the number of an ended process to another. */
+  /** Only these may be killed, because Windows quickly reuses the PID of an exited process. */
   const running = new Set<ChildProcess>()
   const taskkill = (children: readonly ChildProcess[]): string[] => [
     '/f',
     '/t',
     ...children.flatMap(({ pid }) => ['/pid', String(pid)]),
   ]
-  // Node.js ends our children with us, but not theirs.
+  // On exit, Node.js terminates our children, but not their descendants.
   machine.onExit(() => {
     if (running.size > 0) machine.run([tool(machine, 'taskkill'), ...taskkill([...running])])
   })
@@ -92,9 +89,9 @@ function programsOf(machine: Machine): Programs {
     },
     signal(child) {
       if (!running.has(child)) return
-      // Detached, it finishes even if we end as soon as the program has.
+      // Detached, so that taskkill finishes even if we exit right after the child.
       const options = { stdio: 'ignore', detached: true, windowsHide: true } as const
-      // If taskkill fails, at least the program itself ends.
+      // If taskkill fails, terminate at least the child itself.
       const killAlone = (): void => void child.kill()
       const killer = machine.spawn(tool(machine, 'taskkill'), taskkill([child]), options)
       killer.on('error', killAlone).on('exit', killAlone)
@@ -179,7 +176,7 @@ function filesOf(machine: Machine): Files {
     retryWhileOpen,
     retryWhileOpenSync,
     restrictFolder,
-    // The file begins in a private folder. Whoever opened it while it was public could read it for ever.
+    // Create the file in a private directory. Anyone who opened it while it was public could keep reading it forever.
     preparePrivateFile(path) {
       const folder = mkdtempSync(`${path}.`)
       try {

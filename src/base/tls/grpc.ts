@@ -1,4 +1,4 @@
-/** The credentials of gRPC, with the rules of `sockets.ts`. */
+/** gRPC credentials that follow the rules of `sockets.ts`. */
 import type { PeerCertificate, SecureContext } from 'node:tls'
 import { ChannelCredentials, ServerCredentials } from '@grpc/grpc-js'
 

@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream'
 import { clientOptions } from './sockets.ts'
 
 export class HttpsAgent extends Agent {
-  /** Gets the options of the request and of the agent together. */
+  /** Receives the merged options of the request and the agent. */
   override createConnection(
     options: RequestOptions,
     connected?: (error: Error | null, socket: Duplex) => void,

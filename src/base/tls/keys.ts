@@ -9,10 +9,10 @@ const generate = promisify(generateKeyPair)
 export const newKeyPair = (curve: 'P-256' | 'ed25519' = 'P-256'): KeyPair =>
   curve === 'ed25519' ? generateKeyPairSync(curve) : generateKeyPairSync('ec', { namedCurve: curve })
 
-/** In the thread pool, because a key for RSA can take seconds. */
+/** Runs in the thread pool, because generating an RSA key can take seconds. */
 export const newKeyPairInBackground = (type: string, bits: number): Promise<KeyPair> =>
   type === 'rsa' ? generate('rsa', { modulusLength: bits }) : generate('ec', { namedCurve: `P-${bits}` })
 
-/** With SHA-256, unless the type of the key has its own hash. */
+/** Signs with SHA-256, unless the key type has a built-in hash. */
 export const signatureOf = (bytes: Buffer, key: KeyObject): Buffer =>
   sign(key.asymmetricKeyType === 'ed25519' ? null : 'sha256', bytes, key)

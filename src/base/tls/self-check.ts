@@ -1,11 +1,11 @@
-/** A handshake with itself in memory applies exactly the rules of real connections. */
+/** Checks a certificate with an in-memory handshake, which applies exactly the same rules as a real connection. */
 import { duplexPair } from 'node:stream'
 import type { PeerCertificate, SecureContextOptions } from 'node:tls'
 import { connectTls, createTlsServer } from './sockets.ts'
 
 export type Role = 'server' | 'client'
 
-/** The error code for each role in which the certificate is refused. It is shown if the handshake came that far. */
+/** The error code for each role in which the certificate is rejected. `shown` is set if the handshake got as far as presenting it. */
 export type Verdict = Partial<Record<Role, string>> & { readonly shown?: PeerCertificate }
 
 export async function handshakeWithItself(context: SecureContextOptions): Promise<Verdict> {

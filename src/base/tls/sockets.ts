@@ -1,6 +1,6 @@
 /**
- * The TLS servers, clients and contexts of Node.js, with two corrections: every listed CA is a trust anchor, and only an
- * option turns verification off, never `NODE_TLS_REJECT_UNAUTHORIZED`. The linter keeps other folders from creating their own.
+ * The TLS servers, clients and contexts of Node.js, with two corrections: every listed CA is a trust anchor, and only an option turns
+ * verification off, never `NODE_TLS_REJECT_UNAUTHORIZED`. The linter keeps other directories from creating their own.
  */
 import { getBuiltinModule } from 'node:process'
 import type { Duplex } from 'node:stream'
@@ -14,7 +14,7 @@ import type {
 } from 'node:tls'
 import { allowPartialTrustChain } from '../node-internals/tls-server.ts'
 
-/** Loaded when it is used, because Node.js then reads all certificates of the system. Most commands need none. */
+/** Loaded lazily, because Node.js then reads all system certificates. Most commands do not need TLS. */
 const tls = () => getBuiltinModule('node:tls')
 
 /** By default, OpenSSL only accepts a chain that ends in a self-signed root. */

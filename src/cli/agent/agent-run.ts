@@ -1,4 +1,4 @@
-/** The life of an agent's process, from its start to its exit code. */
+/** The lifecycle of an agent process, from startup to exit code. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { setTimeout as wait } from 'node:timers/promises'
 import type { AgentConfig } from '../../config/config.ts'
@@ -26,8 +26,8 @@ export interface AgentRun {
 }
 
 /**
- * Resolves with 0 after leaving the cluster, and with 1 after stopping without leaving. Service managers expect these
- * codes of Consul.
+ * Resolves with 0 after leaving the cluster, and with 1 after stopping without leaving. Service managers expect the same codes as from
+ * Consul.
  */
 export async function runAgent(run: AgentRun, cli: CliEnvironment): Promise<number> {
   const { config, log, reloader } = run
@@ -40,7 +40,7 @@ export async function runAgent(run: AgentRun, cli: CliEnvironment): Promise<numb
   const agent = await Promise.race([starting, cli.nextStop()])
   if (typeof agent === 'string') return 1
   reloader.serve(agent)
-  // Test kits wait for Consul's first words.
+  // Test kits wait for the start of this message, which matches Consul's.
   log.info(
     `Consul agent running! Ready after ${Math.round(performance.now() - begun)} ms; stop it with Ctrl-C`,
   )
@@ -83,7 +83,7 @@ async function untilStopped(
   })
   if (signal === undefined) return 0
   const mayLeave = { SIGINT: !config.skipLeaveOnInterrupt, SIGTERM: config.leaveOnTerminate, SIGUSR2: false }
-  // Service managers may ask it to leave first, and then send a signal.
+  // A service manager may first tell the agent to leave, and then send a signal.
   const leaves = mayLeave[signal] || agent.isLeaving()
   const isRestart = signal === 'SIGUSR2'
   const action = leaves ? 'leaving the cluster' : 'stopping without leaving the cluster'

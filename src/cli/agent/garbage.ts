@@ -1,6 +1,6 @@
 /**
- * Returns freed memory to the system where V8 would not. Not for other programs that contain an agent: their memory is not ours,
- * and Node.js would warn there that `node:ffi` is experimental.
+ * Returns freed memory to the system where V8 would not. Not for applications that embed an agent: their memory is not ours, and Node.js
+ * would warn there that `node:ffi` is experimental.
  */
 import { readFileSync } from 'node:fs'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
@@ -8,7 +8,7 @@ import { runInNewContext } from 'node:vm'
 import { MiB } from '../../base/syntax/bytes.ts'
 import { hostMemoryBytes, memory } from '../../base/system/memory.ts'
 
-/** When the agent has long joined the others. */
+/** By then, the agent has long since joined the cluster. */
 const delayMs = 10_000
 /** Above this share of the host's memory, garbage could get the process killed. */
 const tightShare = 0.75
@@ -20,7 +20,7 @@ const timeShare = 0.25
 const urgentShare = 0.85
 
 /**
- * Frees what only the start of a client agent needed. An idle agent allocates so little that V8 would never run a full
+ * Frees the memory that a client agent needed only at startup. An idle agent allocates so little that V8 would never run a full
  * collection. After this one, V8 notices that the process is idle, and returns more memory in small steps.
  */
 export async function collectGarbageAfter<T>(start: Promise<T>): Promise<T> {
@@ -29,7 +29,7 @@ export async function collectGarbageAfter<T>(start: Promise<T>): Promise<T> {
   return started
 }
 
-/** V8 frees response buffers when its heap is full, and knows nothing of the container. */
+/** V8 frees response buffers only when its heap is full, and is unaware of the container's memory limit. */
 export function collectGarbageWhenTight(): void {
   const hostBytes = hostMemoryBytes()
   if (process.platform !== 'linux') return
@@ -51,7 +51,7 @@ export function collectGarbageWhenTight(): void {
   }
 }
 
-/** The system can drop the pages of files. 0 without a free descriptor. */
+/** Counts only anonymous memory, because the kernel can evict file pages. Returns 0 if no descriptor is free. */
 function anonymousBytes(): number {
   try {
     return 1_024 * Number(/RssAnon:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'latin1'))?.[1] ?? 0)
@@ -61,11 +61,11 @@ function anonymousBytes(): number {
 }
 
 async function reclaimer(): Promise<() => void> {
-  // While the flag is set, V8 rejects all saved compiled code, also that of Node.js itself.
+  // While the flag is set, V8 rejects all cached compiled code, including that of Node.js itself.
   setFlagsFromString('--expose-gc')
   const gc = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
   setFlagsFromString('--no-expose-gc')
-  // Other systems and older releases of Node.js keep the free memory of C++.
+  // On other systems and older Node.js releases, freed native memory is not returned to the system.
   const trim = await mallocTrim().catch(() => undefined)
   return () => {
     gc()

@@ -1,4 +1,4 @@
-/** Lets V8 collect the whole heap of a server less often. */
+/** Makes full garbage collections less frequent on servers. */
 import { PerformanceObserver, constants, type PerformanceEntry } from 'node:perf_hooks'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
@@ -13,7 +13,7 @@ interface Collection extends PerformanceEntry {
   readonly detail: { readonly kind: number }
 }
 
-/** V8 decides about heaps that have more live objects than this. */
+/** Above this live heap size, V8's default policy applies. */
 const liveBytesMax = 2.5 * growthBytes
 
 /**
@@ -26,8 +26,8 @@ export function growthPercent(usedBytes: number, liveBytes: number): number {
 }
 
 /**
- * Changes V8 for the whole process until it ends, so this is not for embedded agents. V8 then rejects compiled code that
- * was saved before, so this waits until the agent has started and its modules are loaded.
+ * Changes V8 for the whole process until it exits, so this is not for embedded agents. V8 then rejects compiled code that was saved
+ * before, so this waits until the agent has started and its modules are loaded.
  */
 export async function letHeapGrowAfter<T>(start: Promise<T>): Promise<T> {
   const started = await start

@@ -67,7 +67,7 @@ export class Reloader {
     log.info('configuration reloaded')
   }
 
-  /** Reloads whenever a configuration file, a certificate or a file in one of their folders changes. */
+  /** Reloads whenever a configuration file, a certificate or a file in one of their directories changes. */
   follow(): () => void {
     const look = (): string => fingerprint([...this.#parts.atStart.files, ...this.#certificates])
     let seen = look()
@@ -85,7 +85,7 @@ export class Reloader {
   }
 }
 
-/** The modification time of each file, and of each file in a folder. For files that cannot be read, the error. */
+/** The modification time of each file, and of each file in a directory. For files that cannot be read, the error. */
 function fingerprint(paths: readonly string[]): string {
   return paths.map((path) => markOf(path, true)).join('\n')
 }

@@ -21,7 +21,7 @@ export async function notifyReady(socket: string): Promise<void> {
   if (sent < 0) throw new Error(`${socket} accepts no messages`)
 }
 
-/** Node.js has no sockets of this kind. Rejects in releases that cannot call C functions. */
+/** Node.js has no Unix datagram sockets. Rejects on releases that cannot call C functions. */
 async function send(socket: string): Promise<number> {
   const { dlopen } = await import('node:ffi')
   const { functions: system } = dlopen(null, {

@@ -124,7 +124,7 @@ export async function storeOf(
   return s3Store(settings, realEnvironment(environment))
 }
 
-/** Half a key is a mistake, and no reason to use the role of the host. */
+/** Incomplete credentials are an error, and must not fall back to the host's role. */
 function keysOf(flags: FlagValues<typeof storeFlags>, environment: Environment): Environment {
   const id = flags['aws-access-key-id'] || environment['AWS_ACCESS_KEY_ID']
   const secret = flags['aws-secret-access-key'] || environment['AWS_SECRET_ACCESS_KEY']

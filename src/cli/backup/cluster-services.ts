@@ -1,4 +1,4 @@
-/** What a restore does to the services that belong to the cluster. No agent registers them again, or removes them. */
+/** Reports how a restore affects cluster services, which no agent re-registers or removes. */
 import type { Node } from '../../../sdk/src/index.ts'
 import type { AgentApi } from '../agent-api.ts'
 import type { Finding } from '../../archive/finding.ts'

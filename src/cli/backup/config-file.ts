@@ -57,7 +57,7 @@ export function flagsIn(file: string): readonly string[] {
       for (const [name, inner] of Object.entries(value)) take(inner, path === '' ? name : `${path}.${name}`)
     } else if (value !== '' && value !== null) {
       const name = path.replace(/^backup_destinations\./, '')
-      // A feature that we lack does no harm while it is turned off.
+      // An unsupported feature is harmless while it is disabled.
       if (!Object.hasOwn(settings, name) && value !== false)
         printError(`snapshot_agent.${path} is not supported`)
       if (settings[name] !== undefined) found.push(`-${settings[name]}=${value as string | number | boolean}`)

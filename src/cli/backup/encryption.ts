@@ -1,4 +1,4 @@
-/** The key of encrypted backups, as commands take it. */
+/** Reads the encryption key for backups. */
 import { keyInFile } from '../../archive/encryption.ts'
 import type { FlagTable } from '../../config/flags.ts'
 import { CliError } from '../cli-error.ts'

@@ -11,7 +11,7 @@ import { system } from '../../base/system/system.ts'
 const suffix = '.partial'
 const dayMs = 24 * 3_600_000
 
-/** Keeps backups in a folder, which it creates if necessary. Only their owner may read them. */
+/** Stores backups in a directory, which is created if necessary. Only the owner can read them. */
 export function folderStore(path: string): BackupStore {
   const folder = resolve(path)
   return {
@@ -42,7 +42,7 @@ export function folderStore(path: string): BackupStore {
   }
 }
 
-/** A process that was killed leaves a part of a backup. Another may still be writing one that is younger. */
+/** A killed process leaves a partial backup. A recent one may still be in use by another process. */
 async function removeRemains(folder: string): Promise<void> {
   for (const name of await readdir(folder)) {
     const takenMs = name.endsWith(suffix) ? timeOf(name.slice(0, -suffix.length)) : undefined

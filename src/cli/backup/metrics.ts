@@ -1,4 +1,4 @@
-/** Metrics of a snapshot agent, in the format of Prometheus. */
+/** The snapshot agent's metrics, in Prometheus format. */
 import { createServer, type Server } from 'node:http'
 import { promHeading, promSample } from '../../base/prometheus.ts'
 import { CliError } from '../cli-error.ts'

@@ -8,7 +8,7 @@ interface Entry {
   readonly service: string
   /** The address of the metrics endpoint. */
   readonly address: { readonly host: string; readonly port: number } | undefined
-  /** The agent removes an instance that was not heard of for so long; 0: never. */
+  /** The agent deregisters an instance that has sent no heartbeat for this long; 0 means never. */
   readonly deregisterAfterMs: number
 }
 
@@ -28,13 +28,13 @@ export class Registration {
 
   constructor(entry: Entry) {
     this.#entry = entry
-    // The same after a restart, which then replaces the old instance.
+    // The ID is stable across restarts, so a restarted process replaces its old instance.
     this.#id = `${entry.service}-${hostname()}`
   }
 
   /** Call it at least every `beatMs`, and after each change of `status`. */
   update(status: BackupStatus): Promise<void> {
-    // One after the other: otherwise the agent might keep the checks of an older status.
+    // Updates are serialized; otherwise the agent might end up with the checks of an older status.
     const update = this.#latest.then(() => this.#update(status))
     this.#latest = update.catch(() => {})
     return update

@@ -12,11 +12,11 @@ import { CliError } from '../cli-error.ts'
 export interface BucketSettings {
   readonly bucket: string
   readonly region: string
-  /** Default: the one of AWS for the region. */
+  /** Default: the AWS endpoint for the region. */
   readonly endpoint: string | undefined
-  /** The bucket is in the path of addresses instead of the host name. */
+  /** Puts the bucket in the URL path instead of the host name. */
   readonly pathStyle: boolean
-  /** Named as the options of `provider=aws`. Without them, the usual sources of AWS apply. */
+  /** Named like the options of `provider=aws`. Without them, the usual AWS credential sources apply. */
   readonly keys: Readonly<Record<string, string | undefined>>
 }
 
@@ -110,7 +110,7 @@ export class S3Client {
       try {
         return await attempt()
       } catch (error) {
-        // A `StatusError` without our mark comes from the issuer of credentials.
+        // A `StatusError` that is not marked as temporary comes from the credential provider.
         const mayPass =
           error instanceof TemporaryError || (error instanceof StatusError && isTemporary(error.status))
         if (!mayPass || signal.aborted) throw error
@@ -139,7 +139,7 @@ export class S3Client {
     if (status >= 200 && status < 300) return response
     const { socket } = response
     const text = await this.#read(response)
-    // Ends the rest of the upload.
+    // Abort the rest of the upload.
     socket.destroy()
     throw this.#errorIn(response, text)
   }
@@ -164,7 +164,7 @@ export class S3Client {
   }
 
   async #credentials(): Promise<AwsCredentials> {
-    // By the time of day, because credentials also expire while the host sleeps.
+    // Uses the wall clock, because credentials also expire while the host sleeps.
     if (!this.#cached || Math.abs(Date.now() - this.#cached.sinceMs) > credentialsAgeMsMax) {
       const { keys, region } = this.#settings
       this.#cached = { credentials: await credentialsFor(keys, region, this.#cli), sinceMs: Date.now() }

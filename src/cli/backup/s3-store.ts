@@ -96,7 +96,7 @@ async function upload({ client, key, headers, signal }: Upload, content: Bytes):
     await client.send({ method: 'POST', key, query: { uploadId: uploadId ?? '' }, body }, signal)
   } catch (error) {
     if (uploadId === undefined) throw error
-    // Parts cost money until the upload is aborted, also if `signal` has ended it.
+    // Parts are billed until the upload is aborted, so this request is sent even if `signal` has fired.
     await client
       .send({ method: 'DELETE', key, query: { uploadId } }, AbortSignal.timeout(abortMsMax))
       .catch(({ message }: Error) => {

@@ -1,4 +1,4 @@
-/** Takes backups at an interval, as the only one of all instances with the same lock. */
+/** Takes periodic backups. Of all instances that share a lock, only the holder is active. */
 import { leaseTerms } from '../../../sdk/src/locks/lease.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import type { AgentApi } from '../agent-api.ts'
@@ -30,7 +30,7 @@ interface Job {
 const ttlMs = 15_000
 /** Delay before the next attempt after a failure, and before competing for the lock again. */
 const retryMs = 30_000
-/** No attempt takes longer, unless the interval is longer. */
+/** The timeout for one attempt, unless the interval is longer. */
 const attemptMsMax = 3_600_000
 /** Timers of Node.js cannot run for months. */
 const pauseMsMax = 3_600_000
@@ -89,7 +89,7 @@ export class SnapshotAgent {
       })
       if (!isHeld) return false
       report('This instance takes the backups now')
-      // After a restart, the next backup is due when it would have been without.
+      // A restart does not change when the next backup is due.
       status.last = await lastGoodBackup(plan, active).catch(() => undefined)
       status.isActive = true
       void untilLost({ contest, session, retries: 3 }, await contest.look({}), active).then(() =>
@@ -114,7 +114,7 @@ export class SnapshotAgent {
   async #takeBackups(signal: AbortSignal): Promise<boolean> {
     const { status, maxFailures } = this.#job
     const { intervalMs } = status
-    // Not by the time of day, which may be set back.
+    // Uses the monotonic clock, because the wall clock may be set back.
     let dueMs = performance.now() + intervalMs - (Date.now() - (status.last?.takenMs ?? 0))
     let failures = 0
     while (!signal.aborted) {

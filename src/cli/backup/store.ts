@@ -12,7 +12,7 @@ export interface BackupStore {
   remove(name: string, signal: AbortSignal): Promise<void>
 }
 
-/** Names contain the time in nanoseconds, as those of Consul's snapshot agent. */
+/** Names contain the time in nanoseconds, as with Consul's snapshot agent. */
 const pattern = /^consul-(\d{13})\d{6}\.snap$/
 
 export function nameAt(timeMs: number): string {

@@ -26,16 +26,16 @@ export interface Backup {
 /** The backup is in the store and may well be good, but it could not be read back. */
 export class UnverifiedBackup extends Error {}
 
-/** Says nothing about the backup itself. */
+/** A failure to read the backup, which does not imply that it is damaged. */
 class ReadFailure extends Error {}
 
-/** A store repeats its own requests, but cannot repeat a download that has begun. */
+/** A store retries its own requests, but cannot retry a download that has begun. */
 const downloadsMax = 3
 
 /** Saves the state of the cluster and verifies the backup. Removes it only if it was read completely and is wrong. */
 export async function takeBackup({ api, store, key }: BackupPlan, signal: AbortSignal): Promise<Backup> {
   const [newest = ''] = newestFirst(await store.list(signal))
-  // After the clock was set back too, the new backup is the newest, and not the first to be removed.
+  // Even if the clock was set back, the new backup must sort as the newest, or it would be removed first.
   const name = nameAt(Math.max(Date.now(), (timeOf(newest) ?? 0) + 1))
   const { body } = await api.transfer('GET', '/v1/snapshot')
   const plain = Readable.toWeb(addAbortSignal(signal, body)) as Bytes

@@ -73,7 +73,7 @@ function identify(config: AgentConfig): string {
   }
 }
 
-/** A server that no longer knows how it voted starts once more with a new ID, unless the configuration sets one. */
+/** A server that has lost its voting record restarts with a new ID, unless the configuration sets the ID. */
 function renewingIdentity(config: AgentConfig, cli: CliEnvironment): CliEnvironment {
   const startAgent: CliEnvironment['startAgent'] = async (identified, log, reload) => {
     try {

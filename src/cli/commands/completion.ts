@@ -68,7 +68,7 @@ async function flagsOf(name: string, beginning: string): Promise<string[]> {
 const executable = join(import.meta.dirname, '../../../bin/proconsul')
 
 interface ShellFile {
-  /** Relative to the home folder. */
+  /** Relative to the home directory. */
   readonly file: string
   /** The shell is considered to be in use only if this path exists. */
   readonly onlyIf: string

@@ -75,7 +75,7 @@ export const debug = agentCommand({
   },
 })
 
-/** The folder must be new, because it is packed and removed at the end with all its files. */
+/** The directory must be new, because it is archived and then removed with all its files. */
 async function makeFolder(folder: string): Promise<void> {
   try {
     await mkdir(dirname(folder), { recursive: true })
@@ -134,8 +134,8 @@ class Capture {
   }
 
   /**
-   * Writes one line of JSON per interval. Goes on while the agent does not respond: it may come back, and the data so
-   * far is what matters.
+   * Writes one line of JSON per interval. Continues while the agent does not respond: it may come back, and the data so far is what
+   * matters.
    */
   async #measure(intervalMs: number, over: AbortSignal): Promise<void> {
     for (let count = 1; !over.aborted; count++) {
@@ -150,7 +150,7 @@ class Capture {
     }
   }
 
-  /** Resolves with a function that ends the log. */
+  /** Resolves with a function that stops following the log. */
   async #followLog(): Promise<() => Promise<void>> {
     const query = { loglevel: 'debug' }
     const { body } = await this.#api.transfer('GET', '/v1/agent/monitor', { query })

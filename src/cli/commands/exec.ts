@@ -114,7 +114,7 @@ class OutputCollector {
     this.#parts = parts
   }
 
-  /** Resolves with 2 if a command failed, or did not end. */
+  /** Resolves with 2 if a command failed or did not finish. */
   async run(): Promise<number> {
     const { keys, folder, quietMs, cli, verbose } = this.#parts
     const beganMs = performance.now()

@@ -5,7 +5,7 @@ import { agentCommand } from '../command.ts'
 import { findKeys } from '../keys.ts'
 import { CliError } from '../cli-error.ts'
 
-/** Commands read the flags exactly. */
+/** The CLI reads `Flags` as an exact 64-bit integer. */
 export type Pair = Omit<KeyRecord, 'Flags'> & { readonly Flags: number | bigint }
 
 const errorPrefix = 'Error querying Consul agent'

@@ -86,7 +86,7 @@ function rowOf({ ModifyIndex, Time, Deleted, Value }: Version): (string | number
   return [ModifyIndex, written, bytes.length, JSON.stringify(preview)]
 }
 
-/** Only over the value that was there when the versions were read. */
+/** Uses check-and-set, so it only overwrites the value that was current when the versions were read. */
 async function restore(
   api: AgentApi,
   key: string,

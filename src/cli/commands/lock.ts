@@ -15,7 +15,7 @@ import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 
 const defaultTtlMs = 15_000
-/** How long a program may take to end before it is killed. Never longer than the TTL, because the session expires after two. */
+/** How long the child may take to exit before it is killed. At most the TTL, because the session expires after twice the TTL. */
 const graceMsMax = 5_000
 
 export const lock = agentCommand({
@@ -140,7 +140,7 @@ class LockRunner {
     this.#plan = plan
   }
 
-  /** Resolves with whether the program failed. Throws a `CliError` if it did not run, or was ended early. */
+  /** Resolves with whether the child failed. Throws a `CliError` if it did not run, or was terminated early. */
   async run(): Promise<boolean> {
     const { api, contest, name, terms } = this.#plan
     const stop = (): void => this.#stop.abort()

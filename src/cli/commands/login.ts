@@ -77,7 +77,7 @@ async function keep(api: AgentApi, secret: string, sink: string): Promise<void> 
   try {
     await replacePrivateFile(sink, secret)
   } catch (error) {
-    // Nobody else knows the token, and a job that restarts would leave one behind each time.
+    // Log out, because nobody else knows the token, and a restarting job would leak one each time.
     await api.send('POST', '/v1/acl/logout', { headers: { 'x-consul-token': secret } }).catch(() => {})
     throw new CliError(`Error writing token to file sink: ${(error as Error).message}`)
   }

@@ -80,8 +80,8 @@ export const maint = agentCommand({
 const noReason = 'An operator enabled maintenance mode, and gave no reason.'
 
 /**
- * The overrides that drain this agent's node, or its instances, or only `service`. The agent's own maintenance works without
- * servers and without the right to read the catalog, so a failure only leaves them out.
+ * The overrides that drain this agent's node, or its instances, or only `service`. The agent's own maintenance works without servers and
+ * without permission to read the catalog, so a failure only leaves them out.
  */
 async function drainingOverrides(api: AgentApi, service: string | undefined): Promise<readonly Override[]> {
   try {
@@ -96,7 +96,7 @@ async function drainingOverrides(api: AgentApi, service: string | undefined): Pr
   }
 }
 
-/** A server also answers for the services of the cluster, which are on other nodes. */
+/** A server also handles cluster services, which are registered on other nodes. */
 async function nodeOf(api: AgentApi, service: string | undefined): Promise<string> {
   const { Config } = await api.get<Partial<AgentSelf>>('/v1/agent/self')
   if (!Config) throw new CliError('The agent did not report its node name')
@@ -119,7 +119,7 @@ function overrideBlock(drain: Override): string {
 
 const checksPath = (node: string): string => `/v1/health/node/${encodeURIComponent(node)}`
 
-/** Fails for an unknown name, and if the node's own agent keeps the maintenance, because then no traffic returns. */
+/** Fails for an unknown name, and if the node's own agent still has maintenance enabled, because traffic would not resume. */
 async function endOverride(api: AgentApi, node: string, service: string | undefined): Promise<void> {
   const query = { node, 'service-id': service || undefined, part: 'maintenance' }
   const isRemoved = api.read<boolean>((await api.send('DELETE', overridePath, { query })).body)
@@ -154,7 +154,7 @@ async function list(api: AgentApi, node: string | undefined): Promise<string> {
   const checks = node
     ? (await api.get<readonly Check[]>(checksPath(node), { consistent: true })).map(remote)
     : Object.entries(await api.get<Record<string, Check>>('/v1/agent/checks'))
-  // An empty list would say that a misspelled node is not in maintenance.
+  // An empty list would wrongly suggest that a misspelled node is not in maintenance.
   if (node && checks.length === 0) await requireKnown(api, node)
   const blocks = checks.map(([id, { Node, ServiceID, Notes }]) => {
     if (id === '_node_maintenance') return `Node:\n  Name:   ${Node}\n  Reason: ${Notes}\n\n`

@@ -88,7 +88,7 @@ function overview(found: readonly Member[]): string[][] {
   return [['Node', 'Address', 'Status', 'Type', 'Build', 'Protocol', 'DC', 'Partition', 'Segment'], ...rows]
 }
 
-/** At the end, because scripts read the other columns by their position. */
+/** The column comes last, because scripts read the other columns by position. */
 function withProduct([head = [], ...rows]: readonly string[][], found: readonly Member[]): string[][] {
   const products = found.map(({ Tags }) => (consulReleaseOf(Tags) === undefined ? 'proconsul' : 'consul'))
   return [[...head, 'Product'], ...rows.map((row, at) => [...row, products[at] as string])]

@@ -1,4 +1,4 @@
-/** `login -type=oidc`: sends the person to the identity provider, and waits until the browser returns. */
+/** `login -type=oidc`: sends the user to the identity provider, and waits until the browser returns. */
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
@@ -17,7 +17,7 @@ interface BrowserLogin {
   readonly keep: (secret: string) => Promise<void>
 }
 
-/** The address at which the login has ended. */
+/** The callback request that completes the login. */
 interface Arrival {
   readonly parameters: URLSearchParams
   /** Shows the result in the browser, if that is waiting. */
@@ -67,7 +67,7 @@ export async function logInWithBrowser(
   }
 }
 
-/** Resolves with the address, in which port 0 has become a free one. */
+/** Resolves with the listening address, with port 0 replaced by the assigned port. */
 async function listen(server: Server, text: string): Promise<string> {
   const address = parseAddress(text, 8_550)
   if (!address)
@@ -96,7 +96,7 @@ interface Waiting {
   readonly opensBrowser: boolean
 }
 
-/** Only the state of this login counts, because any web page can send the browser to our port. */
+/** Accepts only this login's `state`, because any web page can send the browser to our port. */
 function arrivalFrom(start: URL, { server, cli, opensBrowser }: Waiting): Promise<Arrival> {
   const { promise, resolve, reject } = Promise.withResolvers<Arrival>()
   let isWaiting = true

@@ -79,7 +79,7 @@ export const save = agentCommand({
   },
 })
 
-/** A sentence about the records that Consul in this `version` cannot read, if there are any. */
+/** Returns a warning about records that this `version` of Consul cannot read, if there are any. */
 function neededRelease(needs: Readonly<Record<string, number>>, version = '1.8'): string | undefined {
   const [major = 1, minor = 0] = version.replace('v', '').split('.').map(Number)
   const later = Object.entries(needs).filter(([, since]) => major === 1 && since > minor)
@@ -103,7 +103,7 @@ export const restore = agentCommand({
     const input = file === '-' ? await cli.readInput() : undefined
     const archive = async (): Promise<Readable> =>
       decrypted(input ? Readable.from([input]) : await openFile(file), flags)
-    // The agent says what is wrong with an invalid archive.
+    // If the archive is invalid, the agent reports why.
     const {
       omissions = [],
       findings = [],
@@ -120,13 +120,13 @@ export const restore = agentCommand({
       )
     }
     for (const { text, names } of findings) cli.printError(`${text}:\n${listed(names)}`)
-    // Nothing else remembers them, so none is left out.
+    // Print every name, because they are not recorded anywhere else.
     for (const { text, names } of changes) cli.printError(`${text}:\n  ${names.join('\n  ')}`)
     if (omissions.length > 0) await saveOmissions(omissions, input ? 'snapshot' : file, cli)
   },
 })
 
-/** Resolves with what the cluster has left out. It retries, because an agent cannot send a long archive to the next leader. */
+/** Resolves with the records that the cluster omitted. Retries, because an agent cannot resend a large archive to a new leader. */
 async function send(archive: () => Promise<Readable>, api: AgentApi): Promise<string | undefined> {
   for (let attemptsLeft = attemptsMax - 1; ; attemptsLeft--) {
     try {

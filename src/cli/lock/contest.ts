@@ -12,8 +12,8 @@ export interface Contest {
   look(options: NonNullable<Parameters<LockKeys['read']>[1]>): Promise<LockState>
   isHeld(observed: LockState, session: string): boolean
   /**
-   * A fencing token: greater than that of every earlier holder, for the protected resource to check. Only if there
-   * can be just one holder.
+   * A fencing token: greater than that of every earlier holder, for the protected resource to check. Only defined for locks with a single
+   * holder.
    */
   fencingTokenIn(observed: LockState): number | undefined
   release(session: string): Promise<void>

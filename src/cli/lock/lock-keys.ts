@@ -24,7 +24,7 @@ interface ReadOptions {
   readonly signal?: AbortSignal
 }
 
-/** A stale answer must never grant a lock, whatever the flags say. */
+/** A stale read must never grant a lock, regardless of the flags. */
 const newest = { consistent: true, stale: undefined }
 
 /** Reads and writes the keys of a lock. */

@@ -1,4 +1,4 @@
-/** The agents of a cluster: those that were given, and the servers that it has now. */
+/** A cluster's agents: the addresses that the user gave, and its current servers. */
 import type { FlagValues } from '../../config/flags.ts'
 import { AgentApi, type reachFlags } from '../agent-api.ts'
 import type { AgentSelf } from './agent-status.ts'
@@ -17,7 +17,7 @@ const answerMs = 10_000
 
 export class Cluster {
   readonly #reach: ClusterOptions
-  /** Each keeps its connections, of which Consul accepts 200 from one address. */
+  /** Clients are cached to reuse their connections, because Consul accepts only 200 from one address. */
   readonly #agents = new Map<string, AgentApi>()
   #servers: readonly string[] = []
 
@@ -35,7 +35,7 @@ export class Cluster {
     return [...new Set([...this.#reach.addresses, ...this.#servers])]
   }
 
-  /** `serverPorts`: of all servers, such as `10.0.0.1:8300`. */
+  /** `serverPorts`: the RPC addresses of all servers, such as `10.0.0.1:8300`. */
   learn(serverPorts: readonly string[]): void {
     if (serverPorts.length > 0) this.#servers = serverPorts.map((each) => this.addressOfServer(each))
   }

@@ -1,4 +1,4 @@
-/** Requests to the agents of a Consul cluster, and which of its servers still run. */
+/** Sends requests to the agents of a Consul cluster, and detects which of its servers are still running. */
 import { dial } from '../../base/dial/connect.ts'
 import { parseAddress } from '../../base/net/address.ts'
 import { primaryError, CliError } from '../cli-error.ts'
@@ -38,7 +38,7 @@ export class Consul extends Cluster {
   }
 }
 
-/** Whether a program listens on the server port. */
+/** Whether anything is listening on the server port. */
 export function presenceOf(serverPort: string): Promise<Presence> {
   const address = parseAddress(serverPort, 8300)
   if (!address) return Promise.resolve('unknown')

@@ -62,7 +62,7 @@ export class Content {
     }
   }
 
-  /** To be called after the last record. */
+  /** Call this after the last record. */
   end(): this {
     this.#endHost()
     return this

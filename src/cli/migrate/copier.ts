@@ -1,4 +1,4 @@
-/** Copies the state of Consul into the new cluster, and never over something that was written there. */
+/** Copies Consul's state into the new cluster, without ever overwriting data that was written there. */
 import { TransientCliError, CliError } from '../cli-error.ts'
 import { contentOf, fetchArchive } from './archive.ts'
 import type { Content } from './content.ts'
@@ -14,7 +14,7 @@ export class Copier {
   #mayReplace: boolean
   /** The content of the new cluster after the last copy. */
   #copied: Content | undefined
-  /** What it may contain instead, because the copy failed and may have arrived nevertheless. */
+  /** What the cluster may contain instead, because a copy that reported a failure may still have been applied. */
   #attempted: Content | undefined
 
   /** `mayReplace`: the first copy may overwrite what is there. */
@@ -33,7 +33,7 @@ export class Copier {
     const restore = { method: 'PUT', path: '/v1/snapshot', body: archive }
     let mayHaveArrived = false
     await this.#cluster.ask(async (agent) => {
-      // Programs may have written since then.
+      // Applications may have written since then.
       if (mayHaveArrived && !this.#mayReplace) await this.#refuseOwnData(content)
       await longRequest(agent, restore).catch((error: unknown) => {
         mayHaveArrived ||= error instanceof TransientCliError

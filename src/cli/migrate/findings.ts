@@ -1,4 +1,4 @@
-/** What the owner of this Consul cluster must know before the migration, by importance. Pure. */
+/** What the operator of this Consul cluster must know before the migration, ordered by importance. Pure. */
 import type { Omission } from '../../archive/consul-state.ts'
 import type { AgentSelf } from './agent-status.ts'
 import type { Survey } from './survey.ts'
@@ -9,13 +9,13 @@ export type { Finding, Importance }
 export interface Facts {
   readonly consul: AgentSelf
   readonly datacenters: readonly string[]
-  /** Servers and clients that gossip knows. */
+  /** The servers and clients in the gossip pool. */
   readonly members: readonly Member[]
-  /** By name. Undefined without access control. */
+  /** The auth method names. Undefined if ACLs are disabled. */
   readonly authMethods: readonly string[] | undefined
   readonly survey: Survey
   readonly omissions: readonly Omission[]
-  /** The new cluster; undefined if it does not run yet. */
+  /** The new cluster; undefined if it is not running yet. */
   readonly ours: AgentSelf | undefined
 }
 

@@ -1,4 +1,4 @@
-/** Copies Consul again after each change, until it has no leader any more and the last copy is complete. */
+/** Copies Consul's state after each change, until Consul has no leader and the last copy is complete. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AgentApi } from '../agent-api.ts'
 import { fetchArchive } from './archive.ts'
@@ -18,13 +18,13 @@ export interface FollowParts {
 
 export interface Moved {
   readonly content: Content
-  /** What the new cluster lacks or has differently. Should be empty. */
+  /** Records that are missing or different in the new cluster. Should be empty. */
   readonly missing: readonly string[]
   /** The Consul server that is still running. */
   readonly lastServer: string
 }
 
-/** Copies cost both clusters work, so there are pauses of this many times their duration. */
+/** Copying puts load on both clusters, so each copy is followed by a pause of this multiple of its duration. */
 const pausesPerCopy = 4
 const pauseMsMin = 1_000
 
@@ -33,7 +33,7 @@ export async function follow(parts: FollowParts): Promise<Moved> {
   const { watch, progress } = parts
   let copiedIndex: number | undefined
   let resumeMs = 0
-  // The inspection has just succeeded, so a rejection may pass.
+  // The inspection has just succeeded, so a rejection may be transient.
   const retryPolicy = new RetryPolicy({ firstRejectionsMax: 4 })
   watch.start()
   for (;;) {

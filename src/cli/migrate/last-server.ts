@@ -1,9 +1,9 @@
 /**
- * When a Consul server certainly has every acknowledged write, and no further ones can follow. Pure.
+ * Decides when a Consul server is certain to have every acknowledged write, and no more can follow. Pure.
  *
- * A leader applies each write before it acknowledges it. So the last leader has all of them, unless others elected
- * another one without it. That takes a majority, which must therefore be found stopped before the leader steps down, or
- * right after: it may only have lost contact to them.
+ * A leader applies each write before acknowledging it, so the last leader has them all, unless the others elected a new leader without
+ * it. That requires a majority, so a majority must be observed to be stopped before the leader steps down, or right after: the leader may
+ * merely have lost contact with them.
  */
 import type { ServerStatus } from './agent-status.ts'
 
@@ -11,7 +11,7 @@ import type { ServerStatus } from './agent-status.ts'
 export type Presence = 'running' | 'stopped' | 'unknown'
 
 export interface Observation {
-  /** After the others were found so, and before this server was asked. */
+  /** Taken after the other servers were probed, and before this server was queried. */
   readonly nowMs: number
   readonly status: ServerStatus
   /** The servers of the cluster, by address. */
@@ -20,16 +20,16 @@ export interface Observation {
 
 export type Verdict =
   | { readonly is: 'leading' }
-  /** Another server leads. */
+  /** Another server is the leader. */
   | { readonly is: 'moved' }
-  /** The state of this server is the last one of the cluster. */
+  /** This server holds the cluster's final state. */
   | { readonly is: 'final' }
   /** There is no leader, but these others are enough to elect one. */
   | { readonly is: 'waiting'; readonly running: readonly string[]; readonly unknown: readonly string[] }
   /** No leader can be elected, but another server may have led after this one. */
   | { readonly is: 'uncertain' }
 
-/** Within this time, the others cannot elect a leader, write something and be stopped. */
+/** This is too short for the others to elect a leader, commit a write and be stopped. */
 const gapMsMax = 2_500
 
 export class LastServer {
@@ -46,7 +46,7 @@ export class LastServer {
     const active = running.length + unknown.length
     const majority = Math.floor(servers.length / 2) + 1
     const isNeeded = active < majority
-    // Without it, the others can no longer elect a leader. If they start again, it gets the entries of the next one.
+    // Without this server, the others cannot elect a leader. If they restart, it receives the next leader's entries.
     const untilMs = isNeeded ? Infinity : nowMs + gapMsMax
     if (leads) {
       this.#led = { id, term, untilMs }

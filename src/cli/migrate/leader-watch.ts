@@ -1,4 +1,4 @@
-/** Observes the leader of Consul all the time, also during copies, until it is the last server. */
+/** Continuously observes Consul's leader, including during copies, until it is the last server. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { primaryError, TransientCliError, CliError } from '../cli-error.ts'
 import { presenceOf, type Consul } from './consul.ts'
@@ -25,7 +25,7 @@ export class LeaderWatch {
   #hasLed = false
   #isOver = false
 
-  /** `assumesStopped`: servers that do not answer count as stopped. */
+  /** `assumesStopped`: treat unresponsive servers as stopped. */
   constructor(consul: Consul, assumesStopped: boolean) {
     this.#consul = consul
     this.#assumesStopped = assumesStopped
@@ -42,7 +42,7 @@ export class LeaderWatch {
 
   /** The next observation, begun after this call. Rejects with a `CliError` if no leader can be observed. */
   async next(): Promise<View> {
-    // One may be under way.
+    // Skip an observation that may already be in progress.
     await this.#next.promise.catch(() => {})
     return this.#next.promise
   }
@@ -62,7 +62,7 @@ export class LeaderWatch {
   async #look(): Promise<View> {
     try {
       const address = (this.#address ??= await this.#findLeader())
-      // First, because a leader that answers after the others were stopped is certainly the last one.
+      // Probe the others first: a leader that responds after they have stopped is certainly the last one.
       const others = await this.#presences()
       const nowMs = performance.now()
       const status = (await this.#status(address)) as ServerStatus
@@ -114,7 +114,7 @@ export class LeaderWatch {
     throw primaryError(found.map(({ problem }) => problem))
   }
 
-  /** Until the others elect a new leader, they name one that has ended. */
+  /** Until they elect a new leader, the other servers still report the one that has stopped. */
   async #reachable(leader: string): Promise<string> {
     const address = this.#consul.addressOfServer(leader)
     await this.#status(address).catch(async (error: Error) => {

@@ -1,4 +1,4 @@
-/** The cluster that receives the copy. Each of its agents can do what a copy needs, so one that ends is replaced. */
+/** The cluster that receives the copy. Any of its agents can serve a copy, so another takes over if one stops. */
 import type { AgentApi } from '../agent-api.ts'
 import { primaryError, TransientCliError, CliError } from '../cli-error.ts'
 import { isConsul, type AgentSelf } from './agent-status.ts'
@@ -6,12 +6,12 @@ import type { Cluster } from './cluster.ts'
 
 export class NewCluster {
   readonly #clusters: readonly Cluster[]
-  /** The agent that answered last. */
+  /** The agent that responded last. */
   #current: string | undefined
-  /** These are certainly not of Consul, which a copy would damage. */
+  /** Agents that were verified not to run Consul, which a copy would damage. */
   readonly #checked = new Set<string>()
 
-  /** `clusters`: the same one, with different tokens, because a copy replaces them. */
+  /** `clusters`: the same cluster with different tokens, because a copy replaces the tokens. */
   constructor(clusters: readonly Cluster[]) {
     this.#clusters = clusters
   }
@@ -40,7 +40,7 @@ export class NewCluster {
     throw primaryError(problems)
   }
 
-  /** Notes which servers there are now, for when this agent ends. */
+  /** Records the current servers, as a fallback in case this agent stops. */
   async learn(): Promise<void> {
     const [cluster] = this.#clusters as [Cluster]
     if (this.#current === undefined) return

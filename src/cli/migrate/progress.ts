@@ -1,10 +1,10 @@
-/** Tells the user how the migration goes, on stderr. */
+/** Reports the migration's progress on stderr. */
 import type { CliEnvironment } from '../environment.ts'
 import type { Content } from './content.ts'
 import type { View } from './leader-watch.ts'
 import { countsText } from './report.ts'
 
-/** Without a terminal, the state is a line in a log now and then. */
+/** Without a terminal, the status is printed as a log line at this interval. */
 const logEveryMs = 60_000
 
 export class Progress {

@@ -5,8 +5,8 @@ import { TransientCliError, CliError } from '../cli-error.ts'
 const firstBackoffMs = 1_000
 const pauseMsMax = 10_000
 /**
- * In a row, about five minutes. At the beginning, a rejection is a mistake in the command. Later it may pass too: after an
- * election, for example, Consul does not know tokens for a while.
+ * The limit for consecutive rejections, about five minutes. At startup, a rejection indicates a mistake in the command. Later it may be
+ * transient: after an election, for example, Consul briefly does not recognize tokens.
  */
 const rejectionsMax = 30
 

@@ -5,7 +5,7 @@ import { agentServiceJson } from '../../consul-json/service.ts'
 import type { ListedRecord, ServiceRecord, Stamped, Table, TableRef } from '../../state/index.ts'
 import { Content } from './content.ts'
 
-/** How the default of `limits.kv_max_value_size` is called in both products. */
+/** The default of `limits.kv_max_value_size` in both products. */
 const valueBytesMax = 512 * 1024
 
 interface Declarations {
@@ -39,7 +39,7 @@ export class Survey {
     if (type === 'key' && (record.value?.length ?? 0) > valueBytesMax) this.#longValues.push(record.key)
   }
 
-  /** To be called after the last record. */
+  /** Call this after the last record. */
   end(): this {
     this.content.end()
     return this

@@ -7,15 +7,15 @@ import { wholeId, type IdKind } from './ids.ts'
 import { expectNoArguments, recordCommand } from './record-command.ts'
 
 export interface RecordKind<One> {
-  /** `policy`; begins the sentence about a deleted one as `Policy`. */
+  /** Such as `policy`. It is capitalized at the start of the deletion message. */
   readonly noun: string
   readonly plural: string
   /** The API path for a single record; an ID or a name is appended. */
   readonly path: string
   readonly listPath: string
-  /** Undefined for those without an id. */
+  /** Undefined for records without an ID. */
   readonly ids?: IdKind
-  /** Below `path`, for those that have a name; the name follows. */
+  /** For records that have a name: the part of the path between `path` and the name. */
   readonly byName?: '/' | '/name/'
   /** Help text on the side effects of deleting a record. */
   readonly deletes: string
@@ -87,7 +87,7 @@ export function deleteCommand(kind: RecordKind<never>): Command {
     async run({ flags, args, api, cli }) {
       expectNoArguments({ args })
       const found = await pathOf(kind, api, flags as RecordRef)
-      // Those with an id can be read by their name, but not deleted.
+      // Records with an ID can be read by name, but must be deleted by ID.
       const isName = byName === '/name/' && found.startsWith(`${path}/name/`)
       const place = isName ? `${path}/${(await api.get<{ readonly ID: string }>(found)).ID}` : found
       await api.send('DELETE', place)

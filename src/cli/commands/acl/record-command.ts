@@ -1,4 +1,4 @@
-/** Commands that print records of access control, as text or as JSON. */
+/** Commands that print ACL records as text or JSON. */
 import type { FlagTable, FlagValues } from '../../../config/flags.ts'
 import { exactText } from '../../../base/syntax/exact-json.ts'
 import { clusterFlags } from '../../agent-api.ts'
@@ -26,7 +26,7 @@ export function recordCommand<F extends FlagTable, Found>(definition: RecordComm
     flags: { ...definition.flags, ...outputFlags },
     async run(call) {
       const { format = 'pretty', meta = false } = call.flags as FlagValues<typeof outputFlags>
-      // Before anything is written: a second attempt would create a second record.
+      // Validate before writing, because a second attempt would create a duplicate record.
       if (format !== 'pretty' && format !== 'json') {
         throw new CliError(`Unknown format: ${format}; choose pretty or json`)
       }

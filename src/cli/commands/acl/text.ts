@@ -136,7 +136,7 @@ function aboutRule(rule: BindingRule, withMeta: boolean, indent: string): Pair[]
   ]
 }
 
-/** Each with its name on a line of its own. */
+/** Prints each row under a line with its name. */
 function entries<Row>(
   rows: readonly Row[],
   describe: (row: Row) => readonly [string, readonly Pair[]],

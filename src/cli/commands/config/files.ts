@@ -1,4 +1,4 @@
-/** Reads configuration entries from files. The agent decodes them, so that kinds of Consul reach Consul unchanged. */
+/** Reads config entries from files. The agent decodes them, so that Consul's own kinds reach Consul unchanged. */
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseExact } from '../../../base/syntax/exact-json.ts'
@@ -25,7 +25,7 @@ export function entryPath({ kind, name }: EntryName): string {
   return `/v1/config/${encodeURIComponent(kind)}/${encodeURIComponent(name)}`
 }
 
-/** `-` is standard input. A folder stands for the `.hcl` and `.json` files in it. */
+/** `-` is standard input. A directory stands for the `.hcl` and `.json` files in it. */
 export async function readEntryFiles(
   places: readonly string[],
   cli: CliEnvironment,

@@ -36,7 +36,7 @@ export const setConfig = agentCommand({
   errorPrefix: 'Error setting CA configuration',
   async run({ flags, api, cli }) {
     if (!flags['config-file']) throw new CliError('The -config-file flag is required')
-    // A file of get-config may contain it from an earlier rotation, so only the flag counts.
+    // The output of get-config may contain this field from an earlier rotation, so only the flag counts.
     const fields = Object.entries(readConfiguration(flags['config-file'])).filter(
       ([name]) => !/^force_?without_?cross_?signing$/i.test(name),
     )

@@ -116,7 +116,7 @@ function asText({ Source: source, Destination: destination, Verdict, Findings }:
   return `${printable(headline)}\n${columns(rows)}`
 }
 
-/** Certificates that are fine share one line. */
+/** Collapses the findings about valid certificates into one line. */
 function condensed(findings: readonly FindingJson[]): FindingJson[] {
   const fine = findings.filter(({ Topic, Status }) => Topic === 'certificates' && Status === 'ok')
   const Message = fine.map((each) => each.Message).join('; ')

@@ -96,7 +96,7 @@ function replaced<T>(all: readonly T[], before: T | undefined, after: T): T[] {
     : [...all, after]
 }
 
-/** False if there is an intention that allows calls. One with permissions stays, because replacing it would open every path. */
+/** Returns false if an intention already allows calls. An intention with permissions is kept, because replacing it would open every path. */
 async function allow(api: AgentApi, source: string, destination: string): Promise<boolean> {
   const [path, query] = ['/v1/connect/intentions/exact', { source, destination }]
   const found = await api.send('GET', path, { query, accept: 404 })

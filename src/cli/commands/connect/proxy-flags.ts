@@ -47,7 +47,7 @@ export const proxyFlags = {
 
 export type ProxyFlags = FlagValues<typeof proxyFlags>
 
-/** Refuses flags that would have no effect. */
+/** Rejects flags that would have no effect. */
 export function checkFlags(flags: ProxyFlags, isRegistered: boolean): void {
   const own = (['upstream', 'listen', 'service-addr', 'register'] as const).find((name) => flags[name])
   if (isRegistered && own) {

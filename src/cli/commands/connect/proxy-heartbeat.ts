@@ -1,4 +1,4 @@
-/** `connect proxy -register`: keeps the proxy in the agent's services while it runs. */
+/** `connect proxy -register`: keeps the proxy registered with the agent while it runs. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { pause } from '../../../base/pause.ts'

@@ -47,7 +47,7 @@ export const proxy = agentCommand({
     const [serving, following] = [new Cancellation(), new Cancellation()]
     const watch = createMeshWatch({ handler: api.handler, log })
     const reporter = new Reporter(api.handler, following)
-    // It keeps running during the drain, so that a new intention still closes connections.
+    // Keep following the state during the drain, so that a new intention still closes connections.
     const states = followState(source, { watch, proxy: running, reporter, log, cancellation: following })
     const heartbeat =
       flags.register && typeof source !== 'string'

@@ -9,7 +9,7 @@ export async function sidecarFor(api: AgentApi, serviceId: string): Promise<stri
   const proxies = services.filter(
     ({ Kind, Proxy }) => Kind === 'connect-proxy' && isInstance(Proxy?.DestinationServiceID),
   )
-  // Any service may name this ID in a proxy of its own, which must not keep the real one from starting.
+  // Any service can name this ID in its own proxy, and that must not prevent the real sidecar from starting.
   const name = services.find(({ ID }) => isInstance(ID))?.Service
   const own = proxies.filter(({ Proxy }) => Proxy?.DestinationServiceName === name)
   const [id, ...others] = (own.length > 0 ? own : proxies).map(({ ID }) => ID)

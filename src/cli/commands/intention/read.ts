@@ -21,7 +21,7 @@ const checkConnection = agentCommand({
   },
 })
 
-/** The exit code 1 means "denied", so no error may have it. */
+/** Exit code 1 means "denied", so errors must use another code. */
 export const check: Command = {
   ...checkConnection,
   run: (argv, cli) =>

@@ -34,7 +34,7 @@ export function placeOf(args: readonly string[]): { readonly path: string; reado
   return { path: `${root}/exact`, query: { source: first, destination } }
 }
 
-/** As RFC 850 has it, in local time. An intention without a time has Go's zero time. */
+/** Formats a time as in RFC 850, in the local time zone. An intention without a time gets Go's zero time. */
 export function timeText(time: string | undefined): string {
   if (time === undefined) return 'Monday, 01-Jan-01 00:00:00 UTC'
   const two = '2-digit'

@@ -96,7 +96,7 @@ function fromFile(path: string): IntentionJson {
   )
 }
 
-/** Undefined if there is none to replace. One with an ID keeps it. */
+/** Undefined if there is no intention to replace. An existing intention keeps its ID. */
 async function replace(api: AgentApi, wanted: IntentionJson): Promise<ApiResponse | undefined> {
   const byNames = placeOf([wanted.SourceName, wanted.DestinationName].map(queryName))
   const { status, body } = await api.send('GET', byNames.path, { query: byNames.query, accept: 404 })

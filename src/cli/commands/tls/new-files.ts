@@ -10,7 +10,7 @@ export interface NewPair {
   readonly key: string
 }
 
-/** Writes both or neither, and replaces nothing: an overwritten key is lost. */
+/** Writes both files or neither, and never overwrites one, because an overwritten key is lost. */
 export function saveNew({ certFile, certificate, keyFile, key }: NewPair): void {
   for (const file of [certFile, keyFile]) if (existsSync(file)) throw new CliError(`${file} already exists.`)
   write(keyFile, key, 0o600)
@@ -41,7 +41,7 @@ export function checkName(flag: string, name: string): void {
   throw new CliError(`-${flag}=${name}: expected letters, digits and hyphens, such as dc1 or example.com`)
 }
 
-/** So that hosts with a slow clock accept a new certificate. */
+/** Certificates are backdated so that hosts with a slow clock accept them. */
 const backdatedMs = 3_600_000
 const dayMs = 86_400_000
 /** Longer ones end after the year 9999, which a certificate cannot express. */

@@ -54,7 +54,7 @@ export async function findAgentPort(
   return { place, tls: { authorities: authoritiesIn(trusted, hasOwn ? '-grpc-ca' : '-ca'), client } }
 }
 
-/** PEM. `flag` is the beginning of the names of both flags. */
+/** Returns the CA certificates in PEM. `flag` is the common prefix of both flag names. */
 export function authoritiesIn(place: Parameters<typeof readAuthorities>[0], flag: string): string {
   try {
     return readAuthorities(place, { file: `${flag}-file`, folder: `${flag}-path` }).join('')

@@ -1,4 +1,4 @@
-/** The configuration that Envoy starts with: where its agent is, and what cannot come from xDS. */
+/** Envoy's bootstrap configuration: the agent's address, and settings that cannot come from xDS. */
 import type { Address } from '../../../../base/net/address.ts'
 import { ads, duration, extension, socketAddress } from '../../../../features/mesh/envoy/json.ts'
 import { typeUrl, type EnvoyJson } from '../../../../features/mesh/envoy/resource.ts'

@@ -137,7 +137,7 @@ async function adminAccessLogs({ flags, api }: Context): Promise<readonly EnvoyJ
   return path ? [fileAccessLog(path)] : []
 }
 
-/** The listeners of an ingress gateway come and go, so its check uses this one. */
+/** An ingress gateway's listeners come and go, so its health check uses the readiness listener. */
 async function readyAddress(flags: EnvoyFlags, { Kind }: AgentService): Promise<Address | undefined> {
   const { 'envoy-ready-bind-address': host, 'envoy-ready-bind-port': port } = flags
   if (host && port) return resolveAddress('-envoy-ready-bind-address', formatAddress({ host, port }))

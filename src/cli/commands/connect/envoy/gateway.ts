@@ -46,7 +46,7 @@ export function gatewayRegistration(
   const lan = gatewayAddress('-address', flags.address, host)
   const wan = gatewayAddress('-wan-address', flags['wan-address'], host)
   const config = bindConfig(flags['bind-address'] ?? [], { lan, wan }, host)
-  // An API gateway leaves the port of its address to its listeners, which may be on any other.
+  // An API gateway's listeners may use any port, not necessarily the one in its address.
   const checked = kind === 'api-gateway' ? readyPort(flags) : lan
   const Check = checked && {
     Name: `${kind} listening`,

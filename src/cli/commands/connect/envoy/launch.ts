@@ -65,7 +65,7 @@ export async function becomeEnvoy(
   return process.execve(program, [program, ...envoyArguments(args)], forPrograms(process.env))
 }
 
-/** The bootstrap contains the token, so its file loses its name before it gets its content. */
+/** The bootstrap contains the token, so its file is unlinked before the content is written. */
 function setStandardInput(text: string): void {
   try {
     // Only the standard streams survive, and a new file gets the lowest free descriptor.

@@ -1,4 +1,4 @@
-/** The tags of Envoy's statistics. Dashboards depend on Consul's names, and on how its patterns split a name. */
+/** The tags of Envoy's statistics. Dashboards depend on Consul's tag names and patterns. */
 import type { EnvoyJson } from '../../../../features/mesh/envoy/resource.ts'
 
 const word = '[^.]+'
