@@ -35,6 +35,7 @@ const elsewhere: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/https:/, 'it names another host'],
   [/last\.snap/, 'the command that saves it names another host'],
   [/^proconsul (leave|force-leave|reload|exec|keyring|rtt)/, 'the cluster is not made for it'],
+  [/^proconsul acl .*=alerts/, 'it needs ACLs'],
   [/^curl -N/, 'it never ends'],
   [/-data-dir=rescue/, 'it needs the files of a diverged server; diverged.test.ts runs it'],
 ]
