@@ -33,7 +33,7 @@ export interface RoleParts {
 
 /** What differs between a server and a client agent. Each optional member belongs to one of them. */
 export interface Role {
-  /** Answers requests for the registry: a server from its state, a client agent by asking a server. */
+  /** Handles registry requests: a server from its state, a client agent by forwarding them to a server. */
   readonly handler: ClassifiedHandler
   /** Undefined if ACLs are disabled. */
   readonly control: AccessControl | undefined

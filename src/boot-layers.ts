@@ -1,7 +1,7 @@
 /**
- * The path of a request through an agent: all its layers, outermost first. A request enters the list at its source and goes down
- * until a layer answers it. A layer that the configuration does not need is left out, unless a reload can switch it on. A layer
- * that must see every read also handles the lease of the request (`ports/lease.ts`).
+ * The path of a request through an agent: all its layers, outermost first. A request enters the list at its source and goes down until a
+ * layer handles it. A layer that the configuration does not need is left out, unless a reload can switch it on. A layer that must see
+ * every read also handles the lease of the request (`ports/lease.ts`).
  */
 import { omitUnchanged } from './agent/client/sharing/unchanged.ts'
 import { withExplanation } from './agent/membership/formation.ts'
@@ -29,7 +29,7 @@ interface AgentParts {
   readonly servers: Pick<ServerDirectory, 'alive' | 'foreign'>
   /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
-  /** Answers the routes about this agent itself. */
+  /** Handles the routes about this agent itself. */
   readonly agentApi: ClassifiedHandler
   /** The `fromPrograms` layers of the features, in feature order. */
   readonly fromPrograms?: Layers

@@ -27,7 +27,7 @@ export const builtInPolicies: readonly BuiltInPolicy[] = [
   },
 ]
 
-/** Stands for the token of requests without one. */
+/** The secret that requests without a token use. */
 export const anonymousSecret = 'anonymous'
 
 function rulesForAll(level: 'read' | 'write'): string {

@@ -1,6 +1,6 @@
 /**
- * What the cluster remembers about the token in `acl.tokens.initial_management`, so that no leader creates it again after
- * it was deleted. Both marks are metadata: every release replicates that, and a restore keeps it.
+ * What the cluster records about the token in `acl.tokens.initial_management`, so that no leader recreates it after it was deleted. Both
+ * marks are stored as metadata, which every release replicates and a restore preserves.
  */
 import type { TokenData } from '../state/access.ts'
 
@@ -30,7 +30,7 @@ export function wasDeleted(state: Marks, secretHash: string): boolean {
   return state.metadata(deletedMark(secretHash)) !== undefined
 }
 
-/** To be called before tokens are removed. Marks none but initial tokens, because metadata is never removed. */
+/** Call this before tokens are removed. Marks only initial tokens, because metadata is never removed. */
 export async function markDeleted(cluster: Cluster, tokens: readonly TokenData[]): Promise<void> {
   for (const { secretHash, description, accessorId } of tokens) {
     // Leaders of 0.3.0 and of Consul create the token without a mark.

@@ -4,7 +4,7 @@ import type { PolicyData } from '../state/access.ts'
 import { anonymousSecret, builtInPolicies } from './built-in.ts'
 import { tokenWithPolicies } from './new-token.ts'
 
-/** Writes the built-in policies and the anonymous token, unless they exist as this release has them. */
+/** Writes the built-in policies and the anonymous token, unless they exist in this release's version. */
 export async function writeMissingBuiltIns(
   registry: Pick<Registry, 'state' | 'write' | 'hashOf' | 'nowMs'>,
 ): Promise<void> {

@@ -48,7 +48,7 @@ function parse(text: string, isStrict: boolean): Members {
   return buildJson(json, keepMembers) as Members
 }
 
-/** By name in lower case. The last value of a name counts, as in Consul, but a request cannot lose a `deny` this way. */
+/** Keyed by lower-case name. The last value of a name wins, as in Consul, but a request cannot lose a `deny` this way. */
 function argumentsOf(
   members: readonly Member[],
   isStrict: boolean,

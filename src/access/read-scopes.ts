@@ -1,4 +1,4 @@
-/** Tells trial mode what a read asks for, so that a suggested policy also covers the rows that appear later. */
+/** Records the scope of a read for trial mode, so that a suggested policy also covers rows that appear later. */
 import type { Authorizer, Resource } from '../ports/access.ts'
 
 export function noteAllBelow(viewer: Authorizer | undefined, resource: Resource, prefix = ''): void {

@@ -29,14 +29,14 @@ export class RuleTable {
     return this.#exact.get(name) ?? this.#longestPrefix(name)
   }
 
-  /** For all names that begin with `prefix` together: any rule that rejects one of them decides. */
+  /** The deciding rule for all names that begin with `prefix`: any rule that denies one of them decides. */
   forAllBelow(access: Access, prefix: string): Rule | undefined {
     if (prefix !== '') return this.#weakestBelow(access, prefix)
     if (!this.#forAll.has(access)) this.#forAll.set(access, this.#weakestBelow(access, prefix))
     return this.#forAll.get(access)
   }
 
-  /** Whether there is any name for which it is allowed: any rule that allows one decides. */
+  /** The deciding rule for whether any name is allowed: any rule that allows one decides. */
   forAny(access: Access): Rule | undefined {
     return this.#sorted.find((rule) => grants(rule, access)) ?? this.#longestPrefix('')
   }
@@ -65,7 +65,7 @@ export class RuleTable {
   }
 }
 
-/** Where rules begin whose names come after this one; equal names count too unless they are passed over. */
+/** The position of the first rule whose name sorts after this one. An equal name counts too, unless `passesEqual`. */
 function firstAfter(rules: readonly Rule[], name: string, passesEqual: boolean): number {
   let from = 0
   let to = rules.length

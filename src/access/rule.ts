@@ -12,8 +12,8 @@ export interface Rule {
   readonly isPrefix: boolean
   readonly level: Level
   /**
-   * Every rule for a service also decides about intentions for that service. This marks the rule that follows from
-   * `policy`, which gives way to any explicit `intentions`.
+   * Every service rule also covers that service's intentions. This marks the rule implied by `policy`, which any explicit `intentions`
+   * overrides.
    */
   readonly isImplied?: true
 }
@@ -52,7 +52,7 @@ export function headOf({ resource, name, isPrefix }: Omit<Rule, 'level'>): strin
   return `${resource}${isPrefix ? '_prefix' : ''} ${quoted(name)}`
 }
 
-/** For HCL, where `${` begins a template. */
+/** Quotes a name for HCL, where `${` begins a template. */
 function quoted(name: string): string {
   return printable(JSON.stringify(name)).replaceAll('${', String.raw`\u0024{`)
 }

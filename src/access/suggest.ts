@@ -64,8 +64,8 @@ function essential(needed: readonly Rule[]): readonly Rule[] {
 }
 
 /**
- * Leaves out what a shorter prefix allows already. So every rule within another one is stronger, and nothing is lost
- * although the longest prefix wins.
+ * Omits rules that a shorter prefix already allows. Every remaining nested rule is therefore stronger, so nothing is lost although the
+ * longest prefix wins.
  */
 function withoutCovered(rules: readonly Rule[]): readonly Rule[] {
   const kept: Rule[] = []
@@ -82,7 +82,7 @@ function withoutCovered(rules: readonly Rule[]): readonly Rule[] {
   return kept
 }
 
-/** By name; for the same name prefixes first, and the strongest of them. */
+/** Sorts by name. For equal names, prefixes come first, strongest first. */
 function outerFirst(a: Rule, b: Rule): number {
   if (a.name !== b.name) return compareText(a.name, b.name)
   if (a.isPrefix !== b.isPrefix) return a.isPrefix ? -1 : 1

@@ -82,7 +82,7 @@ export function policyTemplate(name: string): PolicyTemplate | undefined {
   return templatesByName.get(name)
 }
 
-/** Names of service and node identities: less than what the catalog accepts. */
+/** Names of service and node identities are more restricted than names in the catalog. */
 export function isIdentityName(name: string): boolean {
   return name.length <= 256 && /^[a-z0-9](?:[a-z0-9_-]*[a-z0-9])?$/.test(name)
 }

@@ -1,4 +1,4 @@
-/** Finds tokens, and the policies that they have in one way or another. */
+/** Finds tokens, and the policies that they have directly or indirectly. */
 import type { AccessReader, Grants, PolicyRecord, TokenRecord } from '../state/access.ts'
 import { anonymousSecret } from './built-in.ts'
 import { fillIn, policyTemplate } from './templates.ts'
@@ -64,7 +64,7 @@ function templated(templateName: string, name: string, what: string): readonly G
 /** Longer than replication takes. Older tokens with missing links are no longer waiting for them. */
 const newTokenMs = 30_000
 
-/** Whether the copy of a new global token arrived before one of its policies or roles. */
+/** Whether a new global token was replicated before one of its policies or roles. */
 export function awaitsCopies(token: TokenRecord, access: AccessReader, nowMs: number): boolean {
   if (token.isLocal || nowMs - token.createdAtMs > newTokenMs) return false
   const roles = token.roles.map((id) => access.one('roles', id).run().value)

@@ -1,6 +1,6 @@
 /**
- * Trial mode: denies nothing but access to tokens, snapshots and encryption keys, and remembers what each token was used
- * for and what it would have been denied.
+ * Trial mode: denies nothing but access to tokens, snapshots and encryption keys, and records what each token was used for and what it
+ * would have been denied.
  */
 import type {
   Access,

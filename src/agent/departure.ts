@@ -36,8 +36,8 @@ export class Departure {
   }
 
   /**
-   * Like `leave`, but after a signal, which does not indicate whether the agent will return. Rejects with `agent.needed`, without
-   * having started, unless the leader has removed this server from the Raft group.
+   * Like `leave`, but after a signal, which does not indicate whether the agent will return. Rejects with `agent.needed`, without having
+   * started, unless the leader has removed this server from the Raft group.
    */
   async leaveOnSignal(): Promise<void> {
     const { server, pools } = this.#parts
@@ -55,7 +55,7 @@ export class Departure {
   async announceRestart(): Promise<void> {
     const { server, pools, local } = this.#parts
     local.prepareRestart(restartGraceMs)
-    // Agents must not keep sending requests to a server that is away.
+    // Agents must not keep sending requests to a server that is down.
     if (!server) await pools.lan.announceRestart()
   }
 

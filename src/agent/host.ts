@@ -62,7 +62,7 @@ function openLocal(parts: HostParts): Promise<LocalServices> {
   )
 }
 
-/** Compares the catalog entries of this node again when there is a new leader or server, or the leader asks for it. */
+/** Compares the catalog entries of this node again when there is a new leader or server, or the leader requests it. */
 function syncWithNewServers(local: LocalServices, { pool, server }: HostParts): void {
   server?.onNewLeader(() => local.syncSoon())
   onNewLeader(pool, () => local.syncSoon())

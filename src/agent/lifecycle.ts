@@ -1,4 +1,4 @@
-/** How a running agent ends: by a stop, by leaving the cluster, or after a fatal error. */
+/** How a running agent terminates: by stopping, by leaving the cluster, or after a fatal error. */
 import { isFailure } from '../base/failure.ts'
 import type { LogFeed, Logger } from '../base/logger.ts'
 import type { Shutdown } from '../base/shutdown.ts'
@@ -27,7 +27,7 @@ export interface RunningAgent {
    * leader has not removed.
    */
   leave(): Promise<void>
-  /** Whether a leave has begun, also through the API. In that case `leave` resolves when it is complete. */
+  /** Whether a leave has begun, including one through the API. In that case `leave` resolves when it is complete. */
   isLeaving(): boolean
   /**
    * Stops without leaving the cluster. Other members see a failure until the agent is back, unless `isRestart` asks them

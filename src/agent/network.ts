@@ -1,4 +1,4 @@
-/** How this agent reaches the others: its credentials, its link, and the gossip pools that say where they are. */
+/** How this agent reaches the others: its credentials, its link, and the gossip pools that provide their addresses. */
 import { join } from 'node:path'
 import type { Shutdown } from '../base/shutdown.ts'
 import { stopAll, type Stop } from '../base/stop.ts'

@@ -3,7 +3,7 @@ import type { Clock } from '../base/clock.ts'
 export interface Rate {
   /** `Infinity`: no limit. */
   readonly perSecond: number
-  /** Maximum number at once after a pause. */
+  /** The maximum burst after a pause. */
   readonly burst: number
 }
 

@@ -9,8 +9,8 @@ const refusals = new Set<string | undefined>([
 ])
 
 /**
- * Permissions are checked before a read waits for the leader, and a follower applies a new token or policy a moment after its
- * author receives the response. So a denied read is retried if the state was behind, unless its caller accepts stale data.
+ * Permissions are checked before a read waits for the leader, and a follower applies a new token or policy a moment after its author
+ * receives the response. A denied read is therefore retried if the state was behind, unless its caller accepts stale data.
  */
 export function withConfirmedRefusals(
   next: ClassifiedHandler,

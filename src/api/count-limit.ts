@@ -1,6 +1,6 @@
 /**
- * Limits on the number of records in a datacenter. Any token that may write one can reach such a limit, so there is a reserve
- * above it for what an incident needs.
+ * Limits on the number of records in a datacenter. Any token that may write one can reach such a limit, so there is a reserve above it
+ * for writes that are needed during an incident.
  */
 import type { Condition, ConditionCode } from '../base/condition.ts'
 import type { Rights } from './rights.ts'
@@ -12,8 +12,8 @@ interface Write {
 }
 
 /**
- * How many records there may be after this write. Urgent writes, such as a drain or a deny, get a tenth more. Tokens for
- * many names could use that up too, so operators get another tenth.
+ * How many records there may be after this write. Urgent writes, such as a drain or a deny, get an extra 10%. Tokens for many names could
+ * use that up too, so operators get another 10%.
  */
 export function countMaxFor(limit: number, rights: Rights, { count, isUrgent }: Write): number {
   if (count <= limit) return limit

@@ -1,4 +1,4 @@
-/** Removes secrets from the URL of a request before it is logged, also those that a caller put into the wrong place. */
+/** Removes secrets from the URL of a request before it is logged, including those that a caller put into the wrong place. */
 import type { ApiRequest } from '../ports/request.ts'
 import { isAboutAccess, isAccessRecordPath, secretStartIn } from './routing/classify.ts'
 import { tokenOf } from './rights.ts'

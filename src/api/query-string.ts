@@ -7,7 +7,7 @@ export class QueryString {
   /** The parameters as a flat list: name, value, name, value, … */
   readonly #parts: readonly string[]
 
-  /** Takes the text, or decoded names and values in turn. Throws if a percent sign is not followed by two digits. */
+  /** Takes the raw text, or alternating decoded names and values. Throws if a percent sign is not followed by two digits. */
   constructor(raw: string | readonly string[]) {
     this.#parts = typeof raw !== 'string' ? raw : raw === '' ? nothing : split(raw)
   }

@@ -24,8 +24,8 @@ export function jsonReply(value: unknown, status = 200, headers: Headers = {}): 
 }
 
 /**
- * JSON that may be very long. HTTP clients receive it piece by piece, also through other agents, so that it is never in
- * memory at once. Agents that read it themselves need all of it.
+ * JSON that may be very long. HTTP clients receive it in chunks, even through other agents, so that it is never fully in memory. Agents
+ * that read it themselves need all of it.
  */
 export async function encodedReply(
   { caller }: Pick<ApiRequest, 'caller'>,

@@ -153,8 +153,8 @@ export class Rights {
   }
 
   /**
-   * To be called after each wait, because the token may have been deleted or lost permissions. Throws or rejects if the
-   * caller may no longer use the endpoint. Usually returns at once, since waiting delays every read.
+   * Call this after each wait, because the token may have been deleted or lost permissions. Throws or rejects if the caller may no longer
+   * use the endpoint. Usually returns synchronously, since waiting delays every read.
    */
   renew(): Promise<void> | undefined {
     if (!this.#control || !this.#request) return undefined

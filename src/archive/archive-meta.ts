@@ -14,7 +14,7 @@ export interface ArchiveMeta {
   }
   /** Size of `state.bin` in bytes. */
   readonly Size: number
-  /** Only in Proconsul, for the format of Consul: how many records of each kind the archive leaves out. */
+  /** Only in Proconsul, for Consul's format: how many records of each kind the archive omits. */
   readonly Omitted?: Readonly<Record<string, number>>
   /** Likewise: the records that Consul 1.8 cannot read, each kind with the minor number of the first release that can. */
   readonly Needs?: Readonly<Record<string, number>>

@@ -5,7 +5,7 @@ import type { Table } from '../state/index.ts'
 export { formatLosses } from '../state/index.ts'
 export { isConsulSnapshot, type Omission }
 
-/** Passes on our own `state.bin` as it is, and converts that of Consul. `omit` receives what is left out. See `Conversion` for `logIndex`. */
+/** Passes on our own `state.bin` unchanged, and converts Consul's. `omit` receives what is left out. See `Conversion` for `logIndex`. */
 export async function* inOurFormat(
   tables: readonly Table[],
   state: AsyncIterable<Buffer>,

@@ -7,7 +7,7 @@ import { Readable } from 'node:stream'
 
 export type Bytes = ReadableStream<Uint8Array>
 
-/** Each file in this format begins with it. */
+/** Every file in this format begins with this marker. */
 const mark = 'age-encryption.org/v1'
 const passphraseCharactersMin = 12
 
@@ -59,7 +59,7 @@ export async function readable(
   })
 }
 
-/** Looks at the first bytes, and returns a stream that has them too. */
+/** Inspects the first bytes, and returns a stream that still includes them. */
 async function examine(backup: Bytes): Promise<{ isEncrypted: boolean; whole: Bytes }> {
   const reader = backup.getReader()
   let head = Buffer.alloc(0)

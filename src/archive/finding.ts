@@ -1,4 +1,4 @@
-/** What the owner of a Consul cluster must know before a migration. Features find these in their own records. */
+/** What the operator of a Consul cluster must know before a migration. Features find these in their own records. */
 import type { ServiceRecord, Stamped, TableRef } from '../state/index.ts'
 
 /** `solve`: before the migration. `lost`: does not move. `different`: moves, and behaves differently. */

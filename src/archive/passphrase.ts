@@ -1,6 +1,6 @@
 /**
- * Passphrases in the age format. The library has them too, but blocks the process for seconds, in which the lock would
- * expire; Node.js computes scrypt in the background.
+ * Passphrases in the age format. The library supports them too, but blocks the process for seconds, during which the lock would expire.
+ * Node.js computes scrypt in the background.
  */
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto'
 import { promisify } from 'node:util'

@@ -11,7 +11,7 @@ export interface ArchiveParts {
   /** Read twice, because a tar file contains the size of a file before its content. */
   readonly state: Iterable<Buffer>
   readonly nowMs: number
-  /** Is called once, after the first reading of `state`. */
+  /** Called once, after the first pass over `state`. */
   readonly notes?: () => Pick<ArchiveMeta, 'Omitted' | 'Needs'>
 }
 

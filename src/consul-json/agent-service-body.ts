@@ -17,7 +17,7 @@ const definitionFields = {
   Check: single(readCheckBody, 'Checks'),
   Checks: list(readCheckBody),
   Token: text,
-  // Fields that the agent returns for a service, so that clients can change an answer and send it back.
+  // Fields that the agent returns for a service, so that clients can change a response and send it back.
   ...each(ignored, 'ContentHash', 'Datacenter', 'CreateIndex', 'ModifyIndex', 'PeerName'),
 }
 
@@ -144,7 +144,7 @@ function registrationOf(body: ServiceBody, known?: Known): ServiceRegistration {
   }
 }
 
-/** Removes what `withLiteralAddress` added to a service that was read, so that the old address does not stay there. */
+/** Removes what `withLiteralAddress` added to a service that was read, so that the old address does not linger. */
 function withoutOwnNames(body: ServiceBody, { address, port }: ServiceData): ServiceBody {
   const given = Object.entries(body.TaggedAddresses ?? {}).filter(
     ([name, tagged]) =>

@@ -1,4 +1,4 @@
-/** A check in requests and answers. The writers are hand-written for speed, and a test compares them with the record. */
+/** A check in requests and responses. The writers are hand-written for speed, and a test compares them with the record. */
 import { failure } from '../base/failure.ts'
 import { checkFields, status, type CheckData, type CheckRecord, type CheckStatus } from '../records/check.ts'
 import { each, ignored, object, onlyDefault, text, unsupported, type WholeJson } from '../records/decode.ts'

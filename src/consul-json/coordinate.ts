@@ -1,4 +1,4 @@
-/** A network coordinate in requests and answers. */
+/** A network coordinate in requests and responses. */
 import { coordinate, coordinateFields as declared } from '../records/coordinate.ts'
 import { bodyFields, fromBody } from '../records/record.ts'
 

@@ -6,7 +6,7 @@ export function encodeJson(value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value))
 }
 
-/** A text that is too long to be in memory at once. It is encoded while it is read, for each reader from the same records. */
+/** A text that is too long to hold in memory. It is encoded while it is read, separately for each reader, from the same records. */
 export type LongText = AsyncIterable<Buffer>
 
 export type Encoded = Buffer | LongText
@@ -29,7 +29,7 @@ export function encodeRows<Row>(rows: readonly Row[], rowText: RowText<Row>): En
   let next = 0
   while (next < rows.length) {
     if (next > 0 && (text.length >= pieceLength || slice.isUsedUp)) {
-      // A list that has to wait begins again, so that it holds no text meanwhile.
+      // A list that has to wait starts over, so that it holds no text meanwhile.
       if (text.length >= smallLengthMax && !memory.hasRoom('lists', text.length))
         return encodePages([rows], rowText)
       return collect(fromStart([rows], rowText), piecesOf([rows.slice(next)], rowText, text), text.length)
@@ -63,7 +63,7 @@ function fromStart<Row>(
   return () => piecesOf(pages, rowText, '')
 }
 
-/** Puts a text before and after another. */
+/** Wraps an encoded text in a prefix and a suffix. */
 export function enclosed(before: string, encoded: Encoded, after: string): Encoded {
   const [head, tail] = [Buffer.from(before), Buffer.from(after)]
   if (Buffer.isBuffer(encoded)) return Buffer.concat([head, encoded, tail])
@@ -76,7 +76,7 @@ export function enclosed(before: string, encoded: Encoded, after: string): Encod
   }
 }
 
-/** For readers that need all of it at once. */
+/** For readers that need the whole text in memory. */
 export function wholeOf(encoded: Encoded): Buffer | Promise<Buffer> {
   return Buffer.isBuffer(encoded) ? encoded : readAll(encoded)
 }

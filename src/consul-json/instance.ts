@@ -21,7 +21,7 @@ export function instanceJson(
   return { ...json, Checks: shown, Protected: true }
 }
 
-/** Many clients drop instances by the status of their checks, even from an answer to `?passing`. */
+/** Many clients drop instances by the status of their checks, even from a response to `?passing`. */
 function atWorst(status: CheckStatus, check: CheckRecord): CheckRecord {
   if (status === 'critical' || check.status === 'passing' || check.status === status) return check
   return { ...check, status, output: maskedOutput(check.status, check.output) }

@@ -1,4 +1,4 @@
-/** A node in requests and answers. The writers are hand-written for speed, and a test compares them with the record. */
+/** A node in requests and responses. The writers are hand-written for speed, and a test compares them with the record. */
 import { object } from '../records/decode.ts'
 import { nodeFields as declared, type NodeData, type NodeRecord } from '../records/node.ts'
 import { bodyFields, fromBody } from '../records/record.ts'

@@ -1,4 +1,4 @@
-/** Settings of a proxy that Envoy rejects, or that stop its calls. `proxy-rules.ts` has what Consul rejects too. */
+/** Proxy settings that Envoy rejects, or that break its calls. `proxy-rules.ts` has the rules that Consul enforces too. */
 import { isIP } from 'node:net'
 import { emptyProxy, proxyKind, type AccessLogs, type Upstream } from '../records/proxy.ts'
 import type { ServiceData } from '../records/service.ts'

@@ -5,7 +5,7 @@ import { emptyProxy, gatewayKinds, isZero, proxyKind } from '../records/proxy.ts
 import type { ExposePath, ServiceProxy, Upstream } from '../records/proxy.ts'
 import type { ServiceData } from '../records/service.ts'
 
-/** Each is a listener of the proxy. */
+/** Each one is a listener on the proxy. */
 export const listenersMax = 1_024
 
 export const loopback = '127.0.0.1'
@@ -36,7 +36,7 @@ export function meshFault(service: ServiceData): string | undefined {
 }
 
 function gatewayFault({ kind, port, proxy = emptyProxy }: ServiceData): string | undefined {
-  // Their configuration entries name the ports.
+  // Their config entries name the ports.
   if (port === 0 && kind !== 'ingress-gateway' && kind !== 'api-gateway')
     return `Port must be non-zero for a ${kind}`
   const ofSidecars = {

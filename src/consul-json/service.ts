@@ -1,6 +1,6 @@
 /**
- * A service in requests and answers. The writers are hand-written for speed, and a test compares them with the record. The
- * order of fields and the choice between null, empty and absent are Consul's, because clients compare them.
+ * A service in requests and responses. The writers are hand-written for speed, and a test compares them with the record. The order of
+ * fields and the choice between null, empty and absent are Consul's, because clients compare them.
  */
 import { failure } from '../base/failure.ts'
 import {
@@ -49,7 +49,7 @@ const inCatalog: typeof serviceFields.connect.type.fromJson = (value, at) => {
 
 const readWeights = object({ Passing: optional(small), Warning: small })
 
-/** Without `Passing`, they count as not set. Its zero value would take the instance out of the traffic. */
+/** Without `Passing`, the weights count as unset. Its zero value would take the instance out of rotation. */
 function givenWeights(value: unknown, at?: string): ServiceData['weights'] {
   const { Passing: passing, Warning: warning } = readWeights(value, at)
   return passing === undefined ? { passing: 0, warning: 0 } : { passing, warning }
@@ -162,7 +162,7 @@ export function agentServiceJson(service: ServiceData, datacenter: string, conte
   }
 }
 
-/** Agents omit other empty fields than the catalog does, and the `Proxy` of an ordinary service. */
+/** Agents omit different empty fields than the catalog does, and also the `Proxy` of an ordinary service. */
 function agentProxyJson({ kind, proxy }: ServiceData): object | undefined {
   if (kind !== proxyKind && !gatewayKinds.includes(kind)) return undefined
   const { mode, upstreams, expose } = proxy ?? emptyProxy

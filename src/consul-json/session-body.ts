@@ -35,7 +35,7 @@ const lockDelay: Reader<number> = (value) => {
   return nanoseconds < 1_000 ? nanoseconds * 1_000 : nanoseconds / 1e6
 }
 
-/** Describes an invalid duration in Go's words, which clients expect. */
+/** Describes an invalid duration with Go's message, which clients expect. */
 export function durationFault(text: string): string {
   const [, unit] = /^[+-]?[\d.]*\d[\d.]*([^\d.]*)/.exec(text) ?? []
   if (unit === undefined) return `time: invalid duration "${text}"`

@@ -1,4 +1,4 @@
-/** Describes an invalid UUID in the words of Go's libraries, which clients expect. Undefined for a valid one. */
+/** Describes an invalid UUID with the messages of Go's libraries, which clients expect. Undefined for a valid one. */
 export function uuidFault(id: string): string | undefined {
   if (id.length !== 36) return 'uuid string is wrong length'
   return /^.{8}(-.{4}){3}-.{12}$/.test(id) ? hexFault(id) : 'uuid is improperly formatted'

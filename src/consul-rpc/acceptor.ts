@@ -1,7 +1,4 @@
-/**
- * Admits connections of Consul agents. The first byte says what follows. If that is TLS, another such byte follows
- * inside.
- */
+/** Admits connections from Consul agents. The first byte selects the protocol. If that is TLS, another such byte follows inside. */
 import { constants } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { Server, TlsOptions, TLSSocket } from 'node:tls'

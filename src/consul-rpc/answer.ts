@@ -1,4 +1,4 @@
-/** Answers a call by sending a request to the HTTP API. */
+/** Handles an RPC call by sending a request to the HTTP API. */
 import type { Cancellation } from '../base/cancellation.ts'
 import { failure } from '../base/failure.ts'
 import { InvariantViolation } from '../base/invariant.ts'

@@ -79,7 +79,7 @@ function unread(fields: Fields, expected: ReadonlySet<string>): readonly string[
   return Object.keys(fields).filter((name) => !expected.has(name) && hasValue(fields[name]))
 }
 
-/** Users choose the names in the first ones. The others refer to records elsewhere, without being there. */
+/** Users choose the keys in the first of these fields. The others only refer to records elsewhere. */
 const opaque = new Set(
   'Meta NodeMeta ServiceMeta NodeMetaFilters TaggedAddresses Config Header Proxy Match Entry'.split(' '),
 )

@@ -1,4 +1,4 @@
-/** Answers the calls on one stream, one after the other, as Consul servers do. */
+/** Handles the calls on one stream sequentially, as Consul servers do. */
 import { Malformed } from '../base/msgpack/malformed.ts'
 import { Cancellation } from '../base/cancellation.ts'
 import {

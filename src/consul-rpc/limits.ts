@@ -11,7 +11,7 @@ export interface ConsulLimits {
   readonly callMs: number
   /** Replies that a connection is too slow to receive. */
   readonly queueBytesMax: number
-  /** Agents send something every 30 s. Those that stopped do not, and their calls and replies only use memory. */
+  /** Agents send something every 30 s. A stopped agent does not, and its calls and replies only waste memory. */
   readonly silentMs: number
 }
 

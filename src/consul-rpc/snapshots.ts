@@ -17,7 +17,7 @@ const nothing = Buffer.alloc(0)
 /** The number of this operation; the other one is 0. */
 const restore = 1
 
-/** Answers the request of an agent, and ends the connection. Rejects if it breaks, or if the request is invalid. */
+/** Serves an agent's request, then closes the connection. Rejects if the connection breaks, or if the request is invalid. */
 export async function serveSnapshot(socket: Socket, handler: ApiHandler): Promise<void> {
   // The agent marks the end of an archive by closing its half of the connection.
   socket.allowHalfOpen = true
@@ -44,7 +44,7 @@ export async function serveSnapshot(socket: Socket, handler: ApiHandler): Promis
     cancellation,
   })
   socket.setTimeout(silentMs)
-  // Agents read the answer when they have sent the whole archive, even if it was rejected.
+  // Agents read the response when they have sent the whole archive, even if it was rejected.
   await Promise.all([pipeline(Readable.from(bytesOf(reply)), socket), isRestore && skip(archive)])
 }
 
@@ -75,7 +75,7 @@ async function* rest(first: Buffer, chunks: AsyncIterable<Buffer>): AsyncGenerat
   yield* chunks
 }
 
-/** Receives what nobody has read. */
+/** Reads and discards the rest of the archive. */
 async function skip(archive: AsyncIterator<Buffer>): Promise<void> {
   while (!(await archive.next()).done);
 }

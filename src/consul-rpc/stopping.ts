@@ -1,4 +1,4 @@
-/** Ends the calls of a server that is about to stop, so that no caller notices. */
+/** Drains the calls of a server that is about to stop, so that no caller notices. */
 import { setTimeout as delay } from 'node:timers/promises'
 import { Cancellation } from '../base/cancellation.ts'
 import { failure } from '../base/failure.ts'

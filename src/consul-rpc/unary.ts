@@ -1,4 +1,4 @@
-/** Calls over gRPC with a single answer. Most methods are called over yamux instead. */
+/** Unary gRPC calls. Most methods are called over yamux instead. */
 import { fileURLToPath } from 'node:url'
 import {
   loadPackageDefinition,
@@ -21,7 +21,7 @@ const contract = fileURLToPath(new URL('../../proto/consul/operator.proto', impo
 const loaded = loadPackageDefinition(loadSync(contract)) as unknown as ProtoGrpcType
 const { OperatorService } = loaded.hashicorp.consul.internal.operator
 
-/** They list peers and what concerns them, and there are none. An empty message is an empty list. */
+/** These methods list peers and related records, of which there are none. An empty message is an empty list. */
 const emptyLists = [
   '/hashicorp.consul.internal.peering.PeeringService/TrustBundleListByService',
   '/hashicorp.consul.internal.peering.PeeringService/PeeringList',
@@ -53,7 +53,7 @@ export function addUnaryMethods(server: Server, handler: ApiHandler): void {
 
 const waitMsMax = 600_000
 
-/** Every sidecar follows such a list, and asks again at once. So a call with an index waits until its time is over. */
+/** Every sidecar follows such a list, and queries again immediately, so a call with an index blocks until its timeout. */
 function answerEmpty(call: ServerUnaryCall<Buffer, Buffer>, reply: sendUnaryData<Buffer>): void {
   const option = (name: string): string => String(call.metadata.get(name)[0] ?? '')
   const waitMs = Math.min(parseDurationMs(option('max-query-time')) || waitMsMax, waitMsMax)
@@ -65,7 +65,7 @@ function answerEmpty(call: ServerUnaryCall<Buffer, Buffer>, reply: sendUnaryData
   call.on('cancelled', () => clearTimeout(timer))
 }
 
-/** Rejects with the reason why the leader stays. */
+/** Rejects with the reason why leadership was not transferred. */
 async function transferLeader(call: ServerUnaryCall<Choice, Outcome>, handler: ApiHandler): Promise<Outcome> {
   const cancellation = new Cancellation()
   call.on('cancelled', () => cancellation.cancel())

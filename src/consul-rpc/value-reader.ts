@@ -1,4 +1,4 @@
-/** Reads values of msgpack from a stream. They have no frame around them, so their end must be found. */
+/** Reads msgpack values from a stream. They are not framed, so their end must be found by parsing. */
 import { Malformed } from '../base/msgpack/malformed.ts'
 import { Reader } from '../base/msgpack/reader.ts'
 import { readValue, type Value } from '../base/msgpack/value.ts'
@@ -10,9 +10,9 @@ export class ValueReader {
   readonly #count: number
   #bytes = Buffer.alloc(0)
   #length = 0
-  /** Everything before this offset was already looked at. */
+  /** Everything before this offset has already been scanned. */
   #seen = 0
-  /** Values that must follow there. */
+  /** The number of values that must still follow at that offset. */
   #pending: number
 
   constructor(count: number) {

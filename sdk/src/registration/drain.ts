@@ -48,8 +48,8 @@ export function sendClientsAway(server: ServerLike): void {
 }
 
 /**
- * Browsers and clients open connections in advance. Node.js does not count these as idle, so a server that closes would wait
- * for them. The returned function ends those that have not been used.
+ * Browsers and clients open connections in advance. Node.js does not count these as idle, so a server that closes would wait for them.
+ * The returned function closes the unused connections.
  */
 export function watchUnused(server: ServerLike): () => void {
   const open = new Set<SocketLike>()
@@ -63,7 +63,7 @@ export function watchUnused(server: ServerLike): () => void {
   }
 }
 
-/** Refuses new connections, and resolves when the last request is answered, or after `finishMs`. */
+/** Stops accepting connections, and resolves when the last request has completed, or after `finishMs`. */
 export async function closeServer(
   server: ServerLike,
   finishMs: number,
@@ -81,7 +81,7 @@ export async function closeServer(
     }
     // Connections become idle again after each response.
     const idle = setInterval(endIdle, 50)
-    // It fails if it was closed already.
+    // The callback gets an error if the server was already closed.
     server.close(() => {
       clearTimeout(limit)
       clearInterval(idle)

@@ -13,7 +13,7 @@ export interface ServiceOptions {
   readonly name: string
   /** The port that the service listens on. Not needed with `server`. */
   readonly port?: number | undefined
-  /** Named ports. `port`, or that of `server`, is the default one, and is named `default` unless it is among them. */
+  /** Named ports. `port`, or the port of `server`, is the default port. It is named `default` unless it is listed here. */
   readonly ports?: Readonly<Record<string, number>> | undefined
   /** The server itself: its real port is registered, and it is closed when the registration ends. */
   readonly server?: ServerLike | undefined
@@ -27,7 +27,7 @@ export interface ServiceOptions {
   readonly id?: string | undefined
   /** The share of requests, compared with other instances. Default: 1. */
   readonly weight?: number | undefined
-  /** When the agent removes the service, if this process ended without doing so. Default: `10m` after the check failed. */
+  /** When the agent removes the service, if this process exited without doing so. Default: `10m` after the check failed. */
   readonly removeAfter?: string | undefined
   /** How long clients have to notice that the service is going away, before it refuses connections. Default: 2 s. */
   readonly drainMs?: number | undefined
@@ -39,7 +39,7 @@ export interface ServiceOptions {
   readonly signals?: boolean | undefined
 }
 
-/** How long a service that ends waits for its agent, which may be gone. */
+/** How long a stopping service waits for its agent, which may be gone. */
 const patienceMs = 5_000
 const leaving = 'the service is shutting down'
 
@@ -94,10 +94,7 @@ export class Registration {
     this.#service = serviceOf(client, options, this)
   }
 
-  /**
-   * Takes the service out of use: clients get no new connections to it, the server finishes its requests and closes, and
-   * the agent forgets the service.
-   */
+  /** Drains the service: clients stop connecting to it, the server finishes its requests and closes, and the service is deregistered. */
   close(): Promise<void> {
     return (this.#closed ??= this.#close())
   }
@@ -111,7 +108,7 @@ export class Registration {
     if (server) await this.retire()
     if (server && closesServer) await closeServer(server, finishMs, this.#endUnused)
     this.#end.abort()
-    // It may be registering the service again.
+    // The background loop may be re-registering the service.
     await this.#kept
     const signal = AbortSignal.timeout(patienceMs)
     await this.#client.agent.deregisterService(this.id, { signal }).catch(this.#client.problem)
@@ -138,7 +135,7 @@ export class Registration {
     const token = this.#client.http.token()
     await agent.registerService(this.#service, { replaceChecks: true })
     this.#registeredWith = token
-    // An earlier process with the same ID may have ended before it could deregister.
+    // An earlier process with the same ID may have exited before it could deregister.
     const old = (await agent.checks())[`_service_maintenance:${this.id}`]
     if (old?.Notes === leaving && !this.#end.signal.aborted) await agent.setServiceMaintenance(this.id, false)
     await this.#reportHealth()
@@ -182,7 +179,7 @@ export class Registration {
     }
   }
 
-  /** Runs the check of the caller, if it is a function. */
+  /** Runs the caller's check, if it is a function. */
   async #reportHealth(): Promise<void> {
     const { check } = this.#options
     if (typeof check !== 'function' || this.#end.signal.aborted) return
@@ -194,7 +191,7 @@ export class Registration {
       if (failure === undefined) await agent.passCheck(id, options)
       else await agent.updateCheck(id, { Status: 'critical', Output: failure }, options)
     } catch (error) {
-      // An agent that restarted without its data gets the check, and this report, in a moment.
+      // An agent that restarted without its data will get the check, and this report, shortly.
       const isGone = error instanceof ApiError && error.status === 404
       if (!this.#end.signal.aborted && !isGone) this.#client.problem(error)
     }

@@ -14,10 +14,10 @@ export function onStop(run: () => Promise<void>): () => void {
   }
 }
 
-/** Then the process ends as it would have without us, unless the program handles the signal itself. */
+/** Runs the handlers, then lets the signal terminate the process, unless the application handles the signal itself. */
 async function stop(name: NodeJS.Signals): Promise<void> {
   const isOurs = process.listenerCount(name) === 1
-  // The next signal ends the process immediately.
+  // The next signal terminates the process immediately.
   for (const each of names) process.off(each, stop)
   await Promise.allSettled([...endings].map((run) => run()))
   // Windows cannot send its own signals.

@@ -1,12 +1,12 @@
-/** What can go wrong, and whether a request may be sent again. */
+/** The client's errors, and whether a request may be retried. */
 
-/** The agent refused a request, or could not carry it out. */
+/** The agent rejected a request, or failed to execute it. */
 export class ApiError extends Error {
   override readonly name = 'ApiError'
   readonly status: number
   /**
-   * Such as `raft.no-leader`; docs/errors.md of Proconsul lists them. Consul sends none, so this is only set for the errors
-   * whose texts are known. Compare codes, not messages.
+   * Such as `raft.no-leader`; Proconsul's docs/errors.md lists them. Consul sends no codes, so there this is only set for errors with
+   * known messages. Compare codes, not messages.
    */
   readonly code: string | undefined
 
@@ -20,7 +20,7 @@ export class ApiError extends Error {
   }
 }
 
-/** A server without a leader refuses the token. It may only be too old to know it. */
+/** A server without a leader rejected the token. Its state may simply be too stale to know the token. */
 export class UnconfirmedRefusal extends ApiError {}
 
 /** Whether the same request may succeed later, if it has succeeded before. */
@@ -48,7 +48,7 @@ interface SystemError {
   readonly syscall?: string
 }
 
-/** Whether an error of the system means that nothing was sent. A host can also become unreachable during a request. */
+/** Whether a system error means that nothing was sent. A host can also become unreachable during a request. */
 export const isUnsent = ({ code = '', syscall = '' }: SystemError = {}): boolean =>
   unsent.has(code) && !/^(read|write)/.test(syscall)
 
@@ -91,7 +91,7 @@ const unapplied = new Set([
   'api.busy',
   'limits.leader-rate',
 ])
-/** The request may have been carried out. */
+/** The request may have been executed. */
 const unclear = new Set(['raft.outcome-unknown', 'link.lost', 'link.timeout', 'dc.unreachable'])
 
 /** `isRepeatable` means that the request is idempotent. */
@@ -99,7 +99,7 @@ export function mayRepeat(error: unknown, isRepeatable: boolean): boolean {
   if (error instanceof ConnectionError) return isRepeatable || error.isUnsent
   if (!(error instanceof ApiError)) return false
   const { status, code = '' } = error
-  // An exceeded quota lasts until somebody makes room.
+  // An exceeded quota persists until an operator frees space.
   if (status === 507) return false
   return status === 429 || unapplied.has(code) || (isRepeatable && (unclear.has(code) || status >= 502))
 }

@@ -1,4 +1,4 @@
-/** Sends requests to an agent, and repeats those that can safely be repeated. */
+/** Sends requests to an agent, and retries those that are safe to retry. */
 import * as http from 'node:http'
 import * as https from 'node:https'
 import type { Readable } from 'node:stream'
@@ -19,7 +19,7 @@ export interface HttpRequest {
   readonly headers?: Readonly<Record<string, string>> | undefined
   readonly token?: string | undefined
   readonly signal?: AbortSignal | undefined
-  /** Carrying it out twice does no harm. Default: only `GET`. */
+  /** Whether the request is idempotent. Default: only `GET`. */
   readonly isRepeatable?: boolean | undefined
   /** Statuses other than 200 that are valid results, not errors. */
   readonly accept?: readonly number[] | undefined
@@ -28,7 +28,7 @@ export interface HttpRequest {
   readonly timeoutMs?: number | undefined
   /** Defaults to the client's setting. */
   readonly retryMs?: number | undefined
-  /** The process may end before the response arrives. */
+  /** The process may exit before the response arrives. */
   readonly unref?: boolean | undefined
 }
 
@@ -42,7 +42,7 @@ export interface HttpReply {
   readonly remoteAddress: string | undefined
 }
 
-/** Less than any agent keeps an idle connection, so that no request meets a connection that is just being closed. */
+/** Shorter than any agent's idle timeout, so that no request races with the agent closing the connection. */
 const idleMsMax = 3_000
 
 export class Http {
@@ -67,7 +67,7 @@ export class Http {
       : new http.Agent(connections)
   }
 
-  /** Reports an error that the caller does not see, but not every one of a series. */
+  /** Reports an error that the caller does not see. The default warning is rate-limited. */
   problem(error: unknown): void {
     const { onProblem } = this.settings
     if (onProblem) return onProblem(error as Error)
@@ -158,7 +158,7 @@ export class Http {
       const fail = (error: Error): void =>
         reject(signal?.aborted ? signal.reason : new ConnectionError(this.target.address, error))
       sent.on('error', fail)
-      // Agents of Node.js reverse this when they use the connection again.
+      // Node.js HTTP agents undo this when they reuse the connection.
       if (request.unref) sent.on('socket', (socket) => void socket.unref())
       if (isStream(body)) pipeline(body, sent).catch(fail)
       else sent.end(body)

@@ -15,14 +15,11 @@ export interface ClientSettings {
   readonly tls?: TlsSettings | undefined
   /** How long the agent may take to respond. Default: 30 s. Waiting for changes does not count. */
   readonly timeoutMs?: number | undefined
-  /** How long to repeat a request that failed and can safely be repeated. Default: 10 s; 0: never. */
+  /** How long to retry a failed request that is safe to retry. Default: 10 s; 0: never. */
   readonly retryMs?: number | undefined
   /** The availability zone of this process: instances there are preferred. Default: the `zone` in the agent's metadata. */
   readonly zone?: string | undefined
-  /**
-   * Told about errors that the client handles itself, for example while it reconnects. Default: a warning of the process,
-   * which Node.js prints.
-   */
+  /** Called with errors that the client handles itself, for example while it reconnects. Default: a process warning. */
   readonly onProblem?: ((error: Error) => void) | undefined
 }
 
@@ -41,7 +38,7 @@ export interface Target {
   readonly address: string
   readonly secure: boolean
   readonly place: { readonly socketPath: string } | { readonly host: string; readonly port: number }
-  /** In front of every path, for agents behind a proxy. */
+  /** A prefix for every path, for agents behind a proxy. */
   readonly prefix: string
 }
 
@@ -92,6 +89,6 @@ export function tlsOf({ tls }: ClientSettings, environment: Environment): TlsSet
     servername: tls?.servername ?? (environment['CONSUL_TLS_SERVER_NAME'] || undefined),
     rejectUnauthorized: tls?.rejectUnauthorized ?? (isOff || ca !== undefined ? !isOff : undefined),
   }
-  // `tls.connect` takes `rejectUnauthorized: undefined` for false.
+  // `tls.connect` treats `rejectUnauthorized: undefined` as false.
   return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined))
 }

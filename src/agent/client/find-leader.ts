@@ -4,10 +4,10 @@ import { type ApiReply, apiRequest } from '../../ports/request.ts'
 import type { AgentLink } from '../link/index.ts'
 import type { ServerMember } from '../membership/tags.ts'
 
-/** Short, because servers answer this from memory and the caller has already waited a long time. */
+/** Short, because servers serve this from memory and the caller has already waited a long time. */
 const answerMsMax = 1_000
 
-/** Resolves with the first of these servers that says it is the leader; undefined if none does in time. */
+/** Resolves with the first of these servers that reports being the leader; undefined if none does in time. */
 export function findLeader(
   servers: readonly ServerMember[],
   { link, clock }: { readonly link: Pick<AgentLink, 'request'>; readonly clock: Clock },

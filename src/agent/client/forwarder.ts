@@ -1,7 +1,6 @@
 /**
- * A client agent stores no state: it forwards every request to a server. It keeps using one server, and switches when
- * that server is lost or after a while, so that servers share the load. While it writes often, writes go directly to the
- * leader.
+ * A client agent stores no state: it forwards every request to a server. It keeps using one server, and switches when that server is lost
+ * or periodically, so that servers share the load. While it writes often, writes go directly to the leader.
  */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
@@ -44,7 +43,7 @@ interface ForwarderSettings {
   readonly rebalanceMs: number
   /** The current rate limit of this agent (`rpc_rate`, `rpc_max_burst`). */
   readonly rate: () => Rate
-  /** How long a server may take to answer, unless the request is a blocking query (`rpc_client_timeout`). */
+  /** How long a server may take to respond, unless the request is a blocking query (`rpc_client_timeout`). */
   readonly answerMs: number
 }
 
@@ -53,19 +52,19 @@ const searchAgainMs = 50
 const avoidMs = 15_000
 
 /**
- * How long to remember the leader after a write. This is shorter than the interval of the periodic reports of agents, because a
- * connection from every agent to the leader would cost more than it saves.
+ * How long to remember the leader after a write. This is shorter than the interval of agents' periodic reports, because a connection from
+ * every agent to the leader would cost more than it saves.
  */
 const leaderMs = 10_000
-/** If the leader is silent for so long, there may be a new one, which the other servers know before gossip does. */
+/** If the leader is silent for this long, there may be a new one, which the other servers know before gossip does. */
 const silentMs = 500
 
-/** A connection that is stalled from the start ends within this time, by its keepalive. */
+/** The keepalive closes a connection that is stalled from the start within this time. */
 const stalledMs = 15_000
 
 /** The state of one request that looks for a server. */
 interface Search {
-  /** Servers that did not answer. */
+  /** Servers that did not respond. */
   readonly lost: Set<string>
   untilMs: number
   /** A connection broke while its server had the request. */
@@ -79,12 +78,12 @@ export class Forwarder {
   readonly #exceeded: Meter
   readonly #cluster = new ClusterChoice()
   #server: ServerMember | undefined
-  /** The server that answered last. Only its loss is logged, not that of each server tried after it. */
+  /** The server that responded last. Only its loss is logged, not that of each server tried after it. */
   #proven: ServerMember | undefined
   #chooseAgainAtMs = 0
   #leader: { readonly id: string; readonly untilMs: number; unansweredSinceMs?: number } | undefined
   readonly #lost: LostServers
-  /** Shared, because thousands of blocking queries fail at once. */
+  /** Shared, because thousands of blocking queries fail simultaneously. */
   #leaderSearch: Promise<ServerMember | undefined> | undefined
 
   constructor(parts: ForwarderParts, settings: ForwarderSettings) {

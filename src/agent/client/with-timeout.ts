@@ -9,7 +9,7 @@ function isLongRunning({ query, route }: ClassifiedRequest): boolean {
   return route.isFile || /(^|&)index=/.test(query)
 }
 
-/** Limits how long a server that is reachable but does not answer can hold a request (`rpc_client_timeout`). */
+/** Limits how long a server that is reachable but unresponsive can hold a request (`rpc_client_timeout`). */
 export async function withTimeout(
   ask: ApiHandler,
   request: ClassifiedRequest,

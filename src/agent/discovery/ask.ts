@@ -10,7 +10,7 @@ export interface CloudRequest {
   readonly body?: string
   readonly tls?: ClientTls
   readonly proxy?: Proxy
-  /** For metadata services, which only answer the host itself. */
+  /** For metadata services, which only respond to the host itself. */
   readonly isDirect?: boolean
   /** Default: ten seconds. */
   readonly timeoutMs?: number

@@ -73,7 +73,7 @@ async function fromProfile(
   const { aws_access_key_id: id, aws_secret_access_key: secret, role_arn: role, credential_process } = profile
   const keys = complete(id, secret, profile['aws_session_token'])
   if (!keys && (id || secret)) fail('needs both aws_access_key_id and aws_secret_access_key')
-  // The keys of a source end the chain, so a profile can be its own source.
+  // A source profile's keys end the chain, so a profile can be its own source.
   if (keys && (dependents.length > 0 || !(profile['source_profile'] || profile['credential_source'])))
     return keys
   if (dependents.includes(name)) fail('is its own source_profile, and has no keys')

@@ -11,7 +11,7 @@ export interface Profiles {
   readonly byName: ReadonlyMap<string, Profile>
 }
 
-/** If both files have a setting, that of the credentials file wins. */
+/** If both files have a setting, the credentials file wins. */
 export async function readProfiles({ environment, home }: CloudWorld): Promise<Profiles> {
   const config = await read(environment['AWS_CONFIG_FILE'], join(home, '.aws/config'))
   const credentials = await read(environment['AWS_SHARED_CREDENTIALS_FILE'], join(home, '.aws/credentials'))

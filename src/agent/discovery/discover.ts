@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net'
 import { isCloudSearch, readCloudSearch, type CloudName, type CloudSearch } from '../../config/clouds.ts'
 import { realEnvironment, type CloudWorld } from './ask.ts'
 
-/** Returns `HOST` or `HOST:PORT` of each agent. Throws an error with the reason if the provider refuses to answer. */
+/** Returns `HOST` or `HOST:PORT` of each agent. Throws an error with the reason if the provider rejects the request. */
 export type FindAddresses = (options: CloudSearch['options'], world: CloudWorld) => Promise<readonly string[]>
 
 const providers: Readonly<Record<CloudName, () => Promise<{ readonly findAddresses: FindAddresses }>>> = {
@@ -13,7 +13,7 @@ const providers: Readonly<Record<CloudName, () => Promise<{ readonly findAddress
   k8s: () => import('./k8s.ts'),
 }
 
-/** Replaces each search by what it finds. A search that fails does not affect the other addresses. */
+/** Replaces each search with its results. A failed search does not affect the other addresses. */
 export type FindAll = (
   retryJoin: readonly string[],
   failed: (reason: string) => void,

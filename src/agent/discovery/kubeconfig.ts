@@ -48,7 +48,7 @@ export async function readCluster(chosen: string | undefined, world: CloudWorld)
   return bytes?.length ? fromFiles([sourceOf(defaultPath, bytes)], world) : fromPod(world)
 }
 
-/** As lenient as `kubectl`. Errors of the parser would quote the line, which may hold a secret. */
+/** As lenient as `kubectl`. Parser errors would quote the line, which may hold a secret. */
 function sourceOf(file: string, bytes: Buffer): Source {
   const encoding = looksLikeUtf16(bytes)
     ? bytes[0] === 0xfe || bytes[0] === 0

@@ -39,9 +39,8 @@ export class AgentLink {
   }
 
   /**
-   * Returns the reply of the server at `host:port`, provided that it belongs to `datacenter`. Rejects with `LinkLost`
-   * if the stream broke, which says whether the request can go to another server, or with `agent.stopping` after
-   * `close`.
+   * Returns the reply of the server at `host:port`, provided that it belongs to `datacenter`. Rejects with `LinkLost` if the stream
+   * broke, which indicates whether the request can go to another server, or with `agent.stopping` after `close`.
    */
   request(address: string, request: ApiRequest, datacenter = this.#datacenter): Promise<ApiReply> {
     if (this.#closed) return Promise.reject(failure('agent.stopping'))

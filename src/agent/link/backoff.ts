@@ -2,7 +2,7 @@
 const freeAttempts = 3
 const firstMs = 50
 const longestMs = 2_000
-/** A refused connection costs the server nothing. The pause only spreads the callers that find it running again. */
+/** A refused connection costs the server nothing. The pause only spreads out the callers that reconnect once it is back. */
 const longestRefusedMs = 500
 /** Failures that are further apart are unrelated. */
 const forgetMs = 60_000

@@ -81,7 +81,7 @@ export class LinkConnection {
     const headers = withRelayMark(request)
     const refusal = this.#refusal(request)
     if (refusal) return Promise.resolve(replyOf(refusal))
-    // If the connection ended now, nobody could tell whether the server had handled it.
+    // If the connection closed now, it would be unknown whether the server had handled the request.
     if (this.#isStopping) return Promise.reject(this.#declined())
     this.#wasUsed = true
     return new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-/** What secures the connections of this agent: its gossip keys, and the certificates that are configured. */
+/** The credentials that secure this agent's connections: its gossip keys and the configured certificates. */
 import { join } from 'node:path'
 import type { Logger } from '../../base/logger.ts'
 import { openKeyring, type Keyring, type PoolEncryption } from '../../gossip/index.ts'

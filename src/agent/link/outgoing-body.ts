@@ -14,7 +14,7 @@ export class OutgoingBody {
   #allowedBytes = 0
   #notice = (): void => {}
 
-  /** `onAbandoned` tells a source that may stay silent for long that its data is no longer needed. */
+  /** `onAbandoned` notifies a source that may be silent for a long time that its data is no longer needed. */
   constructor(
     source: AsyncIterable<Buffer>,
     send: (frame: Frame) => void,

@@ -8,7 +8,7 @@ import type { RouteFacts } from '../../ports/route.ts'
 type Headers = ApiRequest['headers']
 
 const relayedHeader = 'x-proconsul-relayed'
-/** Shorter replies are sent whole, so that another server can be asked if this one fails meanwhile. */
+/** Shorter replies are sent whole, so that another server can be tried if this one fails meanwhile. */
 const wholeBytesMax = 1_048_576
 const remoteCaller: Caller = {}
 const noBody = Buffer.alloc(0)

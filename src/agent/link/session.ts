@@ -129,7 +129,7 @@ export class LinkSession {
     void answered.then(() => this.#writes.delete(answered))
   }
 
-  /** A streamed answer stays in memory for as long as the HTTP client of the other agent takes to read it. */
+  /** A streamed response stays in memory for as long as the HTTP client of the other agent takes to read it. */
   #relayed({ head, cancellation }: Incoming, whole: ApiReply): ApiReply {
     const reply = streamedIfLong(whole)
     if (!reply.stream || !isRead(head) || !isStreamedText(reply) || cancellation.cancelled) return reply

@@ -72,13 +72,13 @@ const answerBytesMax = 64 * 1_048_576
 /** The API version prefix of each engine, such as `/v1.47`. */
 const prefixes = processLocal(() => new Map<string, string>())
 
-/** Resolves when the head of a successful response has arrived. */
+/** Resolves when the headers of a successful response have arrived. */
 export async function sendToEngine(address: EngineAddress, request: EngineRequest): Promise<IncomingMessage> {
   request.signal.throwIfAborted()
   const known = prefixes.get(address.text)
   let prefix = known ?? (await askPrefix(address, request.signal))
   let answer = await open(address, { ...request, path: prefix + request.path })
-  // The engine was replaced by one without this version, or a proxy only allows paths without any.
+  // The engine was replaced by one without this API version, or a proxy only allows unversioned paths.
   if (answer.status === 400 ? known !== undefined : answer.status === 403 && prefix !== '') {
     answer.body.destroy()
     prefix = answer.status === 400 ? await askPrefix(address, request.signal) : ''
@@ -102,7 +102,7 @@ async function open(
   { method, path, body: json, signal }: EngineRequest,
 ): Promise<OpenResponse> {
   const isLocal = 'socketPath' in target
-  // Bypasses HTTP proxies: Docker passes its own to every container, and it cannot reach the engine. Responses also contain secrets.
+  // Bypasses HTTP proxies: Docker passes its proxy to every container, and that proxy cannot reach the engine. Responses also contain secrets.
   const client = new HttpClient(isLocal ? target : { tls: tls && tlsOptions(tls), environment: {} })
   const url = `${tls ? 'https' : 'http'}://${isLocal ? 'docker' : formatAddress(target)}${path}`
   return client.open({ url, method, json, signal }).catch(({ cause }: HttpError) => Promise.reject(cause))
@@ -114,7 +114,7 @@ export async function askEngine<T>(address: EngineAddress, request: EngineReques
   try {
     return JSON.parse(text) as T
   } catch {
-    // The message of the parser quotes the text, which may hold the secrets of a container.
+    // The parser's message quotes the text, which may contain a container's secrets.
     throw new Error(`the response to ${request.path} is not JSON`)
   }
 }

@@ -47,8 +47,8 @@ import { type LocalAgentParts, type LocalAgentSettings, type LocalAgentTerms, no
 import { Witness } from './witness.ts'
 
 /**
- * Changes apply to memory first. Files and the catalog follow: each write contains what is in memory at that moment,
- * so that overtaking changes leave nothing stale behind.
+ * Changes apply to memory first, then to files and the catalog. Each write contains what is in memory at that moment, so that overlapping
+ * changes leave nothing stale behind.
  */
 export class LocalServices implements LocalAgent {
   readonly #parts: LocalAgentParts
@@ -144,7 +144,7 @@ export class LocalServices implements LocalAgent {
     this.table.notify()
     const services = [...before.services].filter((id) => !next.services.has(id))
     const others = [...before.checks].filter((id) => !next.checks.has(id))
-    // Each waits for the catalog, which may take a while.
+    // Each removal waits for the catalog, which may be slow.
     await Promise.all([
       ...services.map((id) => this.#removeService(id)),
       ...others.map((id) => this.deregisterCheck(id)),
@@ -171,8 +171,8 @@ export class LocalServices implements LocalAgent {
   }
 
   /**
-   * Applications cannot renew their TTL checks while the agent is away. If it returns within `restartMs`, each check that has not
-   * expired begins a full TTL.
+   * Applications cannot renew their TTL checks while the agent is down. If it returns within `restartMs`, each check that has not expired
+   * begins a full TTL.
    */
   prepareRestart(restartMs: number): void {
     this.#states.restartMs = restartMs
@@ -476,7 +476,7 @@ export class LocalServices implements LocalAgent {
     const stateById = new Map(states.map((state) => [state.id, state]))
     for (const held of [...registered, ...defined.checks.values()]) {
       const { id, serviceId } = held.data
-      // The process may have ended after saving a service and before saving its checks.
+      // The process may have exited after saving a service and before saving its checks.
       if (serviceId === '' || this.#services.has(serviceId)) this.#revive(held, stateById.get(id))
     }
     // Overridden registrations must not return at a later start.

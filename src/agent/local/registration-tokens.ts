@@ -14,7 +14,7 @@ export interface SavedToken {
 
 interface TokenParts {
   readonly isDefined: (kind: Kind, id: string) => boolean
-  /** The agent's present token for this purpose. Empty if it has none. */
+  /** The agent's current token for this purpose. Empty if it has none. */
   readonly agentToken: (purpose: 'default' | 'config_file_service_registration') => string
   /** The registrations that the catalog rejects, by `keyOf`. */
   readonly denials: () => ReadonlyMap<string, string>
@@ -111,7 +111,7 @@ export class RegistrationTokens {
     return serviceId === '' ? this.#ofFiles('check', id) : this.forService(serviceId)
   }
 
-  /** The default token that a registration came with. It may still work where the present one does not. */
+  /** The default token that a registration came with. It may still work where the current one does not. */
   formerOf(kind: Kind, id: string): string | undefined {
     const secret = this.saved(kind, id)?.secret
     return secret === this.#inUse(kind, id) ? undefined : secret

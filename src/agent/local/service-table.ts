@@ -7,9 +7,9 @@ import type { LocalService } from './sidecars.ts'
 
 /** A feature that adds settings from elsewhere to proxies and gateways. */
 export interface Completer {
-  /** Returns the service as it is shown, or why that is not known yet. `ServiceTable.refresh` asks again. */
+  /** Returns the service as it is shown, or why that is not known yet. `ServiceTable.refresh` calls this again. */
   complete(service: ServiceData): ServiceData | string
-  /** The service is gone, or is no proxy any more. */
+  /** The service is gone, or is no longer a proxy. */
   forget(id: string): void
   /** A check of this service was added, replaced or removed. */
   checksChanged(serviceId: string): void
@@ -87,7 +87,7 @@ export class ServiceTable implements ProxyProgress {
     return this.#registered.delete(id)
   }
 
-  /** The completer has another answer for this service. */
+  /** The completer has a new result for this service. */
   refresh(id: string): void {
     const service = this.#registered.get(id)
     if (!service) return

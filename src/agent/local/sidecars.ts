@@ -10,7 +10,7 @@ import { proxyKind, sidecarSuffix } from '../../records/proxy.ts'
 import type { ServiceData } from '../../state/records.ts'
 
 export interface LocalService extends ServiceData {
-  /** It came from `Connect.SidecarService` of another service, and is deregistered with that. */
+  /** The service came from another service's `Connect.SidecarService`, and is deregistered with that service. */
   readonly isSidecar?: true
 }
 

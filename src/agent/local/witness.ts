@@ -1,4 +1,4 @@
-/** What only this process knows about its instances: which are healthy by its own results, and how they have ended. */
+/** What only this process knows about its instances: which are healthy by its own results, and how they ended. */
 import type { Clock } from '../../base/clock.ts'
 import { isMaintenanceId } from '../../base/rules/check-ids.ts'
 import { type Ending, endingOutputLengthMax } from '../../base/rules/ending.ts'
@@ -16,7 +16,7 @@ interface Parts {
 
 /** Must be short, because the leader repeats its query after about 3 s. */
 const probeMsMax = 1_000
-/** Others wait for their turn, because thousands of probes at once would fail each other. */
+/** Further probes are queued, because thousands of concurrent probes would make each other fail. */
 const probesMax = 256
 /** If the node had failed before this process started, a leader will have queried it within this time. */
 const newMs = 30_000

@@ -1,6 +1,6 @@
 /**
- * What an agent tells the leader about its instances when its node returns from a failure. It travels over gossip, like
- * the failure, so it needs no token. A Bloom filter keeps it within one packet: a false positive confirms an instance.
+ * What an agent reports to the leader about its instances when its node returns from a failure. It travels over gossip, like the failure,
+ * so it needs no token. A Bloom filter keeps it within one packet: a false positive confirms an instance.
  */
 import { createHash } from 'node:crypto'
 import type { Stop } from '../../base/stop.ts'

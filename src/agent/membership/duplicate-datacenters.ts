@@ -33,7 +33,7 @@ type Tags = Readonly<Record<string, string>>
 
 /** After its start, a server discovers the others one by one. The first to respond need not be the one in use. */
 const settledMs = 10_000
-/** One tag for each datacenter name that two clusters have: `asks:west` is `2:` and the ID of the cluster. */
+/** One tag for each datacenter name that two clusters share: `asks:west` is `2:` and the ID of the cluster. */
 const tagPrefix = 'asks:'
 
 export class DuplicateDatacenters {

@@ -59,7 +59,7 @@ function describeRestore(servers: Known): string | undefined {
   return "the servers have not restored their bootstrap_snapshot yet; see the leader's log for details"
 }
 
-/** Whether these servers include a cluster, or all servers that are expected to form one. */
+/** Whether these servers already have a cluster, or include all servers that are expected to form one. */
 export function isComplete(servers: Known): boolean {
   const alive = servers.alive()
   if (servers.foreign().length > 0 || alive.some(({ cluster }) => cluster !== '')) return true

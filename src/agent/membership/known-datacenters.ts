@@ -1,4 +1,4 @@
-/** The datacenters that a server knew before it started. Gossip only reveals those that are reachable. */
+/** The datacenters that a server knew before it restarted. Gossip only reveals those that are reachable. */
 import { readFileSync } from 'node:fs'
 import type { Clock } from '../../base/clock.ts'
 import { replaceFile } from '../../base/files/replace-file.ts'
@@ -50,7 +50,7 @@ export class KnownDatacenters {
   }
 }
 
-/** The file only improves an error, so a server starts without it. */
+/** The file only improves an error message, so a server can start without it. */
 function read(file: string | undefined): string {
   try {
     return file === undefined ? '' : readFileSync(file, 'utf8')

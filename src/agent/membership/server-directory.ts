@@ -20,7 +20,7 @@ export class ServerDirectory {
   follow(pool: GossipPool): void {
     this.#read(pool)
     pool.onEvent(({ member }) => {
-      // Thousands of clients may join at once, and each event would otherwise scan all members.
+      // Thousands of clients may join simultaneously, and each event would otherwise scan all members.
       if (serverOf(member) || this.#isKnown(member)) this.#read(pool)
     })
   }
@@ -76,8 +76,8 @@ export class ServerDirectory {
   }
 
   /**
-   * Current address of a server. Gossip is more up to date than Raft's configuration: restarted containers come back
-   * at other addresses, possibly all at once.
+   * Current address of a server. Gossip is more up to date than Raft's configuration: restarted containers come back at other addresses,
+   * possibly all at the same time.
    */
   addressOf(id: string, configured: string): string {
     return this.#servers.get(id)?.address ?? configured

@@ -32,7 +32,7 @@ export interface QueryParts {
   readonly log: Logger
 }
 
-/** Without a payload, the agent has answered none of the attempts. */
+/** The payload is undefined if the agent answered none of the attempts. */
 type OnEnd = (node: string, payload: Buffer | undefined) => void
 
 export class AgentQueries {

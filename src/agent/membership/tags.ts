@@ -143,7 +143,7 @@ export interface ServerMember {
   readonly formatLevel: number
   /** How connections to it can be secured. Empty: not at all. */
   readonly accepts: readonly SecurityMode[]
-  /** How many key versions it wants to keep. Undefined for older releases. */
+  /** How many key versions it is configured to retain. Undefined for older releases. */
   readonly versionLimits?: VersionLimits | undefined
   /** Undefined for releases without quotas. */
   readonly capacity?: Capacity | undefined

@@ -23,7 +23,7 @@ export interface Task {
 export interface RunningProgram {
   /** Its output so far. */
   output(): string
-  /** Kills it with all processes that it started. */
+  /** Kills the program and all its descendants. */
   kill(): void
 }
 
@@ -41,7 +41,7 @@ export function runProgram(
   })
   child.stdout?.on('data', (chunk: Buffer) => tail.add(chunk))
   child.stderr?.on('data', (chunk: Buffer) => tail.add(chunk))
-  // Many programs end before they have read all of their input.
+  // Many programs exit before they have read all of their input.
   child.stdin?.on('error', () => {})
   child.stdin?.end(input)
   let error: Error | undefined
@@ -62,7 +62,7 @@ export function killGroup(child: ChildProcess): void {
   try {
     system.programs.signal(child, 'SIGKILL', 'group')
   } catch (error) {
-    // It has just ended, or changed its user, in which case it cannot be killed.
+    // The process has just exited, or has changed its user, in which case it cannot be killed.
     const { code = '' } = error as NodeJS.ErrnoException
     if (code !== 'ESRCH' && code !== 'EPERM') throw error
   }

@@ -10,7 +10,7 @@ import { system } from '../../base/system/system.ts'
 const outputBytesMax = 4_096
 
 interface RunOptions {
-  /** Kills the program, or ends the request. */
+  /** Kills the program, or aborts the request. */
   readonly signal?: AbortSignal
   /** Further variables for a program. */
   readonly environment?: Readonly<Record<string, string>>

@@ -17,7 +17,7 @@ interface RunnerParts extends Omit<FollowParts, 'handler'> {
 export class WatchRunner {
   readonly #follow: Follow
   readonly #log: Logger
-  /** By definition. A watch that is unchanged after a reload continues, and does not run its handler again. */
+  /** Keyed by definition. A watch that is unchanged after a reload continues, and does not run its handler again. */
   readonly #running = new Map<string, Cancellation>()
 
   constructor(parts: RunnerParts) {

@@ -23,7 +23,7 @@ export class ConditionReporter {
   /** The codes of the last report that a leader has accepted. */
   #accepted: readonly ConditionCode[] = []
   #sentAtMs = -Infinity
-  /** When a leader accepted a report after one had failed. Infinity in between. */
+  /** When a leader accepted a report after one had failed. Infinity while reports are failing. */
   #reconnectedAtMs = -Infinity
   #isInFlight = false
 
@@ -31,7 +31,7 @@ export class ConditionReporter {
     this.#parts = parts
   }
 
-  /** Call this after each poll. Reports begin empty, which shows whether the servers have an outage. */
+  /** Call this after each poll. The first reports are empty, and probe whether the servers have an outage. */
   update(current: readonly Condition[]): void {
     if (current.length + this.#sinceMs.size + this.#sent.length === 0) return
     const nowMs = this.#parts.clock.nowMs()
@@ -54,7 +54,7 @@ export class ConditionReporter {
     return mayFollow ? Math.max(sinceMs, this.#reconnectedAtMs) : sinceMs
   }
 
-  /** If the last, empty report is lost, the one before expires. */
+  /** If the final, empty report is lost, the previous one expires. */
   async #send(conditions: readonly Condition[]): Promise<void> {
     const { self, ask, clock } = this.#parts
     this.#sent = conditions.map(({ code }) => code)

@@ -46,10 +46,10 @@ export class DiskWatch {
   async look(): Promise<void> {
     const raft = join(this.#folder, 'raft')
     const before = await folderBytes(raft)
-    // Some file systems do not say how much space they have.
+    // Some file systems do not report their capacity.
     const stats = await statfs(this.#folder).catch(() => undefined)
     if (!stats || stats.blocks === 0) return
-    // A snapshot that is written or deleted meanwhile must not look like the files of another program.
+    // A snapshot that is written or deleted meanwhile must not be attributed to another application.
     const sizes = [before, await folderBytes(raft)].filter((bytes) => bytes !== undefined)
     this.measured(spaceOf(stats), sizes.length > 0 ? Math.max(...sizes) : undefined)
   }

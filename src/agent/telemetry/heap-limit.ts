@@ -54,7 +54,7 @@ export class HeapWatch {
 
 export function warnOfInheritedLimit(log: Logger): void {
   const options = inheritedHeapOptions(process.env).join(' ')
-  // The executable for Windows always has the default.
+  // The Windows executable always uses the default.
   if (options === '' || process.execArgv.includes(defaultHeapOption)) return
   log.warn(
     `NODE_OPTIONS sets the heap size, which a later release will ignore; set PROCONSUL_NODE_OPTIONS=${options} instead`,

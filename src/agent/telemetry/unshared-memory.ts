@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 
 /**
- * The resident memory of this process without the pages of files. Those are mostly the program, which all processes of a
- * host share and which the system can drop. Only Linux tells them apart, so other systems include them.
- * Returns undefined while the process cannot open more files.
+ * The resident memory of this process, excluding file-backed pages. Those are mostly the executable, which all processes on a host share
+ * and which the kernel can evict. Only Linux distinguishes them, so other systems include them. Returns undefined while the process is
+ * out of file descriptors.
  */
 export function unsharedBytes(): number | undefined {
   try {

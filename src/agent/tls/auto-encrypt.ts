@@ -98,9 +98,9 @@ export class AutoEncrypt implements TlsSource {
   }
 
   /**
-   * Wraps the handler that asks a server about a caller's token. An agent without a token has no certificate, so it could not
-   * check the token of the operator who wants to give it one. It requests its first certificate with that token, and also the one
-   * that replaces a rejected one.
+   * Wraps the handler that resolves a caller's token on a server. An agent without a token has no certificate, so it could not check the
+   * token of the operator who wants to give it one. It requests its first certificate with that token, and also the one that replaces a
+   * rejected one.
    */
   beforeResolving(ask: ApiHandler): ApiHandler {
     return async (request) => {
@@ -201,7 +201,7 @@ export class AutoEncrypt implements TlsSource {
   }
 
   #warnOnce({ warning, ...fields }: Problem, log: Logger): void {
-    // Each certificate has other dates.
+    // Each certificate has different dates.
     const key = `${warning} ${warning === wrongClock ? fields.server : fields.reason}`
     if (!this.#warned.has(key)) log.warn(warning, fields)
     if (this.#warned.size >= warnedMax) this.#warned.clear()

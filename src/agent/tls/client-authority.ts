@@ -84,7 +84,7 @@ interface Parts {
   readonly datacenter: string
   readonly domain: string
   readonly verifiesServerHostname: () => boolean
-  /** The key ID that certificates must name as that of their issuer, in hexadecimal digits. The CA's own by default. */
+  /** The issuer key ID that certificates must name, in hexadecimal. Defaults to the CA's own key ID. */
   readonly issuerKeyId?: string | undefined
 }
 

@@ -12,7 +12,7 @@ export type Operator =
   | 'Not Matches'
   | Ordering
 
-/** Consul lacks these, so only the filters of notifications have them. */
+/** Consul lacks these operators, so only notification filters support them. */
 export type Ordering = 'Less' | 'At Most' | 'Greater' | 'At Least'
 
 export interface Comparison {

@@ -15,7 +15,7 @@ export interface Filter {
   keep(row: object): boolean
   /** The work for all rows so far, in the units of a `Budget`. */
   spent(): number
-  /** For streams, whose rows have no end: the following ones get a new budget. */
+  /** Gives subsequent rows a new budget. For streams, whose rows never end. */
   renew(): void
 }
 

@@ -73,7 +73,7 @@ export class Scanner {
     return this.#faults.size > 0
   }
 
-  /** Reading on would not change the error message. */
+  /** Whether further parsing would leave the error message unchanged. */
   get hasAllFaults(): boolean {
     return this.#faults.size === faultsMax
   }

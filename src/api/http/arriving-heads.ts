@@ -1,7 +1,7 @@
 /**
- * Bounds the memory that the parser of Node.js takes for heads of requests. It collects a head in buffers, which it keeps while
- * the connection is open, and moves it to the heap whenever 32 of its fields have arrived. It has no events for either, so this file
- * wraps its callbacks.
+ * Bounds the memory that the Node.js parser uses for request headers. The parser collects headers in buffers, which it retains while the
+ * connection is open, and moves them to the heap whenever 32 fields have arrived. It emits no events for either, so this file wraps its
+ * callbacks.
  */
 import type { Socket } from 'node:net'
 import { parserOf, wrapCallback, type Parser } from '../../base/node-internals/http-server.ts'
@@ -38,7 +38,7 @@ export function watchHeads(socket: Socket): void {
   )
 }
 
-/** A read counts if it lies wholly within a head, so ordinary requests and bodies never do. */
+/** A read counts only if it lies entirely within the headers, so ordinary requests and bodies never do. */
 function countReads(socket: Socket, parser: Parser): void {
   let [bytes, longestBytes, isInBody] = [0, 0, false]
   let release: (() => void) | undefined
@@ -62,7 +62,7 @@ function countReads(socket: Socket, parser: Parser): void {
   )
 }
 
-/** A head is complete. False if some of it was dropped, and its connection closed. */
+/** Called when the headers are complete. Returns false if some were dropped and the connection was closed. */
 export function endHead(socket: Socket): boolean {
   reading.hasEndedHead = true
   const head = heads.get(socket)

@@ -18,7 +18,7 @@ interface AuditParts {
 
 type Audited = Pick<ApiRequest, 'method' | 'path' | 'query' | 'headers' | 'caller'>
 
-/** Call this when a request arrives, and the result with the status of its response. */
+/** Call this when a request arrives, and call the returned function with the response status. */
 export type Audit = (request: Audited) => (status: number) => void
 
 /** The listener calls this itself, because it rejects some requests before any handler sees them. */
@@ -42,7 +42,7 @@ interface Auth {
   readonly description?: string
 }
 
-/** Never the secret. The description stays readable when the token is gone. The accessor ID of unknown tokens is empty. */
+/** Never includes the secret. The description stays readable when the token is gone. Unknown tokens have an empty accessor ID. */
 async function authOf(secret: string, callers: Callers | undefined): Promise<Auth> {
   try {
     const caller = await callers?.of(secret)

@@ -26,7 +26,7 @@ export function gzipped(body: Buffer): Promise<Buffer> {
   return fresh
 }
 
-/** Reads the next piece of `text` only when the compressed bytes of the last one were taken. */
+/** Reads the next chunk of `text` only when the compressed bytes of the previous one have been consumed. */
 export async function* gzippedText(text: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const ready: Buffer[] = []
   const zip = createGzip({ level, chunkSize: 65_536 }).on('data', (bytes: Buffer) => ready.push(bytes))

@@ -132,7 +132,7 @@ export function admit(
 /** Immediate, without waiting for a request, so that a silent client cannot hold the connection. */
 function refuse(socket: Socket, { status, text }: ConnectionRefusal): void {
   closeWith(socket, status, text)
-  // The answer is in the kernel already, but some systems discard it when the connection is reset.
+  // The response is already in the kernel, but some systems discard it when the connection is reset.
   if (!descriptors.admit(socket, 'refusal')) socket.destroy()
 }
 

@@ -39,19 +39,22 @@ export interface Exchange extends PendingRequest {
   /** False after the end of a body that the client has aborted. */
   readonly isBodyComplete: boolean
 
-  /** From now on, it is cancelled if the client leaves. Returns a refusal, or a promise if it must wait for earlier requests. */
+  /**
+   * From now on, the request is cancelled if the client disconnects. Returns a rejection, or a promise if it must wait for earlier
+   * requests.
+   */
   begin(): ApiReply | Promise<unknown> | undefined
   /** Marks the request as handled, so that a disconnect no longer cancels it. */
   settle(): void
-  /** Until the result is called, the exchange ends if its body makes no progress. */
+  /** Until the returned function is called, the exchange is aborted if its body makes no progress. */
   watchBody(): () => void
   /** Calls `run`, perhaps twice, when the response has been sent or the client has disconnected. */
   onClose(run: () => void): void
   /** Drops an exchange that was rejected for lack of memory, so that it does not wait behind other responses. */
   dropIfWaiting(): void
-  /** Returns a promise only if the response cannot be handed over at once. */
+  /** Returns a promise only if the response cannot be handed over immediately. */
   send(status: number, head: Head, body: Buffer): Promise<void> | undefined
-  /** Sends the head at once, and resolves when the body may follow. */
+  /** Sends the headers immediately, and resolves when the body may follow. */
   open(status: number, head: Head): Promise<Sink>
   /** Shows the client that the response is incomplete. */
   abort(): void
@@ -62,7 +65,7 @@ export interface Exchange extends PendingRequest {
 /** How long a stream may make no progress while there is no memory for the chunk that waits. */
 const stalledWithoutMemoryMs = 2_000
 
-/** Writes the chunks as fast as the client reads them. Those that are not streamed are slices of a body, which is reserved already. */
+/** Writes the chunks as fast as the client reads them. Non-streamed chunks are slices of a body whose memory is already reserved. */
 export async function pump(
   exchange: Exchange,
   sink: Sink,

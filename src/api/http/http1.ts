@@ -1,4 +1,4 @@
-/** A request of HTTP/1.1. Those of one connection are answered in order. */
+/** An HTTP/1.1 request. Requests on one connection are answered in order. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { Cancellation } from '../../base/cancellation.ts'

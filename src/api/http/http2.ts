@@ -1,4 +1,4 @@
-/** The connections of HTTP/2 on the HTTPS port, and their streams as exchanges. */
+/** HTTP/2 connections on the HTTPS port, and their streams as exchanges. */
 import { constants, performServerHandshake } from 'node:http2'
 import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
@@ -23,7 +23,7 @@ export const streamsMax = 1_000
 /** Further streams of a connection count towards the memory of requests. */
 const freeStreams = 8
 const streamBytes = 8_192
-/** A body is written in slices, so that it counts little in its connection, and a slow client shows progress. */
+/** A body is written in slices, so that it uses little of its connection's memory, and a slow client shows progress. */
 const sliceBytes = 65_536
 
 const options = {
@@ -32,7 +32,7 @@ const options = {
   // Otherwise a header with a space at its end is dropped silently, and a request with a token becomes anonymous.
   strictFieldWhitespaceValidation: false,
   maxSessionMemory: (2 * streamsMax * sliceBytes) / 1_000_000,
-  // Clients cancel blocking queries by resetting their streams. Beyond this, the connection ends.
+  // Clients cancel blocking queries by resetting their streams. Beyond this, the connection is closed.
   streamResetBurst: 10 * streamsMax,
   streamResetRate: streamsMax,
 }
@@ -64,7 +64,7 @@ export class Http2Connections {
     const connection = { caller, exchanges, settings, refusal }
     socket.allowHalfOpen = false
     const session = performServerHandshake(socket, options)
-    // A client that reads nothing would never learn of the end.
+    // A client that reads nothing would never see the graceful close.
     const close = (): void => {
       session.close()
       setTimeout(() => socket.destroy(), closeDelayMs).unref()

@@ -5,8 +5,8 @@ import { processLocal } from '../../base/system/process-local.ts'
 const indentedCharactersMax = 8_388_608
 
 /**
- * By the original bytes, so that all clients that receive the same response share one indented copy. The reference becomes
- * weak once the copy exists, so that it does not stay in memory as long as a cached response does.
+ * Keyed by the original bytes, so that all clients that receive the same response share one indented copy. The reference becomes weak
+ * once the copy exists, so that it does not stay in memory as long as a cached response does.
  */
 const copies = processLocal(() => new WeakMap<Buffer, Promise<Buffer> | WeakRef<Buffer>>())
 

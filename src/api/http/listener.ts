@@ -33,7 +33,7 @@ export interface ConnectionSettings {
   /** Only applies if `tls` is set. */
   readonly offersHttp2?: boolean
   readonly timeLimits?: TimeLimits
-  /** Gets each connection before anything is read from it. True if it has taken the connection. */
+  /** Called with each connection before anything is read from it. Returns true if it has taken over the connection. */
   readonly handOver?: ((socket: Socket) => boolean | Promise<boolean>) | undefined
 }
 
@@ -129,10 +129,10 @@ class HttpListener implements Listener {
     this.#server.on('connection', (socket: Socket) => this.#connections.add(socket))
     // As RFC 9110 allows, unknown expectations are ignored. Node would answer them itself.
     this.#server.on('checkExpectation', (incoming, response) => this.#answer(incoming, response))
-    // Without a listener, a failed `accept` would end the process.
+    // Without a listener, a failed `accept` would crash the process.
     this.#server.on('error', (error) => lacksDescriptor(error) && descriptors.noteRefusal())
     this.#server.on('clientError', (error, socket) => this.#refuse(error, socket as Socket))
-    // It counts the connections of each client itself, starting before the handshake.
+    // The TLS front counts each client's connections itself, starting before the handshake.
     this.#tls = tls && new TlsFront(this.#server, tls, clients, this.#http2)
     if (handOver) offerFirst(this.#server, handOver)
   }
@@ -194,7 +194,7 @@ class HttpListener implements Listener {
     this.#responder.answer(new Http1Exchange(response, inFlight, this.#responder))
   }
 
-  /** Complete requests are answered first. Otherwise the client would take the error for one of those answers. */
+  /** Complete requests are answered first. Otherwise the client would mistake the error for one of those responses. */
   #refuse(error: Error, socket: Socket): void {
     const inFlight = this.#connections.requestsOn(socket)
     const answer = inFlight?.lastAnswer

@@ -68,7 +68,7 @@ export function incomingFile(exchange: Exchange): BodyStream {
   return new RepeatableBody(chunks(), keptBytesMax)
 }
 
-/** The client has the whole file, so it can do what this agent cannot. */
+/** The client still has the whole file, so it can retry where this agent cannot. */
 export function repliedTo(file: BodyStream, reply: ApiReply): ApiReply {
   if (!file.isSpent || !hadNoEffect(reply)) return reply
   return errorReply(failure('raft.restore-interrupted', { limit: keptBytesMax / 1_048_576 }))

@@ -9,7 +9,7 @@ import { formatDurationMs } from '../../base/duration.ts'
 import type { Logger } from '../../base/logger.ts'
 import { loggableUrl } from '../loggable-url.ts'
 
-/** Wraps a handler. Does nothing unless such lines are read. */
+/** Wraps a handler. Does nothing unless these log lines are enabled. */
 export function logged(
   handler: ClassifiedHandler,
   { clock, log }: { readonly clock: Clock; readonly log: Logger },

@@ -140,7 +140,7 @@ export class Responder {
   #refusal({ exchange: { method, caller }, path, route, query }: RequestContext): ApiReply | undefined {
     try {
       const clean = cleanPath(path)
-      // The page reads its own URLs, which contain names as they are. It may be at `/`, and `//v1/kv/a` is no view of it.
+      // The UI parses its own URLs, which contain names verbatim. It may be served at `/`, but `//v1/kv/a` is not one of its views.
       const isPage = !isApiPath(clean) && isOfPage(this.#parts.ui, path, this.#rules.uiPath)
       if (!isPage && this.#rules.refuseUnprintable && isUnprintable(path))
         return { ...emptyReply, status: 400 }
@@ -205,7 +205,7 @@ function hold({ exchange, path, query }: RequestContext): ApiReply | undefined {
   return undefined
 }
 
-/** Reserves before the reply waits for its batch or the compressor. Returns the refusal instead if there is no room. */
+/** Reserves memory before the reply waits for its batch or the compressor. Returns a rejection instead if there is no room. */
 function withinMemory(asked: RequestContext, reply: ApiReply): ApiReply {
   const { exchange } = asked
   const held = holdUnread(exchange, reply.stream && isStreamedText(reply) ? reply.stream : reply.body)

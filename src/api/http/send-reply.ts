@@ -13,7 +13,7 @@ export interface SendOptions {
   readonly stalledMs: number
   /** For the header `X-Consul-Default-ACL-Policy`. */
   readonly defaultPolicy: 'allow' | 'deny'
-  /** Gets the status that is sent, which may be a refusal instead of that of the reply. */
+  /** Called with the status that is actually sent, which may be a rejection instead of the reply's status. */
   readonly onStatus?: ((status: number) => void) | undefined
   /** Releases the memory reserved for the reply body. */
   readonly release?: Release | undefined
@@ -35,7 +35,7 @@ export function holdUnread(
 /** Larger responses are not read by humans, and indenting them takes time from other requests. */
 const prettyBytesMax = 1_048_576
 
-/** Returns a promise only if the response cannot be handed to its socket at once. */
+/** Returns a promise only if the response cannot be handed to its socket immediately. */
 export function sendReply(
   exchange: Exchange,
   reply: ApiReply,

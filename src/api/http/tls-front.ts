@@ -143,7 +143,7 @@ export class TlsFront {
 
 function optionsFor(settings: TlsSettings, offersHttp2: boolean): TlsOptions {
   const { verifyIncoming, ciphers } = settings
-  // Browsers end a connection of HTTP/2 that has another kind of cipher suite (RFC 9113, section 9.2.2).
+  // Browsers close an HTTP/2 connection that uses any other kind of cipher suite (RFC 9113, section 9.2.2).
   const hasOnlyAead = ciphers?.split(':').every((name) => /GCM|CHACHA20/.test(name)) ?? true
   return {
     ...contextOptions(settings),

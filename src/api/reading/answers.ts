@@ -27,7 +27,7 @@ export interface Question<T> {
   encode(value: T): Encoded | undefined | Promise<Encoded | undefined>
   /** Further headers that follow from the result. It runs for each read. */
   headers?(value: T, viewer: Authorizer | undefined): Readonly<Record<string, string>> | undefined
-  /** For lists that may be too long to encode at once. */
+  /** For lists that may be too long to encode in one step. */
   readonly long?: T extends readonly (infer Row)[] ? LongList<Row> : never
   /** The node of a row, for lists that can be sorted by distance (`?near`). */
   readonly nodeOf?: T extends readonly (infer Row)[] ? (row: Row) => string : never

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts'
 
 const batchMs = 100
-/** Answering these takes about 20 ms, a fifth of the time. */
+/** Responding to this many takes about 20 ms, a fifth of the time. */
 const wokenAtOnce = 200
 
 /**

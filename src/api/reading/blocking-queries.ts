@@ -36,7 +36,7 @@ interface NewerOptions extends WaitOptions {
  */
 export const aheadMsMax = 5_000
 
-/** Whether a state has every write from before such a wait. Otherwise its lower index may only mean that it is late. */
+/** Whether the state has every write from before such a wait. Otherwise its lower index may only mean that it is lagging. */
 export const hasCaughtUp = ({ knownLeader, lastContactMs }: ReturnType<Registry['contact']>): boolean =>
   knownLeader && lastContactMs < aheadMsMax
 
@@ -157,7 +157,7 @@ export class BlockingQueries {
     })
   }
 
-  /** Thousands may wake at once. Processing them in batches leaves time for heartbeats. */
+  /** Thousands may wake simultaneously. Processing them in batches leaves time for heartbeats. */
   #later(run: () => void): void {
     this.#woken.push(run)
     if (this.#woken.length === 1) this.#parts.clock.soon(this.#release)

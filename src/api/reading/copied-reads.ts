@@ -1,4 +1,4 @@
-/** Runs the reads whose routes have `isCopied`, for the feature that keeps the copies of client agents current. */
+/** Runs the reads whose routes have `isCopied`, for the feature that keeps client agents' caches up to date. */
 import { apiRequest, type ApiReply } from '../../ports/request.ts'
 import { omissionsHeader } from '../../ports/route.ts'
 import type { Query } from '../../state/reader.ts'
@@ -8,7 +8,7 @@ import type { BoundRoute } from '../routing/route.ts'
 import type { RouteTable } from '../routing/route-table.ts'
 
 export interface CopiedRead {
-  /** The answer is the same for every caller. */
+  /** The response is the same for every caller. */
   readonly isPublic: boolean
   /**
    * Answers from the state of this server, without waiting for a change. Calls `onQuery` in the turn of the event loop in

@@ -143,7 +143,7 @@ class Follower<Change extends { readonly index: number }> {
     return rights.authorizer?.id !== id
   }
 
-  /** A client that disconnects before the end has an incomplete state, and says so when it reconnects. */
+  /** A client that disconnects before the end has an incomplete state, and reports that when it reconnects. */
   async *#present(index: number): AsyncGenerator<Buffer> {
     const data = `{"Index":${index}}`
     const events = this.#subject.present(this.#options.rights.authorizer)

@@ -26,7 +26,7 @@ export function protectionHeaders(
   return !viewer || found.some((each) => visibleInstances.isShown(each, viewer)) ? protectedHeader : undefined
 }
 
-/** The worst status that the caller wants protected instances to show, if it names one. */
+/** The worst status that the caller wants protected instances to show, if it specifies one. */
 export function protectedStatusOf(query: QueryString): CheckStatus | undefined {
   const text = query.empty ? undefined : query.first('protect-status')
   if (text === undefined) return undefined

@@ -20,7 +20,7 @@ export interface ReadOptions {
 /** Defaults for reads without explicit options. */
 export type ReadDefaults = ApiConfig['queries']
 
-/** Reads of an agent's own data wait this long, whatever the settings say. */
+/** Reads of an agent's own data use these wait times, regardless of the settings. */
 const localWaits = {
   defaultWaitMs: 300_000,
   waitMsMax: 600_000,

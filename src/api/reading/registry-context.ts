@@ -94,7 +94,7 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
   return { status: 200, headers, body }
 }
 
-/** Longer than the interval of heartbeats, so a server that follows its leader is never this old. */
+/** Longer than the heartbeat interval, so a server that follows its leader is never this stale. */
 const unconfirmedMsMax = 1_000
 
 interface Wait extends ReadOptions {
@@ -126,7 +126,7 @@ export async function waitForChange(
   const isIndexUnreachable = isAhead
     ? (): boolean => hasCaughtUp(registry.contact()) && query.run().index < index
     : undefined
-  // If there is a leader, other servers are current. The age in the answer sends agents there.
+  // If there is a leader, other servers are up to date. The age in the response makes agents switch to them.
   const isTooOld = (): boolean =>
     registry.contact().knownLeader || consistencyOf(request, context, cacheable).mode !== 'stale'
   await blocking.untilNewer(query, {

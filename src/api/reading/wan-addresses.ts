@@ -1,4 +1,4 @@
-/** `translate_wan_addrs`: answers about another datacenter contain addresses that are reachable from here. */
+/** `translate_wan_addrs`: responses about another datacenter contain addresses that are reachable from here. */
 import { buffer } from 'node:stream/consumers'
 import { isStreamedText, replyOf, type ApiReply } from '../../ports/request.ts'
 import type { ClassifiedHandler, ClassifiedRequest } from '../../ports/route.ts'

@@ -1,4 +1,4 @@
-/** The endpoints that each agent answers itself. */
+/** The endpoints that each agent handles itself. */
 import type { AgentContext } from '../agent-context.ts'
 import { agentRead, agentWrite, nodeWrite, operatorRead, operatorWrite, serviceRead } from './permissions.ts'
 import { answeredHere, get, put, sharing, type Route } from './route.ts'

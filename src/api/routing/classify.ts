@@ -1,8 +1,8 @@
 /** What can be derived from a path without its route: whether it belongs to the API, and where it may contain a secret. */
 
 /**
- * Logs hide what follows these paths. Callers still put secrets into old endpoints of access control that no release has
- * any more, and by mistake into those that take a secret in their body.
+ * Logs hide whatever follows these paths. Callers still send secrets to legacy ACL endpoints that no release supports, and by mistake to
+ * endpoints that take a secret in their body.
  */
 const pathsBeforeSecret: readonly string[] = [
   ...['create', 'update', 'destroy', 'info', 'clone', 'list'].map((name) => `/v1/acl/${name}/`),

@@ -25,7 +25,7 @@ export class RouteIndex {
   readonly #areas: ReadonlyMap<string, readonly Resource[]>
   readonly #agentFolders: readonly string[]
 
-  /** The agent itself answers unknown paths below `agentFolders`. */
+  /** The agent itself handles unknown paths below `agentFolders`. */
   constructor(all: readonly Endpoint[], agentFolders: readonly string[]) {
     this.all = all
     this.#agentFolders = agentFolders

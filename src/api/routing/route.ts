@@ -19,8 +19,8 @@ interface WithHandler<Handler> extends Endpoint {
 export type Route<Context> = WithHandler<Run<Context>>
 
 /**
- * The route of a feature picks its handler from a module, of which it imports only the type:
- * `get('/v1/things', (api) => api.listThings)`. So agents that do not answer it do not load the handler.
+ * The route of a feature picks its handler from a module, of which it imports only the type: `get('/v1/things', (api) =>
+ * api.listThings)`. Agents that do not serve the route therefore do not load the handler.
  */
 export type FeatureRoute<Module, Context> = WithHandler<(module: Module) => Run<Context>>
 

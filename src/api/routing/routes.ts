@@ -1,6 +1,6 @@
 /**
- * The endpoints of the replicated registry; agent-routes.ts and the features have the others. A route holds every fact
- * about its endpoint. Only exceptions are written down: usually any server answers reads and the leader answers writes.
+ * The endpoints of the replicated registry; agent-routes.ts and the features have the others. A route holds every fact about its
+ * endpoint. Only exceptions are written down: usually any server handles reads and the leader handles writes.
  */
 import type { ApiRequest } from '../../ports/request.ts'
 import type { AnsweredBy, ClassifiedRequest } from '../../ports/route.ts'
@@ -50,7 +50,7 @@ const withoutLeader = { answeredBy: 'any-server', needsNoState: true } as const
 
 const discovery = { isDiscovery: true, hasAddresses: true } as const
 
-/** Answered from the replicated state, here or on another agent. */
+/** Served from the replicated state, here or on another agent. */
 export const registryRoutes: readonly Route<RegistryContext>[] = [
   ...sharing({ isShareable: true, permission: 'by-record' }, [
     get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' }, isLeasable: true }),

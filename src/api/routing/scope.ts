@@ -1,4 +1,4 @@
-/** Reads the scope of a request. No other file looks at these parameters, or at `Cache-Control`. */
+/** Reads the scope of a request. No other file reads these parameters, or at `Cache-Control`. */
 import { parseDurationMs } from '../../base/duration.ts'
 import { RegistryError } from '../../base/failure.ts'
 import type { ApiRequest } from '../../ports/request.ts'

@@ -88,7 +88,7 @@ function firstSharer({ local }: OwnerContext, name: string): CheckData | undefin
 
 const withoutProbe: ReadonlySet<string> = new Set(['ttl', 'alias', 'maintenance'])
 
-/** Answers with the check and, in `Result`, with what this run found. They differ while the check waits for more results. */
+/** Responds with the check and, in `Result`, the outcome of this run. They differ while the check waits for more results. */
 export async function run(context: OwnerContext, { rest: id, rights }: Call): Promise<ApiReply> {
   const { self, local } = context
   const before = local.checks().get(id)

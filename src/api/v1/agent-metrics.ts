@@ -13,12 +13,12 @@ export function read({ telemetry }: AgentContext, call: Call): ApiReply {
   if (!asksForPrometheus(call)) return jsonReply(summary(telemetry.report()))
   if (telemetry.prometheus) return textReply(200, exposition(telemetry.report()), prometheusType)
   const reason = 'Prometheus is not enabled since its retention time is not positive'
-  // A comment, so that scraping all agents causes no error, and readers learn which setting is missing.
+  // Return a comment, so that scraping all agents causes no error, and readers learn which setting is missing.
   const comment = `# ${reason}; see telemetry.prometheus_retention_time\n`
   return textReply(200, comment, { ...prometheusType, 'X-Consul-Reason': reason })
 }
 
-/** Sends the last complete interval as JSON, again and again, until the client disconnects. */
+/** Sends the last complete interval as JSON, repeatedly, until the client disconnects. */
 export function stream({ telemetry, clock }: AgentContext, { request, rights }: Call): ApiReply {
   const { cancellation } = request
   async function* reports(): AsyncGenerator<Buffer> {

@@ -55,7 +55,7 @@ function denialsOfServices(local: LocalAgent): ReadonlyMap<string, string> {
   return found
 }
 
-/** Not in Consul: why the catalog does not have it as it is here. */
+/** Not in Consul: why the service is out of sync with the catalog. */
 export function withSyncError(json: object, reason: string | undefined): object {
   return reason === undefined ? json : { ...json, SyncError: reason }
 }

@@ -28,7 +28,7 @@ import {
 } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
 
-/** Every server can answer without the leader. In Consul the answer may come from a cache. */
+/** Every server can respond without the leader. In Consul the response may come from a cache. */
 export function listDatacenters({ registry }: RegistryContext, { request: { scope } }: Call): ApiReply {
   if (scope.refusal !== undefined) throw failure('api.bad-request', { reason: scope.refusal })
   const headers = scope.isCached ? cachedRead(scope, registry).headers : {}
@@ -67,7 +67,7 @@ export function listServices(context: RegistryContext, call: Call): Promise<ApiR
   const { form, keep } = nodesWanted(call.query)
   const isFiltered = filter.form !== ''
   const viewer = call.rights.authorizer
-  // The answer then depends on the nodes of the instances, which the topic of the services does not cover.
+  // The response then depends on the nodes of the instances, which the topic of the services does not cover.
   if (form !== '' || (viewer && !seesNodes(viewer))) call.request.lease?.end()
   if (form === '' && !isFiltered) return answerTags(context, call, state.services(), visibleTags(state))
   const isWanted = (node: NodeRecord, service: ServiceRecord): boolean =>
@@ -98,7 +98,7 @@ export function readService(context: RegistryContext, call: Call): Promise<ApiRe
   return readInstances(context, call, context.registry.state.instances(nameOf(call, 'service name')))
 }
 
-/** Answers with these instances, and takes all parameters of `readService`. */
+/** Responds with these instances, and accepts all parameters of `readService`. */
 export function readInstances(
   context: ReadContext,
   call: Call,

@@ -100,7 +100,7 @@ function ofServer({ node, code, message, affected }: NodeCondition, rights: Righ
   return { row: affected ? { ...row, Affected: rows.slice(0, affectedMax) } : row, headers }
 }
 
-/** A message may name services and files, so it needs the permission that the agent itself asks for. */
+/** A message may name services and files, so it requires the same permission as on the agent itself. */
 function ofClients({ code, severity, nodes }: ConditionGroup, rights: Rights): Shown {
   const clients = nodes.filter(({ isServer }) => !isServer)
   const { rows, headers } = rights.shown(clients, ({ node }) => ({

@@ -3,7 +3,7 @@ import { badRequest } from '../../base/failure.ts'
 import { endingCauses, endingOutputLengthMax, isExitCode, type Ending } from '../../base/rules/ending.ts'
 import type { QueryString } from '../query-string.ts'
 
-/** Undefined if the request does not say. Throws `api.bad-request` for an invalid value. */
+/** Undefined if the request gives no cause. Throws `api.bad-request` for an invalid value. */
 export function endingOf(query: QueryString, serviceId: string): Ending | undefined {
   const [given = '', code = '', output = ''] = ['cause', 'exit-code', 'output'].map((name) =>
     query.first(name),

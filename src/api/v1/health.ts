@@ -19,7 +19,7 @@ export function readService(context: RegistryContext, call: Call): Promise<ApiRe
   return readInstances(context, call, context.registry.state.instances(nameOf(call, 'service name')))
 }
 
-/** Answers with these instances, and takes all parameters of `readService`. */
+/** Responds with these instances, and accepts all parameters of `readService`. */
 export function readInstances(
   context: ReadContext,
   call: Call,

@@ -53,7 +53,7 @@ export function listServices(context: RegistryContext, call: Call, mesh = withou
   const encode = async ({ services, isShown }: Services): Promise<Encoded> => {
     const asked = Array.from(services, ([name, tags]) => ({ name, tags, instances: state.instances(name) }))
     await runSteps(putTogether(asked))
-    // All instances are read at once, because they may change while they are counted. Their tags may have changed too.
+    // All instances are read in one step, because they may change while they are counted. Their tags may have changed too.
     const latest = isShown ? services : state.services().run().value
     const listed = asked.map(({ name, tags, instances }) => {
       return { name, tags: latest.get(name) ?? tags, all: instances.run().value }
@@ -79,7 +79,7 @@ export function listServices(context: RegistryContext, call: Call, mesh = withou
     },
     form: withHealth ? `health ${form}` : form,
     visible: visibleServices(state),
-    // Searches, filters and partial permissions share no answer, so any number of them may be under way.
+    // Searches, filters and partial permissions cannot share a cached response, so any number of them may be in progress.
     encode: (value) =>
       value.isShown || tests.length > 0 ? inTurn(ownerOf(call), () => encode(value)) : encode(value),
   })

@@ -1,4 +1,4 @@
-/** Manages the gossip encryption keys in all pools and datacenters at once. */
+/** Manages the gossip encryption keys across all pools and datacenters. */
 import type { KeyedPool } from '../../ports/registry.ts'
 import { withoutCaller, type ApiReply } from '../../ports/request.ts'
 import { routedHeader } from '../../ports/route.ts'

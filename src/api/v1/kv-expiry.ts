@@ -22,7 +22,7 @@ export function expiryOf(query: QueryString): number | undefined {
   return Math.ceil(ms)
 }
 
-/** Makes older servers on the way reject a write with `?expire`. It leaves invalid queries to the handler. */
+/** Makes older servers along the path reject a write with `?expire`. Invalid queries are left to the handler. */
 export function withExpiryGuard(handler: ClassifiedHandler): ClassifiedHandler {
   return (request) => {
     const isExpiring = request.route.mayExpire && /(^|&)expire(=|&|$)/.test(request.query)

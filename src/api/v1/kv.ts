@@ -72,7 +72,7 @@ export function answerKey(
 const asRaw = (reply: ApiReply): ApiReply =>
   reply.status === 200 ? { ...reply, headers: { ...reply.headers, ...rawHeaders } } : reply
 
-/** The latest versions of a key, also if it was deleted. */
+/** The latest versions of a key, even if it was deleted. */
 function readHistory(context: RegistryContext, call: Call): Promise<ApiReply> {
   // Writes to other keys can evict versions, so this response must not be cached.
   call.request.lease?.end()

@@ -1,6 +1,6 @@
 /**
- * The endpoints of peering. Reads answer like a Consul cluster without peers.
- * Writes are rejected, because nobody should believe that clusters are peered.
+ * The peering endpoints. Reads behave like a Consul cluster without peers. Writes are rejected, so that nobody believes that clusters are
+ * peered.
  */
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'

@@ -64,7 +64,7 @@ const registrationFields = {
 
 const readRegistration = object(registrationFields)
 
-/** Their agents may be newer and have fields that we do not know, and they serve their proxies themselves. */
+/** Agents may be newer and send fields that we do not know, and they serve their proxies themselves. */
 const lenient = { unknown: 'ignored' } as const
 const asGiven =
   <T>({ fromJson }: Type<T>) =>
@@ -151,14 +151,14 @@ function entriesOf(command: RegisterCommand | DeregisterCommand): readonly NodeE
 }
 
 /**
- * A refusal would keep the service of a Consul agent out of the catalog, so it gets its default port, and no `proxy`, until
- * the format level rises. An agent with named ports repeats the registration, which writes nothing until then.
+ * A rejection would keep the service of a Consul agent out of the catalog, so it gets its default port, and no `proxy`, until the format
+ * level rises. An agent with named ports repeats the registration, which writes nothing until then.
  */
 function storable(service: ServiceData, isExact: boolean, formatLevel: number): ServiceData {
   return isExact && formatLevel < gates.serviceFields ? withoutLevel4Fields(service) : service
 }
 
-/** Until the cluster has the format level for it, Consul agents register again what differs. */
+/** Until the cluster reaches the required format level, Consul agents keep re-registering whatever differs. */
 function withAsSent(
   command: RegisterCommand,
   { asSent }: Registration,

@@ -1,4 +1,4 @@
-/** The body of `/v1/txn`. */
+/** Parses the body of `/v1/txn`. */
 import { failure, isFailure, type RegistryError } from '../../base/failure.ts'
 import type { Operation, OperationError } from '../../state/commands/operations.ts'
 import {

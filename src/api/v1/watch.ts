@@ -71,7 +71,7 @@ function onceInARow<Given, Made>(make: (given: Given) => Made): (given: Given) =
 
 const textOf = (record: KvRecord | undefined): string => (record ? kvText(record) : 'null')
 
-/** The usual record, with the previous one. */
+/** The usual record, together with the previous version. */
 function putEvent(record: KvRecord, before?: KvRecord): StreamEvent {
   return { name: 'put', data: `${kvText(record).slice(0, -1)},"Previous":${textOf(before)}}` }
 }

@@ -33,7 +33,7 @@ import { Schema } from '../../state/schema/schema.ts'
 import type { ConversionTools, Table } from '../../state/schema/table.ts'
 import { tableTopic } from '../../state/schema/table-topics.ts'
 
-/** Consul servers keep these for themselves. Some contain private keys. */
+/** Record types that only Consul's servers use internally. Some contain private keys. */
 const internalTypes: Readonly<Record<number, string>> = {
   29: 'unfinished write',
   30: 'federation state',
@@ -112,7 +112,7 @@ export class Conversion {
     return Math.max(this.#stream.lastIndex ?? 0, this.#logIndex)
   }
 
-  /** Answers about absent names get the index of the snapshot: it is never lower than what clients have seen. */
+  /** Responses about absent names get the snapshot's index, which is never lower than what clients have seen. */
   #head(): Head {
     const applied = this.#lastIndex
     const hash = new StateHash()

@@ -9,11 +9,11 @@ import { labelOf, type Table } from '../../state/schema/table.ts'
 export interface Omission {
   readonly type: string
   readonly name: string
-  /** As JSON shows it. Undefined for what only Consul's own servers use. */
+  /** The record as JSON. Undefined for records that only Consul's own servers use. */
   readonly data: unknown
 }
 
-/** What messages need to know of a type of records. */
+/** What messages need to know about a record type. */
 interface Kind {
   readonly what: string
   readonly record: Pick<Type<unknown>, 'unread'>

@@ -14,7 +14,7 @@ export class RecordStream {
   readonly #take: TakeRecord
   #parts: Buffer[] = []
   #size = 0
-  /** More bytes cannot complete the next record before there are this many. */
+  /** The minimum number of bytes needed before the next record can be complete. */
   #wanted = 1
 
   constructor(take: TakeRecord) {

@@ -35,7 +35,7 @@ const serverService = 'consul'
 export interface ConsulState extends Iterable<Buffer> {
   /** What Consul cannot store. It is known after the first complete iteration. */
   losses(): Readonly<Losses>
-  /** What only later releases than 1.8 can read, with the first of them. It is known at the same time. */
+  /** The records that only releases after 1.8 can read, with the first such release. Also known after the first iteration. */
   needs(): Readonly<Needs>
 }
 
@@ -123,7 +123,7 @@ function recordWriter(
   write: Write,
   lose: ReportOmission,
 ): EveryKind<((body: never) => void) | undefined> {
-  /** Everything on a node follows it, and repeats its fields in Consul. */
+  /** Everything on a node follows the node's record, and repeats its fields in Consul's format. */
   let host: Fields = {}
   const tombstone = ([name, index]: IndexRow): void => {
     write(types.tombstone, { Key: name, ModifyIndex: index })
@@ -145,8 +145,8 @@ function recordWriter(
       write(types.registration, host)
     },
     service(record: ServiceRecord) {
-      // Consul servers start with empty data directories and so with new IDs. A healthy node with an ID would reserve its name
-      // against them. One without passes it on, with its services and sessions.
+      // Consul servers start with empty data directories, and therefore with new IDs. A healthy node with an ID would reserve its name
+      // against them. A node without an ID hands over its name, with its services and sessions.
       if (record.id === serverService) host = { ...host, ID: '' }
       write(types.registration, { ...host, Service: service.write(record) })
     },
@@ -160,7 +160,7 @@ function recordWriter(
       write(types.coordinates, [{ Node: host['Node'], Coord: coordinate.write(record) }]),
     autopilot: (record: AutopilotRecord) => write(types.autopilot, autopilot.write(record)),
     session: (record: SessionRecord) => write(types.session, session.write(record)),
-    // Consul has no key versions, forgets lock delays with the process, and takes the indexes of lists from the records.
+    // Consul has no key versions, does not persist lock delays, and takes the indexes of lists from the records.
     lockDelay: () => lose('lock delays'),
     versionLimits: undefined,
     keyVersion: () => lose(lostVersions),

@@ -1,4 +1,4 @@
-/** Answers Consul agents with `auto_encrypt.tls`, which get their certificate from a server. */
+/** Serves Consul agents with `auto_encrypt.tls`, which get their certificate from a server. */
 import { createHash, X509Certificate } from 'node:crypto'
 import { RegistryError } from '../../base/failure.ts'
 import { numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
@@ -111,7 +111,7 @@ async function roots({ issuer, callDefault }: CertificateCall, args: Fields): Pr
   return { ...found, Roots, Index: found.Index + offset }
 }
 
-/** Agents compare it with the key ID in their certificate, and ask for a new one if it differs. */
+/** Agents compare it with the key ID in their certificate, and request a new one if it differs. */
 function keyIdOf({ publicKey }: X509Certificate): string {
   const key = publicKey.export({ type: 'spki', format: 'der' })
   return createHash('sha256').update(key).digest('hex').slice(0, 40)
@@ -119,7 +119,7 @@ function keyIdOf({ publicKey }: X509Certificate): string {
 
 const withColons = (hex: string): string => hex.replace(/..(?!$)/g, '$&:')
 
-/** Answers these methods, and leaves all others to `others`. */
+/** Handles these methods, and leaves all others to `others`. */
 export function withCertificates(issuer: CertificateIssuer, others: Answer): Answer {
   return async (call, cancellation) => {
     const run = Object.hasOwn(methods, call.method) ? methods[call.method] : undefined
@@ -132,7 +132,7 @@ export function withCertificates(issuer: CertificateIssuer, others: Answer): Ans
     try {
       return { result: await run({ issuer, args: call.args, callDefault }) }
     } catch (error) {
-      // Errors of the libraries about a malformed request are for its sender too.
+      // Library errors about a malformed request are returned to its sender too.
       const reason = error instanceof Error ? error.message : String(error)
       return {
         error:

@@ -19,7 +19,7 @@ import { signMethod, withCertificates, type CertificateIssuer } from './answers.
 
 interface CertificatePortParts {
   readonly issuer: CertificateIssuer
-  /** Answers the usual methods, which callers without a certificate cannot reach. */
+  /** Handles the usual methods, which callers without a certificate cannot reach. */
   readonly answer: Answer
   readonly credentials: Pick<Credentials, 'settings' | 'incomingOptions' | 'onChange'>
   /** Why Consul agents get no certificate now; undefined if they do. */

@@ -63,7 +63,7 @@ export const catalogMethods: Methods = {
   ),
   'Catalog.VirtualIPForService': {
     ...readPlain('/v1/internal/mesh/virtual-ip/{ServiceName}'),
-    // Agents ask for the name of another datacenter as that of a peer.
+    // Agents send the name of another datacenter as a peer name.
     result: (address, _, { PeerName }) => (textOf(PeerName) === '' ? address : ''),
   },
   'Catalog.GatewayServices': read('/v1/catalog/gateway-services/{ServiceName}', (Services) => ({ Services })),

@@ -11,7 +11,7 @@ interface NodeWithServices {
   readonly Services: Json | readonly Json[] | null
 }
 
-/** An agent accepts data of this age when it compares its node. Reads for its HTTP clients, DNS and checks differ in that. */
+/** The staleness that an agent accepts when it syncs its node. Reads for its HTTP clients, DNS and checks use other values. */
 const comparisonStaleNs = 2e9
 
 function viewOf({ MaxStaleDuration, MinQueryIndex }: Fields): Parameters {

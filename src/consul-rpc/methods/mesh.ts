@@ -1,4 +1,4 @@
-/** The parts of Consul's service mesh that we lack. The features of the mesh declare the methods of all other parts. */
+/** The parts of Consul's service mesh that we lack. The mesh features declare the methods of all other parts. */
 import { textOf } from '../../base/msgpack/value.ts'
 import { read, refused, Unsupported, type Methods } from './method.ts'
 import { rowsOf } from './records.ts'

@@ -66,7 +66,7 @@ function readOptions(args: Fields): Parameters {
   }
 }
 
-/** What all reads report about their answer. */
+/** The metadata that all reads report about their result. */
 export function freshnessOf({ headers }: ApiReply): object {
   return {
     Index: Math.max(1, Number(headers['X-Consul-Index']) || 0),

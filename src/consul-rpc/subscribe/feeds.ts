@@ -1,10 +1,10 @@
 import type { Topic } from './topics.ts'
 import { View } from './view.ts'
 
-/** Callers with different permissions see different answers. Those beyond this number share no events. */
+/** Callers with different permissions see different results. Those beyond this number share no events. */
 const viewsMax = 16
 
-/** The newest answers to one query, for all its subscribers. */
+/** The newest results of one query, for all its subscribers. */
 export class Feed {
   readonly topic: Topic
   #views: readonly View[] = []
@@ -14,12 +14,12 @@ export class Feed {
     this.topic = topic
   }
 
-  /** `own`: the answer that the subscriber has. */
+  /** `own`: the result that the subscriber has. */
   view(index: number, body: Buffer, own?: View): View {
     const known = own?.has(index, body) ? own : this.#views.find((view) => view.has(index, body))
     if (known) return known
     const view = new View(this.topic, index, body)
-    // Answers for thousands of instances are large, so older ones are not kept.
+    // Results for thousands of instances are large, so older ones are not retained.
     const current = this.#views.filter((other) => other.index === index)
     this.#views = [view, ...current.slice(0, viewsMax - 1)]
     return view

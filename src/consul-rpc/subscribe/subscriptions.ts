@@ -1,4 +1,4 @@
-/** Subscriptions of Consul agents: blocking queries whose answers are sent as changes. */
+/** Subscriptions of Consul agents: blocking queries whose results are sent as changes. */
 import { status, type Server as GrpcServer, type ServerWritableStream } from '@grpc/grpc-js'
 import { Cancellation } from '../../base/cancellation.ts'
 import { codeOf } from '../../base/error-code.ts'
@@ -148,7 +148,7 @@ export class Subscriptions {
   }
 }
 
-/** Returns the reply, or throws the refusal that ends the subscription. */
+/** Returns the reply, or throws the error that ends the subscription. */
 function accepted(reply: ApiReply): ApiReply {
   if (reply.status === 200) return reply
   throw new SubscriptionError(
@@ -173,11 +173,11 @@ function viewIn(feed: Feed, { headers, body }: ApiReply, own?: View): View {
   return feed.view(Number(headers['X-Consul-Index']), body, own)
 }
 
-/** The first events for an agent that has the answer of `known`, or none if that is 0. */
+/** The first events for an agent that has the result at index `known`, or has none if that is 0. */
 async function opening(view: View, reply: ApiReply, known: number): Promise<readonly Buffer[]> {
   const { index: Index } = view
   const rows = await view.snapshot()
-  // It has no row that this answer lacks, so it need not discard its list.
+  // The agent has no row that this result lacks, so it need not discard its list.
   if (known === Index && !isPartial(reply)) return rows
   const reset = known > 0 ? [encodeEvent({ Index, NewSnapshotToFollow: true })] : []
   return [...reset, ...rows, encodeEvent({ Index, EndOfSnapshot: true })]

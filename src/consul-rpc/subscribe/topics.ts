@@ -13,7 +13,7 @@ export interface Topic {
   readonly path: (name: string) => string
   /** Further parameters, each after `&`. */
   readonly options?: string
-  /** Each row of the answer as text, in an order that changes keep. `known`: the rows of an earlier answer, which save work. */
+  /** Each row of the result as text, in an order that is stable across changes. `known`: the rows of an earlier result, which save work. */
   readonly rows: (answer: string, known: readonly string[]) => readonly string[]
   /** Returns a key that stays the same for the same instance or service. */
   readonly keyOf: (row: string) => string

@@ -1,9 +1,9 @@
-/** An answer that subscribers have, and the events that lead to it. All of them share the encoded events. */
+/** A result that subscribers have, and the events that lead to it. All subscribers share the encoded events. */
 import { TimeSlice } from '../../base/steps.ts'
 import { encodeEvent } from './contract.ts'
 import type { Topic } from './topics.ts'
 
-/** Characters of JSON that are encoded at once, which takes about a millisecond. */
+/** Characters of JSON that are encoded in one step, which takes about a millisecond. */
 const batchLength = 65_536
 
 /** Agents accept messages of 4 MiB, and an event is shorter than its JSON of up to three bytes a character. */
@@ -76,7 +76,7 @@ export class View {
     )
   }
 
-  /** The index of the answer applies to all events, because agents may use it for other queries. */
+  /** The index of the result applies to all events, because agents may use it for other queries. */
   #encode(changes: readonly Change[], Index: number): Buffer {
     const events = changes.map(({ row, isGone }) => ({ Index, ...this.#topic.event(row, isGone) }))
     return encodeEvent({ Index, EventBatch: { Events: events } })

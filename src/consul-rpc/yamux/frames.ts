@@ -31,8 +31,8 @@ const firstFlags = flags.open | flags.accept
 const lastFlags = flags.end | flags.reset
 
 /**
- * Splits the bytes of a connection into frames. Data is returned as it arrives, so no more than a head is ever kept: a
- * long frame becomes several, the first of which opens the stream, and the last of which ends it.
+ * Splits the bytes of a connection into frames. Data is returned as it arrives, so no more than a header is ever buffered: a long frame
+ * becomes several, the first of which opens the stream, and the last of which ends it.
  */
 export class FrameReader {
   #head = nothing

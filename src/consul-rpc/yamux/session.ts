@@ -18,7 +18,7 @@ interface SessionParts {
 }
 
 const protocolError = 1
-/** A connection can always open so many streams, whatever the others do. */
+/** A connection can always open this many streams, regardless of the others. */
 const ownStreams = 64
 /** A longer chunk may contain thousands of frames, so it waits for its turn. */
 const shortBytesMax = 4_096
@@ -52,7 +52,7 @@ export class Session {
 
   #read(chunk: Buffer): void {
     try {
-      // All answers to a chunk are sent together.
+      // All replies to a chunk are sent together.
       this.#socket.cork()
       for (const frame of this.#frames.push(chunk)) this.#receive(frame)
     } catch (error) {
@@ -73,7 +73,7 @@ export class Session {
     if (kind === kinds.goAway) return
     if (frame.flags & flags.open) this.#open(id)
     const stream = this.#streams.get(id)
-    // It was closed here, and the other side did not know that yet.
+    // The stream was closed here, and the other side did not know that yet.
     if (!stream) return
     if (kind === kinds.window) stream.widen(value)
     else if (!stream.receive(frame.body)) return this.#fail(`it sent more than ${windowBytes} bytes ahead`)

@@ -42,7 +42,7 @@ export class Stream {
     this.resume()
   }
 
-  /** Resolves when the connection has taken everything that was written, or the stream ends. Undefined if it has. */
+  /** Resolves when the connection has accepted everything that was written, or the stream ends. Undefined if nothing is pending. */
   untilSent(): Promise<void> | undefined {
     return this.#unsent.length === 0 ? undefined : new Promise((resolve) => (this.#onSent = resolve))
   }
@@ -52,12 +52,12 @@ export class Stream {
     return this.#line.backlog
   }
 
-  /** Closes it in both directions at once. */
+  /** Closes the stream in both directions. */
   reset(): void {
     this.#line.reset()
   }
 
-  /** The other side may send as many bytes again. */
+  /** Lets the other side send this many more bytes. */
   consumed(bytes: number): void {
     this.#consumed += bytes
     if (this.#consumed < windowBytes / 2) return
@@ -86,7 +86,7 @@ export class Stream {
     this.resume()
   }
 
-  /** Sends what it can. */
+  /** Sends as much as the window allows. */
   resume(): void {
     while (this.#unsent.length > 0 && this.#window > 0 && this.#line.isReady) {
       const [next] = this.#unsent as [Buffer]

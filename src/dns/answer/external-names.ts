@@ -1,4 +1,4 @@
-/** Asks recursors for names outside our domain that our records point to. */
+/** Queries recursors for names outside our domain that our records point to. */
 import { rowOf, type Answer, type Row } from './answer.ts'
 import { recordType, uint16 } from './message.ts'
 import { encodeName, labelBytesMax, nameBytesMax, questionAt, skipName } from './name.ts'

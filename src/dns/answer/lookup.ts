@@ -52,8 +52,8 @@ export interface Request {
 
 const aliasesMax = 3
 /**
- * The instances that one query may look at behind aliases and targets, each of which can lead to thousands of others.
- * Resolvers look up the remaining names themselves.
+ * The instances that one query may examine behind aliases and targets, each of which can lead to thousands of others. Resolvers look up
+ * the remaining names themselves.
  */
 const behindMax = 20_000
 const nameServersMax = 3
@@ -244,8 +244,8 @@ export class Lookup {
   }
 
   /**
-   * The instances that match, or as many of them as one message can contain. Then the others are not looked at, and
-   * their turn comes after the next change of the service.
+   * The matching instances, up to as many as one message can contain. The rest are not examined, and get their turn after the service's
+   * next change.
    */
   #some(
     instances: readonly Instance[],
@@ -346,7 +346,7 @@ export class Lookup {
     // An alias here would replace the addresses of the other type in the caches of resolvers.
     if (ips.some(Boolean)) return undefined
     const names = distinct.filter(isHostName)
-    // Behind an alias, only the first further one is followed.
+    // Behind an alias, only the first further alias is followed.
     const aliases = choiceOf(asked.depth > 0 ? names.slice(0, 1) : names, weights, (name) =>
       this.#alias(name, ttl, asked),
     )

@@ -4,9 +4,9 @@ import type { ClassifiedRequest } from '../../../ports/route.ts'
 
 export interface Read {
   readonly request: ClassifiedRequest
-  /** Equal for reads to which a server would give the same answer at the same moment. It includes the token. */
+  /** Equal for reads to which a server would give the same response at the same moment. It includes the token. */
   readonly key: string
-  /** The query without `index` and `wait`. A server answers it at once. */
+  /** The query without `index` and `wait`, so that a server responds immediately. */
   readonly query: string
   /** The index that the caller has; 0 unless this is a blocking query. */
   readonly index: number

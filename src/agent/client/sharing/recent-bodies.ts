@@ -14,7 +14,7 @@ export interface Question {
   /** Replaces the query string of the read. */
   readonly query: string
   readonly cancellation: Cancellation
-  /** Whether several readers want the answer now. */
+  /** Whether several readers are waiting for the response. */
   isShared(): boolean
 }
 
@@ -78,7 +78,7 @@ export class RecentBodies {
   }
 }
 
-/** Whether a server has answered. A cancelled or failed request says nothing about the body. */
+/** Whether a server has responded. A cancelled or failed request reveals nothing about the body. */
 const isGone = ({ status }: ApiReply): boolean => status <= 404
 
 const sizeOf = (key: string, body: Buffer): number => key.length + body.buffer.byteLength

@@ -6,10 +6,10 @@ import type { Layer } from '../../../ports/route.ts'
 /** Holds the digest of a body. External clients cannot set it. */
 export const digestHeader = 'x-proconsul-digest'
 
-/** Stands for status 200 with the body that the request named. The headers are those of the new answer. */
+/** Means status 200 with the body that the request's digest identified. The headers are those of the new response. */
 export const unchangedStatus = 304
 
-/** A server sends the same buffer to all readers of an answer, so it hashes each answer once. */
+/** A server sends the same buffer to all readers of a response, so it hashes each response once. */
 const digests = new WeakMap<Buffer, string>()
 const noBody = Buffer.alloc(0)
 

@@ -26,7 +26,7 @@ export function aliasResult(
     relevant.findLast(({ status }) => status === 'warning')
   if (failing) {
     const output = `Aliased check ${JSON.stringify(failing.name)} failing: ${failing.output}`
-    // The output repeats that of other checks, which may be aliases of this one.
+    // The output quotes other checks, which may be aliases of this one, so limit its length.
     return { status: failing.status, output: output.slice(0, outputCharactersMax) }
   }
   return { status: 'passing', output: relevant.length === 0 ? 'No checks found.' : 'All checks passing.' }

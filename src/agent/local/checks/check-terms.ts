@@ -31,7 +31,7 @@ export function outputLimit(settings: ChecksConfig, { outputBytesMax }: HeldChec
   return Math.min(outputBytesMax || Infinity, settings.outputBytesMax)
 }
 
-/** The functions are called before each run, because their answers may change after a registration. */
+/** The functions are called before each run, because their results may change after a registration. */
 interface ProbeTerms {
   /** Script checks may be enabled or disabled. */
   readonly isAllowed: () => boolean

@@ -38,7 +38,7 @@ export class LiveCheck {
   readonly #parts: LiveCheckParts
   readonly #results: ResultCounter
   #stopped = false
-  /** The agent started without a result of this check, and no run has had one since. */
+  /** The agent started without a result for this check, and no run has produced one since. */
   #lacksResult = false
   /** Whether an alias check has reported a result. */
   #hasReported = false
@@ -156,8 +156,8 @@ export class LiveCheck {
   }
 
   /**
-   * The catalog has this result from the previous agent of the node. It counts until the first run, because Consul saves
-   * no results of probes, and a critical check would end the sessions that depend on it.
+   * Adopts the result that the node's previous agent left in the catalog. It applies until the first run, because Consul does not save
+   * probe results, and a critical check would invalidate the sessions that depend on it.
    */
   inherit(result: ProbeResult): void {
     if (!this.#lacksResult || !this.#correctsItself()) return

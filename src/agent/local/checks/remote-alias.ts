@@ -24,7 +24,7 @@ export function followRemoteAlias(follow: Follow, alias: Alias, token: Token, re
   let refusals = 0
   const replica: Replica<ProbeResult> = new Replica(follow, queryOf(alias, token.secret), () => {
     const { outcome } = replica
-    // An outage of the servers says nothing about the service, so the check keeps its status.
+    // An outage of the servers reveals nothing about the service, so the check keeps its status.
     if (outcome.is === 'unknown') return
     if (outcome.is === 'denied' && outcome.error.isUnknownToken) token.onUnknown()
     refusals = outcome.is === 'known' ? 0 : refusals + 1

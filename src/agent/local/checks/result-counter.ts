@@ -2,7 +2,7 @@ import type { CheckRules } from '../../../ports/local-services.ts'
 import type { ProbeResult } from '../probes/probe.ts'
 
 /**
- * Changes the status only after as many equal results in a row as the registration requires. The first result counts
+ * Changes the status only after the number of consecutive identical results that the registration requires. The first result applies
  * immediately, because the status was unknown before.
  */
 export class ResultCounter {

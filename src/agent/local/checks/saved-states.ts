@@ -10,7 +10,7 @@ import type { LiveCheck } from './live-check.ts'
 export class SavedStates {
   /** How long an announced restart may take; undefined if there is none. */
   restartMs: number | undefined
-  /** Remaining TTL of TTL checks when the previous process ended, until they start. */
+  /** Remaining TTL of TTL checks when the previous process exited, until they start. */
   readonly ttlLeftMs = new Map<string, number>()
   readonly #journal: StateJournal | undefined
   readonly #wallNowMs: () => number

@@ -23,9 +23,8 @@ interface ConsulFile {
 type Files = Readonly<Record<'services' | 'checks' | 'states', readonly ConsulFile[]>>
 
 /**
- * Consul's files stay unchanged, so that one can go back. A list in the data directory records which files were
- * imported and their content. Each is imported only once; otherwise later deregistrations would be undone at the next
- * start.
+ * Consul's files stay unchanged, so that the operator can roll back. A list in the data directory records which files were imported and
+ * their content. Each is imported only once; otherwise later deregistrations would be undone at the next start.
  */
 export class ConsulFiles {
   readonly #dataDir: string

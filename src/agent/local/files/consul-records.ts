@@ -1,4 +1,4 @@
-/** Services and checks in the format of Consul agents on disk. A string says why a record cannot be imported. Pure. */
+/** Services and checks in the format of Consul agents on disk. A string result explains why a record cannot be imported. Pure. */
 import { checkDefinition, readCheckBody } from '../../../consul-json/check-body.ts'
 import type { LocalService } from '../sidecars.ts'
 import { readService } from '../../../consul-json/service.ts'

@@ -54,7 +54,7 @@ export class RecordFolder {
       else if (json === undefined) await this.#setAside(file)
       else this.#log.warn(unknown, { file })
     }
-    // The last process may have ended between renaming a file and syncing the directory. If this fails, so will writes.
+    // The last process may have exited between renaming a file and syncing the directory. If this fails, so will writes.
     if (records.length > 0) await syncFolder(this.#path).catch(() => this.#written.clear())
     return records
   }
@@ -118,7 +118,7 @@ export class RecordFolder {
     else this.#written.set(file, text)
   }
 
-  /** A sync covers all files that were replaced before it began, so many registrations at once need few. */
+  /** A sync covers all files that were replaced before it began, so many concurrent registrations need only a few syncs. */
   #syncFolder(): Promise<void> {
     const begin = (): Promise<void> => {
       this.#nextSync = undefined

@@ -35,7 +35,7 @@ export class RegistrationSaver {
   /** Rejects with `api.failed` if the change is not on disk. It is then written as soon as possible. */
   async save({ services = [], checks = [], dropped = [] }: Changed): Promise<void> {
     try {
-      // Checks exist before their service and outlast it: a service restored without them would count as healthy.
+      // Checks are saved before their service and removed after it: a service restored without them would count as healthy.
       await this.#saveAll('check', checks)
       await this.#saveAll('service', services)
       await this.#saveAll('check', dropped)
@@ -48,7 +48,7 @@ export class RegistrationSaver {
     }
   }
 
-  /** For a change that nobody waits for. A failed write is repeated. */
+  /** For a change that nobody waits for. A failed write is retried. */
   saveLater(kind: Kind, id: string): void {
     this.save({ [`${kind}s`]: [id] }).catch(() => {})
   }
@@ -68,7 +68,7 @@ export class RegistrationSaver {
     const services = [...service]
     service.clear()
     check.clear()
-    // A failure was reported to the first caller, and stays visible as a condition of the agent.
+    // A failure was reported to the first caller, and stays visible as an agent condition.
     await this.save({ services, checks, dropped }).catch(() => {})
   }
 

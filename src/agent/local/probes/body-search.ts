@@ -27,7 +27,7 @@ export class BodySearch {
     this.#overlap = bytes.subarray(Math.max(0, bytes.length - this.#wanted.length + 1))
   }
 
-  /** Says why the check fails, or returns undefined if the body contains the text. */
+  /** Returns why the check fails, or undefined if the body contains the text. */
   fault(isComplete: boolean): string | undefined {
     if (this.#isFound) return undefined
     const text = JSON.stringify(this.#text)

@@ -11,7 +11,7 @@ import type { AddressGuard, TlsTerms } from '../../../ports/local-services.ts'
 import type { TlsSettings } from '../../../ports/tls.ts'
 import { contextOptions } from '../../../rpc/tls-options.ts'
 
-/** A string is the error in the address. Without a host, as in `:8080`, it means this host. */
+/** Returns an error message for an invalid address. An address without a host, such as `:8080`, means this host. */
 export function targetOf(address: string): Address | string {
   const target = parseAddress(address.replace(/^:(?=\d)/, 'localhost:'), 0)
   return target?.port ? target : `dial tcp: address ${address}: missing port in address`
@@ -23,7 +23,7 @@ interface Target extends Address {
   readonly guard?: AddressGuard | undefined
 }
 
-/** Most checks probe `localhost`. Its addresses are known, whatever the hosts file lacks. */
+/** Most checks probe `localhost`. Its addresses are known, even if the hosts file lacks them. */
 export const lookupTarget: Lookup = async (name) =>
   name.toLowerCase() === 'localhost' ? ['127.0.0.1', '::1'] : lookup(name)
 
@@ -31,8 +31,8 @@ export const lookupTarget: Lookup = async (name) =>
 export const notAllowed = 'is outside the allowed networks'
 
 /**
- * Returns the `lookup` for a connection to `host`. It yields only addresses that the guard accepts, so the address that was
- * checked is the one that is dialled. An IP address is not looked up, so this throws if the guard refuses one.
+ * Returns the `lookup` for a connection to `host`. It yields only addresses that the guard accepts, so the address that was checked is
+ * the one that is dialled. An IP address is not looked up, so this throws if the guard rejects it.
  */
 export function lookupFor(host: string, guard: AddressGuard | undefined): Lookup {
   if (!guard) return lookupTarget
@@ -44,7 +44,7 @@ export function lookupFor(host: string, guard: AddressGuard | undefined): Lookup
   }
 }
 
-/** Resolves when the connection is open, and the certificate is valid if TLS is required. Until then, `signal` ends it. */
+/** Resolves when the connection is open, and the certificate is valid if TLS is required. Until then, `signal` aborts it. */
 export async function dialTarget(
   target: Target,
   tls: TlsTerms | undefined,

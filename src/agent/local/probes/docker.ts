@@ -38,7 +38,7 @@ async function execute(
     })
     return { status: statusOf(ExitCode ?? undefined), output: tail.text() }
   } catch (error) {
-    // An aborted response does not say why.
+    // An aborted response does not include the reason.
     const reason = signal.aborted ? 'i/o timeout' : dialErrorText(error as Error, 'docker')
     return failedWith(error, `exec in container ${container} failed: ${reason}`)
   }

@@ -21,7 +21,7 @@ export function httpProbe(action: HttpAction, bodyBytesMax: number): Probe {
     const scheme = JSON.stringify(url?.protocol.slice(0, -1) ?? '')
     return foregone('critical', `Get ${JSON.stringify(shown)}: unsupported protocol scheme ${scheme}`)
   }
-  // It opens a new connection for each run, because a check must find out whether new clients can connect.
+  // Opens a new connection for each run, because a check must find out whether new clients can connect.
   const client = new HttpClient({
     tls: (host) => tlsOptions(host, action.tls),
     lookupFor: (host) => lookupFor(host, action.guard),

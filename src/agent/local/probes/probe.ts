@@ -4,7 +4,7 @@ import type { CheckStatus } from '../../../state/records.ts'
 export interface ProbeResult {
   readonly status: CheckStatus
   readonly output: string
-  /** The agent had no file descriptor for this run, so the result says nothing about the service. */
+  /** The agent had no file descriptor for this run, so the result reveals nothing about the service. */
   readonly isInconclusive?: true
 }
 

@@ -4,16 +4,13 @@ import type { CheckAction } from '../../../ports/local-services.ts'
 import { failedWith, type Probe } from './probe.ts'
 import { type RunningProgram, runProgram } from '../../programs/program.ts'
 
-/** The exit code decides. A script that runs for too long is killed with all processes that it started. */
+/** The exit code determines the status. A script that runs for too long is killed with all its descendants. */
 export function scriptProbe(
   { args, timeoutMs }: Extract<CheckAction, { kind: 'script' }>,
   outputBytesMax: number,
 ): Probe {
   const late = `Timed out (${formatDurationMs(timeoutMs)}) running check`
-  /**
-   * A killed script may remain for a while, for example when it waits for a failed disk. No second one starts before
-   * it has ended.
-   */
+  /** A killed script may linger, for example when it is blocked on a failed disk. No new run starts until it has exited. */
   let lastIsGone = Promise.resolve()
   return (done) => {
     let program: RunningProgram | undefined

@@ -119,7 +119,7 @@ export class AntiEntropy implements CatalogSync {
     return this.settled()
   }
 
-  /** Resolves when the catalog has every change made so far, or did not respond for a while. */
+  /** Resolves when the catalog has every change made so far, or after a timeout. */
   settled(): Promise<void> {
     const version = this.#machine.unsettledVersion
     if (version === undefined) return Promise.resolve()

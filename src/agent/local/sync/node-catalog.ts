@@ -27,11 +27,11 @@ export interface NodeCatalogParts {
   readonly node: NodeData
 }
 
-/** After this time without a response, the request is repeated later. */
+/** After this time without a response, the request is retried later. */
 const replyMsMax = 10_000
 const timedOut: ApiReply = { status: 504, headers: {}, body: Buffer.from('no answer from the cluster') }
 
-/** The part of the cluster's catalog that belongs to this node. Refusals are returned with a code, not thrown. */
+/** The part of the cluster's catalog that belongs to this node. Rejections are returned with a code, not thrown. */
 export class NodeCatalog {
   readonly #parts: NodeCatalogParts
   readonly #stopped = new Cancellation()

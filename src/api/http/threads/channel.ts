@@ -8,8 +8,8 @@ export type Batch = readonly [rows: string, block?: ArrayBuffer]
 type Post = (batch: Batch) => void
 
 /**
- * `length` counts its bytes in the block. A body with a `shared` number is only there the first time. An empty row says
- * that those bodies are no longer needed.
+ * `length` is the number of the row's bytes in the block. A body with a `shared` number is only included the first time. An empty row
+ * means that the shared bodies are no longer needed.
  */
 type Row<Message> = readonly [message: Message, length: number, shared?: number] | readonly []
 
@@ -88,7 +88,7 @@ export class Sender<Message> {
   }
 }
 
-/** Returns what reads the batches of one sender. Short bodies are parts of their block, so copy them to keep them. */
+/** Returns a function that reads the batches of one sender. Short bodies are slices of their block, so copy them before storing them. */
 export function receiver<Message>(take: (message: Message, bytes: Buffer) => void): (batch: Batch) => void {
   const shared = new Map<number, Buffer>()
   const copies = new Map<number, WeakRef<Buffer>>()

@@ -44,7 +44,7 @@ export class Leases {
     this.#unwatch = this.#watchCommonInputs()
   }
 
-  /** Call this before the request passes any layer, so that a change of what they have read ends the lease. */
+  /** Call this before the request passes any layer, so that a change to anything the layers have read revokes the lease. */
   open(slot: number): Lease {
     const entry: Entry = { recorders: [], hasEnded: false }
     this.#bySlot.set(slot, entry)
@@ -73,7 +73,7 @@ export class Leases {
     this.#bySlot.delete(slot)
   }
 
-  /** True when the leases that still hold have every write that was acknowledged before this call. */
+  /** Resolves with true when all remaining leases reflect every write that was acknowledged before this call. */
   barrier(): Promise<boolean> {
     return new Promise((resolve) => {
       const cancelTimer = this.#clock.after(barrierMsMax, () => resolve(false))

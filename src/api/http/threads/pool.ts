@@ -1,4 +1,4 @@
-/** The HTTP threads of a server. It gives each new connection to one of them, and replaces those that end. */
+/** A server's HTTP threads. The pool hands each new connection to one of them, and replaces threads that exit. */
 import { randomBytes } from 'node:crypto'
 import { EventEmitter } from 'node:events'
 import type { Socket } from 'node:net'
@@ -26,7 +26,7 @@ export interface PoolSettings extends Pick<ThreadSettings, 'ui' | 'listener' | '
 
 const restartMs = 1_000
 const ticketKeyBytes = 48
-/** Connections that wait to learn whether their client is still at its limit. Further ones are rejected at once. */
+/** Connections that wait to learn whether their client is still at its limit. Further ones are rejected immediately. */
 const waitingMax = 256
 const waitingMsMax = 1_000
 

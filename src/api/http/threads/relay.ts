@@ -27,7 +27,7 @@ export class Relay {
     this.#streams = new Streams((message, bytes) => main.send(message, bytes))
   }
 
-  /** With a `slot`, it asks for a lease. */
+  /** With a `slot`, the request also asks for a lease. */
   ask(request: ApiRequest, slot?: number, onGrant?: OnGrant): Promise<ApiReply> {
     const { method, path, query, headers, stream, cancellation } = request
     const id = ++this.#lastId
@@ -87,7 +87,7 @@ export class Relay {
     else this.#streams.receive(message, bytes)
   }
 
-  /** The listener never reads a stream whose connection closes before its turn. At a stop, it reads it to its end. */
+  /** The listener never reads a stream whose connection closes before its turn. On shutdown, it reads the stream to its end. */
   #streamOf(id: number, { caller, cancellation }: ApiRequest): AsyncIterable<Buffer> {
     const stream = this.#streams.read(id)
     cancellation.onCancel(() => {

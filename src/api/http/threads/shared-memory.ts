@@ -7,7 +7,7 @@ export const slotCount = 4_096
 const vouchedNs = 250_000_000n
 /** A sentinel for a healthy leader, whose state is never stale. */
 const never = 2n ** 62n
-/** A thread waits when the main thread is so many batches behind, as its clients would without threads. */
+/** A thread waits when the main thread is this many batches behind, as its clients would without threads. */
 const backlogMax = 64
 
 const [vouchedAt, currentAt] = [0, 1]
@@ -17,7 +17,7 @@ export class SharedMemory {
   /** By the monotonic clock of the process, in nanoseconds. */
   readonly #times: BigInt64Array
   readonly #backlog: Int32Array
-  /** 1 for each slot whose lease holds. Only the main thread writes them. */
+  /** 1 for each slot whose lease is valid. Only the main thread writes them. */
   readonly #slots: Uint8Array
 
   constructor(buffer: SharedArrayBuffer = new SharedArrayBuffer(20 + slotCount)) {

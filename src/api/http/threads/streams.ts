@@ -1,4 +1,4 @@
-/** Carries bodies of any length between two threads. The reader asks for each chunk, so it sets the pace. */
+/** Carries bodies of any length between two threads. The reader requests each chunk, so it sets the pace. */
 import type { StreamMessage } from './messages.ts'
 
 type Send = (message: StreamMessage, bytes?: Buffer) => void
@@ -28,7 +28,7 @@ export class Streams {
     this.#offered.set(id, { chunks: stream[Symbol.asyncIterator](), onEnd })
   }
 
-  /** Whoever does not begin to read the result must call `drop`. */
+  /** A caller that never starts reading the result must call `drop`. */
   read(id: number): AsyncGenerator<Buffer> {
     const reading: Reading = {}
     this.#reading.set(id, reading)

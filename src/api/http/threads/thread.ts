@@ -30,7 +30,7 @@ export interface ThreadData extends ThreadSettings {
   readonly memory: SharedArrayBuffer
 }
 
-// As in the main thread: each short buffer that is kept would hold a whole block.
+// As in the main thread: each retained short buffer would pin a whole block.
 Buffer.poolSize = 0
 
 const data = workerData as ThreadData

@@ -6,7 +6,7 @@ import { BoundedMap } from '../../../../base/bounded-map.ts'
 import { type CatalogChange, type NodeContents, ofLeader } from './compare.ts'
 import type { Emit, Reading, Removal, SentChange } from './types.ts'
 
-/** Services that come and go while no server answers would otherwise fill the disk. The oldest are forgotten. */
+/** Services that come and go while no server responds would otherwise fill the disk. The oldest are dropped. */
 export const pendingMax = 8_192
 export const confirmedMax = 256
 /** Most removals are confirmed within this time and never need a file. */
@@ -42,7 +42,7 @@ export class Removals {
     this.#forget(key)
     if (removal.id === ofLeader[removal.kind]) return
     this.#pending.set(key, removal)
-    // Nothing else knows why a service has ended.
+    // Save it now, because nothing else records why the service ended.
     if (removal.kind === 'service' && removal.ending) return this.#save(key, removal)
     this.#unsaved.add(key)
     this.saveAtMs = Math.min(this.saveAtMs, nowMs + saveAfterMs)
@@ -53,8 +53,8 @@ export class Removals {
   }
 
   /**
-   * Adds the causes to the differences, and the removals of entries that `known` lacks. `isExact`: it has all that the catalog
-   * has, so those need none.
+   * Adds removal causes to the differences, plus the removals of entries that `known` lacks. With `isExact`, `known` has everything in
+   * the catalog, so those removals are unnecessary.
    */
   complete(
     differences: readonly CatalogChange[],
@@ -75,7 +75,7 @@ export class Removals {
 
   /** The catalog has accepted the change. Returns true if the next read should determine its index. */
   confirm({ change, token }: SentChange): boolean {
-    // What the agent's own token has written, it may read.
+    // The agent's own token can read whatever it has written.
     if (token !== '') this.#mayMiss ??= true
     if (change.kind !== 'deregister-service' && change.kind !== 'deregister-check') return false
     const key = keyOf({ kind: change.kind === 'deregister-service' ? 'service' : 'check', id: change.id })

@@ -6,13 +6,13 @@ const retryMsMin = 250
 const retryMsMax = 30_000
 /** How long a token may take to appear: the first one is created after the first election, and new ones must reach every server. */
 const lateTokenMs = 3_000
-/** After losing the same leader, agents reconnect spread over this time, at most one in a millisecond. */
+/** After losing the same leader, agents spread their reconnects over this time, at most one per millisecond. */
 const comebackMs = 500
 
 export interface PassOutcome {
   /** False: the cluster did not respond at all. */
   readonly isAnswered: boolean
-  /** Why the pass must be repeated soon. */
+  /** Why the pass must be retried soon. */
   readonly refusal: Refusal | undefined
 }
 
@@ -24,7 +24,7 @@ interface DeniedReads {
 }
 
 export class Schedule {
-  /** Number of passes in a row that must be repeated. */
+  /** Number of passes in a row that must be retried. */
   failures = 0
   /** Number of passes in a row without any response. During that time changes wait for the next attempt. */
   unanswered = 0

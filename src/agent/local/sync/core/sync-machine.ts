@@ -79,7 +79,7 @@ export class SyncMachine {
     return this.#effects.splice(0)
   }
 
-  /** When the machine needs the event `timer`. It may have passed, and changes with each step. */
+  /** When the machine needs the `timer` event. The time may be in the past, and changes with each step. */
   get wakeAtMs(): number {
     const { is } = this.#phase
     if (is === 'stopped') return Infinity
@@ -87,7 +87,7 @@ export class SyncMachine {
     return Math.min(this.#removals.saveAtMs, is === 'idle' ? this.#nextPassAtMs : Infinity)
   }
 
-  /** The version for which a caller must wait. Undefined if the catalog has answered about every change. */
+  /** The version for which a caller must wait. Undefined if the catalog has responded to every change. */
   get unsettledVersion(): number | undefined {
     const { is } = this.#phase
     const isDone = is === 'idle' && this.#version === this.#passVersion && !this.isUnanswered
@@ -98,7 +98,7 @@ export class SyncMachine {
     return this.#known
   }
 
-  /** When the catalog first answered this process. */
+  /** When the catalog first responded to this process. */
   get knownSinceMs(): number {
     return this.#knownSinceMs
   }
@@ -213,7 +213,7 @@ export class SyncMachine {
     }
   }
 
-  /** Keeps tags that were set in the catalog, unless the service was registered here with new tags since. */
+  /** Keeps tags that were set in the catalog, unless the service was registered here with new tags since then. */
   #adoptTags(found: NodeContents): void {
     for (const { id, tags, enableTagOverride } of this.#inputs.local().services.values()) {
       const theirs = enableTagOverride ? found.services.get(id)?.tags : undefined

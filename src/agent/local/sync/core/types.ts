@@ -18,7 +18,7 @@ export interface SyncInputs {
   readonly local: () => NodeContents
   /** The IDs of services that must not be sent as they are now. */
   readonly heldBack?: Pick<ReadonlySet<string>, 'has' | 'size'>
-  /** The IDs of services that are healthy by the results of this process. The others keep the leader's mark. */
+  /** The IDs of services that are healthy according to this process's results. The others keep the leader's unconfirmed mark. */
   readonly confirmed?: () => ReadonlySet<string>
   /** The agent has started with an empty data directory. */
   readonly hasLostData?: boolean
@@ -39,7 +39,7 @@ export type SyncEvent =
   /** `urgentOutput`: the ID of a check whose output must not wait. */
   | { readonly kind: 'changed'; readonly urgentOutput?: string }
   | { readonly kind: 'removed'; readonly removal: Removal }
-  /** The catalog may differ from what it has acknowledged. Many agents may learn that at once. */
+  /** The catalog may differ from what it has acknowledged. Many agents may learn that simultaneously. */
   | { readonly kind: 'sync-soon' }
   | { readonly kind: 'sync-now' }
   | { readonly kind: 'read-done'; readonly result: Reading | Refusal }
@@ -50,7 +50,7 @@ export type SyncEffect =
   /** Each request is followed by one event with its result. */
   | { readonly kind: 'read' }
   | { readonly kind: 'write'; readonly id: number; readonly sent: SentChange }
-  /** The catalog has answered about all local changes up to this `version`. */
+  /** The catalog has responded to all local changes up to this `version`. */
   | { readonly kind: 'settled'; readonly version: number }
   /** The catalog has this check from an earlier process with the same node ID. Comes before anything is sent. */
   | { readonly kind: 'inherit-result'; readonly check: CheckData }
@@ -81,7 +81,7 @@ export interface Reading {
   readonly contents: KnownContents
   /** The token may not see some entries, so what is missing is unknown, not absent. */
   readonly isPartial: boolean
-  /** Of the services and of the checks of this node. They only decrease if the catalog returns to an older state. */
+  /** The indexes of this node's services and checks. They only decrease if the catalog reverts to an older state. */
   readonly indexes: Readonly<Record<Removal['kind'], number>>
 }
 
@@ -96,7 +96,7 @@ export type RefusalCode =
   /** The service or check does not exist. */
   | 'absent'
   | 'no-leader'
-  /** Anything else, also a timeout. The change may have taken effect. */
+  /** Anything else, including a timeout. The change may have taken effect. */
   | 'failed'
 
 export interface Refusal {

@@ -95,7 +95,7 @@ function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write |
   if (!isDenial(refusal)) return undefined
   const denial = write.denial ?? refusal
   if (sent.formerToken) return { ...write, sent: { change, token: sent.formerToken }, denial }
-  // The anonymous token has allowed a registration without a token, and may have more permissions than that of the agent.
+  // The anonymous token has allowed a registration without a token, and may have more permissions than the agent's token.
   if (refusal.code === 'forbidden' && sent.token === '')
     return { ...write, sent: { ...sent, token: anonymousSecret }, denial }
   // Tokens can expire while their services run, and health updates must continue.
@@ -105,7 +105,7 @@ function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write |
 
 /** Adds an accepted change to `known`. Returns the denial of what it has left out. */
 function accept({ wanted: { change }, sent, denial }: Write, known: KnownContents): Refusal | undefined {
-  // A reduced service counts as whole until the next read. Otherwise every result of a check would send it again.
+  // A reduced service counts as complete until the next read. Otherwise every check result would send it again.
   apply(sent.isResults ? sent.change : change, known)
   if (!sent.isResults || change.kind !== 'register') return undefined
   const isAll = !change.service && change.checks.every((check) => same(check, known.checks.get(check.id)))
