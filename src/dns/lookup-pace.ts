@@ -1,10 +1,10 @@
-/** A name that is not cached may take milliseconds for a large service, and a client can send thousands of such names. */
+/** Rate-limits costly lookups: an uncached name may take milliseconds for a large service, and a client can send thousands of them. */
 import type { Clock } from '../base/clock.ts'
 import { TurnQueue } from '../base/steps.ts'
 
 /** Faster lookups are not counted, because even a whole batch of them barely delays other work. */
 const costlyMs = 0.5
-/** Costly lookups may take this long in a row, and half of the time in the long run. */
+/** Costly lookups may run for this long in a burst, and for half of the time on average. */
 const burstMs = 20
 
 export class LookupPace {
@@ -31,7 +31,7 @@ export class LookupPace {
     const result = lookUp()
     const tookMs = this.#clock.nowMs() - beganMs
     if (tookMs >= costlyMs) {
-      // The debt has a limit, so that queries are answered at once again soon after a flood.
+      // The debt is capped, so that queries are answered immediately again soon after a flood.
       const paidAtMs = Math.max(this.#paidAtMs, beganMs) + 2 * tookMs
       this.#paidAtMs = Math.min(paidAtMs, beganMs + tookMs + 10 * burstMs)
     }

@@ -16,7 +16,7 @@ interface RightsParts {
 const nothing: Authorizer = { id: 'nothing', allows: () => false, allowsAllBelow: () => false }
 /** While the state stays the same, the token is not checked for every query, because that would take longer than answering it. */
 const recheckMs = 100
-/** A client agent checks the token for this long after the last query. An idle one must not ask servers. */
+/** A client agent keeps checking the token for this long after the last query. An idle agent must not query servers. */
 const inUseMs = 60_000
 
 export class NameRights {
@@ -77,12 +77,12 @@ export class NameRights {
     }
   }
 
-  /** A token that does not exist has no permissions to apply. Only a server may answer then, and it refuses. */
+  /** A token that does not exist has no permissions to apply. Only a server may answer then, and it rejects the token. */
   get isKnown(): boolean {
     return this.#isSettled && !this.#refusal
   }
 
-  /** Resolves when the token is resolved or refused. Undefined if it is, or if another server applies it meanwhile. */
+  /** Resolves when the token is resolved or rejected. Undefined if that has happened, or if another server applies the token meanwhile. */
   get pending(): Promise<void> | undefined {
     return this.#isSettled || !this.#canResolve() ? undefined : this.#known.promise
   }

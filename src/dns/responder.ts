@@ -42,7 +42,7 @@ export interface ResponderParts {
 const waitingMax = 4_096
 /** Most clients give up after 5 s. */
 const answerMsMax = 4_500
-/** The part of this time that servers may take if recursors are asked afterwards. */
+/** The part of this time that servers may take if recursors are queried afterwards. */
 const serversMs = 1_000
 /** The part of this time that recursors may take for optional addresses. */
 const besideMs = 500
@@ -180,10 +180,7 @@ export class Responder {
     return shared?.isForCaller ? this.#find(question, callerOf(packet, question, sender)) : shared
   }
 
-  /**
-   * Most addresses in reverse lookups are not ours. So recursors
-   * are asked even if no server responds in time.
-   */
+  /** Most addresses in reverse lookups are not ours, so recursors are queried even if no server responds in time. */
   async #findInTime(known: Promise<Answer | undefined>): Promise<Answer> {
     try {
       return (await this.#inTime(known, serversMs)) ?? foreignAnswer

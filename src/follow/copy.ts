@@ -1,4 +1,4 @@
-/** The state of one piece of remote data, derived from a sequence of replies. */
+/** The local copy of one piece of remote data, derived from a sequence of replies. */
 import { isUnconfirmed } from '../base/error-code.ts'
 import { ReplyError } from '../base/reply-error.ts'
 import { indexIn, isBehind, isPartial, type ApiReply } from '../ports/request.ts'
@@ -12,13 +12,13 @@ export interface Known<T> {
   readonly isPartial: boolean
 }
 
-/** `absent`: the source says that it does not exist. `denied`: the source rejects the token. */
+/** `absent`: the source reports that it does not exist. `denied`: the source rejects the token. */
 export interface Refused {
   readonly is: 'absent' | 'denied'
   readonly error: ReplyError
 }
 
-/** There is no answer yet, or the last attempt has failed. */
+/** There is no response yet, or the last attempt failed. */
 export interface Unknown<T> {
   readonly is: 'unknown'
   readonly last: Known<T> | undefined
@@ -53,7 +53,7 @@ export class Copy<T> {
   /** The index of the last accepted reply; 0 if it had none. */
   index = 0
   readonly #rules: CopyRules
-  /** Since when servers say that they do not know the datacenter. */
+  /** Since when servers have reported that they do not know the datacenter. */
   #unlistedSinceMs: number | undefined
 
   constructor(rules: CopyRules = {}) {

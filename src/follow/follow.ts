@@ -1,4 +1,4 @@
-/** The loop around a blocking query, for every part that keeps an answer of the API up to date. */
+/** The loop around a blocking query, for every component that keeps an API response up to date. */
 import { Cancellation } from '../base/cancellation.ts'
 import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
@@ -15,7 +15,7 @@ export type Timers = Pick<Clock, 'after' | 'nowMs'>
 
 export interface FollowParts {
   readonly handler: ApiHandler
-  /** The timers of the system by default. */
+  /** Defaults to the system timers. */
   readonly clock?: Timers | undefined
   /** `Math.random` by default. */
   readonly random?: Pick<Random, 'next'> | undefined
@@ -35,11 +35,11 @@ export interface FollowRequest {
   readonly waitMs?: number
   /** The endpoint cannot block, although it has an index. */
   readonly isPolled?: boolean
-  /** The delay after each answer, so that changes arrive together. */
+  /** The delay after each response, so that changes arrive together. */
   readonly intervalMs?: number
   /**
-   * Returns the index of the data that the caller has, or 0. Queries then wait for newer data, and
-   * older answers of a server without a leader are skipped.
+   * Returns the index of the data that the caller has, or 0. Queries then wait for newer data, and older responses from a server without
+   * a leader are skipped.
    */
   readonly knownIndex?: () => number
   /** Without it, the first failure ends the loop with its error. */
@@ -63,8 +63,8 @@ export type Decode<T> = (reply: ApiReply) => T | Promise<T>
 
 export interface Follow {
   /**
-   * Yields the current answer and each later one, until the request is cancelled or the caller leaves the loop. The next
-   * query starts when the caller asks for the next value. A query whose wait ends yields the unchanged answer again.
+   * Yields the current result and each later one, until the request is cancelled or the caller leaves the loop. The next query starts
+   * when the caller requests the next value. A query that times out yields the unchanged result again.
    */
   <T>(request: FollowRequest, decode: Decode<T>): AsyncIterable<T>
   readonly clock: Timers
@@ -75,7 +75,7 @@ export interface Follow {
 /** An endpoint without an index or a hash cannot block, so it is polled. */
 const pollMs = 10_000
 const tokenCheckMs = 1_000
-/** A reply may take this long, beyond the wait of its query and the sixteenth that a server adds to that. */
+/** A reply may take this much longer than the query's wait time plus the sixteenth that a server adds to it. */
 const replyMsMax = 30_000
 const jitterMax = 0.25
 /** A position is the parameter that makes a query wait: `index=7`, or `hash=…` for the services of an agent. */
@@ -118,7 +118,7 @@ async function* follow<T>(parts: LoopParts, request: FollowRequest, decode: Deco
   try {
     while (!cancellation.cancelled) {
       round?.stop()
-      // The same index may have another answer now.
+      // The same index may have a different result now.
       if (round?.isObsolete()) position = start
       round = startRound(parts, request)
       let value: T
@@ -131,7 +131,7 @@ async function* follow<T>(parts: LoopParts, request: FollowRequest, decode: Deco
         if (knownIndex && isBehind(reply, knownIndex())) continue
         value = await decode(reply)
       } catch (thrown) {
-        // The next server then answers at once instead of waiting for a change.
+        // The next server then responds immediately instead of waiting for a change.
         position = start
         const error = thrown instanceof Error ? thrown : new Error(String(thrown))
         if (!round.isObsolete()) await backOff(parts, request, round, { error, failures: ++failures })

@@ -53,8 +53,8 @@ export class ReplicaCache {
   }
 
   /**
-   * Calls `run` after each attempt, also without a change: the value ages, and the next read shows that it is still in
-   * use. Undefined if the key has no replica.
+   * Calls `run` after each attempt, even without a change: the value ages, and the next read shows that it is still in use. Undefined if
+   * the key has no replica.
    */
   watch(key: string, run: () => void): Stop | undefined {
     return this.#cached.get(key)?.attempts.add(run)
@@ -103,7 +103,7 @@ export class ReplicaCache {
   #evict(key: string, cached: Cached): void {
     const { outcome } = cached.replica
     this.#remove(key, cached)
-    // Readers that wait for a first answer would start it again and displace another one, without end.
+    // Readers that are waiting for a first response would restart it and displace another replica, endlessly.
     if (outcome.is !== 'unknown' || outcome.last) cached.attempts.notify()
   }
 

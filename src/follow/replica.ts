@@ -1,4 +1,4 @@
-/** Keeps a copy of one answer of the API up to date. */
+/** Keeps a copy of one API response up to date. */
 import { Cancellation } from '../base/cancellation.ts'
 import { isUnconfirmed } from '../base/error-code.ts'
 import { apiRequest, indexIn, replyOf, type ApiHandler, type ApiReply } from '../ports/request.ts'
@@ -6,15 +6,15 @@ import { Copy, lastKnown, type CopyRules, type Outcome } from './copy.ts'
 import { exponentialBackoff, tokenHeaderOf, type Follow, type FollowRequest } from './follow.ts'
 
 export interface ReplicaQuery<T> extends CopyRules, Pick<FollowRequest, 'subject' | 'token' | 'waitMs'> {
-  /** Path and query. With `stale`, any server may answer, but never takes the copy back in time. */
+  /** Path and query. With `stale`, any server may respond, but the copy never goes back in time. */
   readonly target: string
-  /** Tells apart queries with one target that are decoded differently. */
+  /** Distinguishes queries that have the same target but are decoded differently. */
   readonly variant?: string
   /** The endpoint cannot block, although it has an index. */
   readonly isPolled?: boolean
   /** Whether this outcome raises a condition if it lasts. By default, `denied` and `unknown` do. */
   readonly isReported?: (outcome: Outcome<unknown>) => boolean
-  /** Without a first answer in this time, the replica is overdue. */
+  /** Without a first response in this time, the replica is overdue. */
   readonly timeoutMs?: number
   /** The delay after this many attempts in a row without a value. */
   readonly retryMs?: (failures: number, outcome: Outcome<unknown>) => number
@@ -31,7 +31,7 @@ const isFailure = ({ is }: Outcome<unknown>): boolean => is !== 'absent'
 
 export class Replica<T> {
   readonly query: ReplicaQuery<T>
-  /** There has been no answer at all within `timeoutMs`. */
+  /** There has been no response at all within `timeoutMs`. */
   isOverdue = false
   /** The size of the last reply that had a value. */
   bytes = 0
@@ -76,7 +76,7 @@ export class Replica<T> {
     this.#cancellation.cancel()
   }
 
-  /** Asks for the answer that the leader confirms, and takes its value. Resolves with the reply, which may be an error. */
+  /** Requests a response that the leader confirms, and adopts its value. Resolves with the reply, which may be an error. */
   async refresh(): Promise<ApiReply> {
     const before = this.#copy.index
     const reply = await this.#askLeader().catch(replyOf)

@@ -119,7 +119,7 @@ class TableCopier<Row> {
     }
     const ask = async (query: string): Promise<Page<Row>> => {
       const request = { ...apiRequest('GET', `${table.path}?${query}`), headers: tokenHeaderOf(token()) }
-      // Without a timeout, because a page may take long on a slow line.
+      // Without a timeout, because a page may take long on a slow link.
       return table.read(await handler({ ...request, cancellation: leading }))
     }
     const copy = async (reply: ApiReply) => {

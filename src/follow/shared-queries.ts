@@ -8,8 +8,8 @@ interface SharedQuery {
 }
 
 /**
- * Sends identical requests with equal headers, and so with equal tokens, only once while they wait. The last caller that cancels
- * also cancels the query. Use it only for blocking queries: any other read must be newer than its caller.
+ * Coalesces identical pending requests with equal headers, and therefore equal tokens. The last caller that cancels also cancels the
+ * query. Use it only for blocking queries: any other read must start after its caller's request.
  */
 export function shareQueries(handler: ApiHandler): ApiHandler {
   const queries = new Map<string, SharedQuery>()

@@ -5,7 +5,7 @@ import type { Follow } from './follow.ts'
 import { Replica, type ReplicaQuery } from './replica.ts'
 
 export interface SharedQuery<T> extends ReplicaQuery<T> {
-  /** Each subscriber reads its first answer itself, so that a token that was just revoked gets nothing. */
+  /** Each subscriber reads its first response itself, so that a token that was just revoked gets nothing. */
   readonly checksToken?: boolean
 }
 

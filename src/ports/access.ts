@@ -35,7 +35,7 @@ export interface Use extends Permission {
 /** An access that trial mode allowed although the token lacks the permission. */
 export interface Denial extends Permission {
   readonly accessorId: string
-  /** Repeated reads of the same answer are counted once per change. */
+  /** Repeated reads of the same result are counted once per change. */
   readonly count: number
 }
 
@@ -43,7 +43,7 @@ export interface Denial extends Permission {
 export interface UsageRecord {
   usesOf(accessorId: string): readonly Use[]
   denials(): readonly Denial[]
-  /** What a client agent saw of a token. */
+  /** Adds the token usage that a client agent recorded. */
   add(seen: {
     readonly accessorId: string
     readonly uses: readonly Use[]
@@ -53,7 +53,7 @@ export interface UsageRecord {
 
 /** The permissions of a token. Immutable: if the permissions change, the token gets another one. */
 export interface Authorizer {
-  /** Equal for equal permissions. Answers are cached by this ID unless the caller may see everything in them. */
+  /** Equal for equal permissions. Responses are cached by this ID unless the caller may see everything in them. */
   readonly id: string
   allows(resource: Resource, access: Access, name: string): boolean
   /**
@@ -61,8 +61,8 @@ export interface Authorizer {
    */
   allowsAllBelow(resource: Resource, access: Access, prefix: string): boolean
   /**
-   * Only in trial mode: records what a read asks for. The rows of its answer do not show that, because keys, instances and
-   * nodes may be added later.
+   * Only in trial mode: records the scope of a read. The rows of its result do not show the scope, because keys, instances and nodes may
+   * be added later.
    */
   noteRead?(scope: ReadScope): void
 }
@@ -72,12 +72,12 @@ export type ReadScope = Omit<Use, 'access'>
 export interface Caller {
   /** Identifies the token in logs and error messages, where its secret must never appear. */
   readonly accessorId: string
-  /** The person who logged in, or else what the token is for. It names the author of changes. */
+  /** The user who logged in, or else what the token is for. It names the author of changes. */
   readonly description?: string | undefined
   readonly authorizer: Authorizer
   /** By the wall clock. Undefined if the token does not expire. */
   readonly expiresAtMs?: number | undefined
-  /** Everything is denied because no server could resolve the token. An answer filtered by them would be wrong. */
+  /** Everything is denied because no server could resolve the token. A response filtered by these permissions would be wrong. */
   readonly isUnresolved?: boolean
 }
 
@@ -88,6 +88,6 @@ export interface Callers {
    * Throws or rejects with `access.unknown-token`.
    */
   of(secret: string): Caller | Promise<Caller>
-  /** The present permissions of another token, where this server stores it and enforces them. */
+  /** The current permissions of another token, where this server stores it and enforces them. */
   authorizerOf?(accessorId: string): Authorizer | undefined
 }

@@ -1,4 +1,4 @@
-/** What the endpoints of access control need to know about their server. */
+/** What the ACL endpoints need to know about their server. */
 import type { UsageRecord } from './access.ts'
 import type { TableStatus } from './replication.ts'
 
@@ -20,7 +20,7 @@ export interface AclSettings {
   readonly replication?: AclReplication | undefined
 }
 
-/** Has `tokens` only if they are copied too. */
+/** Includes `tokens` only if they are replicated too. */
 export interface AclReplication {
   readonly policies: TableStatus
   readonly roles: TableStatus

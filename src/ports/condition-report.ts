@@ -1,4 +1,4 @@
-/** What an agent tells the leader about its conditions. Each report replaces the one before. */
+/** What an agent reports to the leader about its conditions. Each report replaces the previous one. */
 import { conditionTable } from '../base/condition-table.ts'
 import type { Condition } from '../base/condition.ts'
 import { failure } from '../base/failure.ts'

@@ -1,4 +1,4 @@
-/** How the parts of an agent report what is wrong with it. */
+/** How an agent's components report their problems. */
 import type { Severity } from '../base/condition-table.ts'
 import type { Condition, ConditionCode } from '../base/condition.ts'
 
@@ -33,6 +33,6 @@ export interface ReportedConditions {
   accept(reporter: Reporter, conditions: readonly Condition[]): void
   /** Sorted by code. Empty unless this server leads. */
   groups(): readonly ConditionGroup[]
-  /** Whether this server has led for long enough to hear all agents. Until then, a missing code has not ended. */
+  /** Whether this server has led long enough to hear from all agents. Until then, a missing code does not mean that it has cleared. */
   isComplete(): boolean
 }

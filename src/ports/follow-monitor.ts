@@ -8,7 +8,7 @@ export interface FollowFailure {
 
 /** Connects the loops that follow remote data to their agent. */
 export interface FollowMonitor {
-  /** `loop` identifies the caller. Without a failure, it follows its source again, or has ended. */
+  /** `loop` identifies the caller. Without a failure, the loop is following its source again, or has stopped. */
   report(loop: object, failure: FollowFailure | undefined): void
   /** Calls `run` when a token of the agent or its configuration has changed. */
   onInputChange(run: () => void): Stop

@@ -3,7 +3,7 @@ import type { Query } from '../state/reader.ts'
 
 /** A lease accompanies a read, and is granted if `cover` is called and `end` is not. Later identical reads then bypass all layers. */
 export interface Lease {
-  /** The answer follows from this query and the caller's permissions alone. Call it in the turn that runs the query. */
+  /** The response depends only on this query and the caller's permissions. Call this in the turn that runs the query. */
   cover(terms: LeaseTerms): void
   /** Revokes the lease. For components that must see each read before it is answered. */
   end(): void

@@ -89,8 +89,8 @@ export interface ServiceRegistration {
 }
 
 /**
- * If several checks have the same ID, the first applicable result is returned. `renewed` means that only the TTL started again,
- * which the catalog need not know.
+ * If several checks have the same ID, the first applicable result is returned. `renewed` means that only the TTL was restarted, which the
+ * catalog need not know.
  */
 export const updateOutcomes = ['updated', 'renewed', 'not-ttl', 'unknown'] as const
 export type UpdateOutcome = (typeof updateOutcomes)[number]
@@ -128,7 +128,7 @@ export interface LocalAgent {
   ): Promise<void>
   /** Only an agent has this. */
   readonly table?: ProxyProgress
-  /** Only an agent has this. A heartbeat offers its token, for a registration whose own is rejected. */
+  /** Only an agent has this. A heartbeat offers its token as a replacement for a registration's rejected token. */
   readonly tokens?: { offer(check: CheckData, secret: string): void }
   /** Also removes its sidecar. Resolves with false if the service does not exist. The health history shows `ending`. */
   deregisterService(id: string, ending?: Ending): Promise<boolean>
@@ -141,7 +141,7 @@ export interface LocalAgent {
    * `check web-up`: their tokens lack a permission.
    */
   denials(): ReadonlyMap<string, string>
-  /** Sets the status of a TTL check, for all services that registered one with this ID, or `only` for these of them. */
+  /** Sets the status of a TTL check, for all services that registered one with this ID, or just for those listed in `only`. */
   updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome
   /**
    * Runs a check ahead of its interval, and resolves when the result is `settled`. Resolves with undefined if the check
@@ -154,14 +154,13 @@ export interface LocalAgent {
    */
   setMaintenance(serviceId: string | undefined, reason: string | undefined): Promise<boolean>
   /**
-   * Resolves when all changes so far are on disk and in the catalog. If the cluster
-   * does not answer, it resolves after a short wait, and the catalog is updated later.
-   * Await it after `updateCheck`, before replying.
+   * Resolves when all changes so far are on disk and in the catalog. If the cluster does not respond, it resolves after a short wait, and
+   * the catalog is updated later. Await it after `updateCheck`, before replying.
    */
   settled(): Promise<void>
 }
 
-/** What requests about single services and checks need. It cannot list them, so the cluster can provide it too. */
+/** What requests about individual services and checks need. It cannot list them, so the cluster can implement it too. */
 export interface ServiceOwner extends Omit<LocalAgent, 'services' | 'checks' | 'denials'> {
   services(): Pick<ReadonlyMap<string, ServiceData>, 'get'>
   checks(): Pick<ReadonlyMap<string, CheckData>, 'get'>

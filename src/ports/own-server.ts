@@ -61,11 +61,11 @@ export interface SnapshotPaths {
 export interface SnapshotFile {
   /** The state in our format. It fails at its end if a checksum is wrong. */
   readonly content: AsyncIterable<Buffer>
-  /** Undefined if the archive does not say. */
+  /** Undefined if the archive does not record it. */
   readonly savedAtMs: number | undefined
   /** Identifies the saved state, however it is encrypted. Call it when `content` was read. */
   digest(): string
-  /** The records of Consul that `content` has left out, in words; empty if there are none. */
+  /** A description of the Consul records that `content` omits; empty if there are none. */
   omitted(): string
 }
 

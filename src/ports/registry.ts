@@ -27,8 +27,8 @@ export interface RegistryReader {
    */
   readBarrier(mode: Consistency): Promise<void> | undefined
   /**
-   * Calls `run` every few seconds while the state is older than an election explains, with or without a leader. Changes
-   * may not arrive then. The returned function removes the listener.
+   * Calls `run` every few seconds while the state is staler than an election would explain, with or without a leader. Changes may not
+   * arrive then. The returned function removes the listener.
    */
   onOutdated(run: () => void): () => void
   /** For the headers `X-Consul-KnownLeader` and `X-Consul-LastContact`, which is the age of the state. */
@@ -50,13 +50,11 @@ export interface RegistryWriter {
   noteForeignChange(node: string): void
   /** Wall-clock milliseconds, which are added to commands before they are proposed. */
   nowMs(): number
-  /** False while `nowMs` may be far from the time of the other servers. Nothing may be deleted by it then: see `Lifetimes`. */
+  /** False while `nowMs` may be far from the other servers' time. Nothing may then be deleted based on it: see `Lifetimes`. */
   isClockTrusted(): boolean
-  /** Returns a random UUID, for the same purpose. */
+  /** Returns a random UUID, to add to a command before it is proposed. */
   newId(): string
-  /**
-   * Returns the SHA-256 in base64, for the same purpose: for tokens and their secrets, policies and roles.
-   */
+  /** Returns the SHA-256 in base64, to add to a command before it is proposed: for tokens and their secrets, policies and roles. */
   hashOf(text: string): string
 }
 
@@ -64,11 +62,11 @@ export interface RegistryWriter {
 export interface OtherServers {
   /** Returns all known datacenters: first this one, then the others by distance. */
   datacenters(): readonly string[]
-  /** Has a server of that datacenter answer the request. */
+  /** Sends the request to a server of that datacenter. */
   inDatacenter(name: string, request: ApiRequest): Promise<ApiReply>
-  /** Whether none of its servers answered recently. */
+  /** Whether none of the datacenter's servers responded recently. */
   isUnreachable(datacenter: string): boolean
-  /** Returns the answers of all other servers of this datacenter that can be reached. */
+  /** Returns the responses of all other reachable servers in this datacenter. */
   fromOtherServers(request: ApiRequest): Promise<readonly ApiReply[]>
   /**
    * Returns the coordinates of the servers of all datacenters, which are separate from those of the nodes.
@@ -94,8 +92,8 @@ export interface RegistryOperator {
   /** Returns the whole current state. */
   snapshot(): StateSnapshot
   /**
-   * Leader only: replaces the state on all servers at once with the content of a snapshot, which may come from any cluster, or
-   * changes nothing. Resolves with the log index of the change, and with what the cluster's format level could not store.
+   * Leader only: replaces the state on all servers atomically with the content of a snapshot, which may come from any cluster, or changes
+   * nothing. Resolves with the log index of the change, and with what the cluster's format level could not store.
    */
   restore(content: AsyncIterable<Buffer>, options?: RestoreOptions): Promise<Restored>
 }
@@ -117,7 +115,7 @@ export interface KeyedPool {
   readonly wan: boolean
   readonly datacenter: string
   manageKeys(task: KeyTask): Promise<KeyReport>
-  /** The keys that must not leave this server, each with the fingerprint that stands for it. */
+  /** The keys that must not leave this server, each with its fingerprint. */
   withheldKeys(): ReadonlyMap<string, string>
 }
 

@@ -4,8 +4,8 @@ import type { BodyStream } from './request.ts'
 export const keptBytesMax = 67_108_864
 
 /**
- * A body that arrives once and can be read again from its start, to send the request to another agent. If more than
- * `keptBytesMax` were read, nothing is kept any more, and only the current reader can continue.
+ * A body that arrives once and can be replayed, to send the request to another agent. Once more than `keptBytesMax` has been read,
+ * nothing is buffered any more, and only the current reader can continue.
  */
 export class RepeatableBody implements BodyStream {
   isSpent = false
@@ -41,7 +41,7 @@ export class RepeatableBody implements BodyStream {
     }
   }
 
-  /** False at the end. That, or an error, is also what later readers find there. */
+  /** Returns false at the end. Later readers get the same result, or the same error. */
   async #read(): Promise<boolean> {
     const { done, value } = await this.#source.next()
     if (done) return false

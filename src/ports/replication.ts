@@ -1,4 +1,4 @@
-/** How a feature has a table copied from the primary datacenter. `src/follow/replication.ts` does it. */
+/** How a feature gets a table replicated from the primary datacenter. `src/follow/replication.ts` implements it. */
 import type { ApiReply } from './request.ts'
 
 export interface Replicator {
@@ -34,7 +34,7 @@ export interface Page<Row> {
   readonly cluster?: string
   /** The pages have all rows, so others must be deleted. */
   readonly isWhole: boolean
-  /** Nothing shows that the table has ever had a row. */
+  /** There is no evidence that the table has ever had a row. */
   readonly isBlank?: true
   readonly rows: readonly Row[]
   /** The keys of deleted rows. */
@@ -52,5 +52,5 @@ export interface TableStatus {
   readonly failure: { readonly atMs: number; readonly message: string } | undefined
 }
 
-/** `write` would destroy data that never was a copy. Its message lists the data, and explains how to confirm. */
+/** `write` would destroy data that was not replicated from the primary. The message lists the data, and explains how to confirm. */
 export class NeedsConsent extends Error {}

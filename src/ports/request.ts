@@ -1,4 +1,4 @@
-/** An API request is plain data, so it can be answered here or sent to another agent unchanged. */
+/** An API request is plain data, so it can be handled here or sent to another agent unchanged. */
 import type { PeerCertificate } from 'node:tls'
 import { Cancellation } from '../base/cancellation.ts'
 import { codeHeader, codeOf } from '../base/error-code.ts'
@@ -76,7 +76,7 @@ export interface ApiReply {
   readonly appliedIndex?: number
   /** Set by the leader for the server that forwarded the write: the leader's term. */
   readonly appliedTerm?: number
-  /** The ID of the leader, if the server that was asked has forwarded the request there. */
+  /** The leader's ID, if the server that received the request forwarded it there. */
   readonly leader?: string
 }
 
@@ -113,16 +113,16 @@ export function hadNoEffect(reply: ApiReply): boolean {
   return code === 'raft.no-leader' || code === 'raft.not-leader'
 }
 
-/** The index of an answer, or 0 if it has none. */
+/** The index of a response, or 0 if it has none. */
 export const indexIn = ({ headers }: ApiReply): number => Number(headers['X-Consul-Index']) || 0
 
-/** Whether the answer lacks something that the token may not read. */
+/** Whether the response omits something that the token may not read. */
 export const isPartial = ({ headers }: ApiReply): boolean =>
   headers['X-Consul-Results-Filtered-By-Acls'] === 'true'
 
 /**
- * Whether a server without a leader answered with older data than `index`. With a leader, a lower index may also
- * mean that the cluster was rebuilt.
+ * Whether a server without a leader responded with older data than `index`. With a leader, a lower index may also mean that the cluster
+ * was rebuilt.
  */
 export function isBehind({ headers }: ApiReply, index: number): boolean {
   return headers['X-Consul-Knownleader'] === 'false' && Number(headers['X-Consul-Index']) < index
@@ -131,7 +131,7 @@ export function isBehind({ headers }: ApiReply, index: number): boolean {
 /** If a server's state is older, agents look for a better server. */
 export const outdatedMs = 3_000
 
-/** Whether a server that has a leader answered from an old state. Then other servers are probably current. */
+/** Whether a server that has a leader responded from a stale state. Then other servers are probably current. */
 export function isLagging({ headers }: ApiReply): boolean {
   return headers['X-Consul-Knownleader'] === 'true' && Number(headers['X-Consul-Lastcontact']) > outdatedMs
 }

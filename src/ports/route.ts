@@ -7,8 +7,8 @@ import type { RequestScope } from './scope.ts'
 export type AnsweredBy = 'this-agent' | 'any-server' | 'leader'
 
 /**
- * The permission that an endpoint requires. `none` means that everyone may use it. With `by-record`, the
- * handler checks each record, and answers leave out those that the caller may not see.
+ * The permission that an endpoint requires. `none` means that everyone may use it. With `by-record`, the handler checks each record, and
+ * responses omit those that the caller may not see.
  */
 export type RoutePermission = 'none' | 'by-record' | NeededPermission
 
@@ -42,15 +42,15 @@ export interface RouteFacts {
   readonly isFile?: boolean
   /** Fails immediately if there is no server or no leader, instead of waiting for one. */
   readonly failsFast?: boolean
-  /** The answer does not come from the replicated state, so a server gives it before it has caught up. */
+  /** The response does not come from the replicated state, so a server can give it before it has caught up. */
   readonly needsNoState?: boolean
   /** Exempt from the rate limits of servers, because it shows or repairs the state of the cluster itself. */
   readonly isRateExempt?: boolean
-  /** The answer includes all datacenters, so `?dc=` does not send the request to another one. */
+  /** The response includes all datacenters, so `?dc=` does not send the request to another one. */
   readonly coversAllDatacenters?: boolean
   /** The body may contain the datacenter that the request is for. */
   readonly hasDatacenterInBody?: boolean
-  /** Consul agents send the results of their checks with it. */
+  /** Consul agents use this endpoint to send their check results. */
   readonly takesResults?: boolean
   /** A path that ends with the pattern refers to everything below it. */
   readonly isAllWithoutName?: boolean
@@ -68,35 +68,35 @@ export interface RouteFacts {
    */
   readonly scope?: 'partition' | 'cluster'
   /**
-   * Reading it has no effect, and the answer only depends on the state and the request: no randomness and no endless stream. So a
-   * client agent may give one answer to several identical reads. Writes ignore this.
+   * Reading has no side effects, and the response depends only on the state and the request: no randomness and no endless stream. A
+   * client agent may therefore give one response to several identical reads. Writes ignore this.
    */
   readonly isShareable?: boolean
   /**
-   * A client agent answers `?stale` and `?cached` from its copy, also to its own parts and without servers. The handler
-   * must answer through one call of `read`. The copy is kept on disk, so the answer must not contain secrets.
+   * A client agent serves `?stale` and `?cached` from its copy, including to its own components and without servers. The handler must
+   * respond through one call of `read`. The copy is stored on disk, so the response must not contain secrets.
    */
   readonly isCopied?: boolean
   /**
-   * HTTP threads may cache its responses. The handler must answer through one call of `read`, from nothing but the topics of its
-   * query, or else end the lease of the request. Writes ignore this.
+   * HTTP threads may cache the responses. The handler must respond through one call of `read`, using only the topics of its query, or
+   * else end the request's lease. Writes ignore this.
    */
   readonly isLeasable?: boolean
-  /** The answer lists the instances for the name in the path. Without servers, a client agent corrects its own. */
+  /** The response lists the instances for the name in the path. Without servers, a client agent corrects its own instances in it. */
   readonly listsInstances?: InstanceList
   /** Its caller uses what the path names, and so counts as a consumer. */
   readonly consumes?: Consumption
   /** `discovery_max_stale` applies to it. */
   readonly isDiscovery?: boolean
-  /** For writes that are not `isDiscovery`: whether this one may change what discovery answers. */
+  /** For writes that are not `isDiscovery`: whether this one may change discovery results. */
   readonly changesCatalog?: (request: ApiRequest) => boolean
-  /** The answer contains addresses of nodes or services, which `translate_wan_addrs` replaces. */
+  /** The response contains addresses of nodes or services, which `translate_wan_addrs` replaces. */
   readonly hasAddresses?: boolean
-  /** Answers 401 while ACLs are disabled on the agent that received the request. */
+  /** Returns 401 while ACLs are disabled on the agent that received the request. */
   readonly needsAccessControl?: boolean
-  /** It concerns the caller's token itself, so another datacenter must not take a local one for the anonymous token. */
+  /** The request concerns the caller's token itself, so another datacenter must not treat a local token as the anonymous token. */
   readonly isAboutToken?: boolean
-  /** Reads from a reply in which datacenter its rows were found, if that may differ from the one that was asked. */
+  /** Reads from a reply in which datacenter its rows were found, if that may differ from the one that was queried. */
   readonly datacenterInReply?: (body: Buffer) => string | undefined
 }
 
@@ -123,7 +123,7 @@ export interface ClassifiedRequest extends ApiRequest {
 
 export type ClassifiedHandler = (request: ClassifiedRequest) => Promise<ApiReply>
 
-/** A step in request handling: it answers the request, or passes it to `next`. boot-layers.ts lists them all. */
+/** A step in request handling: it handles the request, or passes it to `next`. boot-layers.ts lists them all. */
 export type Layer = (next: ClassifiedHandler) => ClassifiedHandler
 
 /** Whether requests with this method may change something. */
@@ -140,7 +140,7 @@ export const clusterHeader = 'x-proconsul-cluster'
 export const forCluster = (request: ClassifiedRequest, id: string | undefined): ClassifiedRequest =>
   id ? { ...request, headers: { ...request.headers, [clusterHeader]: id } } : request
 
-/** Set on requests that must learn of omitted records, also without a token. External clients cannot set it. */
+/** Set on requests that must learn of omitted records, even without a token. External clients cannot set it. */
 export const omissionsHeader = 'x-proconsul-omissions'
 
 /** Set on requests from another datacenter. External clients cannot set it. */
@@ -158,7 +158,7 @@ export const socketHeader = 'x-proconsul-socket'
 /** Set by clients that only display data, such as the web UI. Their reads do not count as use. */
 export const observerHeader = 'x-proconsul-observer'
 
-/** Whether only the leader can answer. This includes most writes, and data that only the leader has. */
+/** Whether only the leader can handle the request. This includes most writes, and data that only the leader has. */
 export function needsLeader(request: ClassifiedRequest): boolean {
   const { answeredBy } = request.route
   return (typeof answeredBy === 'function' ? answeredBy(request) : answeredBy) === 'leader'

@@ -1,6 +1,6 @@
 import type { Consistency } from './registry.ts'
 
-/** Whose data a request is about, and how old its answer may be. Each agent reads this once, beside the route. */
+/** Whose data a request is about, and how stale the response may be. Each agent parses this once, along with the route. */
 export interface RequestScope {
   /** From `?dc`. Undefined means the datacenter of the agent. */
   readonly datacenter: string | undefined

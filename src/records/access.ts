@@ -23,7 +23,7 @@ const datacenters = field('Datacenters', texts, omitted)
 /** A hash of the fields that users can change. The leader sets it before it proposes the command. */
 const hash = field('Hash', base64, { isAssigned: true })
 
-/** IDs of policies or roles. Answers add their current names. */
+/** IDs of policies or roles. Responses add their current names. */
 const links = list(within('ID', text, { ignored: ['Name'] }))
 
 const enterprise = decode.each(decode.onlyDefault, 'Namespace', 'Partition')
@@ -39,7 +39,7 @@ const variable: Type<string | undefined> = {
   },
   write: (value) => (value === undefined ? undefined : { Name: value }),
   toJson: (value) => (value === undefined ? undefined : { name: value }),
-  // Names in requests match in any case, but those in answers do not.
+  // Field names are case-insensitive in requests, but not in responses.
   fromJson: (value, at) =>
     at === undefined && isObject(value) ? decode.text(value['name']) : variables(value, at)?.Name,
   accepts: (value) => value === undefined || text.accepts(value),
@@ -124,7 +124,7 @@ export const token = record(
     ...stamps,
     /** SHA-256 of the secret in base64, by which tokens are looked up. */
     secretHash: internal(text),
-    /** Who logged in at an identity provider. Answers show it as `Person`. */
+    /** The user who logged in through an identity provider. Responses show it as `Person`. */
     person: optional(internal(text)),
   },
   {

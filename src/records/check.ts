@@ -22,7 +22,7 @@ import {
   type TypeOf,
 } from './types.ts'
 
-/** The fields of a definition that requests can set, in the order in which it keeps them. */
+/** The definition fields that requests can set, in their stored order. */
 const requested: Readonly<Record<string, Type<unknown>>> = {
   Interval: milliseconds,
   Timeout: milliseconds,
@@ -69,7 +69,7 @@ const definition: typeof anything = {
   },
   write: (value) => valueOf(withNanoseconds(value)),
   fromJson(value, at) {
-    // Checks of agents have none, and there are many.
+    // Agent checks have no definition, and there are many of them.
     if (value === undefined || (isObject(value) && !Array.isArray(value) && isEmpty(value))) return {}
     const given = Object.entries(readRequested(value, at)).filter(([, each]) =>
       Array.isArray(each) ? each.length > 0 : each,

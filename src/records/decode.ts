@@ -44,7 +44,7 @@ export function decodeTrusted<T>(body: Buffer, read: Reader<T>, errorPrefix: str
   })
 }
 
-/** Turns the refusal of a reader, or a `SyntaxError`, into `api.bad-request`. */
+/** Converts a reader's error, or a `SyntaxError`, to `api.bad-request`. */
 export function refusing<T>(errorPrefix: string, read: () => T): T {
   try {
     return read()
@@ -94,7 +94,7 @@ export const duration: Reader<number> = (value, at) => {
   throw new DecodeError(`${at}: invalid duration: expected one such as "10s", got ${shown(value)}`)
 }
 
-/** The first one stands for an absent value. */
+/** The first value is the default for an absent one. */
 export function oneOf<T extends string>(known: readonly [T, ...T[]]): Reader<T> {
   const kind = `one of ${known.map((name) => JSON.stringify(name)).join(', ')}`
   return (value, at) =>
@@ -150,7 +150,7 @@ export function list<T>(item: Reader<T>): Reader<readonly T[]> {
   }
 }
 
-/** The library that writes the log would rename the first key, and take an object with the other two for a class. */
+/** The library that encodes the log would rename the first key, and mistake an object with the other two for a class. */
 export function problemOfKeys(map: object): string | undefined {
   if (Object.hasOwn(map, '__proto__')) return '"__proto__" cannot be a key in it'
   const looksLikeClass = Object.hasOwn(map, 'constructor') && Object.hasOwn(map, 'toJSON')
@@ -207,7 +207,7 @@ export function object<S extends Shape>(shape: S, rules: ObjectRules = {}): Read
   const names = new Map(
     fields.flatMap(([name]) => [[name, name] as const, [name.toLowerCase(), name] as const]),
   )
-  /** What each field is if it is absent, as most are. */
+  /** The default value of each field, because most fields are absent. */
   let absent: Record<string, unknown> | undefined
   const fold = (key: string): string => (rules.snakeCase ? key.replaceAll('_', '') : key).toLowerCase()
   const namedAsHere = (members: Members): Members => {
@@ -230,7 +230,7 @@ export function object<S extends Shape>(shape: S, rules: ObjectRules = {}): Read
     for (const name of Object.keys(given)) {
       const [readField, entry] = [readers.get(name), given[name]]
       if (readField === undefined || entry === undefined) continue
-      // Most are text, which is always right, so the path for an error is not needed.
+      // Most fields are strings, which are always valid, so no error path needs to be built.
       const isText = readField === text && typeof entry === 'string'
       read[name] = isText ? entry : readField(entry, within(at, name))
     }
@@ -243,7 +243,7 @@ const nothing: Members = {}
 
 /** JSON that should have these fields. */
 export type Json<Field extends string> = { readonly [Name in Field]?: unknown }
-/** JSON that has them all: what a writer forgets does not compile. */
+/** JSON that has all of these fields, so that omitting one is a compile error. */
 export type WholeJson<Field extends string> = { readonly [Name in Field]: unknown }
 
 export function membersOf(value: unknown): Members {
@@ -254,7 +254,7 @@ function within(at: string | undefined, name: string): string | undefined {
   return at ? `${at}.${name}` : at === undefined ? undefined : name
 }
 
-/** The zero value if there is none. Any other value has the wrong type, because callers handle the right one. */
+/** Returns the zero value for an absent field. Any other value has the wrong type, because callers handle the right one. */
 function orAbsent<T>(
   value: unknown,
   at: string | undefined,

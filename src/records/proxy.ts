@@ -4,7 +4,7 @@ import { field, record } from './record.ts'
 import { anything, flag, isObject, list, number, orNil, text, type Type, type TypeOf } from './types.ts'
 
 export const proxyKind = 'connect-proxy'
-/** Follows the ID and the name of a service in those of its sidecar. */
+/** The suffix that a sidecar appends to its service's ID and name. */
 export const sidecarSuffix = '-sidecar-proxy'
 export const gatewayKinds: readonly string[] = [
   'ingress-gateway',
@@ -167,7 +167,7 @@ export type Upstream = TypeOf<typeof upstream>
 export type ServiceProxy = TypeOf<typeof serviceProxy>
 export type ServiceConnect = TypeOf<typeof serviceConnect>
 
-/** Stands for an absent `proxy`, which a gateway without settings has too. */
+/** The default for an absent `proxy`, as on a gateway without settings. */
 export const emptyProxy: ServiceProxy = serviceProxy.fromJson(undefined)
 
 /** Whether it is a gateway, or a proxy with a destination. Release 0.3.0 stored proxies without one. */

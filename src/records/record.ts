@@ -121,7 +121,7 @@ export function bodyFields<F extends Fields>(
   return Object.fromEntries(readers)
 }
 
-/** Every name is required, so that JSON which no reader has converted does not compile in its place. */
+/** Every name is required, so that passing unconverted JSON is a compile error. */
 export type ReadBody<F extends Fields> = {
   readonly [Name in keyof BodyOf<F>]: BodyOf<F>[Name] | undefined
 }
@@ -136,7 +136,7 @@ export function fromBody<F extends Fields>(fields: F): (body: ReadBody<F>) => Ob
     ) as ObjectOf<F>
 }
 
-/** For an object of Consul of which we keep only one field, without the object around it. */
+/** For a Consul object of which we store only one field, without the enclosing object. */
 export function within<T>(name: string, inner: Type<T>, options: RecordOptions = {}): Type<T> {
   const outer = record({ value: field<unknown>(name, inner) }, options)
   return {

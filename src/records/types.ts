@@ -24,7 +24,7 @@ export interface Type<T> {
   /** The paths of the fields that have a value, and that `read` neither keeps nor ignores on purpose. */
   readonly unread?: (value: Value) => readonly string[]
   toJson(value: T): unknown
-  /** Strict for requests and lenient for answers of other agents, as `decode.ts` describes. */
+  /** Strict for requests and lenient for responses from other agents, as `decode.ts` describes. */
   readonly fromJson: decode.Reader<T>
   /** Whether a value in one of our snapshots is usable. Limits of requests do not apply: stored data must stay readable. */
   accepts(value: unknown): boolean

@@ -27,7 +27,7 @@ export function fingerprintOf(publicKey: KeyObject): string {
 
 export const serverName = (datacenter: string, domain: string): string => `server.${datacenter}.${domain}`
 
-/** Common name of the CA of `auto_encrypt`. Its certificates also serve HTTPS, but are never those of servers. */
+/** Common name of the CA of `auto_encrypt`. Its certificates also serve HTTPS, but never identify a server. */
 export const clientAuthorityName = 'Proconsul clients'
 
 /** Ignores the common name, to which Node.js falls back: many CAs only control the alternative names. */

@@ -39,7 +39,7 @@ export interface AgentPortParts {
 
 /** Length of the first message of every HTTP/2 client. */
 const prefaceBytes = 24
-/** Connections that wait in the kernel. Beyond it, callers lose a second or more. The system may set a lower limit. */
+/** The listen backlog. When it overflows, callers lose a second or more. The system may set a lower limit. */
 const backlog = 4_096
 /** How long a connection of another protocol counts as a handshake in progress. */
 const otherHandshakeMs = 200
@@ -80,7 +80,7 @@ export async function openAgentPort(parts: AgentPortParts, address: Address): Pr
     const reason = `cannot listen on ${formatAddress(address)} for other servers: ${why}; see -server-port and -bind`
     throw failure('agent.cannot-start', { reason })
   }
-  // Without a listener, a failed `accept` would end the process.
+  // Without a listener, a failed `accept` would crash the process.
   server.on('error', ({ message }) => refusals.add('', message))
   const stop = gate.start()
   return () => {

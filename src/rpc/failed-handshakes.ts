@@ -41,7 +41,7 @@ export class FailedHandshakes {
     this.#warnings = new ConnectionWarnings(log, { ...texts, peer: 'address' })
   }
 
-  /** `reason` is what gRPC says about a stream that did not open. Reasons that are not about TLS are ignored. */
+  /** `reason` is gRPC's error for a stream that did not open. Reasons that are not about TLS are ignored. */
   add(address: string, reason: string, { wasAccepted }: { readonly wasAccepted: boolean }): void {
     for (const [said, cause] of causes) {
       const [found] = said.exec(reason) ?? []

@@ -7,7 +7,7 @@ import { paceClose } from './paced-close.ts'
 import { rawSocketOf } from '../base/node-internals/sockets.ts'
 
 export interface HandshakeLimits {
-  /** Handshakes in progress. Their peers may all answer at the same moment, so this bounds the work of one turn. */
+  /** Handshakes in progress. Their peers may all respond at the same moment, so this bounds the work of one turn. */
   readonly activeMax: number
   /** A handshake that takes longer is closed if another needs its slot, so that silent peers cannot block the port. */
   readonly activeMs: number

@@ -9,7 +9,7 @@ const stepsPerTurn = 32
 
 const steps = processLocal(() => ({ inTurn: 0, waiting: [] as (() => void)[] }))
 
-/** The socket counts as destroyed at once, but is released, and emits `close`, a few turns later if many others do too. */
+/** The socket counts as destroyed immediately. If many others close too, it is released, and emits `close`, a few turns later. */
 export function paceClose(socket: Socket): void {
   const [final, destroy] = [socket._final.bind(socket), socket._destroy.bind(socket)]
   socket._final = (done) => pace(() => (socket.destroyed ? done() : final(done)))

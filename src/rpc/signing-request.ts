@@ -34,7 +34,7 @@ AsnProp({ type: AsnPropTypes.BitString })(Request.prototype, 'signature')
 
 const extensionRequest = '1.2.840.113549.1.9.14'
 
-/** By the algorithm of the signature, for ECDSA and RSA. Go takes these for larger curves. All others use SHA-256. */
+/** Digests by signature algorithm, for ECDSA and RSA. Go uses these for larger curves. All others use SHA-256. */
 const digests: ReadonlyMap<string, string> = new Map([
   ['1.2.840.10045.4.3.3', 'sha384'],
   ['1.2.840.10045.4.3.4', 'sha512'],

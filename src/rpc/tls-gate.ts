@@ -139,7 +139,7 @@ export class TlsGate {
     this.#admit(socket, origin)
   }
 
-  /** Returns the reason if the connection is refused. */
+  /** Returns the reason if the connection is rejected. */
   #authenticate(socket: TLSSocket): Origin | string {
     const { credentials } = this.#parts
     const { settings } = credentials

@@ -35,7 +35,7 @@ interface ConsulAgentsParts {
 
 export class ConsulAgents {
   readonly port: ConsulPort
-  /** Also accepts agents that ask for a certificate, if this server issues them. */
+  /** Also accepts agents that request a certificate, if this server issues them. */
   readonly entrance: OtherProtocol
   readonly #parts: ConsulAgentsParts
 
@@ -72,7 +72,7 @@ export class ConsulAgents {
     if (reason !== undefined) return reason
     if (caller === 'unknown' && !(await this.#isMember(remoteAddress.replace(/^::ffff:/, ''))))
       return notMember
-    // Many of their reads accept old data. A server that was just started or restored would have none.
+    // Many of their reads accept stale data. A server that was just started or restored would have no data yet.
     await this.#parts.registry.readBarrier('default')?.catch(() => {})
     return undefined
   }

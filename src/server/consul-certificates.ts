@@ -7,7 +7,7 @@ import type { Credentials } from '../rpc/credentials.ts'
 import type { AgentConfig } from '../config/config.ts'
 import { readClientAuthority, type CertificateQuestion } from '../agent/tls/client-authority.ts'
 
-/** Answers clients that have no certificate yet. `provesKey`: they must prove that they have the gossip key. */
+/** Serves clients that have no certificate yet. `provesKey`: they must prove that they have the gossip key. */
 export type CertificateApi = (rules: {
   readonly provesKey: boolean
   readonly issuerKeyId?: string | undefined

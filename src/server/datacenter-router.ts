@@ -66,7 +66,7 @@ export class DatacenterRouter {
     return first?.servers.every(({ address }) => reachability.lost.has(address)) ?? true
   }
 
-  /** As in Consul, a local token counts as no token there. So it can do only what anybody can. */
+  /** As in Consul, a local token counts as anonymous in another datacenter. */
   #headersFor({ headers, route }: ClassifiedRequest): ClassifiedRequest['headers'] {
     // The sender expected the cluster of this datacenter.
     const { [clusterHeader]: _, 'x-consul-token': secret, ...others } = headers
@@ -95,7 +95,7 @@ export class DatacenterRouter {
         const addressed =
           server.expect === 1 && servers.length > 1 ? forCluster(request, server.cluster) : request
         const reply = await link.request(server.address, addressed, datacenter)
-        // A caller that gives up early says nothing about the server, and may do so every time.
+        // A caller that gives up early reveals nothing about the server, and may do so every time.
         if (request.cancellation.cancelled) reachability.look(server, datacenter)
         // Maybe only this server is cut off from its leader. The next request should not wait for it too.
         else if (hadNoEffect(reply) || isLagging(reply)) reachability.lost.add(server.address)

@@ -1,6 +1,6 @@
 /**
- * Handles requests on a server: answers reads itself and forwards writes to the leader. A request that failed without
- * effect is held until there is a leader, so that callers hardly notice an election.
+ * Handles requests on a server: serves reads itself and forwards writes to the leader. A request that failed without effect is held until
+ * there is a leader, so that callers hardly notice an election.
  */
 import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
@@ -24,7 +24,7 @@ interface HandlerParts {
   readonly link: AgentLink
   readonly servers: ServerDirectory
   readonly clock: Clock
-  /** Answers from this server's own state; accepts writes only while it leads. */
+  /** Serves from this server's own state; accepts writes only while it leads. */
   readonly api: ClassifiedHandler
 }
 
@@ -42,7 +42,7 @@ export function serverHandler(parts: HandlerParts, settings: { readonly holdMs: 
       // The time that a leader had the request, such as a long restore, does not count as waiting for one.
       if (wasWithLeader(reply)) deadlineMs += clock.nowMs() - askedMs
       const { leader } = raft.status()
-      // An unresponsive leader may have had the request for long, and there may be a new one by now.
+      // An unresponsive leader may have had the request for a long time, and there may be a new one by now.
       const isHopeless = leader === undefined || leader === asked
       const reason = raft.whyNoLeader()
       if (reason !== undefined) return noLeaderBecause(reason)
@@ -60,7 +60,7 @@ export function noLeaderBecause(reason: string): ApiReply {
   return { ...reply, body: Buffer.from(`${reply.body.toString()}: ${reason}`) }
 }
 
-/** So that the server that forwarded the write knows at once that it is committed. */
+/** Adds the term, so that the server that forwarded the write knows immediately that it is committed. */
 function withTerm(raft: RaftServer, reply: ApiReply): ApiReply {
   return reply.appliedIndex === undefined ? reply : { ...reply, appliedTerm: raft.status().term }
 }

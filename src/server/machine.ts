@@ -23,7 +23,7 @@ export function stateMachine(state: StateStore): StateMachine {
   }
 }
 
-/** A command as log entry. It has the time from format level 4, and before that if the state keeps key versions. */
+/** Encodes a command as a log entry. It includes the time from format level 4, and before that if the state retains key versions. */
 export function entryOf(
   command: Command,
   { versionLimits, formatLevel, schema }: Pick<StateReader, 'versionLimits' | 'formatLevel' | 'schema'>,

@@ -15,7 +15,7 @@ import type { ServerMember } from '../agent/membership/tags.ts'
 const probeDelayMs = 500
 /** Interval of probes during a request. */
 const probeIntervalMs = 2_000
-/** On a slow line, the first response over a new connection takes four round trips. */
+/** On a slow link, the first response over a new connection takes four round trips. */
 const silentMs = 2_500
 /** If this process was suspended, the whole time counts as one step. */
 const stepMs = 500

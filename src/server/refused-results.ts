@@ -42,7 +42,7 @@ export class RefusedResults {
     }
   }
 
-  /** The nodes for which the catalog has another status than their agent. */
+  /** The nodes whose status in the catalog differs from their agent's. */
   nodes(): readonly string[] {
     const nowMs = this.#clock.nowMs()
     for (const [key, refused] of this.#byCheck)

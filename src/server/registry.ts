@@ -186,8 +186,8 @@ export class ServerRegistry implements Registry {
   }
 
   /**
-   * Both linearizable modes work the same way: each server gets the read index and answers from its own state.
-   * `stale` answers from the local state, however old.
+   * Both linearizable modes work the same way: each server gets the read index and serves from its own state. `stale` serves from the
+   * local state, however old.
    */
   readBarrier(mode: Consistency): Promise<void> | undefined {
     return mode === 'stale' ? undefined : this.#raft.readBarrier(this.#holdMs)

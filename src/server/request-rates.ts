@@ -17,7 +17,7 @@ interface RateParts {
   readonly leads: () => boolean
 }
 
-/** As in Consul: after a pause, the requests of this many seconds may arrive at once. */
+/** As in Consul: after a pause, the requests of this many seconds may arrive in a burst. */
 const burstSeconds = 10
 /** Limits the number of log lines during a flood of requests. */
 const logIntervalMs = 10_000

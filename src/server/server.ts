@@ -52,7 +52,7 @@ export interface ServerParts<Api extends ServerApi> {
 
 /** What is built on the registry. */
 export interface ServerApi {
-  /** Answers from this server's own state. */
+  /** Serves requests from this server's own state. */
   readonly handler: ClassifiedHandler
   readonly certificates: CertificateApi
   readonly tasks: readonly ServerTasks[]
@@ -64,7 +64,7 @@ export interface OpenServer<Api extends ServerApi> {
   readonly self: OwnServer
   readonly registry: Registry
   readonly api: Api
-  /** Answers any request for the registry: here, at the leader, or in another datacenter. */
+  /** Handles any request for the registry: here, at the leader, or in another datacenter. */
   readonly handler: ClassifiedHandler
   /** The second phase: starts everything that needs gossip. */
   joinCluster(pools: Pools): void

@@ -39,7 +39,7 @@ export interface ClusterPorts {
   readonly pool: GossipPool
   /** The servers of all datacenters, if this one is in their pool. */
   readonly wan?: GossipPool | undefined
-  /** Answers a request for the registry, here or at the leader. It adds no token. */
+  /** Handles a request for the registry, here or at the leader. It adds no token. */
   readonly ask: ApiHandler
 }
 

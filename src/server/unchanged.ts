@@ -1,6 +1,6 @@
 /**
- * Registrations that change nothing need no log entry. Many programs repeat theirs every few seconds, and each entry costs a
- * write to the disks of all servers.
+ * Registrations that change nothing need no log entry. Many applications repeat theirs every few seconds, and each entry costs a write to
+ * the disks of all servers.
  */
 import type { RaftServer } from '../raft/index.ts'
 import type { Command, StateStore } from '../state/index.ts'
@@ -11,8 +11,8 @@ interface UnchangedParts {
 }
 
 /**
- * The index of a state that contains all of the registration, confirmed by a majority. Undefined if the command must be
- * written. It must be if other writes are on their way, even if their callers have given up: this one comes after them.
+ * The index of a state that contains the whole registration, confirmed by a majority. Undefined if the command must be written. That is
+ * the case whenever other writes are in flight, even if their callers have given up, because this one is ordered after them.
  */
 export function unchangedAt(
   { raft, state }: UnchangedParts,

@@ -1,6 +1,6 @@
 /**
- * A server that has not caught up would answer "not found" for what it has not received yet. It forwards reads to a server that
- * has the state, or rejects them so that callers ask another.
+ * A server that has not caught up would report "not found" for data that it has not received yet. It forwards reads to a server that has
+ * the state, or rejects them so that callers try another.
  */
 import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
@@ -17,7 +17,7 @@ import { LinkLost, type AgentLink } from '../agent/link/index.ts'
 import type { ServerDirectory } from '../agent/membership/server-directory.ts'
 import { statusChange } from './raft-group/status-change.ts'
 
-/** How long to wait before asking all servers again. */
+/** How long to wait before trying all servers again. */
 const retryMs = 250
 
 interface Parts {
@@ -63,7 +63,7 @@ export function catchUpConditions(raft: Pick<RaftServer, 'isCaughtUp'>): readonl
   return raft.isCaughtUp() ? [] : [{ code: 'catching-up', message }]
 }
 
-/** Their addresses, the leader first. A server announces the ID of the cluster once its state has it. */
+/** The addresses of servers that have the state, the leader first. A server announces the cluster ID once its state has it. */
 function serversWithState({ raft, servers }: Parts): readonly string[] {
   const { id: self, leader, leaderAddress } = raft.status()
   const others = servers.alive().filter(({ id, cluster }) => id !== self && id !== leader && cluster !== '')
@@ -72,7 +72,7 @@ function serversWithState({ raft, servers }: Parts): readonly string[] {
   return [servers.addressOf(leader, leaderAddress), ...addresses]
 }
 
-/** Undefined if that server cannot answer either. */
+/** Undefined if that server cannot serve the read either. */
 async function ask(
   link: Parts['link'],
   address: string,
@@ -83,7 +83,7 @@ async function ask(
     const reply = await link.request(address, { ...request, headers })
     return hadNoEffect(reply) ? undefined : reply
   } catch (error) {
-    // Only reads get here, which may be repeated.
+    // Only reads get here, and they can be retried.
     return error instanceof LinkLost ? undefined : replyOf(error)
   }
 }

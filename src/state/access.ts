@@ -55,7 +55,7 @@ export interface BootstrapAccessCommand {
 
 export type AccessCommand = ChangeAccessCommand | BootstrapAccessCommand
 
-/** Lookups by ID and name ignore case. As in Consul, all answers about one kind of record have the same index. */
+/** Lookups by ID and name ignore case. As in Consul, all query results about one kind of record have the same index. */
 export interface AccessReader {
   /** Sorted by ID, or by name for auth methods. */
   all<K extends AccessKind>(kind: K): Query<readonly AccessRecord<K>[]>

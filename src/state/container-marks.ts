@@ -1,4 +1,4 @@
-/** How the catalog shows that an instance is a container. The Docker feature writes these marks, and the history reads them. */
+/** How the catalog marks an instance as a container. The Docker feature writes these marks, and the history reads them. */
 import type { ServiceData } from './records.ts'
 
 /** This metadata holds the ID of the container. It is saved with the service, so a restarted agent can read it too. */

@@ -56,10 +56,7 @@ export interface Query<T> {
   /** Identifies the query with its arguments, for caches. */
   readonly key: string
   readonly topics: readonly Topic[]
-  /**
-   * Topics that also affect the result, but change so often that
-   * waiting clients are only notified now and then.
-   */
+  /** Topics that also affect the result, but change so often that waiting clients are only notified periodically. */
   readonly busyTopics?: readonly Topic[] | undefined
   run(): Answer<T>
   /** Whether `run` only has to return the last answer again. Undefined if unknown. */

@@ -20,7 +20,7 @@ export interface ServiceInstance {
   readonly service: ServiceRecord
   /** The checks of the node, then those of the service. */
   readonly checks: readonly CheckRecord[]
-  /** Set while it stays in use although it fails: the worst status that its checks show, unless the reader names one. */
+  /** Set while the instance stays in use although it is failing: the worst status that its checks show, unless the reader overrides it. */
   readonly protectedAs?: CheckStatus
 }
 

@@ -1,4 +1,4 @@
-/** Parses queries. The result is a query, a refusal, or no reply at all. */
+/** Parses queries. The result is a query, a rejection, or no reply at all. */
 import { endOfWholeName, inLowerCase, questionAt, skipName } from './name.ts'
 
 export const recordType = {
@@ -32,7 +32,7 @@ const clientSubnet = 8
 /** The size that every resolver accepts over UDP, and the default without EDNS. */
 export const plainUdpBytes = 512
 
-/** Queries are short. Longer messages are refused. */
+/** Queries are short. Longer messages are rejected. */
 export const questionBytesMax = 4_096
 
 /** Not answered, because the message may itself be a reply, or is too short to contain an ID. */
@@ -54,7 +54,7 @@ export class Question {
   subnetAt = 0
   subnetBytes = 0
 
-  /** Returns `rcode.none`, the code of a refusal, or `noReply`. */
+  /** Returns `rcode.none`, the code of a rejection, or `noReply`. */
   read(packet: Buffer): number {
     this.end = questionAt
     this.udpBytesMax = 0

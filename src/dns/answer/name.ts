@@ -44,7 +44,7 @@ export function encodeName(name: string, question?: readonly string[]): Buffer |
   return encodeLabels(labels, question)
 }
 
-/** Does the same for labels in wire format. */
+/** Like `encodeName`, for labels in wire format. */
 export function encodeLabels(labels: readonly string[], question?: readonly string[]): Buffer | undefined {
   const bytes = labels.reduce((sum, label) => sum + 1 + label.length, 1)
   if (bytes > nameBytesMax || labels.some((label) => label === '' || label.length > labelBytesMax))

@@ -45,7 +45,7 @@ export function serviceAddress({ node, service }: Instance, type: number): strin
 export function serviceRows(instances: readonly Instance[], settings: RowSettings): Row[] {
   const rows = new Map<string, Row>()
   const targets = new Map<string, Target>()
-  // Clients of SRV records give equal shares if all have weight 0.
+  // SRV clients use equal shares if all records have weight 0.
   const isByWeight = followsWeights(instances, settings.evaluate)
   for (const instance of instances) {
     const { node, service } = instance

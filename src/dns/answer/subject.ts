@@ -35,10 +35,7 @@ export interface ParsedName {
   /** The datacenter in the name, unless it is our own. */
   readonly datacenter?: string | undefined
   readonly subject: Subject
-  /**
-   * The labels from the keyword on. Resolvers may know only this zone
-   * as a zone, and reject answers about others.
-   */
+  /** The labels from the keyword on. A resolver may have only this zone configured, and reject answers about others. */
   readonly zone: readonly string[]
 }
 

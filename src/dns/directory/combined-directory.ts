@@ -8,7 +8,7 @@ export class CombinedDirectory implements Directory {
   readonly #remote: Directory
   readonly #isLocalComplete: () => boolean
 
-  /** Until `isLocalComplete`, other servers also answer for this datacenter. */
+  /** Until `isLocalComplete`, queries for this datacenter are also sent to other servers. */
   constructor(local: LocalDirectory, remote: Directory, isLocalComplete: () => boolean) {
     this.#local = local
     this.#remote = remote

@@ -16,7 +16,7 @@ export interface Instance {
     'name' | 'tags' | 'address' | 'port' | 'ports' | 'taggedAddresses' | 'weights'
   >
   readonly checks: readonly Pick<CheckRecord, 'status'>[]
-  /** Set while it stays in use although it fails. */
+  /** Set while the instance stays in use although it is failing. */
   readonly protectedAs?: CheckStatus
 }
 
@@ -56,8 +56,8 @@ export interface Directory {
 }
 
 /**
- * Answers names on a client agent before `remote` asks a server. It applies the permissions itself, also while the agent cannot
- * resolve them. `viewer` returns what the agent knows of them, if ACLs are enabled.
+ * Resolves names on a client agent before `remote` queries a server. The layer enforces permissions itself, even while the agent cannot
+ * resolve them. If ACLs are enabled, `viewer` returns the permissions that the agent knows.
  */
 export type DirectoryLayer = (remote: Directory, viewer: (() => Authorizer) | undefined) => Directory
 

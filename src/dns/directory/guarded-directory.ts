@@ -40,7 +40,7 @@ export class GuardedDirectory implements LocalDirectory {
     return this.#all.watch(topics, run)
   }
 
-  /** Then thousands of instances need no check. */
+  /** If the token may see everything, thousands of instances need no individual check. */
   #seesAll(): boolean {
     const viewer = this.#viewer()
     return viewer.allowsAllBelow('node', 'read', '') && viewer.allowsAllBelow('service', 'read', '')

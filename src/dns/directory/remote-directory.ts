@@ -31,7 +31,7 @@ import type { DnsConfig } from '../../config/dns.ts'
 interface RemoteParts extends FollowParts {
   readonly clock: Clock
   readonly metrics: Metrics
-  /** Of all results as JSON. A template of a prepared query gives its large result for any number of names. */
+  /** The size limit for all results as JSON. A prepared query template can return a large result for any number of names. */
   readonly bytesMax?: number
 }
 
@@ -119,7 +119,7 @@ export class RemoteDirectory implements Directory {
     this.forget()
   }
 
-  /** Discards all results. Those that someone waits for are requested again at once, the others when they are needed. */
+  /** Discards all results. Those that a query is waiting for are requested again immediately, the others on demand. */
   forget(): void {
     this.#replicas.clear()
   }
@@ -151,7 +151,7 @@ export class RemoteDirectory implements Directory {
     return maxStaleMs < sentStaleMsMax ? `stale&max_stale=${maxStaleMs}ms` : 'stale'
   }
 
-  /** Throws if waiting would not help. That gives SERVFAIL, after which a resolver tries its next agent. */
+  /** Throws if waiting would not help. That results in SERVFAIL, after which a resolver tries its next agent. */
   #valueOf<T>(outcome: Outcome<T>, read: (json: undefined) => T): T | Pending {
     switch (outcome.is) {
       case 'known':
@@ -172,7 +172,7 @@ export class RemoteDirectory implements Directory {
     }
   }
 
-  /** How long ago a server has confirmed the oldest value that cannot be followed. 0 if there is none. */
+  /** How long ago a server last confirmed the oldest value that can no longer be followed. 0 if there is none. */
   #unconfirmedMs(): number {
     const nowMs = this.#clock.nowMs()
     const ageOf = (outcome: Outcome<unknown>): number =>

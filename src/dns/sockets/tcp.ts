@@ -25,7 +25,7 @@ export async function serveTcp(
   const sockets = new Set<Socket>()
   const turns = new TurnQueue()
   const server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => {
-    // DNS has no way to refuse a connection but to close it. Resolvers then ask their next server.
+    // The only way for DNS to reject a connection is to close it. Resolvers then try their next server.
     if (!descriptors.admit(socket, 'dns')) return void socket.destroy()
     sockets.add(socket)
     socket.on('close', () => sockets.delete(socket))

@@ -38,11 +38,10 @@ const recvBufferSize = 262_144
 const sendQueueMax = 1_048_576
 
 /**
- * Resolves with a function that stops the socket. Node reads at most 32 packets before other work has
- * its turn. Packets that do not fit into the socket's buffer meanwhile are dropped, so replies are
- * never late. With `batch`, each of these packets also brings those waiting behind it. With
- * `isShared`, other sockets of ours use the same port, and the result is undefined if the host no
- * longer has the address, or cannot use it yet.
+ * Resolves with a function that stops the socket. Node reads at most 32 packets before other work has its turn. Packets that do not fit
+ * into the socket's buffer meanwhile are dropped, so replies are never late. With `batch`, each of these packets also drains the packets
+ * queued behind it. With `isShared`, other sockets of ours use the same port, and the result is undefined if the host no longer has the
+ * address, or cannot use it yet.
  */
 export async function serveUdp(
   { responder, batch, log }: UdpParts,

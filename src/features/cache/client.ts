@@ -26,7 +26,7 @@ interface CachePorts {
 }
 
 export interface ClientCache extends FeatureOnAgent {
-  /** Answers the HTTP reads that allow it. */
+  /** Serves the HTTP reads that accept cached data. */
   readonly layer: Layer
   readonly directory: DirectoryLayer
   stop(): Promise<void>

@@ -1,4 +1,4 @@
-/** The cache: each client agent keeps a copy of what its host uses, and answers from it also without servers. `boot-client.ts` opens it. */
+/** The cache: each client agent keeps a copy of the data that its host uses, and serves it even without servers. `boot-client.ts` opens it. */
 import type { Feature } from '../feature.ts'
 import { cacheMetrics } from './metrics.ts'
 import { cacheRoutes } from './routes.ts'

@@ -1,6 +1,6 @@
 /**
- * The stream between a server and a cache. The agent sends one `StreamRequest` as the JSON body of a GET. The server
- * answers with lines of JSON: a `Head`, and then any number of `Change`s, each batch followed by a `Confirmation`.
+ * The stream between a server and a cache. The agent sends one `StreamRequest` as the JSON body of a GET. The server responds with lines
+ * of JSON: a `Head`, and then any number of `Change`s, each batch followed by a `Confirmation`.
  */
 import { Cancellation } from '../../base/cancellation.ts'
 import type { ApiRequest } from '../../ports/request.ts'
@@ -8,7 +8,7 @@ import type { Edit } from './edits.ts'
 
 export const streamPath = '/v1/internal/cache/stream'
 
-/** The most subjects of one stream, and of one cache. */
+/** The maximum number of subjects per stream, and per cache. */
 export const subjectsMax = 4_096
 /** A server confirms a stream at least this often. */
 export const confirmMs = 1_000
@@ -40,9 +40,9 @@ export const isKeyKind = (kind: Kind): boolean => kind === 'key' || kind === 'pr
 export interface StreamRequest {
   /** Each with the version that the agent has; empty if it has none. */
   readonly subjects: readonly (readonly [subject: Subject, version: string])[]
-  /** Where these versions come from. A server of another epoch, or with a lower index, first asks its leader. */
+  /** Where these versions come from. A server of another epoch, or with a lower index, first checks with its leader. */
   readonly known?: { readonly epoch: string; readonly applied: number } | undefined
-  /** The server asks its leader first in any case. */
+  /** Makes the server check with its leader first in any case. */
   readonly needsLeader?: boolean | undefined
 }
 
@@ -52,13 +52,13 @@ export interface Head {
   readonly epoch: string
   /** Identifies the token's permissions. Absent while ACLs are disabled. */
   readonly rights?: string | undefined
-  /** The token may read all of these, also names that the server does not know. Absent in files of release 0.4.0. */
+  /** The token may read all of these, including names that the server does not know. Absent in files of release 0.4.0. */
   readonly readsAll?: readonly ('node' | 'service')[] | undefined
   /** By the wall clock. Absent if the token does not expire. */
   readonly expiresAtMs?: number | undefined
 }
 
-/** What an answer says about a subject besides its rows. Marks are part of the version. */
+/** A subject's metadata besides its rows. Marks are part of the version. */
 export interface Marks {
   /** The server left out rows that the token may not see. */
   readonly isPartial?: true
@@ -81,7 +81,7 @@ export interface Change {
   /** The version that the edits apply to. Absent if they contain all rows. */
   readonly base?: string | undefined
   readonly version: string
-  /** The `X-Consul-Index` of answers. */
+  /** The `X-Consul-Index` of responses. */
   readonly index: number
   /** The newest index of the state that the rows come from. */
   readonly applied: number
@@ -89,7 +89,7 @@ export interface Change {
   readonly edits: readonly Edit<unknown>[]
 }
 
-/** Says that the agent has the current version of every subject. */
+/** Confirms that the agent has the current version of every subject. */
 export interface Confirmation {
   /** The newest index of the server's state. */
   readonly applied: number

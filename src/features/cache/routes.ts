@@ -6,7 +6,7 @@ import type { Publisher } from './server/publisher.ts'
 const { get } = featureRoutes<undefined, Publisher>()
 
 export const cacheRoutes: readonly FeatureRoute<undefined, Publisher>[] = [
-  // Caches try again by themselves, after a random time.
+  // Caches retry on their own, after a random delay.
   get(streamPath, () => (publisher, call) => publisher.open(call), {
     permission: 'by-record',
     failsFast: true,

@@ -1,4 +1,4 @@
-/** How the result of each query travels as a list of rows, and becomes that result again. Most rows are records. */
+/** Converts each query's result to a list of rows for transfer, and back. Most rows are records. */
 import type { NodeWithServices } from '../../state/reader.ts'
 import type { KvRecord, NodeRecord, ServiceRecord } from '../../state/records.ts'
 import type { Kind } from './protocol.ts'

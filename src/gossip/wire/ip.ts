@@ -1,5 +1,5 @@
 /**
- * IP addresses in gossip messages. IPv4 always takes 4 bytes, also if it is mapped into IPv6, because peers compare the
+ * IP addresses in gossip messages. IPv4 always takes 4 bytes, even if it is mapped into IPv6, because peers compare the
  * bytes.
  */
 import * as ip from '../../base/net/ip.ts'

@@ -1,6 +1,6 @@
 /**
- * Watches the messages of a gRPC call while they arrive. grpc-js limits only the size of each: it keeps an incomplete one forever,
- * on any number of streams, and inflates compressed ones before a handler can object.
+ * Watches the messages of a gRPC call while they arrive. grpc-js limits only the size of each: it buffers an incomplete one forever, on
+ * any number of streams, and inflates compressed ones before a handler can object.
  */
 import type { ServerHttp2Stream } from 'node:http2'
 import {
@@ -126,7 +126,7 @@ export function withIntake(begin: (intake: Intake) => void): ServerInterceptor {
 
 export interface MessageLimits {
   readonly messageBytesMax: number
-  /** Incomplete messages of all calls together. Beyond it, the call with the longest one ends. */
+  /** The limit for incomplete messages of all calls combined. Beyond it, the call with the longest one is ended. */
   readonly arrivingBytesMax: number
 }
 

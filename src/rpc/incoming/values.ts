@@ -1,4 +1,4 @@
-/** Counts the values of a protobuf message before it is decoded. Two bytes become an object, so its length says little. */
+/** Counts the values of a protobuf message before it is decoded. Two bytes become an object, so its length is a poor guide. */
 import protobuf from 'protobufjs'
 
 const lengthDelimited = 2

@@ -24,7 +24,7 @@ import { leaderMoved, type ServerRegistry } from '../registry.ts'
 import { OwnFile, tagOf } from './own-file.ts'
 
 const lookEveryMs = 250
-/** While servers start, and when the restore ends, their tags differ for a moment. */
+/** Server tags differ briefly while servers start, and when the restore ends. */
 const warningDelayMs = 3_000
 const retryDelayMs = exponentialBackoff({ min: 1_000, max: 30_000 })
 /** Client agents that have lost all servers try to join every 30 s by default. */
@@ -78,14 +78,14 @@ export class BootstrapSnapshot {
     return [{ code: 'awaiting-snapshot', message: this.#problem() ?? waiting }]
   }
 
-  /** Verifies the file and tells the other servers about it, until the cluster exists. */
+  /** Verifies the file and announces it to the other servers, until the cluster exists. */
   announceIn(pool: TaggedPool): Stop {
     const running = new Cancellation()
     if (this.#file && this.isAwaited()) void this.#announce(this.#file, pool, running)
     return () => running.cancel()
   }
 
-  /** A task of the leader that starts `tasks` at once, or after the restore if one is awaited. */
+  /** A leader task that starts `tasks` immediately, or after the restore if one is awaited. */
   before(tasks: readonly LeaderDuty[], registry: Restorer): LeaderDuty {
     const start = (): Stop => stopAll(tasks.map((task) => task()))
     return () => {

@@ -4,7 +4,7 @@ import { noDigest } from '../../agent/membership/tags.ts'
 import type { SnapshotFile, SnapshotFileReader, SnapshotPaths } from '../../ports/own-server.ts'
 import type { Adoption } from '../../state/index.ts'
 
-/** Enough to tell backups apart, and short enough for a gossip tag. */
+/** Long enough to distinguish backups, and short enough for a gossip tag. */
 const digestLength = 16
 
 export const tagOf = (snapshot: SnapshotFile): string => snapshot.digest().slice(0, digestLength)

@@ -1,4 +1,4 @@
-/** An agent may only report for its own node, where its certificate names one. Servers forward the reports of all. */
+/** An agent may only report for its own node, if its certificate names one. Servers forward the reports of all agents. */
 import type { PeerCertificate } from 'node:tls'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import { reporterOf } from '../../ports/condition-report.ts'

@@ -70,8 +70,8 @@ export function absentCommand(state: StateReader, name: string, gone: boolean): 
 }
 
 /**
- * After a move from Consul, hosts change their agent one by one. Until then their services run and must be found, though gossip
- * does not know them. Only Consul servers are gone at once.
+ * After a migration from Consul, hosts switch agents one by one. Until then their services are running and must be discoverable, although
+ * gossip does not know them. Only Consul servers are removed immediately.
  */
 function withoutConsulServer(state: StateReader, { node, services }: NodeWithServices): Command | undefined {
   if (!services.some(({ id }) => id === 'consul')) return undefined

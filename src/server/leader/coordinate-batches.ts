@@ -75,7 +75,7 @@ export class CoordinateBatches {
     const isChanged = haveDistancesChanged(places)
     const nextMs = isChanged ? this.#compareMs * 2 : this.#compareMs / 2
     this.#compareMs = Math.min(compareMsMax, Math.max(compareMsMin, nextMs))
-    // All of them, because only coordinates of about the same time fit together.
+    // Write all of them, because only coordinates from about the same time are consistent with each other.
     if (isChanged) void this.#write(places.map(({ update }) => update))
   }
 

@@ -12,7 +12,7 @@ export interface CoordinateChange {
 
 /** Measurements alone change the distances from a node by about a third. A host that moves changes them by more. */
 const changeMin = 0.4
-/** Each node is compared with so many others, so that the time grows only with the number of nodes. */
+/** Each node is compared with this many others, so that the time grows linearly with the number of nodes. */
 const comparedMax = 16
 
 /** Whether the distances from at least one node have changed considerably. */

@@ -54,11 +54,11 @@ interface LeaderParts {
 interface LeaderSettings {
   /** Whether servers issue certificates to clients. */
   readonly issuesCertificates: boolean
-  /** How many key versions this server wants to keep. */
+  /** How many key versions this server is configured to retain. */
   readonly versionLimits: VersionLimits
 }
 
-/** The tasks of the core, apart from autopilot. Features add their own. */
+/** The core's leader tasks, apart from autopilot. Features add their own. */
 export function coreLeaderTasks(
   parts: LeaderParts,
   { issuesCertificates, versionLimits }: LeaderSettings,

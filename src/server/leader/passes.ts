@@ -16,16 +16,16 @@ export interface PassParts {
 export interface Job {
   /** Completes the warning "could not …". */
   readonly purpose: string
-  /** Runs when the task starts. `wake` asks for a pass. */
+  /** Runs when the task starts. `wake` requests a pass. */
   start?(wake: () => void): Stop
   /** Returns true if this change in gossip needs a pass. */
   onMember?(event: MemberEvent): boolean
-  /** Two passes never overlap. A pass that rejects is repeated. */
+  /** Two passes never overlap. A pass that rejects is retried. */
   run(pass: Pass): Promise<void>
 }
 
 export interface Pass {
-  /** False if only the job or a new format level has asked for this pass. */
+  /** False if only the job or a new format level requested this pass. */
   readonly isFull: boolean
   /** True shortly after the election, while members that gossip does not know yet may still appear. */
   isStarting(): boolean
@@ -77,7 +77,7 @@ export function inPasses({ raft, state, pool, clock }: PassParts, job: Job): Lea
   }
 }
 
-/** Calls the listener after every change, while `watch` does so once. */
+/** Calls the listener after every change, whereas `watch` fires only once. */
 export function onChange(
   state: Pick<StateReader, 'watch'>,
   topics: readonly Topic[],

@@ -1,6 +1,6 @@
 /**
- * Removes tombstones of deleted entries after a while. The leader's clock decides when, and the log makes every
- * server do it at the same point.
+ * Removes tombstones of deleted entries after a retention period. The leader's clock decides when, and the log makes every server do it
+ * at the same point.
  */
 import type { Clock } from '../../base/clock.ts'
 import type { ServerRegistry } from '../registry.ts'
@@ -22,7 +22,7 @@ const retainedMax = 65_536
 /** Removed with one log entry, which takes every server a few milliseconds. */
 const reapedAtOnce = 1_024
 
-/** A new leader restarts the time of every tombstone. */
+/** A new leader restarts the retention period of every tombstone. */
 export function reapTombstones({ registry, clock }: ReaperParts): LeaderTask {
   const { state } = registry
   /** Indexes at earlier times, oldest first. */

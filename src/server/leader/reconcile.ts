@@ -41,7 +41,7 @@ const returnedMs = 70_000
 export class CatalogReconciler implements Job {
   readonly purpose = 'update the catalog'
   readonly #parts: ReconcilerParts
-  /** Since when this server has led with gossip that it can rely on. */
+  /** Since when this server has been the leader with reliable gossip. */
   #informedSinceMs: number
   /**
    * Members known from gossip, by name in lower case. With thousands of members, a linear search for each would take
@@ -53,7 +53,7 @@ export class CatalogReconciler implements Job {
   readonly #reaped = new Set<string>()
   /** Members that have joined or changed since their last turn. */
   readonly #fresh = new Set<string>()
-  /** Members that are alive, but whose node ID the catalog has under the name of another. */
+  /** Members that are alive, but whose node ID is registered in the catalog under another name. */
   readonly #displaced = new Set<string>()
   /** Members that seem to have failed or to be gone, while gossip cannot be relied on. */
   readonly #postponed = new Set<string>()
@@ -136,7 +136,7 @@ export class CatalogReconciler implements Job {
     if (isMissing && this.#parts.isGossipReliable?.() === false) return this.#postpone(name)
     const twin = member && this.#duplicateInCatalog(member)
     const isFresh = this.#fresh.delete(name)
-    // Gossip has both names of a renamed agent as alive for a while, and each write of the other name removes the node.
+    // Gossip briefly shows both names of a renamed agent as alive, and each write of the other name removes the node.
     if (twin && !isFresh) return void this.#displaced.add(name)
     this.#displaced.delete(name)
     // When this server leaves, its successor writes that. Without a successor, the entries must still exist when it
@@ -205,7 +205,7 @@ export class CatalogReconciler implements Job {
     })
   }
 
-  /** Another live member, under whose name the catalog has the node ID of this one. */
+  /** Another live member under whose name the catalog has this member's node ID. */
   #duplicateInCatalog({ name, status, tags: { id = '' } }: PoolMember): PoolMember | undefined {
     const holder = this.#parts.registry.state.catalog.nodeById(id)?.name.toLowerCase()
     if (holder === undefined || holder === name.toLowerCase()) return undefined

@@ -14,7 +14,7 @@ import type { CheckData, Command, ServiceRecord, StateReader } from '../../state
 
 interface Parts extends QueryParts {
   readonly state: () => StateReader
-  /** Asks for another call of `review` for this member. */
+  /** Requests another call of `review` for this member. */
   readonly onDue: (name: string) => void
 }
 

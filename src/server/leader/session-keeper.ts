@@ -80,7 +80,7 @@ export class SessionKeeper {
     this.#delays = newDelayDeadlines()
   }
 
-  /** A migration restores the same sessions again and again, while their holders renew them in the other cluster. */
+  /** A migration restores the same sessions repeatedly, while their holders renew them in the other cluster. */
   #followRestores(): void {
     if (this.#restores !== this.#parts.state.restores) this.#restartTimers()
   }

@@ -1,6 +1,6 @@
 /**
- * Repeats the tasks of the leader. A task compares the state with what it should be, and writes the difference. Events only
- * say when to look, so nothing is lost or applied in the wrong order.
+ * Runs the leader's tasks in a loop. A task compares the state with the desired state, and writes the difference. Events only trigger a
+ * pass, so nothing is lost or applied in the wrong order.
  */
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -21,9 +21,9 @@ export interface LeaderTask {
   readonly topics?: readonly Topic[]
   /** The shortest time between two passes. */
   readonly pauseMs?: number
-  /** Runs before the first pass. `wake` asks for another one. */
+  /** Runs before the first pass. `wake` requests another one. */
   start?(wake: () => void): Stop
-  /** One pass; two never overlap. It resolves with the time until the next is due, if one is. One that rejects is repeated. */
+  /** Runs one pass; passes never overlap. Resolves with the time until the next is due, if any. A pass that rejects is retried. */
   run(leading: Cancellation): Promise<number | void>
   /** Replaces the warning and the condition. It gets undefined when a pass succeeds. */
   report?(problem: string | undefined): void

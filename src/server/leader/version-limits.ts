@@ -1,6 +1,6 @@
 /**
- * How many key versions the cluster keeps: the largest limits of its servers. So an election removes no versions while the
- * configuration files of the servers differ.
+ * How many key versions the cluster retains: the highest limits of its servers, so that an election removes no versions while the
+ * servers' configurations differ.
  */
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 import type { Registry } from '../../ports/registry.ts'
@@ -13,7 +13,7 @@ interface Parts {
   readonly pool: Pick<GossipPool, 'members'>
 }
 
-/** `own` is what this server wants to keep. */
+/** `own`: this server's configured limits. */
 export function limitVersions({ registry, pool }: Parts, own: VersionLimits): Job {
   return {
     purpose: 'set the key version limits',

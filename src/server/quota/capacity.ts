@@ -62,7 +62,7 @@ export interface Voter {
   readonly capacity: Capacity | undefined
 }
 
-/** Keeps a cluster writable whose state was already larger than the default when it got quotas. */
+/** Keeps a cluster writable if its state already exceeded the default when quotas were introduced. */
 export interface UpgradeFloor {
   readonly bytes: number
   /** The smallest capacity at that time. The floor shrinks in proportion on servers with less. */
@@ -158,8 +158,8 @@ interface Demand {
 }
 
 /**
- * Whether a server holds clearly less than the quota, and the state is near that. No two have quite the same memory or free
- * space, so being the smallest is no fault.
+ * Whether a server can hold clearly less than the quota, and the state is near that limit. No two servers have exactly the same memory or
+ * free space, so being the smallest is not a fault.
  */
 export function isShort(capacity: Capacity, { quota, floor, usedBytes }: Demand): boolean {
   const { source } = capacity

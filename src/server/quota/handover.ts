@@ -1,4 +1,4 @@
-/** A leader that is unfit to lead transfers leadership to a healthy voter that is not, so leadership cannot go in circles. */
+/** A leader that is unfit to lead transfers leadership only to a healthy voter that is fit, so leadership cannot go in circles. */
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'

@@ -128,7 +128,7 @@ export class StateQuota {
     const { recordBytes } = this.#parts.state.usage()
     const isOverrun = this.#reserveStart !== undefined && recordBytes > this.#reserveEnd(1)
     if (!isOverrun && this.#queued === 0) return this.#admitNow(command, propose)
-    // Each write is judged by the applied state, so concurrent ones can all claim the same freed bytes. One at a time cannot.
+    // Each write is judged by the applied state, so concurrent writes could all claim the same freed bytes. Serializing them prevents that.
     if (this.#queued >= queuedMax)
       return Promise.reject(failure('raft.overloaded', { waiting: this.#queued }))
     this.#queued += 1

@@ -32,14 +32,14 @@ const existingCluster =
 const askAgainMs = 250
 /** Gossip spreads a new member within less time. */
 const settledMs = 500
-/** How long a single server waits for join addresses that do not answer. It covers one lost packet of a TCP handshake. */
+/** How long a single server waits for join addresses that do not respond. It covers one lost packet of a TCP handshake. */
 const joinMsMax = 1_500
 
 /** Watches the pool until a cluster is formed or found. The returned function stops this. */
 export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): () => void {
   const { raft, pool, servers, link, clock, log } = parts
   const isAlone = expect === 1
-  // It may be the first server of a cluster that has grown since, and have lost its data.
+  // This may be the first server of a cluster that has since grown, and it may have lost its data.
   const joined = isAlone && !raft.hasState() ? withTimeout(clock, joinMsMax, parts.join()) : undefined
   let done = false
   let looking = false
@@ -101,7 +101,7 @@ export function bootstrapWhenComplete(parts: BootstrapParts, expect: number): ()
   return finish
 }
 
-/** Returns a function that tells whether a server expects another number, and logs that once. */
+/** Returns a function that checks whether a server expects a different number of servers, and logs that once. */
 function disagreementCheck(expect: number, log: Logger): (found: readonly ServerMember[]) => boolean {
   let lastLogged = ''
   return (found) => {

@@ -13,14 +13,14 @@ const lookEveryMs = 1_000
 const compareEveryMs = 30_000
 /** The comparison interval while this server has the condition. */
 const degradedEveryMs = 5_000
-/** A slower answer says too little about the other clock, and a larger step of our own makes a comparison outdated. */
+/** A slower response is too imprecise a measure of the other clock, and a larger step of our own clock invalidates a comparison. */
 const precisionMs = 5_000
-/** One lost answer must not decide, but a server that is down must not postpone the result forever. */
+/** One lost response must not decide, but a server that is down must not postpone the result forever. */
 const attemptsMax = 5
 
 export interface ClockCheckParts {
   readonly raft: Pick<RaftServer, 'status'>
-  /** Undefined if the server does not answer. */
+  /** Undefined if the server does not respond. */
   readonly ask: (id: ServerId, address: string) => Promise<{ readonly wallMs?: number } | undefined>
   readonly servers: Pick<ServerDirectory, 'addressOf' | 'nameOf'>
   readonly clock: Clock
@@ -89,7 +89,7 @@ export class ClockCheck {
     this.#dueMs = clock.nowMs() + (this.conditions().length > 0 ? degradedEveryMs : compareEveryMs)
   }
 
-  /** Resolves with whether the server has answered in time. */
+  /** Resolves with whether the server has responded in time. */
   async #measure({ id, address }: Server, comparison: Comparison): Promise<boolean> {
     const { ask, servers, wallNowMs } = this.#parts
     const askedMs = wallNowMs()
@@ -97,7 +97,7 @@ export class ClockCheck {
     const answeredMs = wallNowMs()
     if (!report || Math.abs(answeredMs - askedMs) > precisionMs) return false
     if (report.wallMs === undefined) return true
-    // It read its clock at some moment in between, so a delay never counts as a difference.
+    // The server read its clock at some moment in between, so latency never counts as a clock difference.
     comparison.offsetsMs.set(id, report.wallMs - Math.min(Math.max(report.wallMs, askedMs), answeredMs))
     // A server that is down must not delay the result.
     if (agreedOffsets(comparison).length > 0) this.#last = comparison

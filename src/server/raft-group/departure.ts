@@ -33,7 +33,7 @@ const majorityMsMax = 1_000
 export async function resign(raft: RaftServer, servers: ServerDirectory, log: Logger): Promise<void> {
   const { role, term, configuration, id } = raft.status()
   if (role !== 'leader' || !configuration.servers.some((server) => server.voter && server.id !== id)) return
-  // A successor begins a new term. A leader that steps down in its own has lost its majority, so none will come.
+  // A successor begins a new term. A leader that steps down in its own term has lost its majority, so no successor will come.
   const lostMajority = Promise.withResolvers<void>()
   const forget = raft.onStatus(() => {
     const now = raft.status()

@@ -1,4 +1,4 @@
-/** Raft and gossip each have a list of the servers. This notices and repairs a difference. */
+/** Raft and gossip each have a list of the servers. This module detects and repairs differences between them. */
 import { keepJoining } from '../../agent/membership/joiner.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -57,10 +57,7 @@ export class GossipRepair {
     }
   }
 
-  /**
-   * A leader is in contact with a majority of the voters. If its gossip pool is not, gossip is no evidence that any node has
-   * failed.
-   */
+  /** A leader is in contact with a majority of the voters. If its gossip pool is not, gossip is not evidence that any node has failed. */
   readonly isGossipReliable = (): boolean =>
     this.#seesMajority() && this.#parts.clock.nowMs() >= this.#disagreedAtMs + settleMs
 
@@ -126,8 +123,8 @@ export class GossipRepair {
   }
 
   /**
-   * A server that was cut off suspects members that were up all along, and the others have it as failed, so its suspicions may
-   * expire unrefuted. An exchange of state with the leader ends both.
+   * A server that was cut off suspects members that were up all along, and the others consider it failed, so its suspicions may expire
+   * unrefuted. An exchange of state with the leader ends both.
    */
   #syncAfterIsolation(): void {
     const { raft, servers, pool, clock } = this.#parts

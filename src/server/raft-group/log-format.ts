@@ -4,7 +4,7 @@ import { formatLevelTopic, type StateReader } from '../../state/index.ts'
 import type { DiskLog } from '../../raft/index.ts'
 import type { Logger } from '../../base/logger.ts'
 
-/** Once the cluster cannot go back to an older release, a log of format 1 may be converted. */
+/** Once the cluster cannot be downgraded to an older release, a log of format 1 may be converted. */
 export function convertWhenPossible(
   disk: DiskLog,
   state: Pick<StateReader, 'formatLevel' | 'watch'>,

@@ -1,6 +1,6 @@
 /**
- * A server whose whole `raft` directory is gone looks like a new one, but the others still count on its votes and
- * acknowledgements. So a file beside the directory names the node that has had a log.
+ * A server whose whole `raft` directory is gone looks like a new one, but the others still count on its votes and acknowledgements. A
+ * marker file beside the directory therefore names the node that has had a log.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -23,7 +23,7 @@ function hasHadLog({ dataDir, nodeId }: Owner): boolean {
 /** Throws if this node has had a log of which nothing is left. `isAlone`: it would form a new cluster by itself. */
 export function refuseLostLog(owner: Owner, isAlone: boolean): void {
   const folder = join(owner.dataDir, 'raft')
-  // With any of these, the log finds out by itself what is missing.
+  // If any of these files exists, the log detects by itself what is missing.
   if (['CURRENT', 'metadata'].some((name) => existsSync(join(folder, name))) || !hasHadLog(owner)) return
   const reason = 'its files are missing'
   if (!isAlone) throw failure('raft.identity-lost', { folder, reason })

@@ -49,7 +49,7 @@ export async function prepareStop(parts: StopParts, pool: Tagged, leaves: boolea
   return voters().length <= 1 || !voters().some(({ id }) => id === self) || mayLeaveUnasked(parts)
 }
 
-/** A leader of 0.5.0 ignores the tag. It may take over at any time, also from this server. */
+/** A leader of 0.5.0 ignores the tag. It may take over at any time, including from this server. */
 function hasOldLeader({ raft, servers }: StopParts): boolean {
   return servers.byId(raft.status().leader ?? '')?.release?.startsWith('0.5.') ?? false
 }

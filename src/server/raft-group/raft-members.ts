@@ -11,7 +11,7 @@ export interface GroupView {
   readonly configuration: Configuration
   /** The servers known from gossip. */
   readonly servers: Iterable<ServerMember>
-  /** The last known name of a server, also after gossip has removed it. */
+  /** The last known name of a server, even after gossip has removed it. */
   readonly nameOf: (id: ServerId) => string | undefined
   /** The leader, which never removes itself. */
   readonly self: ServerId
@@ -148,7 +148,7 @@ class Group {
     )
   }
 
-  /** A voter has this address too. Either it moves, or it is removed as soon as it is silent and gossip has it as failed. */
+  /** A voter has this address too. Either it moves, or it is removed as soon as it is silent and gossip reports it as failed. */
   #hasPredecessor(address: string): boolean {
     return this.#voters.some((voter) => voter.address === address && this.#canSpare(voter))
   }
@@ -222,7 +222,7 @@ export function toleratesFailureWithout(
   return !others || others.filter((other) => isAlive(other.id)).length > majorityOf(others.length)
 }
 
-/** The rule used with 0.5.0 leaders, which cannot be queried. All servers may stop at once, so each counts only lower IDs. */
+/** The rule used with 0.5.0 leaders, which cannot be queried. All servers may stop simultaneously, so each counts only lower IDs. */
 export function canSpareByIds(
   id: ServerId,
   configuration: Configuration,

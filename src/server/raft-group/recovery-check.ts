@@ -19,7 +19,7 @@ import { askPeer } from './agreement/peers.ts'
 import { canWork } from './raft-members.ts'
 import { peersFileIn } from './recovery.ts'
 
-/** Lost hosts do not answer, and must hardly delay a recovery. */
+/** Lost hosts do not respond, and must not delay a recovery for long. */
 const answerMsMax = 1_000
 const askAgainMs = 250
 
@@ -66,7 +66,7 @@ async function hasLeaderElsewhere(
 ): Promise<boolean> {
   const { config, nodeId, transport, clock } = parts
   const address = formatAddress({ host: config.advertiseHost, port: config.ports.server })
-  // A copy at another address is meant to run apart, such as to read the files of a diverged server.
+  // A copy at another address is meant to run separately, for example to read the files of a diverged server.
   if (!group.servers.some((server) => server.id === nodeId && server.address === address)) return false
   const omitted = group.servers.filter(({ id }) => !listed.servers.some((server) => server.id === id))
   const untilMs = clock.nowMs() + 2 * coreSettings({ multiplier: config.raftMultiplier }).electionMaxMs

@@ -1,4 +1,4 @@
-/** Whether a server that was told to stop should first go on voting, while the leader changes the group. Pure. */
+/** Decides whether a stopping server should first keep voting while the leader changes the group. Pure. */
 import { lacksSpace, type ServerMember } from '../../agent/membership/tags.ts'
 import type { Configuration, ServerId } from '../../raft/index.ts'
 import { canDoWithout, toleratesFailureWithout } from './raft-members.ts'
@@ -16,7 +16,7 @@ export interface StoppingView {
 /**
  * - `successor`: a new server is about to get a vote.
  * - `removal`: the leader can remove this server.
- * - `cleanup`: the others are no majority until the leader has removed a failed server, as during a rolling update.
+ * - `cleanup`: the others are not a majority until the leader has removed a failed server, as during a rolling update.
  */
 export type Awaited = 'successor' | 'removal' | 'cleanup'
 

@@ -3,7 +3,7 @@ import type { History } from '../history.ts'
 
 /** The rows of a list are sorted by slot. Several rows may have the same one. */
 export interface ListSource<Row> {
-  /** All rows in order, a few at a time. Later changes may or may not show in them. */
+  /** All rows in order, a few at a time. Later changes may or may not be included. */
   all(): Iterable<readonly Row[]>
   rowsIn(slot: string): readonly Row[]
   slotOf(row: Row): string
@@ -31,7 +31,7 @@ interface Draft<Row> extends Rows<Row> {
 /** The number of rows that can be processed in under a millisecond. */
 const rowsAtOnce = 1_000
 
-/** A long list that is built once, in steps. After that, only the slots that have changed are looked at. */
+/** A long list that is built once, in steps. After that, only the slots that have changed are re-read. */
 export class CachedList<Row> {
   readonly #source: ListSource<Row>
   readonly #progress: Progress
@@ -63,7 +63,7 @@ export class CachedList<Row> {
       yield
       if (!this.#isUsable()) this.#step()
     } while (this.#draft)
-    // If the catalog changed faster than the history can follow, this builds the list at once instead of trying forever.
+    // If the catalog changed faster than the history can follow, this builds the list in one step instead of trying forever.
     this.rows()
   }
 

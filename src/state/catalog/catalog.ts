@@ -193,7 +193,7 @@ export class Catalog {
     return done
   }
 
-  /** Called when a declared table shows an instance differently. Wakes those who watch its service. */
+  /** Called when a declared table shows an instance differently. Wakes the watchers of its service. */
   refreshInstance({ node, id }: Pick<InstanceMark, 'node' | 'id'>, index: number): void {
     const instance = this.host(node)?.instance(id)
     if (!instance) return
@@ -442,7 +442,7 @@ export class Catalog {
       this.#moveInstance({ name: check.serviceName, node: check.node, id: check.serviceId })
       return
     }
-    // The checks of a node affect all of its services. Once is enough for all checks of an entry.
+    // Node checks affect all services on the node. Doing this once per log entry is enough.
     if (host.nodeChecksChangedAt === this.#index) return
     host.nodeChecksChangedAt = this.#index
     this.changedNodes.push(check.node)

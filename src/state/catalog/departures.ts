@@ -4,7 +4,7 @@ import type { CheckRecord, NodeRecord, ServiceRecord } from '../records.ts'
 import { foldCase } from '../topics.ts'
 import type { Host } from './host.ts'
 
-/** An instance as readers saw it last. */
+/** An instance as readers last saw it. */
 export interface Departure {
   readonly node: NodeRecord
   readonly service: ServiceRecord

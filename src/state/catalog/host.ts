@@ -120,7 +120,7 @@ export class Host {
     this.checksTopic = nodeChecksTopic(record.name)
   }
 
-  /** Costs next to nothing, so that all hosts can be copied at once. */
+  /** Copying is almost free, so all hosts can be copied in one step. */
   copy(): HostCopy {
     const { record, coordinate } = this
     const content = (this.#content ??= new Content(this))

@@ -19,7 +19,7 @@ export const isPlain = ({ kind, connect }: ServiceData): boolean => kind === '' 
 type InstanceKey = Pick<ServiceRecord, 'node' | 'id'>
 
 export interface MeshIndexEvents {
-  /** `isEnded`: nothing is left of what the topic is about. */
+  /** `isEnded`: nothing that the topic refers to exists any more. */
   move(topic: string, isEnded: boolean): void
   /** The name got its first instance of one sort, or lost the last. */
   nameChanged(name: string): void

@@ -1,4 +1,4 @@
-/** The check that says whether the agent of a node is alive. */
+/** The check that shows whether a node's agent is alive. */
 import type { CheckData } from '../records.ts'
 
 export const serfHealth = 'serfHealth'

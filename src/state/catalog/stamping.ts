@@ -52,7 +52,7 @@ export function checkRecordOf(
   }
 }
 
-/** Whether readers find both in the same answers. */
+/** Whether readers find both records in the same query results. */
 export function isShownAlike(old: CheckRecord, record: CheckRecord): boolean {
   return (
     old.status === record.status &&

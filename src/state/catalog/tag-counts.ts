@@ -2,10 +2,7 @@ import type { ServiceRecord } from '../records.ts'
 
 type Tagged = Pick<ServiceRecord, 'name' | 'tags'>
 
-/**
- * How many instances have each tag, by the exact name of the service. So a change of one instance does not make readers
- * look at all others.
- */
+/** Counts the instances with each tag, by exact service name, so that a change to one instance does not make readers scan all others. */
 export class TagCounts {
   readonly #byName = new Map<string, { instances: number; readonly tags: Map<string, number> }>()
   #sorted: ReadonlyMap<string, readonly string[]> | undefined

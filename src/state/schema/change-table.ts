@@ -1,4 +1,4 @@
-/** The command of a table that declares none of its own: puts and deletes, all of them or none. */
+/** The default command for tables that declare none: an atomic batch of puts and deletes. */
 import type { CommandResult } from '../commands/command.ts'
 import type { Stamped } from '../records.ts'
 import { sameContent } from '../tables/same-content.ts'

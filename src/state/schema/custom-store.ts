@@ -1,4 +1,4 @@
-/** A table whose records change with most log entries keeps them in a structure of its own, which is cheaper than `Rows`. */
+/** A table whose records change with most log entries stores them in a custom structure, which is cheaper than `Rows`. */
 import type { Stamped } from '../records.ts'
 
 export interface CustomStore {

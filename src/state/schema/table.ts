@@ -13,7 +13,7 @@ import type { StateHash } from '../state-hash.ts'
 import type { CustomStore, StoreRef } from './custom-store.ts'
 import type { RowReader, Rows } from './rows.ts'
 
-/** A record as a command has it: the table adds the indexes. */
+/** A record as it appears in a command. The table adds the indexes. */
 export type Unstamped<Row> = Omit<Row, keyof Stamped>
 
 /** Finds a table by its name, with the types of its records and of its secondary indexes. */
@@ -78,7 +78,7 @@ export interface CommandDeclaration<Own extends TableCommand = TableCommand> {
   readonly level: number
   /** Measures how long the write took. */
   readonly meter?: MeterName | undefined
-  /** Pure. A refusal is a result, and changes nothing. */
+  /** Pure. A rejection is a result, and changes nothing. */
   apply(command: Own, state: StateWriter, index: number): CommandResult
   /** The bytes that the command would add, for the quota. */
   growth(command: Own, state: StateView): number
@@ -165,7 +165,7 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly snapshotKind: number
   /** The format level that introduced the table. */
   readonly level: number
-  /** For records with a field of a later level. A cluster below it refuses to restore them. */
+  /** The level that a record needs if it has a field of a later level. A cluster below it refuses to restore them. */
   readonly levelOf?: (record: Row) => number
   /** The level of each later field that a record can do without. A cluster below it restores the record without the field. */
   readonly dispensable?: Readonly<Record<string, number>>
@@ -227,7 +227,7 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   /** How `migrate` compares the records of two clusters. */
   readonly migrate?: {
     readonly isIgnored?: (record: Row, nowMs: number) => boolean
-    /** Records come and go without users, so further ones in the new cluster are no sign that it is in use. */
+    /** Records come and go without user action, so extra ones in the new cluster do not mean that it is in use. */
     readonly isTransient?: true
   }
   readonly released?: Released<Row>

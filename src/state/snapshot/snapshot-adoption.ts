@@ -1,8 +1,8 @@
 /**
- * A snapshot of another cluster, or of this one before it was set up again, may contain indexes that our log
- * has not reached. Later writes must not appear older than the restored data, and clients may use the indexes
- * for check-and-set. So they stay, and all later entries are counted from there (`indexOffset`). Clusters with
- * format level 1 do not know such an offset: there, the indexes are lowered.
+ * A snapshot of another cluster, or of this one before it was set up again, may contain indexes that our log has not reached. Later
+ * writes must not appear older than the restored data, and clients may use the indexes for check-and-set. They are therefore preserved,
+ * and all later entries are counted from there (`indexOffset`). Clusters with format level 1 do not support such an offset: there, the
+ * indexes are lowered.
  */
 import { gates } from '../../base/format-level.ts'
 import { failure } from '../../base/failure.ts'
@@ -83,7 +83,7 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
   const held = heldTables(schema, owner)
   const heldTopics = new Set([...held.keys()].map(tableTopic))
   const reader = new SnapshotReader(schema, (kind, body) => {
-    // The offset of this cluster follows the head instead, so the records are counted anew.
+    // The offset of this cluster follows the head instead, so the records are recounted.
     if (kind === kinds.indexOffset) return
     if (kind === kinds.head) savedLevel = (body as Head).format
     if (kind === kinds.end)
@@ -201,7 +201,7 @@ const adopters = byKind<Adopt>({
     lose,
   ): VersionRow {
     const row = [key, value, flags, lower(index), writtenAt, isDeletion, before] as const
-    // Older servers would drop the author, and then count other sizes than we do.
+    // Older servers would drop the author, and then compute different sizes than we do.
     if (owner.formatLevel >= gates.authors) return [...row, ...author]
     if (author[0] !== undefined) lose('authors of keys')
     return [...row]

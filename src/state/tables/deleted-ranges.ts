@@ -10,9 +10,8 @@ export interface DeletedRange {
 }
 
 /**
- * Deletes of many keys, which would block the event loop if each key got its own tombstone.
- * They take effect immediately. The records are removed from the tree little by little,
- * which affects neither answers nor snapshots.
+ * Deletes of many keys, which would block the event loop if each key got its own tombstone. They take effect immediately. The records are
+ * removed from the tree incrementally, which affects neither answers nor snapshots.
  */
 export class DeletedRanges {
   /** Sorted by index, oldest first. Kept until the tombstones of that time are removed. */

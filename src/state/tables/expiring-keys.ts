@@ -1,4 +1,4 @@
-/** Keys that expire. No time passes here: the leader measures it, and writes a log entry when it is over. */
+/** Keys that expire. The state has no clock: the leader measures time, and writes a log entry when a key has expired. */
 import type { CommandResult, ExpireKeysCommand } from '../commands/command.ts'
 import type { KvRecord } from '../records.ts'
 import type { KvTable } from './kv-table.ts'

@@ -12,10 +12,10 @@ export interface KeyVersion {
   readonly index: number
   /** In seconds since 1970. 0 if unknown, because versions were not kept at that time. */
   readonly writtenAt: number
-  /** Undefined if no token has made the change, or if the time is unknown too. */
+  /** Undefined if the change was made without a token, or if the time is unknown too. */
   readonly author?: Author | undefined
   readonly isDeletion: boolean
-  /** See `KvRecord`. Only of the current value. */
+  /** See `KvRecord`. Only set for the current value. */
   readonly lockedAt?: number
 }
 
@@ -65,13 +65,13 @@ interface ChangeLog {
   bytes: number
 }
 
-/** What a change takes besides key and value: 410 bytes of objects, and what the system needs for a buffer of its own. */
+/** The memory of a change besides its key and value: 410 bytes of objects, plus the allocation overhead of a separate buffer. */
 const overhead = 620
 const roomMin = 1_048_576
 
 /**
- * The latest changes of keys, from which their versions follow. A put only adds its change, whose records exist anyway. Those
- * that are no longer needed are removed now and then. Changes of a lock alone are left out.
+ * The latest key changes, from which key versions are derived. A put only adds its change, whose records exist anyway. Changes that are
+ * no longer needed are removed periodically. Changes that only affect a lock are omitted.
  */
 export class KeyVersions {
   /** When the log entry that is being applied was written. Without it, changes are not kept. */
@@ -129,7 +129,7 @@ export class KeyVersions {
     for (let at = hashes.indexOf(hash); at >= 0; at = hashes.indexOf(hash, at + 1)) {
       if (changes[at]?.key === key) own.push(at)
     }
-    // Not those that a snapshot leaves out, so that all servers give the same answer.
+    // Skip the changes that a snapshot omits, so that all servers return the same result.
     for (const at of own.slice(-this.#limits.perKey)) {
       const { index, before, after } = changes[at] as ContentChange
       // Not yet there if the change that wrote it was not kept.
@@ -280,7 +280,7 @@ function needed(
   length: number,
   { perKey, bytes }: VersionLimits,
 ): { readonly positions: Uint32Array; readonly bytes: number } {
-  // Most keys change rarely, which a count for each hash shows without looking at them.
+  // Most keys change rarely, which a count per hash reveals without comparing the keys.
   const slots = new Uint32Array(2 ** Math.ceil(Math.log2(length + 1)))
   const slotOf = (at: number): number => (hashes[at] as number) & (slots.length - 1)
   for (let at = 0; at < length; at++) slots[slotOf(at)]! += 1

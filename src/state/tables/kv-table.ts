@@ -130,7 +130,7 @@ export class KvTable {
     if (cas !== undefined && cas !== (old?.modifyIndex ?? 0)) return missed
     if (expireMs !== undefined && old?.session !== undefined) return refuseLocked(key)
     if (old && old.flags === flags && old.expireMs === expireMs && value.equals(old.value ?? nothing)) {
-      // No answer shows a renewal, so it wakes nobody.
+      // No query result shows a renewal, so it wakes no watchers.
       if (expireMs !== undefined) this.#put(slot, { ...old, renewedAt: index })
       return done
     }
@@ -310,7 +310,7 @@ export class KvTable {
     return this.#shortList(prefix)
   }
 
-  /** Returns undefined if the list is too long to be read at once. */
+  /** Returns undefined if the list is too long to be read in one step. */
   #shortList(prefix: string): Answer<readonly KvRecord[]> | undefined {
     if (this.#long.get(prefix)) return undefined
     const question = `list:${prefix}`

@@ -14,8 +14,8 @@ interface Parts {
 const delayMsMax = 60_000
 
 /**
- * The keys that nobody can lock yet, because the session that held them has ended. No time passes here: the leader writes a
- * log entry when a delay is over.
+ * The keys that cannot be locked yet, because the session that held them has ended. The state has no clock: the leader writes a log entry
+ * when a delay is over.
  */
 export class LockDelays {
   readonly #parts: Parts

@@ -60,7 +60,7 @@ export class LongPrefixes {
     }
   }
 
-  /** Forgets the oldest, but none that is being counted: its clients would start again, and displace others in turn. */
+  /** Evicts the oldest, but none that is being counted: its clients would start again, and displace others in turn. */
   #makeRoom(): void {
     for (const [prefix, { steps }] of this.#counted) {
       if (this.#counted.size < cachedMax) return

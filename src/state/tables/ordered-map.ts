@@ -34,7 +34,7 @@ export function sortable(number: number): string {
   return number.toString(36).padStart(11, '0')
 }
 
-/** Returns up to `limit` entries from `low` to before `high`. `getRange` returns one more than it is asked for. */
+/** Returns up to `limit` entries from `low` to before `high`. `getRange` returns one more than requested. */
 export function firstEntries<V>(
   map: OrderedMap<V>,
   [low, high]: readonly [string, string],

@@ -16,8 +16,8 @@ export function sameContent(a: unknown, b: unknown): boolean {
 }
 
 /**
- * Returns the known record if the new one is identical to it, so that only one of them stays in memory. Their keys must have
- * the same order, because it is that of the bytes in snapshots.
+ * Returns the known record if the new one is identical to it, so that only one of them stays in memory. Their keys must have the same
+ * order, because it determines the bytes in snapshots.
  */
 export function shared<T extends object>(known: T | undefined, record: T): T {
   return known && isIdentical(known, record) ? known : record

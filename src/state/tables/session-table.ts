@@ -20,8 +20,8 @@ interface Parts {
 const done: CommandResult = { done: true }
 
 /**
- * Sessions, and the lock delays of the keys that they held. No time passes here: the leader writes a
- * log entry when a session has expired.
+ * Sessions, and the lock delays of the keys that they held. The state has no clock: the leader writes a log entry when a session has
+ * expired.
  */
 export class SessionTable {
   readonly #parts: Parts

@@ -184,7 +184,7 @@ export class Tables implements StateWriter {
     return { recordBytes, catalogBytes: catalog.usage.bytes, historyBytes }
   }
 
-  /** Returns false if the level was as high already. */
+  /** Returns false if the level was already at least as high. */
   raiseFormatLevel(level: number): boolean {
     if (level > newestLevel) {
       throw new Error(

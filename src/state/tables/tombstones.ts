@@ -17,9 +17,8 @@ export interface ReapLimits {
 }
 
 /**
- * Remembers when things were deleted, so that answers about absent names have an index too. Once a
- * tombstone is removed, its name looks as if it had never existed. Both cases answer with the newest index
- * removed so far, so no index ever decreases.
+ * Records when things were deleted, so that results about absent names have an index too. Once a tombstone is removed, its name looks as
+ * if it had never existed. Both cases get the newest index removed so far, so no index ever decreases.
  */
 export class Tombstones {
   /** Sorted by index, oldest first. */

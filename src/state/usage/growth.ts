@@ -17,7 +17,7 @@ import {
   sessionBytes,
 } from './footprint.ts'
 
-/** The most that one write may add. Only what checks repeat of their node and service can make it so large. */
+/** The most that one write may add. Only the node and service fields that checks duplicate can make a write this large. */
 export const writeBytesMax = 64 * 1_048_576
 
 /** Limits the sweep of deleted keys for one write to a few milliseconds. */
@@ -130,7 +130,7 @@ function transactionGrowth(tables: Tables, operations: readonly Operation[], roo
   return growth()
 }
 
-/** An upper bound of what the operation copies into checks, which tells whether a trial would take too long. */
+/** An upper bound of what the operation copies into checks, which shows whether a trial would take too long. */
 function repeatedBytes(catalog: Catalog, operation: Operation, newChecks: number): number {
   if (operation.on !== 'service' && operation.on !== 'check') return 0
   const { node } = operation

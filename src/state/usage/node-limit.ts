@@ -1,6 +1,6 @@
 /**
- * Every instance shows all checks of its node, so answers grow with the product of the two. A few thousand of each fit any
- * quota, but a single read of them would take gigabytes.
+ * Every instance shows all checks of its node, so responses grow with the product of the two. A few thousand of each fit any quota, but a
+ * single read of them would take gigabytes.
  */
 import type { Catalog } from '../catalog/catalog.ts'
 import type { Command, RegisterCommand } from '../commands/command.ts'

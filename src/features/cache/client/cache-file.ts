@@ -1,6 +1,6 @@
 /**
- * The catalog and health of the cache as text: a line for each entry, and then a checksum of all lines. It has no keys,
- * and of tokens only hashes.
+ * Encodes the cache's catalog and health data as text: a line per entry, then a checksum of all lines. It contains no KV entries, and
+ * only hashes of tokens.
  */
 import { createHash } from 'node:crypto'
 import { forEachInSteps } from '../../../base/steps.ts'
@@ -80,7 +80,7 @@ export function restoreCache(cache: Cache, text: string, { scope, nowMs, wallNow
   const isAgeKnown = lines.every(({ heardAtMs }) => heardAtMs <= wallNowMs + clockStepMs)
   const own = (atMs: number): number => nowMs - Math.max(0, wallNowMs - atMs)
   const confirmed = (atMs: number): number => (isAgeKnown ? own(atMs) : nowMs - unknownAgeMs)
-  // Such a clock cannot tell whether a token has expired.
+  // An unreliable clock cannot determine whether a token has expired.
   for (const line of lines.filter(({ head }) => isAgeKnown || head.expiresAtMs === undefined)) {
     const entry = new Entry(line.subject, own(line.usedAtMs))
     entry.apply({ ...line, edits: line.rows.map((row) => ({ row })) }, line.head)
@@ -88,7 +88,7 @@ export function restoreCache(cache: Cache, text: string, { scope, nowMs, wallNow
     entry.loadedAtMs = entry.createdAtMs
     const times = { heardAtMs: confirmed(line.heardAtMs), currentAtMs: confirmed(line.currentAtMs) }
     entry.contact = { ...times, knownLeader: false, position: -1 }
-    // The time without a running agent says nothing about its use.
+    // Time during which the agent was not running does not count as disuse.
     if (!line.isRepeated) entry.usedAtMs = nowMs
     cache.restore(line.tokenHash, line.head, entry)
   }

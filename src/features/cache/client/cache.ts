@@ -17,11 +17,11 @@ const rememberedMax = 8_192
 const subjectLengthMax = 1_024
 /** The query of a reply may list all upstreams of a proxy. */
 const replyLengthMax = 8_192
-/** For this long, what a server rejected or what did not fit is forwarded without another try. */
+/** For this long, reads that a server rejected or that did not fit into the cache are forwarded without another attempt to cache them. */
 const forwardMs = 60_000
 /** Short, because a token may be new, or come from a restore. */
 const unknownTokenMs = 2_000
-/** An application often sends two queries at once, such as for A and AAAA records. They count as one use. */
+/** An application often sends two queries together, such as for A and AAAA records. They count as one use. */
 const occasionMs = 1_000
 const tickMs = 1_000
 /** DNS caches its answers. Waking it this often shows which entries it still uses. */
@@ -74,8 +74,8 @@ export class Cache implements ViewOwner {
   }
 
   /**
-   * Returns the entry for a reader, and begins to follow a new subject. Undefined if the reader must ask a server.
-   * With `again`, a subject only enters the cache when it is asked for the second time. `pinned` is no reader.
+   * Returns the entry for a reader, and starts following a new subject. Undefined if the reader must query a server. With `again`, a
+   * subject only enters the cache on its second request. `pinned` does not count as a read.
    */
   use(secret: string, subject: Subject, when: 'now' | 'again' | 'pinned' = 'now'): EntryRef | undefined {
     const nowMs = this.#parts.clock.nowMs()
@@ -95,7 +95,7 @@ export class Cache implements ViewOwner {
     return this.#bySecret.get(secret)?.entries.has(subject) ?? false
   }
 
-  /** Adds an entry from disk. Its view stays locked until a request shows the secret. */
+  /** Adds an entry from disk. Its view stays locked until a request presents the secret. */
   restore(tokenHash: string, head: View['head'], entry: Entry): void {
     const view = this.#byHash.get(tokenHash) ?? this.#addView(tokenHash)
     if (!view || this.size >= subjectsMax || view.entries.has(entry.subject)) return
@@ -104,7 +104,7 @@ export class Cache implements ViewOwner {
     this.#trim()
   }
 
-  /** This token does not exist. */
+  /** Called when the token turns out not to exist. */
   revoke(secret: string): void {
     const view = this.#bySecret.get(secret) ?? this.#byHash.get(hashOf(secret))
     if (view) this.onRefusal(view)
@@ -222,7 +222,7 @@ export class Cache implements ViewOwner {
     entry.wake()
   }
 
-  /** Evicts several entries of the lowest rank at once, so that sorting is rare. False if all are in use. */
+  /** Evicts several entries of the lowest rank together, so that sorting is rare. False if all are in use. */
   #makeRoom(nowMs: number): boolean {
     if (nowMs < this.#fullUntilMs) return false
     const first = inOrderOfEviction([...this.held()], nowMs).slice(0, subjectsMax / 16)
@@ -237,7 +237,7 @@ export class Cache implements ViewOwner {
     if (this.bytes <= bytesMax()) return
     const nowMs = clock.nowMs()
     const all = inOrderOfEviction([...this.held()], nowMs)
-    // One that can never fit must not push out the others first.
+    // An entry that can never fit must not evict the others first.
     const oversized = all.filter(({ entry }) => entry.bytes > bytesMax())
     for (const held of [...oversized, ...all.filter(({ entry }) => entry.hasExisted)]) {
       if (this.bytes > bytesMax() && !held.entry.isDropped) this.#evict(held, nowMs)

@@ -37,7 +37,7 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
     const held = cache.use(parts.secret(), subject)
     return held && held.view.standingOf(held.entry) !== 'refused' ? held : undefined
   }
-  /** The entry of the name, or in a flood the list that lacks it. Undefined if servers must answer. */
+  /** The name's entry or, during a flood, the list that lacks the name. Undefined if servers must be queried. */
   const find = (
     kind: 'service' | 'node',
     name: string,
@@ -85,7 +85,7 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
 function valueOf<T>({ view, entry }: EntryRef, { clock, settings }: DirectoryParts, missing: T): T | Pending {
   if (view.standingOf(entry) !== 'usable') return pending
   const isList = entry.kind === 'services' || entry.kind === 'nodes'
-  // An old list cannot tell that a name does not exist.
+  // A stale list cannot prove that a name does not exist.
   if (isList && !view.isConfirmed(entry)) return pending
   const ageMs = clock.nowMs() - (entry.contact as Contact).currentAtMs
   if (ageMs >= settings().maxStaleMs) return pending
@@ -140,7 +140,7 @@ function watch({ cache, remote, clock }: DirectoryParts, topics: readonly Topic[
     others.length > 0 ? remote.watch(others, once) : undefined,
     ...own.map((topic) => cache.entryAt(topic)?.watch(once)),
   ])
-  // An entry may have left while the same lookup added another.
+  // An entry may have been evicted while the same lookup added another.
   if (own.some((topic) => !cache.entryAt(topic))) clock.soon(once)
   return stop
 }

@@ -1,4 +1,4 @@
-/** Answers a read from one entry, with the function that a server's handler calls. */
+/** Serves a read from one entry, with the same function that a server's handler calls. */
 import type { Call } from '../../../api/call.ts'
 import type { QueryString } from '../../../api/query-string.ts'
 import type { Answers } from '../../../api/reading/answers.ts'
@@ -33,7 +33,7 @@ interface Endpoint {
 /** Parameters that do not select data within a datacenter. The request's scope decides whether the cache is used at all. */
 const neutral = [...scopeParameters, 'index', 'wait', 'pretty', 'token']
 
-/** A server answers reads with any other parameter, such as `near`, `ns`, or one of a newer release. */
+/** Reads with any other parameter, such as `near`, `ns`, or one from a newer release, go to a server. */
 function endpoint(kind: Kind, answer: Answer, ...parameters: readonly string[]): Endpoint {
   return { kind, answer, parameters: new Set([...neutral, ...parameters]) }
 }
@@ -64,7 +64,7 @@ const statuses = new Set(['any', 'passing', 'warning', 'critical'])
 
 export const isKeyRead = (route: RouteFacts): boolean => endpoints.get(route)?.kind === 'key'
 
-/** The one subject that determines the answer. Undefined if there is none. */
+/** The one subject that determines the response. Undefined if there is none. */
 export function subjectOf({ request, query, rest }: Call): Subject | undefined {
   if (request.route.isCopied)
     return query.has('near') ? undefined : `reply:${request.path}?${contentParameters(query)}`
@@ -94,7 +94,7 @@ function withoutEmptyTenant(query: QueryString): QueryString {
 
 export interface AnswerParts {
   readonly datacenter: string
-  /** Keeps encoded answers for all entries. */
+  /** Caches the encoded responses of all entries. */
   readonly answers: Answers
   readonly defaults: ReadDefaults
   readonly contact: ReturnType<Registry['contact']>

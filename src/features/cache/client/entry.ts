@@ -25,7 +25,7 @@ export interface Contact {
   position: number
 }
 
-/** The state and the permissions that a content was read with. */
+/** The state and the permissions with which the content was read. */
 export interface Origin extends Pick<Head, 'epoch' | 'rights'> {
   readonly applied: number
 }
@@ -56,7 +56,7 @@ export class Entry {
   isPinned = false
   /** The agent follows the entry for its own use, so its age affects no client. */
   isInternal = false
-  /** Requests that wait for it to arrive or to change. */
+  /** The number of requests waiting for the entry to load or change. */
   waiting = 0
   isDropped = false
   #value: { readonly of: Content; readonly value: unknown } | undefined

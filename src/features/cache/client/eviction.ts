@@ -1,8 +1,8 @@
-/** Which entries leave the cache first. */
+/** Decides which entries are evicted first. */
 import type { Entry } from './entry.ts'
 import type { View } from './view.ts'
 
-/** An entry in use stays for as long as Consul agents keep theirs. */
+/** An entry in use is retained for as long as Consul agents retain theirs. */
 const usedIdleMsMax = 3 * 86_400_000
 const otherIdleMsMax = 600_000
 /** DNS clients have given up by then. */
@@ -21,7 +21,7 @@ export function rankOf(entry: Entry, nowMs: number): number {
   return nowMs - entry.usedAtMs > disusedMs ? rank.disused : rank.inUse
 }
 
-/** Among those in use, the newest comes first: it is the one that does not fit. */
+/** Among entries in use, the newest is evicted first, because it is the one that does not fit. */
 export function inOrderOfEviction<T extends { readonly entry: Entry }>(
   all: readonly T[],
   nowMs: number,
@@ -32,13 +32,13 @@ export function inOrderOfEviction<T extends { readonly entry: Entry }>(
   })
 }
 
-/** While no server confirms an entry, it could not be fetched again, so it stays. */
+/** An entry that no server confirms could not be fetched again, so it is retained. */
 export function isIdle(view: View, entry: Entry, nowMs: number): boolean {
   const own = rankOf(entry, nowMs)
   if (own >= rank.inUse) return false
   const idleMs = nowMs - entry.usedAtMs
   if (!entry.contact) return idleMs > unloadedIdleMsMax
-  // Without the secret of its token, the agent cannot even tell whether a server would.
+  // Without the token's secret, the agent cannot even find out whether a server would confirm the entry.
   const staysLong = own === rank.disused || view.secret === undefined
   return !view.isDown(entry) && idleMs > (staysLong ? usedIdleMsMax : otherIdleMsMax)
 }

@@ -1,10 +1,10 @@
-/** During a flood of new names, the lists of all services and nodes tell DNS which exist, without a server. */
+/** During a flood of new names, DNS uses the lists of all services and nodes to determine which exist, without querying a server. */
 import type { Clock } from '../../../base/clock.ts'
 import type { NodeRecord } from '../../../state/records.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type { Entry } from './entry.ts'
 
-/** A flood begins with this many lookups of new names in a second, and ends when there were fewer for a while. */
+/** A flood begins with this many lookups of new names per second, and ends once the rate has stayed lower for `floodMs`. */
 export const newNamesMax = 200
 const windowMs = 1_000
 const floodMs = 10_000

@@ -22,10 +22,10 @@ import { LastReplies, type LastReply } from './last-replies.ts'
 import type { OwnNode } from './own/own-node.ts'
 import { isUnknownToken } from './stream.ts'
 
-/** If the cache has an answer, a server gets this long for a better one. */
+/** If the cache has a response, a server gets this long to provide a better one. */
 export const timeoutMs = 1_000
 
-/** `?cached` takes a last reply of this age instead of asking a server. A longer `max-age` would hide changes. */
+/** `?cached` reuses a reply up to this age instead of querying a server. A longer `max-age` would hide changes. */
 const reusedMs = 1_000
 
 export interface ForwardParts {
@@ -45,7 +45,7 @@ export function optionsAt(contact: LeaderContact, call: Call, defaults: ReadDefa
   return readOptions(call, { registry: { contact: () => contact }, settings: { queries: defaults } }, true)
 }
 
-/** Whether the reply only says that nobody could answer. */
+/** Whether the reply only reports that no server could serve the request. */
 export function isOutage(reply: ApiReply): boolean {
   if (isUnknownToken(reply)) return isUnconfirmed(reply)
   return /^(agent\.no-servers|raft\.|link\.|dc\.unreachable|limits\.)/.test(codeOf(reply) ?? '')
@@ -68,11 +68,11 @@ export class ForwardedReads {
     this.#replies = new LastReplies(() => parts.bytesMax() / 8)
   }
 
-  /** `writtenAtMs`: when the latest write through this agent succeeded that the answer must show. */
+  /** `writtenAtMs`: when the latest write through this agent succeeded that the response must reflect. */
   async read(call: Call, { index, waitMs }: ReadOptions, writtenAtMs: number): Promise<ApiReply> {
     const { cache, clock, forward } = this.#parts
     const { request } = call
-    // Its stream tells whether the token still has the same permissions, and whether servers are there.
+    // The entry's stream shows whether the token still has the same permissions, and whether servers are reachable.
     const held = cache.use(tokenOf(request), 'rights:')
     if (!held) return forward(request)
     const young = index === 0 && request.scope.isCached && this.#young(held, call, writtenAtMs)
@@ -92,7 +92,7 @@ export class ForwardedReads {
     }
   }
 
-  /** Undefined if there is a fallback and the server takes too long. Its reply is still kept then. */
+  /** Undefined if there is a fallback and the server takes too long. Its late reply is still cached. */
   #ask(held: EntryRef, request: ClassifiedRequest, hasFallback: boolean): Promise<ApiReply | undefined> {
     const { clock, forward } = this.#parts
     const [before, askedAtMs] = [held.view.head, clock.nowMs()]
@@ -102,7 +102,7 @@ export class ForwardedReads {
       if (request.cancellation.cancelled) return reply
       // The first reply may arrive before the stream has reported the permissions.
       if (!head) held.entry.watch(() => this.#keep(held, request, last))
-      // After a change, the server may have answered with the permissions from before.
+      // After a change, the server may have responded with the previous permissions.
       else if (!before || before.rights === head.rights) this.#keep(held, request, last)
       return reply
     })
@@ -162,7 +162,7 @@ export class ForwardedReads {
   }
 }
 
-/** A revoked token gets another entry, and other permissions have another ID, so neither finds the replies from before. */
+/** A revoked token gets a new entry, and changed permissions get a new ID, so neither finds the earlier replies. */
 function keyOf({ view, entry }: EntryRef, { path, query, scope, headers }: ClassifiedRequest): string {
   const asked = [scope.datacenter, scope.peer, path, contentParameters(new QueryString(query))]
   return JSON.stringify([entry.topic, view.head?.rights, ...asked, headers['x-forwarded-for']])

@@ -1,4 +1,4 @@
-/** The last reply to each read that no entry can answer, such as a prepared query. It only serves while servers fail. */
+/** The last reply to each read that no entry can serve, such as a prepared query. It is only used while servers are failing. */
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Copy } from '../../../follow/copy.ts'
 import type { ApiReply } from '../../../ports/request.ts'

@@ -1,4 +1,4 @@
-/** The layer in front of the forwarder. It answers from the cache what callers accept from there. */
+/** The layer in front of the forwarder. It serves reads from the cache where callers accept cached data. */
 import { callOf, type Call } from '../../../api/call.ts'
 import { elsewhere } from '../../../api/remote-datacenter.ts'
 import { refuseEnterprise } from '../../../api/enterprise.ts'
@@ -89,7 +89,7 @@ export class CachedReads {
   async #write(request: ClassifiedRequest): Promise<ApiReply> {
     const reply = await this.#parts.forward(request)
     const { route } = request
-    // Writes of access control may go to the log of the primary datacenter.
+    // ACL writes may go to the primary datacenter's log.
     const isInOurLog = !route.needsAccessControl && elsewhere(request, this.#parts.datacenter) === undefined
     if (reply.appliedIndex === undefined || !isInOurLog) return reply
     this.#writes.note(reply.appliedIndex)
@@ -168,8 +168,8 @@ export class CachedReads {
   }
 
   /**
-   * Forwards a blocking query that its entry may not answer, and takes it back once it may. The server that gets it could be cut off
-   * from the leader, now or later, and a stale query would miss every change there until its time is up.
+   * Forwards a blocking query that its entry may not serve, and takes it back once it may. The server that receives it could be cut off
+   * from the leader, now or later, and a stale query would then miss every change until it times out.
    */
   async #forwardUntilAccepted(
     held: EntryRef,
@@ -194,7 +194,7 @@ export class CachedReads {
     return this.#readEntry(held, call, { index, waitMs: leftMs() })
   }
 
-  /** Undefined if the entry must not answer this read now. `hasFailed`: no server has answered it. */
+  /** Undefined if the entry must not serve this read now. `hasFailed`: no server has responded to it. */
   #accepted({ view, entry }: EntryRef, call: Call, hasFailed = false): ReadOptions | undefined {
     if (view.standingOf(entry) !== 'usable') return undefined
     const { heardAtMs, position } = entry.contact as Contact
@@ -207,7 +207,7 @@ export class CachedReads {
     return options.mode === 'stale' ? options : undefined
   }
 
-  /** Then a server has a better answer, as long as there is one. */
+  /** In that case a server has a better response, as long as one is reachable. */
   #lacksOwnWrites({ view, entry }: EntryRef): boolean {
     const writes = isKeyKind(entry.kind) || entry.kind === 'reply' ? this.#writes : this.#catalogWrites
     if (writes.areIn((entry.contact as Contact).position)) return false
@@ -250,7 +250,7 @@ export class CachedReads {
     return this.#until(entry, isOver, { waitMs: 2 * timeoutMs, cancellation: call.request.cancellation })
   }
 
-  /** Also ends when the entry may no longer answer, so that the read is forwarded. */
+  /** Also ends when the entry may no longer serve the read, so that the read is forwarded. */
   #untilChanged(held: EntryRef, call: Call, { index, waitMs }: Wait): Promise<void> {
     const { view, entry } = held
     const { generation } = entry.content as Content
@@ -296,7 +296,7 @@ export class CachedReads {
   }
 }
 
-/** The agent had to ask a server, whatever that server calls its own state. */
+/** The agent had to query a server, so this is a miss, whatever that server reported. */
 function asMiss(reply: ApiReply): ApiReply {
   if (reply.headers['X-Cache'] !== 'HIT') return reply
   const { Age: _, ...headers } = reply.headers

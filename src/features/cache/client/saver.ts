@@ -15,7 +15,7 @@ const [delayMs, intervalMs] = [200, 5_000]
 const bytesPerMs = 200
 /** The file records when a server last confirmed it, so it is rewritten this often to keep that time recent. */
 const refreshMs = 300_000
-/** A frozen disk delays the start and the end of the agent by no more than this. */
+/** The longest that a stalled disk may delay the agent's startup and shutdown. */
 const diskMsMax = 3_000
 
 interface SaverParts {
@@ -106,7 +106,7 @@ export class Saver {
       if (text !== undefined) this.#saveIn(refreshMs)
     } catch (error) {
       this.#failure = (error as Error).message
-      // The old file may have what a revoked token read.
+      // The old file may contain data that a revoked token read.
       await rm(file, { force: true }).catch(() => {})
       this.#saveIn(Math.max(intervalMs, this.#notBeforeMs - clock.nowMs()))
     }

@@ -1,4 +1,4 @@
-/** Keeps a set of entries current through one stream, which it opens again whenever that is necessary. */
+/** Keeps a set of entries up to date through one stream, which it reopens whenever necessary. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { isUnconfirmed } from '../../../base/error-code.ts'
@@ -21,11 +21,11 @@ import type { Contact, Entry, Origin } from './entry.ts'
 /** Readers wait this long for a stream that is being opened, before they take what the cache has. */
 const startMs = 1_000
 /**
- * After a start, the agent must first join. Entries from disk wait this long for that, from their first reader. It ends
- * before that reader gives up and asks a server.
+ * After startup, the agent must first join. Entries from disk wait this long for that, counted from their first reader. The wait ends
+ * before that reader gives up and queries a server.
  */
 const joinMs = 1_900
-/** A stream that is silent for so long is lost. */
+/** A stream that is silent for this long counts as lost. */
 const silentMsMax = 10_000
 /** The retry delay doubles from the minimum to the maximum, with jitter so that hosts do not all reconnect together. */
 const [retryMsMin, retryMsMax] = [100, 5_000]
@@ -43,7 +43,7 @@ export interface StreamParts {
 
 /** The cache of one token, as its streams see it. */
 export interface StreamOwner {
-  /** Undefined until a request has shown the secret of a token that was read from disk. */
+  /** Undefined until a request has presented the secret of a token that was read from disk. */
   readonly secret: string | undefined
   /** A state in which the token had its current permissions. Undefined while ACLs are disabled. */
   rightsOrigin?: Origin | undefined
@@ -80,7 +80,7 @@ export class Stream {
   #cancelRetry: Stop | undefined
   #failures = 0
   #leaderAttempts = 0
-  /** Undefined until an entry from disk has had a reader, or a server has answered. */
+  /** Undefined until an entry from disk has had a reader, or a server has responded. */
   #joinUntilMs: number | undefined
 
   /** The stream leaves out the entries that are not wanted when it opens. */
@@ -101,7 +101,7 @@ export class Stream {
     )
   }
 
-  /** Until the agent has joined, attempts fail at once, which says nothing about the servers. */
+  /** Until the agent has joined, attempts fail immediately, which reveals nothing about the servers. */
   get #isJoining(): boolean {
     return this.#parts.clock.nowMs() < (this.#joinUntilMs ?? -Infinity)
   }
@@ -119,7 +119,7 @@ export class Stream {
     return this.#attempt?.entries.get(entry.subject) === entry
   }
 
-  /** Opens the stream with its current entries. Calls are combined until a server has answered. */
+  /** Opens the stream with its current entries. Calls are coalesced until a server has responded. */
   reopen(): void {
     this.#isIncomplete = true
     if (this.#isScheduled || (this.#attempt && !this.#attempt.contact)) return
@@ -127,7 +127,7 @@ export class Stream {
     this.#parts.clock.soon(() => void this.#open())
   }
 
-  /** The server goes on sending its changes until the stream is opened again. */
+  /** The server keeps sending the entry's changes until the stream is reopened. */
   remove(entry: Entry): void {
     if (this.entries.delete(entry) && this.entries.size === 0) this.stop()
   }
@@ -275,7 +275,7 @@ function requestFor(
   }
 }
 
-/** A server without a leader may only be too old to know the token. */
+/** A server without a leader may simply be too stale to know the token. */
 export const isRevocation = (reply: ApiReply): boolean => isUnknownToken(reply) && !isUnconfirmed(reply)
 
 export const isUnknownToken = (reply: ApiReply): boolean =>

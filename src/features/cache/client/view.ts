@@ -6,18 +6,18 @@ import { Stream, type StreamOwner, type StreamParts } from './stream.ts'
 
 /** An entry counts as confirmed for this long after a confirmation. */
 const confirmedMs = 3 * confirmMs
-/** New entries join the main stream after this time, or when there are as many. */
+/** New entries join the main stream after this time, or when there are this many. */
 const [recentMs, recentMax] = [3_000, 64]
-/** The answer that a name does not exist is kept this long, since one DNS query may need it several times. */
+/** A negative result is cached for this long, because one DNS query may need it several times. */
 const sweepMs = 100
-/** Missing names that are followed because they are asked for again, not counting those with blocking queries. */
+/** The limit on missing names that are followed because they are requested repeatedly, not counting those with blocking queries. */
 const missingMax = 256
 
 /**
  * - `usable`: it has content that the token may read, however old.
  * - `loading`: a server will probably send or confirm it in a moment.
- * - `unknown`: it has no content or the permissions are too old, and no server answers.
- * - `refused`: only a server can answer.
+ * - `unknown`: it has no content or the permissions are too old, and no server responds.
+ * - `refused`: only a server can serve it.
  */
 export type ViewStatus = 'usable' | 'loading' | 'unknown' | 'refused'
 
@@ -32,7 +32,7 @@ export interface ViewOwner {
   onChange(addedBytes: number, entry?: Entry): void
   onFailure(reason: string): void
   onRefusal(view: View): void
-  /** The entry is about a name that does not exist, and was asked for once. */
+  /** The entry is about a name that does not exist, and was requested once. */
   onAnswered(view: View, entry: Entry): void
 }
 
@@ -47,7 +47,7 @@ export class View implements StreamOwner {
   refusedUntilMs = Number.NEGATIVE_INFINITY
   readonly #parts: ViewParts
   readonly #owner: ViewOwner
-  /** New entries have a small stream of their own, so that each does not make the server look at all others. */
+  /** New entries have their own small stream, so that each new entry does not make the server check all the others. */
   readonly #main: Stream
   readonly #recent: Stream
   #cancelSweep: Stop | undefined
@@ -68,7 +68,7 @@ export class View implements StreamOwner {
   }
 
   add(entry: Entry): void {
-    // While servers are away, the main stream only returns after its random delay.
+    // While servers are unreachable, the main stream only returns after its random delay.
     const stream = entry.contact || entry.isPinned ? this.#main : this.#recent
     if (stream === this.#recent) this.#cancelSweep ??= this.#parts.clock.after(sweepMs, this.#sweep)
     const { origin } = entry
@@ -116,12 +116,12 @@ export class View implements StreamOwner {
     return this.#streamOf(entry).isDown
   }
 
-  /** Whether no server confirms the entry, or will probably do so in a moment. A frozen one takes seconds to be down. */
+  /** Whether no server is confirming the entry or is about to. A frozen server takes seconds to count as down. */
   isCutOff(entry: Entry): boolean {
     return !this.isConfirmed(entry) && !this.#streamOf(entry).isStarting
   }
 
-  /** Whether a server has checked the token since `acl.token_ttl` before now. */
+  /** Whether a server has checked the token within the last `acl.token_ttl`. */
   areRightsFresh(checkedAtMs: number): boolean {
     const { clock, acl } = this.#parts
     return this.head?.rights === undefined || clock.nowMs() - checkedAtMs <= acl.cacheMs
@@ -170,7 +170,7 @@ export class View implements StreamOwner {
     return this.#recent.entries.has(entry) ? this.#recent : this.#main
   }
 
-  /** Removes the missing names that were asked for once, and moves the other new entries to the main stream. */
+  /** Removes the missing names that were requested once, and moves the other new entries to the main stream. */
   readonly #sweep = (): void => {
     const { clock } = this.#parts
     const nowMs = clock.nowMs()

@@ -5,7 +5,7 @@ import { withTimeout } from '../../../base/timeout.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import type { StreamRequest } from '../protocol.ts'
 
-/** After this time the agent asks another server. */
+/** After this time the agent tries another server. */
 const barrierMsMax = 2_000
 
 /**

@@ -96,7 +96,7 @@ export class Feed {
     return this.#replace({ header: { version, index, applied, marks }, rows, fingerprints }, edits)
   }
 
-  /** The recent changes since `version` if there are such, and otherwise all rows. Call it after `refresh`. */
+  /** The recent changes since `version` if they are available, and otherwise all rows. Call it after `refresh`. */
   since(version: string): Update | Promise<Update> {
     const { header, rows } = this.#content as Content
     const from = this.#recent.findLastIndex(({ base }) => base === version)
@@ -122,7 +122,7 @@ export class Feed {
     const base = this.version
     const isNew = base !== content.header.version
     const line = isNew && base !== undefined && (await this.#line({ ...content.header, base }, edits))
-    // Also if nothing changed: after a restore, equal rows are new objects.
+    // Even if nothing changed: after a restore, equal rows are new objects.
     this.#content = content
     this.#whole = undefined
     if (line) this.#remember(base as string, line)

@@ -12,7 +12,7 @@ const subscriptionsMax = 1_000_000
 const feedsMax = 100_000
 /** A host that opens its stream again finds the feed with its recent changes. */
 const lingerMs = 10_000
-/** A burst of writes becomes one change in this time. */
+/** Writes within this time are combined into one change. */
 const spacingMs = 10
 
 export interface Subscription {
@@ -65,7 +65,7 @@ export class Feeds {
     return oldest?.position ?? this.#settled()
   }
 
-  /** Throws `api.busy` if the server has too many. */
+  /** Throws `api.busy` if the server has too many feeds or subscriptions. */
   subscribe(
     subject: Subject,
     source: Source,
@@ -131,7 +131,7 @@ export class Feeds {
   #touch(shared: Shared): void {
     if (shared.next) return
     shared.next = { ...Promise.withResolvers<void>(), position: this.#settled() }
-    // Followers hear of a failure in any case.
+    // Followers are notified of a failure in any case.
     shared.next.promise.catch(() => {})
     if (shared.feed.version !== undefined || shared.running) this.#refreshes.add(shared.next)
     if (!shared.running) this.#schedule(shared)

@@ -108,7 +108,7 @@ export class HostStream {
     this.#changed.add(followed)
   }
 
-  /** False also if the token is no longer valid. The next request of the host learns why. */
+  /** Also false if the token is no longer valid. The host's next request learns why. */
   async #hasSameRights(): Promise<boolean> {
     try {
       await this.#rights.renew()

@@ -7,8 +7,8 @@ const perPeriod = 500
 const perTurn = 64
 
 /**
- * Lets streams send in the order in which they ask, at a limited rate. A stream that has to wait sends all changes of
- * that time in one message, so more changes make messages longer and not more frequent.
+ * Lets streams send in FIFO order, at a limited rate. A stream that has to wait sends all changes from that time in one message, so more
+ * changes make messages longer rather than more frequent.
  */
 export class Pacer {
   readonly #clock: Clock

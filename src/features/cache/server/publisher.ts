@@ -15,7 +15,7 @@ import { HostStream, type StreamParts } from './host-stream.ts'
 import { Pacer } from './pacer.ts'
 
 const streamsMax = 50_000
-/** A stream is confirmed at every third tick, so a third of all streams send at once. */
+/** A stream is confirmed at every third tick, so a third of all streams send together. */
 const tickMs = 0.3 * confirmMs
 const quietMsMax = 2.5 * tickMs
 

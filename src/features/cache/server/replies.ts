@@ -1,4 +1,4 @@
-/** A subject of the kind `reply` is a read of the API. Its rows are pieces of the text that the handler answers with. */
+/** A subject of the kind `reply` is a read of the API. Its rows are pieces of the text that the handler responds with. */
 import type { CopiedRead } from '../../../api/reading/copied-reads.ts'
 import { errorReply } from '../../../api/replies.ts'
 import { RegistryError } from '../../../base/failure.ts'
@@ -17,7 +17,7 @@ export function replySource(read: CopiedRead): Source {
   let rows: readonly string[] = []
   return {
     topics: () => query?.topics ?? [],
-    // A handler may answer without a query, such as below the format level of its feature.
+    // A handler may respond without a query, such as below the format level of its feature.
     isPolled() {
       return query === undefined
     },
@@ -48,7 +48,7 @@ export function replySource(read: CopiedRead): Source {
   }
 }
 
-/** A list of objects has a row for each, so that only those travel that change. What does not exist has no rows. */
+/** A list of objects has one row per object, so that only changed rows are sent. An absent resource has no rows. */
 function split(
   { status, headers: all, body }: ApiReply,
   known: readonly string[],

@@ -38,7 +38,7 @@ export interface Source {
   read(viewer: Authorizer | undefined, onRead: () => void): Promise<Reading>
 }
 
-/** The query has pages if the list is too long to create at once. */
+/** The query has pages if the list is too long to create in one step. */
 function querySource<T>(
   kind: Kind,
   query: Query<T> & { pages?(): Iterable<unknown> | undefined },
@@ -62,7 +62,7 @@ function querySource<T>(
 
 const noRows: Query<unknown> = { key: '', topics: [], run: () => ({ index: 1, value: [] }) }
 
-/** Also tells trial mode what the token reads. */
+/** Also reports to trial mode what the token reads. */
 export function sourceOf(context: RegistryContext, subject: Subject, rights: Rights): Source | Refusal {
   const { state } = context.registry
   const { authorizer } = rights

@@ -1,4 +1,4 @@
-/** Keeps a server from answering with data that the others do not share, where Raft itself cannot tell. */
+/** Prevents a server from serving data that the others do not share, in cases that Raft itself cannot detect. */
 import type { AgentLink } from '../../../agent/link/index.ts'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
 import type { Clock } from '../../../base/clock.ts'

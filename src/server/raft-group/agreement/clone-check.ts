@@ -1,6 +1,6 @@
 /**
- * A copy of a server's machine has its ID. Leaders send their entries to only one of the two, and the other would answer stale
- * reads from its old data forever.
+ * A clone of a server's machine has the same ID. Leaders send their entries to only one of the two, and the other would serve stale reads
+ * from its old data forever.
  */
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
@@ -28,7 +28,7 @@ export class CloneCheck {
   #twin: string | undefined
   /** The server started at a different address than the Raft group has for it, so it has either moved or been cloned. */
   #isUndecided: boolean
-  /** Since when servers with a leader have had this ID at another address. */
+  /** Since when servers with a leader have reported this ID at another address. */
   #elsewhereSinceMs: number | undefined
 
   constructor(parts: CloneCheckParts) {
@@ -64,14 +64,14 @@ export class CloneCheck {
     const { id: self, configuration } = raft.status()
     const known = this.#knownAddress ?? own
     if (known !== own && (await this.#duplicateAt(known))) return known
-    // Servers that are gone must not delay the answers of one that has moved.
+    // Servers that are gone must not delay the responses of a server that has moved.
     this.#isUndecided = false
     const others = configuration.servers.filter(({ id }) => id !== self)
     const reports = await Promise.all(others.map(({ id, address }) => peers.ask(id, address)))
     for (const address of new Set(reports.map((report) => report?.askerAddress ?? own))) {
       if (address !== own && (await this.#duplicateAt(address))?.hasLeader) return address
     }
-    // The twin may be out of reach.
+    // The twin may be unreachable.
     const elsewhere = reports.find(
       (report) => report?.hasLeader && (report.askerAddress ?? own) !== own,
     )?.askerAddress

@@ -1,6 +1,6 @@
 /**
- * Notices a second cluster of this datacenter. If ours is a single server that has started without data beside an older one, it
- * yields: it rejects requests, so that client agents of any release ask the others.
+ * Notices a second cluster of this datacenter. If ours is a single server that has started without data beside an older one, it yields:
+ * it rejects requests, so that client agents of any release use the other cluster.
  */
 import { X509Certificate } from 'node:crypto'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
@@ -37,11 +37,11 @@ export interface ClusterCheckParts {
   readonly onChange: () => void
 }
 
-/** A server that gossip has shown with the ID of another cluster. Only its own answer confirms that. */
+/** A server that gossip has shown with another cluster's ID. Only its own response confirms that. */
 interface ForeignServer {
   readonly server: ServerMember
   seenAtMs: number
-  /** The clusters have members or the address of a server in common. */
+  /** The clusters share members or a server address. */
   sharesPool: boolean
   answeredAtMs?: number
   /** When its cluster was last older than ours, and had a leader. */

@@ -1,10 +1,10 @@
-/** Remembers the hash of the state at some recent indexes, since busy servers are never at the same one. */
+/** Records the state hash at some recent indexes, because busy servers are never at the same index. */
 import { gates } from '../../../base/format-level.ts'
 import type { LogIndex, StateMachine } from '../../../raft/index.ts'
 import { type StateStore } from '../../../state/index.ts'
 import type { Sample } from './peers.ts'
 
-/** All servers sample the first command in each block of so many entries. */
+/** All servers sample the first command in each block of this many entries. */
 const blockEntries = 64
 const samplesMax = 256
 

@@ -1,4 +1,4 @@
-/** What the servers of a group tell each other about themselves, outside of Raft. */
+/** The status reports that the servers of a group exchange outside of Raft. */
 import { randomUUID } from 'node:crypto'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
 import type { GrpcPeerTransport, LogIndex, RaftServer, Server, ServerId } from '../../../raft/index.ts'
@@ -45,7 +45,7 @@ export class Peers {
     parts.transport.answerWith((question) => encode(this.#answer(parse(question))))
   }
 
-  /** Undefined if no server with this ID answers at the address. */
+  /** Undefined if no server with this ID responds at the address. */
   ask(id: ServerId, address: string, sample?: Sample): Promise<Report | undefined> {
     const { raft, transport } = this.#parts
     return transport.ask(id, address, encode({ from: raft.status().id, sample })).then(reportIn)
@@ -102,7 +102,7 @@ function parse<T>(bytes: Buffer | undefined): Partial<T> {
   try {
     return { ...(JSON.parse(String(bytes)) as Partial<T>) }
   } catch {
-    return {} // no answer, or none that this release understands
+    return {} // no response, or none that this release understands
   }
 }
 

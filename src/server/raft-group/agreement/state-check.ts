@@ -31,7 +31,7 @@ export class StateCheck {
   readonly #parts: StateCheckParts
   readonly #stopPolling: Stop
   #verdict: Verdict | undefined
-  /** The hash that all servers had at the last comparison. While it stays, there is nothing to ask. */
+  /** The hash that all servers had at the last comparison. While it is unchanged, there is nothing to compare. */
   #sharedHash: string | undefined
   #dueMs = 0
   #retryMs = retryMsMin

@@ -1,4 +1,4 @@
-/** Decides what the hashes of other servers say about the state of this one. Pure. */
+/** Judges this server's state by the hashes of the other servers. Pure. */
 import type { Configuration, LogIndex, ServerId } from '../../../raft/index.ts'
 import { majorityOf } from '../server-health.ts'
 import type { Sample } from './peers.ts'

@@ -9,7 +9,7 @@ import type { KeptFields } from './kept-fields.ts'
 
 export interface OwnHost {
   readonly host: Host
-  /** If not, an instance that the cache shows as drained may be so by an override. */
+  /** If false, an instance that the cache shows as drained may have been drained by an override. */
   readonly knowsOverrides: boolean
   readonly kept: KeptFields
   /** Whether the catalog has rejected the last registration of the service with this ID. */

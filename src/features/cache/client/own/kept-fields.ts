@@ -1,4 +1,4 @@
-/** Decides which fields of an own service the cache knows better than the agent, because others can set them. Pure. */
+/** Decides which fields of a local service the cache knows better than the agent, because others can set them. Pure. */
 import { same } from '../../../../agent/local/sync/core/compare.ts'
 import type { ServiceData } from '../../../../state/records.ts'
 
@@ -10,7 +10,7 @@ export type KeptFields = ReadonlyMap<string, readonly KeptField[]>
 
 type Services = ReadonlyMap<string, ServiceData>
 
-/** A field that the agent has changed since `published` is its own again. */
+/** A field that the agent has changed since `published` takes the agent's value again. */
 export function keptFieldsOf(services: Services, published: Services, knowsOverrides: boolean): KeptFields {
   const kept = new Map<string, readonly KeptField[]>()
   for (const service of services.values()) {

@@ -1,4 +1,4 @@
-/** Follows the overrides of the agent's own node, which must still apply when the agent answers from its registrations. */
+/** Follows the overrides of the agent's own node, which must still apply when the agent serves from its registrations. */
 import type { Overlay } from '../../../../state/catalog/overlay.ts'
 import { overlayOf } from '../../../overrides/overlay.ts'
 import { override } from '../../../overrides/record.ts'
@@ -16,7 +16,7 @@ export class OwnOverrides {
     this.#subject = `reply:/v1/catalog/overrides?${new URLSearchParams({ node }).toString()}`
   }
 
-  /** Takes a further token only while those before it do not see all overrides. Call it again from time to time. */
+  /** Uses an additional token only while the earlier ones do not see all overrides. Call this periodically. */
   follow(secrets: readonly string[]): void {
     const entries: Entry[] = []
     for (const secret of new Set(secrets)) {

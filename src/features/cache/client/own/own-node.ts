@@ -1,4 +1,4 @@
-/** Puts the agent's registrations in place of what the cache has about its node, while the catalog cannot follow them. */
+/** Replaces the cached data about the agent's own node with its registrations, while the catalog cannot be kept in sync with them. */
 import type { CatalogSync } from '../../../../agent/local/sync/anti-entropy.ts'
 import { callOf } from '../../../../api/call.ts'
 import type { RouteTable } from '../../../../api/routing/route-table.ts'
@@ -27,7 +27,7 @@ const refreshMs = 2_000
 export interface LocalNode {
   readonly catalogSync: CatalogSync
   denials(): ReadonlyMap<string, string>
-  /** Resolves when the catalog has every change made so far, or did not respond for a while. */
+  /** Resolves when the catalog has every change made so far, or after a timeout. */
   settled(): Promise<void>
 }
 
@@ -77,7 +77,7 @@ export class OwnNode {
     let cancel: Stop
     let answers = ''
     const refresh = (): void => {
-      // The catalog takes or rejects a registration after the local change.
+      // The catalog accepts or rejects a registration some time after the local change.
       const now = [...local.denials().keys(), ...keptFieldsIn(running)].join()
       if (now !== answers) [this.#host, answers] = [undefined, now]
       overrides.follow(secrets())
@@ -127,7 +127,7 @@ export class OwnNode {
     return this.#show(held, sent, sent, (own) => this.#textsOf(sent.rows, request, own))
   }
 
-  /** For DNS, which may know more about the permissions than the entry shows. Undefined if the entry stands. */
+  /** For DNS, which may know more about the permissions than the entry shows. Undefined if the entry applies unchanged. */
   own(held: EntryRef, viewer?: Pick<Authorizer, 'allows'>): Own | undefined {
     return this.applies(held) ? withRights(this.#currentHost(), held, viewer) : undefined
   }

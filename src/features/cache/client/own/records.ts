@@ -1,4 +1,4 @@
-/** What the registrations of the agent change in each kind of entry that holds records. Pure. */
+/** Applies the agent's registrations to each kind of entry that holds records. Pure. */
 import { compareText } from '../../../../base/order.ts'
 import { isMaintenanceId } from '../../../../base/rules/check-ids.ts'
 import { worstStatus } from '../../../../base/rules/traffic.ts'
@@ -52,7 +52,7 @@ export function withServerFacts(
   const { protectedAs } = cached
   const isSame = cached.service.address === address && cached.service.port === port
   const isFailing = own.checks.some(({ status }) => status !== 'passing') && !isInMaintenance(own.checks)
-  // Warnings are kept outside a protection too, so one that was kept says nothing about a failure.
+  // Instances with warnings are kept even without protection, so having been kept does not imply a failure.
   const hasFailedSince = worstStatus(own.checks) === 'critical' && worstStatus(cached.checks) !== 'critical'
   return { ...own, service, ...(protectedAs && isSame && isFailing && !hasFailedSince && { protectedAs }) }
 }
@@ -127,8 +127,8 @@ export function withOwnNode(rows: readonly NodeRow[], own: Own, hasServices: boo
 }
 
 /**
- * The list of services does not say which node has a name or a tag. `changedInstances` returns the instances of a name on
- * all nodes, if they are known and differ from the catalog's.
+ * The list of services does not show which node has a name or a tag. `changedInstances` returns the instances of a name on all nodes, if
+ * they are known and differ from the catalog's.
  */
 export function withOwnTags(
   rows: readonly string[],

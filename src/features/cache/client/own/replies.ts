@@ -1,4 +1,4 @@
-/** What the registrations of the agent change in a list of instances that the cache only has as text. Pure. */
+/** Applies the agent's registrations to a list of instances that the cache only has as text. Pure. */
 import { instanceFields, serviceNodeFields } from '../../../../api/filter/fields.ts'
 import { filterOf } from '../../../../api/filter/filter.ts'
 import type { QueryString } from '../../../../api/query-string.ts'

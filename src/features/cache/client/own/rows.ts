@@ -4,7 +4,7 @@ import { mapFields } from '../../../../base/msgpack/value.ts'
 import { foldCase } from '../../../../state/topics.ts'
 import type { OwnHost } from './host.ts'
 
-/** What a token may read for certain, besides what its rows show. */
+/** What a token is certain to be allowed to read, besides what its rows show. */
 export interface KnownRights {
   readonly seesNode: boolean
   seesService(name: string): boolean
@@ -62,7 +62,7 @@ export function withOwnRows<Row>(
   return at < 0 ? [...others, ...after] : others.toSpliced(at, 0, ...after)
 }
 
-/** Ignores indexes, and check output, of which the catalog does not have every change either. */
+/** Ignores indexes, and check output, which the catalog does not update on every change either. */
 export function isAlike(a: unknown, b: unknown): boolean {
   const [one, other] = [a, b].map((row) => (typeof row === 'string' ? (JSON.parse(row) as unknown) : row))
   return same(essence(one), essence(other))

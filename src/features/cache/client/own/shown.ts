@@ -1,4 +1,4 @@
-/** Keeps the index of an answer right while the agent changes its rows. Pure. */
+/** Keeps a response's index correct while the agent changes its rows. Pure. */
 import { isAlike } from './rows.ts'
 
 /** What a server has sent. */
@@ -16,7 +16,7 @@ export interface Shown {
   readonly sent: Sent
 }
 
-/** Other rows get a higher index, or clients would ignore them. So it may exceed that of the server for a while. */
+/** Changed rows get a higher index, or clients would ignore them. The index may therefore temporarily exceed the server's. */
 export function nextShown(last: Shown | undefined, sent: Sent, rows: readonly unknown[]): Shown {
   const lowest = rows === sent.rows ? sent.index : sent.index + 1
   if (!last || !isRaised(last) || last.sent.generation !== sent.generation)

@@ -22,7 +22,7 @@ export class OwnWrites {
     return this.#untilMs - retentionMs
   }
 
-  /** Whether the log up to this position includes them. */
+  /** Whether the log up to this position includes those writes. */
   areIn(position: number): boolean {
     return position >= this.#position || this.#clock.nowMs() >= this.#untilMs
   }
