@@ -1,6 +1,6 @@
 /**
- * What a feature declares. The core receives these declarations as arguments and never imports a feature. A hook needs two
- * users: what only one feature has, `src/boot*.ts` calls by name.
+ * What a feature declares. The core receives these declarations as arguments and never imports a feature. A hook needs
+ * at least two users: `src/boot*.ts` calls anything that is specific to one feature by name.
  */
 import type { LocalServices } from '../agent/local/local-services.ts'
 import type { AgentContext } from '../api/agent-context.ts'
@@ -29,11 +29,11 @@ import type { Table } from '../state/index.ts'
 /** Every agent and the command line load this part, so it imports only small tables. Code is behind `import()`. */
 export interface Feature {
   readonly name: string
-  /** The feature reads their values with `settingsOf`. */
+  /** The feature reads the values with `settingsOf`. */
   readonly settings?: FeatureSettings
-  /** The table in its `metrics.ts`. */
+  /** The table from the feature's `metrics.ts`. */
   readonly metrics?: MetricTable
-  /** Every agent knows them, even while the feature is disabled. They import no handler: see `FeatureRoute`. */
+  /** Every agent knows these routes, even if the feature is disabled. They import no handlers: see `FeatureRoute`. */
   readonly routes?: readonly Endpoint[]
   /** The kinds of names that DNS answers besides services and nodes. */
   readonly dnsNames?: readonly DeclaredName[]
@@ -48,14 +48,14 @@ export interface Feature {
 }
 
 export interface ServerFeature {
-  /** The methods that Consul's agents call. */
+  /** The RPC methods that Consul agents call. */
   readonly consulMethods?: Methods
   /** Runs before the server accepts requests. Returns undefined, and loads nothing, if the feature is not used here. */
   open?(server: ServerPorts): Promise<FeatureOnServer> | undefined
 }
 
 export interface AgentBasics {
-  /** The configuration at the start. */
+  /** The configuration at startup. */
   readonly config: AgentConfig
   /** The clock, randomness, the log and metrics. */
   readonly tools: Tools
@@ -63,25 +63,25 @@ export interface AgentBasics {
 }
 
 export interface FeatureOnAgent {
-  /** For the routes that this agent answers itself. */
+  /** Handlers for the routes that this agent serves itself. */
   readonly handlers?: Handlers<AgentContext> | undefined
-  /** Sees the requests of HTTP clients and watches, with their token, before anything answers them. */
+  /** Sees requests from HTTP clients and watches, with their token, before any handler does. */
   readonly fromPrograms?: Layer
   /** Sections for `proconsul info`. */
   stats?(): Readonly<Record<string, Readonly<Record<string, string>>>>
-  /** Runs when the agent is in its gossip pool and has its local services, before it serves HTTP. */
+  /** Runs once the agent has joined its gossip pool and loaded its local services, before it serves HTTP. */
   start?(agent: AgentPorts): Stop
-  /** Runs when the agent serves HTTP and DNS. It opens further ports for programs on the host. */
+  /** Runs once the agent serves HTTP and DNS. Opens additional ports for applications on the host. */
   serve?(agent: ServingPorts): Promise<Stop>
-  /** Takes over a reloaded configuration, which is valid. It must not throw. */
+  /** Applies a reloaded, already validated configuration. Must not throw. */
   readonly reconfigure?: ((config: AgentConfig) => void) | undefined
 }
 
-/** An xDS client follows a service or a prepared query. */
+/** An xDS client's subscription to a service or prepared query. */
 export interface XdsRead {
   readonly kind: 'service' | 'query'
   readonly name: string
-  /** The service that the client acts for. It and the address are empty if they are unknown. */
+  /** The service that the client acts for. This field and the address are empty if unknown. */
   readonly caller: string
   readonly address: string
   readonly secret: string
@@ -101,7 +101,7 @@ export interface AgentPorts {
 }
 
 export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
-  /** The whole API of this agent, as its watches see it. Requests without a token get the default one. */
+  /** This agent's complete API, as its watches see it. Requests without a token use the default token. */
   readonly api: ApiHandler
   /** Undefined if the agent records no consumers. */
   readonly xdsObserver?: XdsObserver | undefined
@@ -110,20 +110,20 @@ export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
 }
 
 export interface ServerPorts extends AgentBasics {
-  /** Its state may still lack entries of the log until the tasks start. */
+  /** The registry's state may lag behind the log until the tasks start. */
   readonly registry: Registry
   /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
   /** Undefined in the primary datacenter. */
   readonly replicator?: Replicator | undefined
-  /** Resolves a token once the tasks run; with undefined if ACLs are disabled. Rejects if it is unknown. */
+  /** Resolves a token once the tasks are running. Resolves with undefined if ACLs are disabled, and rejects if the token is unknown. */
   callerOf(secret: string): Promise<Caller | undefined>
 }
 
 export interface FeatureOnServer extends ServerTasks {
-  /** For the routes that servers answer. They replace those of the core for the same route. */
+  /** Handlers for server routes. They override the core's handlers for the same route. */
   readonly handlers?: Handlers<RegistryContext>
-  /** For the routes that this server answers as an agent. They replace those of the core for the same route. */
+  /** Handlers for the agent routes on this server. They override the core's handlers for the same route. */
   readonly agentHandlers?: Handlers<AgentContext>
 }
 

@@ -78,12 +78,12 @@ async function createInitialToken({ registry, log }: KeeperParts, secretId: stri
     access.bootstrappedAt === 0
       ? await registry.write({ type: 'bootstrap-access', token, resetIndex: 0 })
       : await registry.write({ type: 'change-access', set: { tokens: [token] }, remove: {} })
-  // If a bootstrap created the first token at the same moment, the next attempt creates this one.
+  // If a concurrent bootstrap created the first token, the next attempt creates this token.
   if ('refused' in result || !result.done) return
   log.info('created the token in acl.tokens.initial_management', { token: token.accessorId })
 }
 
-/** Other datacenters remove global tokens after the primary one has done so. */
+/** Secondary datacenters remove global tokens only after the primary has done so. */
 async function removeExpired(
   { registry, log }: KeeperParts,
   lifetimes: Lifetimes,

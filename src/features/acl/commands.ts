@@ -73,7 +73,7 @@ function conflictOf(
   return `Invalid ${what}: A ${what} with Name ${JSON.stringify(taken.name)} already exists`
 }
 
-/** Also removes the links to each record, or what was made with it. */
+/** Also removes the links to each record, or the records that were created through it. */
 function removeAll(
   state: StateWriter,
   kind: AccessKind,

@@ -19,7 +19,7 @@ import { decodeTime, encodeTime } from '../../consul-rpc/methods/times.ts'
 
 const variables = (value: unknown): unknown => value && { Name: (value as Json)['name'] }
 
-/** How to convert fields that JSON writes differently. */
+/** Converters for fields whose JSON representation differs. */
 const conversions: Readonly<Record<string, (value: unknown) => unknown>> = {
   Hash: (value) => Buffer.from(String(value), 'base64'),
   ...Object.fromEntries(
@@ -43,7 +43,7 @@ function recordResult(json: unknown): Json | null {
 
 const recordsResult = (json: unknown): readonly (Json | null)[] => rowsOf(json).map(recordResult)
 
-/** A record as the body of a request. Servers set its hash and times themselves. */
+/** Converts a record to a request body. Servers set the hash and timestamps themselves. */
 function bodyOf(record: Fields): unknown {
   const { Hash: _hash, CreateTime: _created, CreateIndex: _index, ModifyIndex: _modified, ...given } = record
   const { ExpirationTime } = given
@@ -114,7 +114,7 @@ const otherToken = read(
   ({ Expanded }) => ({ expanded: Expanded === true }),
 )
 
-/** Agents send the secret of a token in order to resolve it, or the ID of another one. */
+/** Agents send a token's secret to resolve their own caller, or an accessor ID to read another token. */
 const isOwn = ({ TokenIDType }: Fields): boolean => textOf(TokenIDType) === 'secret'
 
 function tokenResult(json: unknown, reply: ApiReply, { Datacenter }: Fields): Json {

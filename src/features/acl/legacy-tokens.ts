@@ -1,4 +1,4 @@
-/** Converts the tokens in Consul's snapshots. Those from before 1.4 carry their rules themselves: these become a policy. */
+/** Converts the tokens in Consul snapshots. Tokens from before Consul 1.4 embed their rules, which become a policy. */
 import { managementPolicyId } from '../../access/built-in.ts'
 import { readPolicy } from '../../access/read-policy.ts'
 import { headOf, isPlain } from '../../access/rule.ts'

@@ -10,7 +10,7 @@ import { OwnTokens } from './tokens/own-tokens.ts'
 export interface AgentAccess extends FeatureOnAgent {
   /** The tokens that this agent uses itself. */
   readonly tokens: AgentTokens
-  /** Starts to resolve tokens on a client agent. `ask` sends a request to any server of the datacenter. */
+  /** Starts resolving tokens on a client agent. `ask` sends a request to any server in the datacenter. */
   onClient(ask: ApiHandler): Promise<ClientAccess>
 }
 
@@ -26,7 +26,7 @@ export async function openAccess(agent: AgentBasics): Promise<AgentAccess> {
       return openOnClient(ask, { config, tokens, clock: tools.clock, log })
     },
     handlers: aclAgentHandlers(tokens),
-    // A new token may be allowed to register what the old one was not.
+    // A new token may permit registrations that the old token did not.
     start: ({ local }) => tokens.onChange(() => local.syncSoon()),
     reconfigure: (next) => tokens.reconfigure(withAcl(next).acl),
   }

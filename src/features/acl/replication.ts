@@ -44,7 +44,7 @@ function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): Repli
     copies: () => (state.access.all(kind).run().value as readonly Copied[]).filter(isCopy),
     async write({ added, changed, removed }) {
       if (state.formatLevel < changeAccess.level) throw new Error('some servers here must be upgraded first')
-      // Removals are first, because new records may reuse the names.
+      // Removals come first, because new records may reuse the names.
       const removals = [...inPieces(removed.map(idOf), pieceBytes)].map((ids) => ({
         remove: { [kind]: ids },
       }))

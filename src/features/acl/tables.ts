@@ -12,7 +12,7 @@ const common = {
   level: gates.acls,
   keysIgnoreCase: true,
   command: [changeAccess],
-  // `snapshot decode` shows these records with our names.
+  // `snapshot decode` shows these records with our own field names.
   decode: (record: object) => record,
 } as const
 
@@ -26,7 +26,7 @@ export const policies = table({
   snapshotKind: 60,
   consul: { type: 19 },
   decodedAs: 'ACLPolicy',
-  // The leader replaces the built-in policies by those of its own release.
+  // The leader replaces the built-in policies with those of its own release.
   migrate: { isIgnored: ({ id }) => id.startsWith(reservedIdPrefix) },
   released: { topic: 'access:policies' },
 })
@@ -52,7 +52,7 @@ export const tokens = table({
   unique: { secret: ({ secretHash }) => secretHash },
   command: [changeAccess, bootstrapAccess],
   snapshotKind: 62,
-  // When the first token with all permissions was created. Without it, anyone could create another.
+  // Records when the ACL system was bootstrapped. Without this mark, anyone could bootstrap again.
   mark: { name: 'access-bootstrap', snapshotKind: 65, consulKey: 'acl-token-bootstrap' },
   consul: { type: 17, convert: convertToken },
   decodedAs: 'ACLToken',

@@ -1,4 +1,4 @@
-/** Writes gauges in the text format of Prometheus, in steps and within a limit. */
+/** Writes gauges in the Prometheus text format, incrementally and within a size limit. */
 import { promHeading, promSample } from '../../base/prometheus.ts'
 import type { Steps } from '../../base/steps.ts'
 
@@ -9,7 +9,7 @@ export interface Family {
   readonly name: string
   readonly help: string
   readonly labels: readonly string[]
-  /** A long search yields undefined now and then, so that it can be paused. */
+  /** A long scan yields undefined periodically, so that it can be paused. */
   samples(): Iterable<Sample | undefined>
 }
 
@@ -18,7 +18,7 @@ interface Size {
   readonly bytes: number
 }
 
-/** Names may be long, so the limit on series is also one on bytes. */
+/** Names may be long, so the series limit also implies a byte limit. */
 const bytesPerSeriesMax = 256
 const pieceLength = 65_536
 

@@ -22,7 +22,7 @@ export function serverFamilies({ leaderAddress, servers }: RaftView): readonly F
 
 const memberStatuses: readonly MemberStatus[] = ['none', 'alive', 'leaving', 'left', 'failed']
 
-/** The most important come first, because the later ones are the first to exceed the limit. */
+/** The most important families come first, because later ones are dropped first at the limit. */
 export function catalogFamilies(nodes: Nodes, members: readonly Member[]): readonly Family[] {
   return [
     family('serf_lan_members', [], 'Number of nodes in the catalog', () => [[nodes.length]]),

@@ -1,4 +1,4 @@
-/** Appends the series of consul_exporter to what `/v1/agent/metrics` gives Prometheus. */
+/** Appends the consul_exporter series to the Prometheus output of `/v1/agent/metrics`. */
 import { noteInstances } from '../../access/read-scopes.ts'
 import type { AgentContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'

@@ -3,7 +3,7 @@ import { isFlapping, momentaryState } from '../history/states.ts'
 import type { Timelines } from '../history/timelines.ts'
 import type { Family, Sample } from './exposition.ts'
 
-/** Reads everything at once, because the timelines may change while the text is written. */
+/** Reads everything up front, because the timelines may change while the output is written. */
 export function serviceFamilies(
   timelines: Timelines,
   isShown: (service: string) => boolean,

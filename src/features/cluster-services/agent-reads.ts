@@ -139,7 +139,7 @@ interface List {
   readonly keep: (json: object) => boolean
 }
 
-/** Adds to the JSON object in the agent's reply. The server's own entry wins if both have an ID. */
+/** Merges cluster entries into the agent's JSON response. If an ID occurs in both, the server's own entry wins. */
 async function extendList({ registry, view }: ReadParts, call: Call, list: List): Promise<ApiReply> {
   const { rights } = call
   await catchUp(registry, call, () => true)

@@ -76,7 +76,7 @@ async function hostOf(parts: WriteParts, { local, clock }: AgentContext, call: C
   if (service.socketPath || (own?.address && own.address === address)) return undefined
   // Callers without permission must not make this server resolve names.
   call.rights.require('service', 'write', service.name)
-  // A service that this server keeps for another host stays here, or it would exist twice.
+  // A service that is already registered locally on behalf of another host stays local, or it would exist twice.
   if (own?.address && !(await resolveHost(own.address, clock)).some((each) => isOwn(each))) return undefined
   const caller = callerOf(call.request)
   if (address === '' && caller === '') return undefined
@@ -99,7 +99,7 @@ async function hostOf(parts: WriteParts, { local, clock }: AgentContext, call: C
   return undefined
 }
 
-/** A caller without an agent means its own host. Putting this server into maintenance would leave that host's instances in use. */
+/** A caller without an agent means its own host. Putting this server into maintenance would leave that host's instances serving. */
 function refuseHostsMaintenance(
   parts: WriteParts,
   { self }: AgentContext,
@@ -114,14 +114,14 @@ function refuseHostsMaintenance(
   throw failure('service.id-ambiguous', { reason })
 }
 
-/** The node with the cluster services of the host that has sent the request. */
+/** Returns the node that holds the cluster services of the requesting host. */
 function callersNode({ view, isOwn }: WriteParts, request: ApiRequest): string | undefined {
   const caller = callerOf(request)
   if (caller === '' || isOwn(caller)) return undefined
   return nodeNamesOf(caller).find((name) => isClusterNode(view.catalog.nodeRecord(name)))
 }
 
-/** Resolves with undefined if the cluster has no cluster services yet, so that the agent answers as it did before. */
+/** Resolves with undefined if the cluster has no cluster services yet, so that the agent handles the request itself. */
 async function askLeader(
   { ask, view, log }: WriteParts,
   { request }: Call,

@@ -1,4 +1,4 @@
-/** Decides which host's instance or check a request reaches, since it names only an ID. Pure. */
+/** Decides which host's instance or check a request refers to, since the request contains only an ID. Pure. */
 import { askedId } from '../../agent/local/checks/own-check-ids.ts'
 import { failure } from '../../base/failure.ts'
 import type { CheckRecord, ServiceRecord } from '../../state/records.ts'
@@ -13,7 +13,7 @@ import {
   type View,
 } from './tables.ts'
 
-/** A host has registered an ID. */
+/** A host's registration of an ID. */
 export interface Claim {
   /** The IP address of the instance's node. */
   readonly host: string
@@ -30,7 +30,7 @@ export interface Target extends Subject {
 }
 
 export type Outcome =
-  /** `id` is that of the catalog. Without a host, nothing that the caller may use has the ID. */
+  /** `id` is the catalog's ID. `host` is undefined if nothing that the caller may use has the ID. */
   | { readonly is: 'found'; readonly host: string | undefined; readonly id: string }
   | {
       readonly is: 'lost' | 'ambiguous'
@@ -59,7 +59,7 @@ export function claimsOn(state: View, subject: Subject): readonly Claim[] {
   ]
 }
 
-/** The claims of the caller's own host, or else those that it has registered for others. */
+/** Returns the claims of the caller's own host, or else the claims that the caller registered for other hosts. */
 export function callersClaims(claims: readonly Claim[], caller: string): readonly Claim[] {
   if (caller === '') return []
   const own = claims.filter(({ host }) => host === caller)
@@ -69,7 +69,7 @@ export function callersClaims(claims: readonly Claim[], caller: string): readonl
 const hostsOf = (claims: readonly Claim[]): readonly string[] => [...new Set(claims.map(({ host }) => host))]
 const presentOf = (claims: readonly Claim[]): readonly Claim[] => claims.filter(({ isFormer }) => !isFormer)
 
-/** `mayUse` says whether the caller's token covers a service, so that one service cannot block the requests of another. */
+/** `mayUse` checks whether the caller's token covers a service, so that one service cannot block another's requests. */
 export function reach(
   state: View,
   target: Target,
@@ -121,7 +121,7 @@ export function refusalOf({ kind, id }: Subject, outcome: Exclude<Outcome, { is:
   return failure('service.id-ambiguous', { reason })
 }
 
-/** What to remember of an instance that the cluster takes away, because its application will go on using the IDs. */
+/** The former-owner records for an instance that the cluster evicts, because its application will keep using the IDs. */
 export function formerOwnerOf(state: View, serviceId: string): readonly Former[] {
   const instance = instanceOf(state, serviceId)
   if (!instance) return []
@@ -129,7 +129,7 @@ export function formerOwnerOf(state: View, serviceId: string): readonly Former[]
   return [{ kind: 'service', id: serviceId, ...claimOf(state, instance) }, ...checks]
 }
 
-/** What to remember of checks that their application removes: a second removal must not reach one that shares the ID. */
+/** The former-owner records for deregistered checks, so that a repeated removal cannot hit another check with the same ID. */
 export function formerSharersOf(state: View, checks: readonly CheckRecord[]): readonly Former[] {
   const isShared = ({ id, serviceId }: CheckRecord): boolean =>
     checksAskedAs(state, askedId(id, serviceId)).some((other) => other.id !== id)

@@ -1,4 +1,4 @@
-/** Runs on the leader: forgets former owners of IDs once they have been silent for a while. */
+/** Runs on the leader: expires the former owners of IDs once they stop sending requests. */
 import type { Clock } from '../../base/clock.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
@@ -6,7 +6,7 @@ import { formerKey, formerTable, type FormerRow, type Subject } from './tables.t
 
 const silenceMs = 15 * 60_000
 const lookEveryMs = 10_000
-/** Beyond this, those that were silent for longest are forgotten early. */
+/** Above this limit, the longest-idle former owners are evicted early. */
 const formersMax = 100_000
 /** The maximum number of keys in one log entry. */
 const keysMax = 256
@@ -26,7 +26,7 @@ export class FormerOwners {
     return { purpose: 'forget former owners of IDs', run: () => this.#forgetSilent().then(() => lookEveryMs) }
   }
 
-  /** The application on this host still uses the ID. */
+  /** Records that the application on this host still uses the ID. */
   noteRequest(subject: Subject, host: string): void {
     const row = this.#registry.state
       .table(formerTable)

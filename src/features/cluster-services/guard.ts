@@ -4,11 +4,11 @@ import { targetOf } from '../../agent/local/probes/dial.ts'
 import { addressFilter } from '../../gossip/index.ts'
 import type { AddressGuard, CheckAction } from '../../ports/local-services.ts'
 
-/** Without networks, it accepts nothing. */
+/** An empty list of networks allows no address. */
 export function guardOf(networks: readonly string[]): AddressGuard {
   const ipv4 = filterOf(networks.filter((network) => !network.includes(':')))
   const ipv6 = filterOf(networks.filter((network) => network.includes(':')))
-  // An IPv4 address in the form of IPv6 reaches the IPv4 host, so `::/0` must not admit it.
+  // An IPv4-mapped IPv6 address reaches the IPv4 host, so `::/0` must not allow it.
   const isIpv4 = filterOf(['0.0.0.0/0'])
   return (address) => (isIpv4(address) ? ipv4 : ipv6)(address)
 }
@@ -21,7 +21,7 @@ export type NetworkAction = Extract<CheckAction, { kind: 'http' | 'tcp' | 'udp' 
 
 const networkKinds: ReadonlySet<string> = new Set(['http', 'tcp', 'udp', 'grpc', 'h2ping'])
 
-/** Servers run no other kind: the others would start programs or read the state of their own host. */
+/** Servers run only network checks. Other kinds would execute commands or read state on the server's own host. */
 export function isNetworkAction(action: CheckAction): action is NetworkAction {
   return networkKinds.has(action.kind)
 }
@@ -37,7 +37,7 @@ export function checkFault(action: CheckAction, guard: AddressGuard): string | u
   return `it targets ${host}, which is outside cluster_services.allowed_cidrs; servers run this check, so give it the address of the service`
 }
 
-/** Empty if the address is invalid, which each run reports. */
+/** Returns an empty string if the address is invalid. Each run then reports the error. */
 function hostOf(action: NetworkAction): string {
   if (action.kind === 'http') return URL.parse(action.url)?.hostname.replace(/^\[|\]$/g, '') ?? ''
   const target = targetOf(action.address.replace(/\/.*/s, ''))

@@ -6,7 +6,7 @@ import type { StateReader } from '../../state/reader.ts'
 import type { CheckRecord, ServiceRecord } from '../../state/records.ts'
 import { checkTable, instanceOf, resultOf, type View } from './tables.ts'
 
-/** Follows the state, also through a restore. */
+/** Returns a live view of the state that stays valid across a restore. */
 export function viewOf(state: StateReader): View {
   return {
     rows: (table) => state.table(table).rows(),
@@ -28,7 +28,7 @@ export const formatTerms = (check: HeldCheck): string =>
 
 export const parseTerms = (text: string): CheckSpec => JSON.parse(text) as CheckSpec
 
-/** Maintenance has no terms, so only the catalog has its check. */
+/** A maintenance check has no definition, so it exists only in the catalog. */
 export function checkOf(state: View, id: string): CheckRecord | undefined {
   const serviceId = reservedFor(id)
   if (serviceId === undefined) return resultOf(state, state.rows(checkTable).get(id))
@@ -36,7 +36,7 @@ export function checkOf(state: View, id: string): CheckRecord | undefined {
   return instance && state.catalog.check(instance.node, id)
 }
 
-/** The checks that were registered with this instance, without that of maintenance. */
+/** The checks that were registered with this instance, excluding the maintenance check. */
 export function registeredChecksOf(state: View, serviceId: string): readonly CheckRecord[] {
   const rows = state.rows(checkTable).where('service', serviceId)
   return rows.flatMap((row) => resultOf(state, row) ?? [])

@@ -28,13 +28,13 @@ export type OwnerApi = typeof ownerApi
 
 /** Only agents can set this header. In a registration it holds the address of the instance's host, and otherwise `-`. */
 export const hostHeader = 'x-proconsul-host'
-/** Marks a reply of the cluster. Without it, status 404 means that the leader takes no cluster services. */
+/** Marks a response from the cluster services handler. Without it, a 404 means that the leader does not accept cluster services. */
 export const ownerHeader = 'X-Proconsul-Owner'
 
 const attemptsMax = 4
 /** A service with no more checks than this may use the reserve. */
 const checksShareMax = 1_000
-/** A new cluster raises its format level within a moment of its first election. */
+/** A new cluster raises its format level shortly after its first election. */
 const levelMsMax = 5_000
 
 export interface LeaderParts extends Pick<Rules, 'isStarting'> {
@@ -94,7 +94,7 @@ async function runAsOwner(
     return countMaxFor(checksMax, rights, { count, isUrgent: () => ownCount() <= checksShareMax })
   }
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    // Only a confirmed leader may accept a heartbeat, or say that an ID is unknown.
+    // Only a confirmed leader may accept a heartbeat or report an ID as unknown.
     await registry.readBarrier('consistent')
     if (rights.areOutdated) await rights.renew()
     leading()
@@ -125,7 +125,7 @@ async function runAsOwner(
   throw failure('api.busy', { reason: 'other requests keep registering and deregistering the same ID' })
 }
 
-/** The host that the request reaches, and the ID that its check has there. Undefined for the registration of a service. */
+/** Returns the host that the request refers to, and the check's ID on that host. Undefined for a service registration. */
 function aim(
   { registry, leading }: LeaderParts,
   call: Call,

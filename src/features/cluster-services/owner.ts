@@ -41,12 +41,12 @@ export interface OwnerParts extends Rules {
   readonly log: Logger
   /** Throws `raft.not-leader` on other servers. */
   readonly leading: () => Leading
-  /** The IP address of the host that the request is about. Checks of other hosts are hidden from it. */
+  /** The IP address of the host that the request is about. Other hosts' checks are hidden from the request. */
   readonly host: string | undefined
   readonly caller: string
 }
 
-/** An ID changed hands between the check of the permissions and the write, so the request must start again. */
+/** An ID changed owner between the permission check and the write, so the request must be retried. */
 export class OwnerChangedError extends Error {}
 
 export class ClusterOwner implements ServiceOwner {
@@ -171,7 +171,7 @@ export class ClusterOwner implements ServiceOwner {
     return checksAskedAs(this.#view, id).filter((check) => this.#isOnHost(check))
   }
 
-  /** `settled` tells whether a new status was written. */
+  /** `settled` reports whether a new status was written. */
   updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome {
     const checks = this.checksForUpdate(id).filter((check) => only?.includes(check.id) ?? true)
     const reporting = checks.filter(({ type }) => type === 'ttl')

@@ -11,7 +11,7 @@ import type { AgentConfig } from '../../config/config.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
 import { guardOf } from './guard.ts'
 
-/** A registration does not wait longer for a name server. */
+/** The maximum time that a registration waits for a DNS lookup. */
 const lookupMsMax = 3_000
 
 /** Returns the canonical form of an IP address, because nodes are named after it. Undefined for a hostname. */
@@ -41,7 +41,7 @@ export function chooseHost(
   { guard, isOwn }: { readonly guard: AddressGuard; readonly isOwn: AddressGuard },
 ): string | undefined {
   if (addresses.some((address) => isOwn(address))) return undefined
-  // Name servers rotate their answers, and every server must choose the same.
+  // DNS servers rotate their answers, so sort them to make every server choose the same address.
   return addresses
     .toSorted((a, b) => isIP(a) - isIP(b) || compareText(a, b))
     .find((address) => guard(address))

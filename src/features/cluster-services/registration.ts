@@ -1,4 +1,4 @@
-/** Turns a registration into a log command, or refuses it with the reason. Pure. */
+/** Turns a registration into a log command, or rejects it with a reason. Pure. */
 import { gates } from '../../base/format-level.ts'
 import type { HeldCheck } from '../../agent/local/checks/held-check.ts'
 import { askedId, withOwnIds } from '../../agent/local/checks/own-check-ids.ts'
@@ -36,7 +36,7 @@ export interface RegistrationContext {
   /** Where the request came from; empty if that is unknown. */
   readonly caller: string
   readonly serviceId: string
-  /** Undefined if checks are added to an instance that exists. */
+  /** Undefined when checks are added to an existing instance. */
   readonly service: ServiceData | undefined
   readonly checks: readonly HeldCheck[]
   readonly replacesChecks: boolean
@@ -48,7 +48,7 @@ export interface Rules {
   readonly requireWrite: (service: string) => void
   /** How many checks the cluster may have after a registration of this service, beyond `checksMax`. */
   readonly checksMaxFor: (service: string, added: number) => number
-  /** Whether a critical check is new, and has not had the time to pass. */
+  /** Whether a critical check is new and has not had time to pass yet. */
   readonly isStarting: (check: CheckRecord) => boolean
 }
 
@@ -124,7 +124,7 @@ function remembering(state: View, formers: readonly Former[]): Pick<ChangeComman
   return state.formatLevel >= gates.clusterServiceClaims && formers.length > 0 ? { formers } : {}
 }
 
-/** Removes an instance whose program has not asked for that. */
+/** Removes an instance although its application did not deregister it. */
 export function planEviction(state: View, serviceId: string): ChangeCommand {
   return { ...planRemoval(state, serviceId), ...remembering(state, formerOwnerOf(state, serviceId)) }
 }
@@ -163,7 +163,7 @@ function nodeFor({ catalog }: View, address: string, before: ServiceRecord | und
   return clusterNode(name, address)
 }
 
-/** The instances at other addresses that have an ID of this one, and must give way. Throws unless they have failed. */
+/** Returns the instances at other addresses whose IDs conflict with this one and must be evicted. Throws unless they have failed. */
 function rivalsOf(
   state: View,
   { serviceId, service, checks }: RegistrationContext,
@@ -171,7 +171,7 @@ function rivalsOf(
   { isStarting }: Rules,
 ): readonly ServiceRecord[] {
   const before = instanceOf(state, serviceId)
-  // The host name of an instance may get another IP address.
+  // An instance's hostname may resolve to a new IP address.
   const hasSameName = !!service?.address && foldCase(before?.address ?? '') === foldCase(service.address)
   const isSame = before?.node === node.name || hasSameName
   const claims =
@@ -200,7 +200,7 @@ interface CheckContext {
   readonly deleted: ReadonlySet<string>
 }
 
-/** The checks whose IDs a new one must avoid: all of the cluster, and whatever else is on its node. */
+/** The checks whose IDs a new check must avoid: all cluster service checks, and any other check on its node. */
 function takenIds(state: View, { node, serviceId, deleted }: CheckContext): Parameters<typeof withOwnIds>[1] {
   const get = (id: string): { readonly serviceId: string } | undefined => {
     const check = checkOf(state, id) ?? state.catalog.check(node, id)

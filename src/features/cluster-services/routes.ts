@@ -1,4 +1,4 @@
-/** The requests that servers send to their leader. Applications use the routes of the agent. */
+/** The routes that servers call on the leader. Applications use the agent's routes. */
 import type { OwnerContext } from '../../api/agent-context.ts'
 import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
 import type { OwnerApi } from './leader-handlers.ts'
@@ -39,7 +39,7 @@ export const ownerRoutes: readonly FeatureRoute<OwnerApi, OwnerContext>[] = shar
 
 const prober = featureRoutes<typeof proberApi, Coordinator>()
 
-/** Their handlers demand the secret of the servers instead of a token. */
+/** These handlers require the servers' shared secret instead of an ACL token. */
 export const proberRoutes: readonly FeatureRoute<typeof proberApi, Coordinator>[] = sharing(
   {
     permission: 'none',

@@ -1,4 +1,4 @@
-/** Runs on the leader: a session that names checks of a cluster service goes to the node of that service. */
+/** Runs on the leader: places a session that names a cluster service's checks on that service's node. */
 import type { Call } from '../../api/call.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import type { BoundRoute } from '../../api/routing/route.ts'
@@ -19,11 +19,11 @@ export function sessionHandlers(view: View, core: RegistryContext): readonly Bou
     .map((route) => [route, (call) => createPlacedSession(core, call, (asked) => place(view, asked, call))])
 }
 
-/** Such a node has no `serfHealth`, which libraries name by default. */
+/** A cluster service node has no `serfHealth` check, which client libraries include by default. */
 function place(view: View, asked: SessionData, call: Call): SessionData {
   const ids = [...new Set(checksOf(asked))].filter((id) => id !== 'serfHealth')
   const isOnClusterNode = isClusterNode(view.catalog.nodeRecord(asked.node))
-  // Libraries name the node that answers /v1/agent/self, which is any server.
+  // Client libraries use the node name from /v1/agent/self, which can be any server.
   if (!isOnClusterNode && !view.catalog.service(asked.node, 'consul')) return asked
   const host = isOnClusterNode ? view.catalog.nodeRecord(asked.node)?.address : undefined
   const found = new Map(ids.map((id) => [id, findCheck(view, { id, node: asked.node, host }, call)]))
@@ -51,7 +51,7 @@ function place(view: View, asked: SessionData, call: Call): SessionData {
 interface Named {
   readonly id: string
   readonly node: string
-  /** Set if the session names a node of cluster services. */
+  /** Set if the session names a cluster service node. */
   readonly host: string | undefined
 }
 

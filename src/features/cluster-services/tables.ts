@@ -1,6 +1,6 @@
 /**
- * The tables of cluster services, and their log commands. The catalog has the services and the results of their checks.
- * The tables add what it lacks: where an ID lives, and what a check does, which may be secret.
+ * The cluster service tables and their log commands. The catalog holds the services and check results. These tables
+ * add the node that each ID lives on, and the check definitions, which may contain secrets.
  */
 import { gates } from '../../base/format-level.ts'
 import { askedId } from '../../agent/local/checks/own-check-ids.ts'
@@ -24,19 +24,19 @@ import { registrationGrowth } from '../../state/usage/growth.ts'
 const instanceRow = record({
   id: field('ServiceID', text),
   node: field('Node', text),
-  /** Where its last registration came from, unless that is its host. */
+  /** The address that last registered the instance, if it differs from the instance's host. */
   caller: optional(field('Caller', textOrNone)),
   ...stamps,
 })
 const checkRow = record({
   id: field('CheckID', text),
   serviceId: field('ServiceID', text),
-  /** The action and the rules of the check, as JSON. */
+  /** The check's action and rules, as JSON. */
   terms: field('Terms', text),
   ...stamps,
 })
 
-/** A host that no longer has an ID, but may still use it. */
+/** A host that no longer owns an ID, but may still use it. */
 const formerRow = record({
   /** `service` or `check`. */
   kind: field('Kind', text),
@@ -76,7 +76,7 @@ function keepsInstances({ catalog }: View, node: string): boolean {
   return isClusterNode(catalog.nodeRecord(node)) || !catalog.check(node, 'serfHealth')
 }
 
-/** Some gateways connect to the name of a node, so it is the address, unless an agent or an operator uses that name. */
+/** Some gateways connect by node name, so a node is named after its address unless an agent or operator already uses that name. */
 export function nodeNamesOf(address: string): readonly [string, string] {
   // Resolvers reject a colon in the target of an SRV record.
   const label = address.replaceAll(':', '-')
@@ -87,7 +87,7 @@ export function clusterNode(name: string, address: string): NodeData {
   return { id: '', name, address, taggedAddresses: undefined, meta: { [nodeMarker]: 'true' } }
 }
 
-/** The catalog decides whether an instance exists: an operator may have removed it there, or an agent taken its node. */
+/** The catalog is authoritative: an operator may have removed the instance, or an agent may have taken over its node. */
 export function instanceOf(state: View, id: string): ServiceRecord | undefined {
   const node = state.rows(instanceTable).get(id)?.node
   if (node === undefined || !keepsInstances(state, node)) return undefined
@@ -101,7 +101,7 @@ export function resultOf(state: View, row: CheckRow | undefined): CheckRecord | 
   return check?.serviceId === row?.serviceId ? check : undefined
 }
 
-/** Who had a service ID when the leader checked the permissions. Node and name are empty for a free ID. */
+/** The owner of a service ID at the time of the leader's permission check. Node and name are empty for an unused ID. */
 export interface Holder {
   readonly id: string
   readonly node: string
@@ -130,12 +130,12 @@ export interface ChangeCommand {
   readonly deletedServices: readonly string[]
   readonly deletedChecks: readonly string[]
   readonly registration: Registration | undefined
-  /** Both only from `gates.clusterServiceClaims` on. `forgotten` has keys of former owners. */
+  /** Both fields require `gates.clusterServiceClaims`. `forgotten` holds the keys of former owners. */
   readonly formers?: readonly Former[]
   readonly forgotten?: readonly string[]
 }
 
-/** Removes those of these rows that the catalog no longer has, and those of these nodes that are empty. */
+/** Removes the listed rows if they are no longer in the catalog, and the listed nodes if they are empty. */
 export interface TidyCommand {
   readonly type: 'tidy-cluster-services'
   readonly services: readonly string[]
@@ -344,7 +344,7 @@ function checkRowsOf({ serviceId, checks }: Registration): readonly Omit<CheckRo
   return checks.map(({ data, terms }) => ({ id: data.id, serviceId, terms }))
 }
 
-/** A check that exists keeps its status, and its output as long as it does the same. */
+/** An existing check keeps its status, and also its output if its action is unchanged. */
 export function catalogCommand(state: View, { node, service, checks }: Registration): RegisterCommand {
   const kept = checks.map(({ data, terms }) => {
     const before = state.catalog.check(node.name, data.id)

@@ -1,4 +1,4 @@
-/** Reads from a request to the agent's routes who sends it, and which ID it names. */
+/** Extracts the sender and the target ID from a request to the agent's routes. */
 import type { Call } from '../../api/call.ts'
 import { parseAddress } from '../../base/net/address.ts'
 import { reservedFor } from '../../base/rules/check-ids.ts'
@@ -18,7 +18,7 @@ export function callerOf({ headers }: ApiRequest): string {
   return normalIp(first) ?? normalIp(parseAddress(first, 0)?.host ?? '') ?? ''
 }
 
-/** For an ID that this server has as its own: whether the caller means that of a cluster service instead. */
+/** For an ID that is also registered locally on this server: whether the caller means the cluster service instead. */
 export function isClustersCaller(
   { view, isOwn }: { readonly view: View; readonly isOwn: AddressGuard },
   subject: Subject,

@@ -1,4 +1,4 @@
-/** Consumers: who reads a service or a key, on any host. The assembly opens it, because it observes DNS and other agents. */
+/** Consumers: who reads a service or key, on any host. The boot code opens this feature, because it observes DNS and other agents. */
 import type { Feature } from '../feature.ts'
 import { consumerRoutes } from './routes.ts'
 import { consumerSettings } from './settings.ts'

@@ -49,7 +49,7 @@ interface ConsumersQuery {
 }
 
 const consumersMax = 10_000
-/** A page asks for the graph of 200,000 instances only every 20 s. */
+/** Scales the polling interval with the graph's size: the UI polls a graph of 200,000 instances only every 20 s. */
 const instancesPerPollMs = 10
 /** How long a list waits for the other servers. */
 const serversMs = 2_000
@@ -102,7 +102,7 @@ async function graphReply(context: ConsumersContext, call: Call, readers: Collec
   })
 }
 
-/** While this server cannot ask the agents, the graph still has the mesh. */
+/** If this server cannot query the agents, the graph still shows the mesh. */
 async function readersOfAll(context: ConsumersContext, call: Call): Promise<Collection> {
   if (call.query.has('filter'))
     throw failure('api.bad-request', { reason: 'the graph does not support a filter; use ?service=NAME' })
@@ -126,7 +126,7 @@ async function list(context: ConsumersContext, call: Call, asked: Subject): Prom
 }
 
 async function collect(context: ConsumersContext, call: Call, asked: Subject): Promise<Collection> {
-  // An invalid filter must fail before all agents are asked.
+  // An invalid filter must fail before all agents are queried.
   filterOf(call.query, consumerFields)
   const { pool, rounds } = context.cluster()
   const round = await rounds.ask(normalized(asked))
@@ -171,7 +171,7 @@ const normalized = ({ topic, name }: Subject): Subject => ({
   name: topic === 'service' ? foldCase(name) : name,
 })
 
-/** The server that collects a list calls this with the token of its caller. */
+/** The server that collects a list calls this endpoint with its own caller's token. */
 export async function readPart(context: ConsumersContext, call: Call): Promise<ApiReply> {
   const [topic = '', name = ''] = [call.query.first('topic'), call.query.first('name')]
   if (!isTopic(topic))
@@ -185,7 +185,7 @@ export async function readPart(context: ConsumersContext, call: Call): Promise<A
 async function partOf(context: ConsumersContext, call: Call, { id, asked }: ConsumersQuery): Promise<Part> {
   const { registry, inbox, recorder, cluster, authorizerOf } = context
   const { rights, query } = call
-  // The state says which version of a key is current, and which services exist.
+  // The state is needed to know the current version of a key, and which services exist.
   await registry.readBarrier(readOptions(call, context).mode)
   await rights.renew()
   const { pool } = cluster()

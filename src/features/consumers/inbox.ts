@@ -1,4 +1,4 @@
-/** Keeps the reports of agents for the few seconds until the server that asked for them fetches them. */
+/** Holds agent reports for a few seconds, until the server that requested them fetches them. */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Stop } from '../../base/stop.ts'

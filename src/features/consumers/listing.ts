@@ -63,7 +63,7 @@ export interface View {
   readonly wallNowMs: number
 }
 
-/** Returns a function that gives undefined for readers of something else, and `hidden` for what the caller may not see. */
+/** The returned function yields undefined for readers of another subject, and `hidden` for readers that the caller may not see. */
 export function describer(view: View): (node: string, row: Row) => Consumer | 'hidden' | undefined {
   const { subject, rights, wallNowMs } = view
   const detailsOf = subject.topic === 'key' ? keyDetails(view) : serviceDetails(view)
@@ -91,7 +91,7 @@ function keyDetails({
   return ({ kind, name, index, accessorId }) => {
     const version = { Index: index, UpToDate: index >= current && !state.isUndone(index) }
     if (kind !== 'prefix') return kind === 'key' && name === key ? version : undefined
-    // The answer for a prefix omits the keys that the reader may not read.
+    // A prefix read omits the keys that the reader may not read.
     const hasGot = key.startsWith(name) && (authorizerOf(accessorId)?.allows('key', 'read', key) ?? true)
     return hasGot ? { ...version, Prefix: name } : undefined
   }
@@ -126,7 +126,7 @@ function targetOf(asked: string, { state, rights }: View): { Service: string; Qu
   return { Service: rendered(query, asked).search.service, Query: isShown ? name || query.id : '<hidden>' }
 }
 
-/** Returns one entry for each reader, the most recent first. Of several open watches, the one that lags counts. */
+/** Returns one entry per reader, most recent first. If a reader has several open watches, the lagging one is shown. */
 export function merge(consumers: readonly Consumer[]): readonly Consumer[] {
   const byReader = new Map<string, Consumer>()
   for (const each of consumers) {

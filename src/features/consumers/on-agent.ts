@@ -1,4 +1,4 @@
-/** What every agent does: it records the readers on its host, and reports them when a server asks. */
+/** Runs on every agent: records the readers on its host, and reports them at a server's request. */
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { DnsObserver } from '../../dns/responder.ts'
 import { apiRequest, type ApiHandler } from '../../ports/request.ts'

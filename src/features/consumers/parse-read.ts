@@ -44,7 +44,7 @@ function nameOf(request: ClassifiedRequest, kind: Kind): string | undefined {
   }
 }
 
-/** The index that the caller already has; 0 unless it continues to watch. */
+/** The index that the caller already has, or 0 if the request does not continue a watch. */
 export function knownIndex({ query, headers }: ClassifiedRequest): number {
   const text = headers['last-event-id'] ?? (query === '' ? undefined : /(?:^|&)index=(\d+)/.exec(query)?.[1])
   const index = text === undefined ? 0 : Number(text)

@@ -1,4 +1,4 @@
-/** What servers ask agents about their readers, and what agents report. */
+/** The messages with which servers query agents for their readers, and agents report them. */
 import { failure } from '../../base/failure.ts'
 import { jsonExcess } from '../../base/syntax/json-limits.ts'
 
@@ -10,7 +10,7 @@ const topics = ['service', 'key', 'missing', 'services'] as const
 export type Kind = (typeof kinds)[number]
 export type Via = (typeof vias)[number]
 
-/** What a request wants to know the consumers of. Names of services are in lower case. */
+/** The subject whose consumers are requested. Service names are lower case. */
 export interface Subject {
   readonly topic: (typeof topics)[number]
   readonly name: string
@@ -22,11 +22,11 @@ export interface Row {
   readonly via: Via
   readonly address: string
   readonly accessorId: string
-  /** An age, because the clocks of hosts differ. */
+  /** An age instead of a timestamp, because host clocks differ. */
   readonly ageMs: number
   readonly isWatching: boolean
   readonly index: number
-  /** Only for an xDS client: the service that it acts for, or empty. `via` is `watch`, as agents of 0.5.0 send and expect it. */
+  /** Only for xDS clients: the service that the client acts for, or empty. `via` is `watch`, for compatibility with 0.5.0 agents. */
   readonly xdsCaller?: string | undefined
 }
 
@@ -36,7 +36,7 @@ export interface Report {
 }
 
 export const gossipQueryName = 'proconsul:consumers'
-/** The gossip answer of an agent. `partial` also stands for a report that no server took. */
+/** An agent's gossip response. `partial` also means that no server accepted the report. */
 export type Outcome = 'complete' | 'partial'
 
 /** Reads of longer names are not recorded. */
@@ -49,7 +49,7 @@ export function encodeQuestion(id: string, { topic, name }: Subject): Buffer {
   return Buffer.from(`${id} ${topic} ${Array.from(name).slice(0, askedLengthMax).join('')}`)
 }
 
-/** The name may be the start of a longer one. Any member of the pool can send anything. */
+/** The name may be truncated. The payload is untrusted, because any pool member can send it. */
 export function decodeQuestion(
   payload: Buffer,
 ): { readonly id: string; readonly subject: Subject } | undefined {

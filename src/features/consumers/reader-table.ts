@@ -1,4 +1,4 @@
-/** The bounded table of recent readers. A flood of new names or addresses only displaces other newcomers. */
+/** The bounded table of recent readers. A flood of new names or addresses evicts only other newcomers. */
 import type { Kind, Via } from './protocol.ts'
 
 /** Who reads what. */
@@ -17,7 +17,7 @@ export interface Reader extends Read {
   readonly firstMs: number
   lastMs: number
   index: number
-  /** The last answer had no instances. */
+  /** The last response contained no instances. */
   isEmpty: boolean
   /** Undefined until the token is resolved. */
   accessorId: string | undefined
@@ -38,11 +38,11 @@ export class ReaderTable {
     key: new Map(),
     prefix: new Map(),
   }
-  /** Every reader begins here. When it is the oldest, it becomes a resident or is forgotten. */
+  /** Every reader starts here. The oldest newcomer is either promoted to a resident or evicted. */
   readonly #newcomers: Ring
   readonly #residents: Ring
   readonly #onNew: (reader: Reader) => void
-  /** When the most recent of the forgotten readers was last seen. */
+  /** When the most recently active of the evicted readers was last seen. */
   #lostMs = Number.NEGATIVE_INFINITY
 
   constructor(readersMax: number, onNew: (reader: Reader) => void) {
@@ -56,7 +56,7 @@ export class ReaderTable {
     return this.#byKind[read.kind].get(read.name)?.get(keyOf(read))
   }
 
-  /** Runs for every read. For a known reader it only writes the time. */
+  /** Runs for every read. For a known reader, it only updates the timestamp. */
   note(read: Read, nowMs: number): Reader {
     const reader = this.find(read) ?? this.#add(read, nowMs)
     reader.lastMs = nowMs

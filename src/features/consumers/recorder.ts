@@ -1,4 +1,4 @@
-/** Records the reads that pass an agent, and selects those that a request asks about. */
+/** Records the reads that pass through an agent, and selects the ones that match a request. */
 import type { Clock } from '../../base/clock.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { DnsObserver } from '../../dns/responder.ts'
@@ -27,7 +27,7 @@ export interface Selection {
 export class Recorder {
   readonly #parts: RecorderParts
   readonly #table: ReaderTable
-  /** Blocking queries and streams in progress. The limits on connections and requests bound them. */
+  /** Blocking queries and streams in progress. The connection and request limits bound this set. */
   readonly #open = new Set<Reader>()
 
   constructor(parts: RecorderParts) {
@@ -138,7 +138,7 @@ export class Recorder {
     reader.isEmpty = isEmptyNow
   }
 
-  /** The reader may have got a newer answer before a thread reports this one. */
+  /** The reader may have received a newer response before a thread reports this read. */
   #noteRepeat(read: Read, index: number, isEmptyNow: boolean): void {
     const reader = this.#table.note(read, this.#parts.clock.nowMs())
     if (index < reader.index) return
@@ -159,7 +159,7 @@ const isAnswer = ({ kind }: Read, { status }: ApiReply): boolean =>
 
 const isEmpty = ({ body, stream }: ApiReply): boolean => !stream && body.length <= '[]'.length
 
-/** Follows the IDs of server-sent events. Each says up to which index the reader has everything. */
+/** Tracks server-sent event IDs. Each ID is the index up to which the reader is current. */
 async function* withProgress(
   stream: AsyncIterable<Buffer>,
   watcher: Reader,

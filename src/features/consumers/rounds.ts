@@ -1,21 +1,21 @@
-/** Asks all agents of the datacenter to report their readers of one subject. */
+/** Requests a report on the readers of one subject from all agents in the datacenter. */
 import { releaseTag } from '../../agent/membership/tags.ts'
 import { failure } from '../../base/failure.ts'
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 import { encodeQuestion, gossipQueryName, type Outcome, type Subject } from './protocol.ts'
 
 export interface Round {
-  /** Servers keep the reports under this ID. */
+  /** Servers store the reports under this ID. */
   readonly id: string
   /** The names of the agents that did not respond. */
   readonly unreached: readonly string[]
-  /** Some agent answered that it lacks readers. */
+  /** At least one agent reported that its list is incomplete. */
   readonly isPartial: boolean
 }
 
 type Pool = Pick<GossipPool, 'members' | 'query'>
 
-/** Each round makes every agent work, and takes a place in the gossip queues. */
+/** Each round causes work on every agent and occupies a slot in the gossip queues. */
 const roundsMax = 8
 
 export class Rounds {
@@ -59,7 +59,7 @@ export class Rounds {
         if (awaited.delete(from) && awaited.size === 0) allAnswered.resolve()
       },
     })
-    // The pool also waits for agents that do not know this query.
+    // The pool would also wait for agents that do not support this query.
     await Promise.race([ended, allAnswered.promise])
     return { id, unreached: [...awaited, ...namesOf('failed')], isPartial }
   }
@@ -68,5 +68,5 @@ export class Rounds {
 /** Consul agents do not record readers. */
 export const recordsReaders = ({ tags }: PoolMember): boolean => releaseTag in tags
 
-/** Gossip needs a few more rounds for each tenfold size: 1.5 s up to 9 agents, 3 s for 2,000. */
+/** Gossip needs a few more rounds for each tenfold increase in size: 1.5 s for up to 9 agents, 3 s for 2,000. */
 const timeoutMs = (members: number): number => 1_000 + 500 * Math.ceil(Math.log10(members + 1))

@@ -1,4 +1,4 @@
-/** What servers do: they collect the lists, and record the agents that cannot report their readers. */
+/** The server part: collects the lists, and records reads from agents that cannot report their readers. */
 import { bindFeatureRoutes } from '../../api/routing/route.ts'
 import { failure } from '../../base/failure.ts'
 import { settingsOf } from '../../config/feature-settings.ts'

@@ -20,8 +20,8 @@ interface SiteSettings {
 }
 
 /**
- * `agentNetworks` are those of the container that has the advertised address. Such an agent does not know the address
- * of its host, and its callers are containers too: they reach the host through their gateway.
+ * `agentNetworks` are the networks of the container that has the advertised address. A containerized agent does not know
+ * its host's address, and its callers are containers too, which reach the host through their gateway.
  */
 export function siteOf(settings: SiteSettings, agentNetworks: readonly Network[]): Site {
   const { nodeName, advertiseHost, hostAddress, network } = settings
@@ -65,7 +65,7 @@ export function addressOf(
   return internal
 }
 
-/** The routing mesh spreads calls over all tasks, and their addresses in `ingress` only accept its traffic. */
+/** The routing mesh balances over all tasks, and task addresses in `ingress` accept only routing mesh traffic. */
 function routingMeshProblem({ number }: Port, other: Network | undefined): string {
   const publish = `publish port ${number} with "mode: host"`
   return other
@@ -80,6 +80,6 @@ function publishedAddress({ bindings }: Port, hostAddress: string): Address | un
     host === '' || host === hostAddress || (isAnyAddress(host) && isIpv6(host) === isIpv6(hostAddress))
   const onHost = bindings.find(({ host }) => coversHost(host))
   if (onHost) return { host: hostAddress, port: onHost.port }
-  // A caller on another host would take a loopback address for its own.
+  // A loopback address would send a caller on another host to its own host.
   return bindings.find(({ host }) => !isAnyAddress(host) && (!isLoopback(host) || isLoopback(hostAddress)))
 }

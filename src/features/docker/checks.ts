@@ -23,7 +23,7 @@ function reported(id: string, name: string, result: RunResult): ContainerCheck {
   return { definition: define({ CheckID: id, Name: name, TTL: resultTtl, Status: result.status }), result }
 }
 
-/** The output leaves out what the command printed, because that may contain the container's variables. */
+/** The output omits what the command printed, because that may contain the container's environment variables. */
 export function healthCheck(serviceId: string, { health, name }: Container): ContainerCheck | undefined {
   if (health === undefined) return undefined
   const hint = health === 'unhealthy' ? `; "docker inspect ${name}" shows why` : ''
@@ -41,7 +41,7 @@ export const crashCheck = (serviceId: string, output: string): ContainerCheck =>
 
 export const healthCheckId = (serviceId: string): string => `docker:${serviceId}`
 
-/** A check that cannot run is critical with the reason: without it, the service would count as healthy. */
+/** A check that cannot run is registered as critical with the reason. Otherwise the service would count as healthy. */
 export function labelCheck(
   serviceId: string,
   labels: Labels,
@@ -63,7 +63,7 @@ export function labelCheck(
 /** In registrator's order of precedence. */
 const kinds = ['http', 'https', 'cmd', 'script', 'ttl', 'tcp', 'grpc'] as const
 
-/** Returns fields of a check, or the reason why there can be none. */
+/** Returns the check's fields, or the reason why no check can be created. */
 function actionOf(labels: Labels, target: string, problems: Problems): object | string | undefined {
   const kind = kinds.find((each) => labels.has(`check_${each}`))
   const label = labels.get(`check_${kind}`)
@@ -79,7 +79,7 @@ function actionOf(labels: Labels, target: string, problems: Problems): object | 
   }
   if (kind === 'tcp') return { TCP: target, ...timing }
   if (kind === 'grpc') return { GRPC: target, GRPCUseTLS: labels.has('check_grpc_use_tls'), ...timing }
-  // Any other text could turn the address into the user name of another host.
+  // Without a leading slash, the path could turn the address into the user name part of another host's URL.
   if (!label.value.startsWith('/')) return `${describe(label)}; use a path such as /health`
   const method = labels.get(`check_${kind}_method`)
   if (method && !/^[a-z]+$/i.test(method.value)) return `${describe(method)}; use a method such as HEAD`

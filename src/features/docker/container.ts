@@ -12,11 +12,11 @@ export interface Container {
   /** Undefined without a `HEALTHCHECK`. */
   readonly health: string | undefined
   readonly usesHostNetwork: boolean
-  /** The ID of the container whose network it uses, usually its own. */
+  /** The ID of the container whose network this container uses, usually its own ID. */
   readonly networkOwnerId: string
   /** Sorted by name. Without Swarm's `ingress`. */
   readonly networks: readonly Network[]
-  /** It is a task of Swarm whose ports are published through the routing mesh, so the engine shows no bindings. */
+  /** Whether this is a Swarm task that publishes its ports through the routing mesh. The engine then shows no bindings. */
   readonly isInRoutingMesh: boolean
   /** Exposed and published ports. */
   readonly ports: readonly Port[]
@@ -34,7 +34,7 @@ export interface Network {
 export interface Port {
   readonly number: number
   readonly protocol: string
-  /** Where the host publishes it. */
+  /** The host addresses on which the port is published. */
   readonly bindings: readonly { readonly host: string; readonly port: number }[]
 }
 
@@ -70,20 +70,20 @@ export interface Inspection {
 }
 
 /**
- * Returns undefined if the container says nothing about a service, or cannot answer because it is paused, restarting or stopped.
+ * Returns undefined if the container defines no service, or is paused, restarting or stopped.
  * `networkOwner` is the container whose network it uses.
  */
 export function containerOf(inspection: Inspection, networkOwner = inspection): Container | undefined {
   const { Id, Name, State, Config } = inspection
   const labels = serviceEntries(Object.entries(Config.Labels ?? {}))
   const variables = serviceEntries((Config.Env ?? []).map(splitVariable))
-  // Many applications have variables such as SERVICE_PORT for themselves.
+  // Many applications use variables such as SERVICE_PORT for their own purposes.
   const isMeant =
     labels.size > 0 ||
     [...variables.keys()].some((key) => /^(\d+_(tcp_|udp_)?)?(name$|tags$|check_)/.test(key))
   if (State.Status !== 'running' || !isMeant) return undefined
   const usesHostNetwork = networkOwner.HostConfig?.NetworkMode === 'host'
-  // A restarted owner has a new network, and leaves this container in the old one.
+  // A restarted network owner gets a new network, and leaves this container in the old one.
   if (!usesHostNetwork && Date.parse(networkOwner.State.StartedAt) > Date.parse(State.StartedAt))
     return undefined
   const health = State.Health?.Status
@@ -108,7 +108,7 @@ export function containerOf(inspection: Inspection, networkOwner = inspection): 
   }
 }
 
-/** The container as it was while it ran. Its addresses are lost, so it gets that of the host. */
+/** Reconstructs the container as it was while running. Its addresses are gone, so it gets the host's address. */
 export function remainsOf(inspection: Inspection): Container | undefined {
   const published = Object.entries(inspection.HostConfig?.PortBindings ?? {}).map(([key, bindings]) => [
     key,
@@ -163,7 +163,7 @@ function portsOf(inspection: Inspection, networkOwner: Inspection): Port[] {
     .toSorted((a, b) => a.number - b.number || compareText(a.protocol, b.protocol))
 }
 
-/** The numbers of Linux, because the engine may run on another system than the agent. */
+/** Linux signal numbers, because the engine may run on a different OS than the agent. */
 const signals: Readonly<Record<string, number>> = {
   HUP: 1,
   INT: 2,

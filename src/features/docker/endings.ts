@@ -4,21 +4,21 @@ import type { Ending } from '../../base/rules/ending.ts'
 export interface Exit {
   readonly name: string
   readonly exitCode: number | undefined
-  /** Only an inspection has this; events have their own kind for it. */
+  /** Only set by an inspection. The event stream has a separate event for running out of memory. */
   readonly ranOutOfMemory?: boolean
 }
 
-/** What the agent has seen of a container before its end. */
+/** What the agent observed about a container before it exited. */
 export interface ExitEvidence {
   readonly stopSignal: number
-  /** It has received its stop signal, or may have while the agent did not listen. */
+  /** Whether the container received its stop signal, or may have while the agent was not listening. */
   stop: 'seen' | 'possible' | 'no'
   wasKilled: boolean
   ranOutOfMemory: boolean
 }
 
 export const killSignal = 9
-/** The exit code of a process that a signal has ended is this plus the number of the signal. */
+/** A process that is killed by a signal exits with this value plus the signal number. */
 const signalled = 128
 
 const ending = (cause: Ending['cause'], name: string, what: string): Ending => ({
@@ -36,7 +36,7 @@ export function endingOf(exit: Exit, { stop, stopSignal, wasKilled, ranOutOfMemo
   // The engine kills a container that takes too long to stop.
   if ((stop !== 'no' && hasObeyed) || (stop === 'seen' && wasKilled)) return stopped(name)
   if (exitCode === undefined) return ending('crashed', name, 'has ended')
-  // The kernel may also have ended another process of the container, long ago.
+  // The OOM flag may also stem from another process in the container that the kernel killed long ago.
   const isOutOfMemory = isKilled && !wasKilled && (ranOutOfMemory || exit.ranOutOfMemory)
   const what = isOutOfMemory ? 'ran out of memory' : isKilled ? 'was killed' : 'exited'
   return { ...ending('crashed', name, `${what} (exit code ${exitCode})`), exitCode }

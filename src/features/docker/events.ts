@@ -31,7 +31,7 @@ const actions = [
 const filters = JSON.stringify({ type: ['container', 'network'], event: actions })
 export const eventsPath = `/events?filters=${encodeURIComponent(filters)}`
 
-/** An event repeats all labels of its container. */
+/** Each event includes all of its container's labels. */
 const lineCharactersMax = 4 * 1_048_576
 
 export async function readEvents(
@@ -49,12 +49,12 @@ export async function readEvents(
   }
 }
 
-/** Skips what it cannot read: the next comparison finds the change. */
+/** Skips unreadable events, because the next full comparison picks up the change. */
 function parseEvent(line: string): ContainerEvent | undefined {
   try {
     const { Type, Action = '', Actor } = JSON.parse(line) as EngineEvent
     if (Type === 'network' && !networkActions.includes(Action)) return undefined
-    // In events of networks, the actor is the network for Docker, and the container for Podman.
+    // In network events, the actor is the network in Docker, but the container in Podman.
     const id = (Type === 'network' && Actor?.Attributes?.['container']) || Actor?.ID
     if (!id) return undefined
     const {

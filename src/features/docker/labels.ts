@@ -1,7 +1,7 @@
 /** Reads the labels and variables of a container as registrator does. Pure. */
 import type { Container } from './container.ts'
 
-/** Collects what is wrong, as sentences with a remedy. */
+/** Collects problems as sentences that include a remedy. */
 export type Problems = Set<string>
 
 export interface Label {
@@ -32,8 +32,8 @@ const withPort = /^(\d+)_(.*)$/
 const nameOf = (fullKey: string): string => `SERVICE_${fullKey.toUpperCase()}`
 
 /**
- * The labels that apply to one port. Those for the port override general ones, and labels override variables. Only variables
- * with a known meaning count, because others such as `SERVICE_PASSWORD` hold secrets.
+ * Returns the labels that apply to one port. Port-specific labels override general ones, and labels override
+ * variables. Only known variables count, because others, such as `SERVICE_PASSWORD`, may hold secrets.
  */
 export function labelsFor({ labels, variables }: Container, port: number | undefined): Labels {
   const general = new Map<string, Label>()
@@ -58,7 +58,7 @@ export function namedPorts({ labels, variables }: Container): number[] {
   return named.map(([key]) => Number.parseInt(key, 10))
 }
 
-/** Whether it has `SERVICE_NAME`, or a name for one of its ports. */
+/** Whether the container has `SERVICE_NAME`, or a name for one of its ports. */
 export function isNamed(container: Container): boolean {
   return labelsFor(container, undefined).has('name') || namedPorts(container).length > 0
 }

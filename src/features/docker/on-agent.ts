@@ -1,4 +1,4 @@
-/** Connects the watcher of the engine to the services of the agent. */
+/** Connects the engine watcher to the agent's services. */
 import { type EngineAddress, engineAddress } from '../../agent/local/docker-engine.ts'
 import { dialErrorText } from '../../agent/local/probes/dial.ts'
 import type { Condition } from '../../base/condition.ts'
@@ -83,7 +83,7 @@ export function openDocker(
   return { start, reconfigure }
 }
 
-/** Such an engine accepts no new connection, but still sends the events of the containers that it stops. */
+/** An engine that is shutting down refuses new connections, but still sends events for the containers that it stops. */
 function isShuttingDown({ code }: NodeJS.ErrnoException): boolean {
   return code === 'ENOENT' || code === 'ECONNREFUSED'
 }

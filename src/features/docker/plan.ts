@@ -99,7 +99,7 @@ function reportUnusedLabels(container: Container, choices: readonly Choice[], pr
   }
 }
 
-/** Recognizes the 8080 of `-p 8080:80`, on which nothing listens in the container. */
+/** Detects use of the host port (the 8080 in `-p 8080:80`), on which nothing listens inside the container. */
 function hostPortRemedy({ ports }: Container, number: number): string | undefined {
   if (ports.some((port) => port.number === number)) return undefined
   const meant = ports.find(({ bindings }) => bindings.some(({ port }) => port === number))

@@ -1,4 +1,4 @@
-/** Finds the changes that the events of Podman leave out. */
+/** Polls for the changes that Podman's events omit. */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Clock } from '../../base/clock.ts'
 import type { Stop } from '../../base/stop.ts'
@@ -19,7 +19,7 @@ interface PollParts {
 
 export class PodmanPoll {
   readonly #parts: PollParts
-  /** Podman announces a result of a `HEALTHCHECK` before it stores it. The first set waits for the next poll, the second for the one after. */
+  /** Podman announces a `HEALTHCHECK` result before storing it. The first set is due at the next poll, the second at the one after. */
   #announced: [Set<string>, Set<string>] = [new Set(), new Set()]
   #cancel: Stop
   #isStopped = false
@@ -38,18 +38,18 @@ export class PodmanPoll {
     this.#cancel()
   }
 
-  /** No event says that a container was asked to stop, and newer releases call it `running`. Only the filter of the list tells. */
+  /** No event reports that a container is stopping, and newer releases list it as `running`. Only a list filter reveals it. */
   async #poll(): Promise<void> {
     const { clock, list, knownIds, inspect, onStopping } = this.#parts
     const [due, later] = this.#announced
     this.#announced = [later, new Set()]
     const before = new Map(knownIds())
-    // The stream of events and the comparisons report an engine that fails.
+    // Errors are ignored here, because the event stream and the comparisons report a failing engine.
     const stopping = knownIds().size > 0 ? await list(stoppingPath).catch(() => []) : []
     if (this.#isStopped) return
     for (const { Id } of stopping) {
       const container = knownIds().get(Id)
-      // The list may be about the run before a restart.
+      // The list may predate a restart of the container.
       if (container && container.startedAt === before.get(Id)?.startedAt) onStopping(container)
     }
     for (const id of due) if (knownIds().has(id)) inspect(id)

@@ -1,4 +1,4 @@
-/** Makes the services of the agent match its containers, and leaves all other services alone. */
+/** Reconciles the agent's services with its containers, and leaves all other services alone. */
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Ending } from '../../base/rules/ending.ts'
@@ -42,11 +42,11 @@ export class Reconciler {
   readonly #parts: ReconcilerParts
   readonly #entries = new Map<string, Entry>()
   readonly #applied = new Map<string, Applied>()
-  /** Why containers have ended since the last pass. */
+  /** The exit reasons of the containers that have exited since the last pass. */
   readonly #endings = new Map<string, Ending>()
   /** The IDs of the services that `reportCrash` is about to remove. */
   readonly #crashed = new Set<string>()
-  /** The containers with services from before the start. These stay until the engine has described the container. */
+  /** Containers whose services predate the agent's start. The services remain until the container has been inspected. */
   readonly unconfirmed: Set<string>
   readonly #stopListening: Stop
   #site: Site
@@ -89,8 +89,8 @@ export class Reconciler {
   }
 
   /**
-   * The history only learns of an instance through the catalog. So the services of a container that crashed before it was
-   * registered enter it as critical, and leave again.
+   * The history only sees instances through the catalog. If a container crashes before it is registered,
+   * its services are therefore registered as critical and then removed.
    */
   reportCrash(container: Container, ending: Ending): void {
     const { local, token } = this.#parts
@@ -150,7 +150,7 @@ export class Reconciler {
       if (!wanted.has(`${container.id} ${id}`)) this.#applied.delete(id)
   }
 
-  /** Registrator's IDs are `host:container:port`. Returns them by the name of the container. */
+  /** Returns the services with registrator's IDs (`host:container:port`), keyed by container name. */
   #servicesOfRegistrator(): ReadonlyMap<string, string> {
     const found = new Map<string, string>()
     for (const service of this.#parts.local.services().values()) {
@@ -198,7 +198,7 @@ export class Reconciler {
     if (!existing && applied?.container.startedAt === container.startedAt && mayExpire(planned))
       return undefined
     if (existing && applied?.planned === planned && applied.token === token) return undefined
-    // The agent may have ended in the middle of `reportCrash`.
+    // The agent may have exited in the middle of `reportCrash`.
     if (local.checks().get(healthCheckId(id))?.name === crashCheckName) this.#release(id)
     this.#applied.set(id, { container, planned, token })
     const definitions = planned.checks.map(({ definition }) => definition)
@@ -226,7 +226,7 @@ export class Reconciler {
     return check && `the check ${JSON.stringify(check.definition.id)}`
   }
 
-  /** Another service has replaced that of the container, and must not keep the container's health. */
+  /** Another service has replaced the container's service, and must not inherit the container's health check. */
   #release(id: string): void {
     const { local } = this.#parts
     this.#applied.delete(id)
@@ -239,7 +239,7 @@ export class Reconciler {
       if (result) this.#parts.local.updateCheck(definition.id, result.status, result.output, [definition.id])
   }
 
-  /** The change applies to memory immediately, and the agent repeats a failed write by itself. */
+  /** The change takes effect in memory immediately, and the agent retries a failed write automatically. */
   #inBackground(change: Promise<unknown>): void {
     change.catch((error: unknown) => this.#parts.log.error("could not save a container's service", { error }))
   }

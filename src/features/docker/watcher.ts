@@ -26,12 +26,12 @@ import { isPodman, PodmanPoll } from './podman.ts'
 export interface WatcherParts {
   readonly engine: EngineAddress
   readonly clock: Clock
-  /** Receives the networks of each running container, after each list and before the inspections that follow it. */
+  /** Called with each running container's networks, after each list and before the inspections that follow it. */
   readonly onListed: (networks: readonly (readonly Network[])[]) => void
-  /** `container` is undefined if it should have no services, and `ending` says why, if that is known. */
+  /** `container` is undefined if it should have no services. `ending` gives the reason, if known. */
   readonly onContainer: (id: string, container: Container | undefined, ending?: Ending) => void
   readonly hasServices: (id: string) => boolean
-  /** The container has crashed too soon after its start to get its services. */
+  /** Called when a container crashed before its services were registered. */
   readonly onEarlyCrash: (container: Container, ending: Ending) => void
   /** The engine failed; the watcher retries automatically. `id` names the container if only that one is affected. */
   readonly onError: (error: Error, id?: string) => void
@@ -55,22 +55,22 @@ interface Reading {
 export const compareEveryMs = 30_000
 export const requestTimeoutMs = 10_000
 export const retryMs = 1_000
-/** `docker stop --time` may wait longer than the container's own timeout, and no event tells how long. */
+/** `docker stop --time` may wait longer than the container's own timeout, and no event reports how long. */
 export const stoppingMsMin = 60_000
 const inspectionsMax = 8
 
 export class ContainerWatcher {
   readonly #parts: WatcherParts
-  /** The containers that may have services. Undefined stands for one from before the agent started. */
+  /** The containers that may have services. The value is undefined for a container from before the agent started. */
   readonly #known = new Map<string, Container | undefined>()
-  /** What the last list said about each container. */
+  /** Each container's fingerprint in the last list. */
   #listed = new Map<string, string>()
   readonly #queue = new Set<string>()
-  /** The inspections under way. An event makes their response outdated. */
+  /** The inspections in progress. An event marks their response as outdated. */
   readonly #inspecting = new Map<string, { isOutdated: boolean }>()
   /** The containers that received their stop signal. */
   readonly #stopping = new Map<string, { readonly startedAt: string; readonly cancel: Stop }>()
-  /** What events have said about the containers since their start. */
+  /** The exit evidence that events have provided for each container since it started. */
   readonly #signs = new Map<string, Partial<Omit<ExitEvidence, 'stopSignal'>>>()
   /** The containers that have started, and have not been seen with services since. */
   readonly #unregistered = new Set<string>()
@@ -104,7 +104,7 @@ export class ContainerWatcher {
   async #connect(): Promise<void> {
     this.#connection = new AbortController()
     const { signal } = this.#connection
-    // Some releases of Podman answer only with the first event. An engine that hangs fails the list too.
+    // Some Podman releases send no response until the first event. If the engine hangs, the list request fails too.
     const cancel = this.#parts.clock.after(requestTimeoutMs, () => signal.aborted || this.#follow(true))
     try {
       const events = await sendToEngine(this.#parts.engine, { path: eventsPath, signal }).finally(cancel)
@@ -233,11 +233,11 @@ export class ContainerWatcher {
       ranOutOfMemory: false,
       ...this.#signs.get(id),
     }
-    // A container of Podman can stop between two polls.
+    // A Podman container can stop between two polls.
     return this.#podman && signs.stop === 'no' ? { ...signs, stop: 'possible' } : signs
   }
 
-  /** Callers should leave a container while it still answers. Other signals, such as the one for a reload, change nothing. */
+  /** Deregisters a stopping container while it can still serve requests. Other signals, such as a reload, change nothing. */
   #onSignal(id: string, signal: number): void {
     const container = this.#known.get(id)
     if (signal === this.#signsOf(id).stopSignal) this.#noteSigns(id, { stop: 'seen' })
@@ -322,7 +322,7 @@ export class ContainerWatcher {
 
 const isAbsence = (error: unknown): boolean => error instanceof EngineRefusal && error.status === 404
 
-/** Changes when the services of the container may have changed. The engine lists ports in any order. */
+/** A value that changes whenever the container's services may have changed. The engine lists ports in arbitrary order. */
 function fingerprint({ Names, State, Status = '', Ports, NetworkSettings }: Summary): string {
   const health = /\(.*\)/.exec(Status)?.[0]
   const ports = (Ports ?? []).map((port) => JSON.stringify(port)).toSorted()

@@ -1,4 +1,4 @@
-/** How a timeline continues with a log entry, and when it needs one although nothing happens. */
+/** How a log entry advances a timeline, and when a timeline needs a log entry although nothing has changed. */
 import { foldCase } from '../../state/topics.ts'
 import { flapStateAfter, isInFailure, isOver, steadyAfter, steadyAt } from './flapping.ts'
 import { lossBytes } from './loss.ts'
@@ -6,12 +6,12 @@ import type { Timeline } from './records.ts'
 import { isGone, isHealthy } from './states.ts'
 import { stripUntil } from './strip.ts'
 
-/** What a log entry has made of an instance, a node or a service. */
+/** The state of an instance, node or service after a log entry. */
 export interface Observation extends Pick<
   Timeline,
   'node' | 'serviceId' | 'serviceName' | 'status' | 'checks'
 > {
-  /** It did not leave cleanly, so its absence is a failure. */
+  /** The instance did not leave cleanly, so its absence counts as a failure. */
   readonly isLost?: boolean
 }
 
@@ -34,7 +34,7 @@ export function continued(old: Timeline | undefined, seen: Observation, moment: 
   const { node, serviceId, serviceName, status, checks, isLost = false } = seen
   const { index, time, hasStates } = moment
   const isSame = old?.status === status && (status !== '' || isInFailure(old) === isLost)
-  // No reader has seen a status that this very log entry has set.
+  // A status that was set earlier in the same log entry was never visible to readers.
   const hasLasted = old !== undefined && !isSame && old.modifyIndex !== index
   const next = {
     node,
@@ -56,7 +56,7 @@ export function continued(old: Timeline | undefined, seen: Observation, moment: 
   }
 }
 
-/** When a start is overdue, flapping ends, or a service has been gone long enough. Infinity if never. */
+/** The time at which a start becomes overdue, flapping ends, or a gone service expires. Infinity if never. */
 export function dueAt(timeline: Timeline): number {
   const { flappingInstance, checks, since } = timeline
   let at = Math.min(steadyAt(timeline), (flappingInstance?.changedAt ?? Infinity) + steadyAfter)
@@ -64,7 +64,7 @@ export function dueAt(timeline: Timeline): number {
   return isGone(timeline) ? Math.min(at, since + goneSeconds) : at
 }
 
-/** Also true if a wrong clock has put off the end of a start or of flapping. */
+/** Also true if a wrong clock has postponed the end of a start or of flapping. */
 export function isDue(timeline: Timeline, time: number): boolean {
   const { flappingInstance, checks } = timeline
   return (

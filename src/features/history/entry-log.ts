@@ -15,7 +15,7 @@ export class EntryLog implements CustomStore {
     this.#report = report
   }
 
-  /** 0 if there is no entry. Eviction always keeps the newest one. */
+  /** 0 if there are no entries. Eviction always retains the newest entry. */
   get lastId(): number {
     return this.#entries.at(-1)?.id ?? 0
   }
@@ -32,10 +32,7 @@ export class EntryLog implements CustomStore {
     )
   }
 
-  /**
-   * Returns the entries of the writes after the one with this index. Undefined if some may be missing, because of
-   * eviction or a restore.
-   */
+  /** Returns the entries written after this index, or undefined if an eviction or a restore may have removed some. */
   allSince(index: number): readonly Entry[] | undefined {
     const start = this.#positionOf((entry) => entry.createIndex > index)
     const known = this.#entries[start - 1]
@@ -43,7 +40,7 @@ export class EntryLog implements CustomStore {
     return isWhole ? this.#entries.slice(start) : undefined
   }
 
-  /** Finds the first entry that `isLater` accepts. It must accept all that follow. */
+  /** Binary search for the first entry that `isLater` accepts. `isLater` must also accept all later entries. */
   #positionOf(isLater: (entry: Entry) => boolean): number {
     let [low, high] = [0, this.#entries.length]
     while (low < high) {

@@ -1,25 +1,25 @@
-/** Chooses the entries that a full history drops. All servers must choose alike, so these rules are part of the format. */
+/** Chooses the entries to evict from a full history. All servers must choose identically, so these rules are part of the format. */
 import type { Entry } from './records.ts'
 
-/** A full history keeps this many changes of each check. */
+/** A full history retains this many changes per check. */
 export const changesPerCheck = 64
 
 /** Fractions of the size limit. */
 const shares = {
-  /** The newest entries stay whatever caused them, so that a reader who follows the history misses none. */
+  /** The newest entries are always retained, so that a reader who follows the history misses none. */
   recent: 1 / 32,
-  /** A service loses none of these entries to make room for other services. */
+  /** Each service's guaranteed share, which is never evicted to make room for other services. */
   service: 1 / 32,
   /** An eviction leaves at most this much, so that evictions are rare. */
   enough: 7 / 8,
-  /** What remains if the oldest entries have to go. */
+  /** The size to shrink to if the oldest entries must be evicted. */
   target: 3 / 4,
 }
 
 /** The size of an entry, not counting its strings. */
 export const entryOverheadBytes = 240
 
-/** 0 without a check. Otherwise 30 bits, which V8 stores without an object. */
+/** Returns 0 if there is no check. Otherwise a 30-bit hash, which V8 stores as a small integer without allocating. */
 export function hashOfCheck(node: string, checkId: string): number {
   if (checkId === '') return 0
   let hash = 0
@@ -51,9 +51,9 @@ function newest(entries: readonly Entry[], bytesMax: number): Entry[] {
   return entries.slice(Math.min(lastDropped + 1, entries.length - 1))
 }
 
-/** The check of a node changes all of its instances in one log entry, which counts once. */
+/** A node check changes all instances on the node in one log entry, which counts as one change. */
 function withoutFlapping(entries: readonly Entry[]): Entry[] {
-  // Most checks change rarely, which a count for each hash shows without looking at their names.
+  // Most checks change rarely. Counting per hash identifies them without reading their names.
   const slots = new Uint32Array(65_536)
   for (const { checkHash } of entries) slots[checkHash >>> 14]! += Math.sign(checkHash)
   const byCheck = new Map<string, { changes: number; index: number }>()

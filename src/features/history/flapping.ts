@@ -1,17 +1,17 @@
-/** When an instance, a node or a service flaps. All servers must decide alike, so these numbers are part of the format. */
+/** Flap detection for instances, nodes and services. All servers must decide identically, so these numbers are part of the format. */
 import type { Timeline } from './records.ts'
 
-/** In seconds. Failures count if they reach into this window. */
+/** In seconds. Failures count if they overlap this window. */
 export const flappingWindow = 600
-/** This many failures in the window are flapping, however short they were. */
+/** This many failures within the window count as flapping, however short they were. */
 export const flappingFailures = 3
 /** In seconds. Flapping ends when no failure has begun or ended for this long. */
 export const steadyAfter = 300
 
-/** In seconds. No rule looks half as far ahead. */
+/** In seconds. More than twice as far ahead as any rule sets a deadline. */
 const aheadSecondsMax = 1_800
 
-/** A deadline that is too far ahead comes from a wrong clock, and nothing waits for it. */
+/** A deadline that is too far ahead was set by a wrong clock, and is treated as expired. */
 export const isOver = (deadline: number, time: number): boolean =>
   deadline <= time || (deadline < Infinity && deadline > time + aheadSecondsMax)
 
@@ -32,7 +32,7 @@ export function changedAt({ failures }: FlapState): number {
   return last ? last.until || last.from : 0
 }
 
-/** When its flapping ends unless something changes. */
+/** When flapping will end unless something changes. */
 export const steadyAt = (flapState: FlapState): number =>
   flapState.flappingSince === undefined ? Infinity : changedAt(flapState) + steadyAfter
 

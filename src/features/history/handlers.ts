@@ -1,4 +1,4 @@
-/** The endpoints of the history. */
+/** The health history endpoints. */
 import { noteInstances } from '../../access/read-scopes.ts'
 import type { Call } from '../../api/call.ts'
 import { filterOf, type Filter } from '../../api/filter/filter.ts'
@@ -114,7 +114,7 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
     (entry.serviceName === '') === (of === 'nodes') && selection.has(entry)
   const reply = await read(context, call, {
     query: narrowed(context, call, candidates, { selects: concerns }),
-    // Strips move with the time, even while a request waits.
+    // Strips advance with time, even while a request is blocking.
     get form() {
       return form + slotOf(nowSeconds())
     },
@@ -122,7 +122,7 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
     encode(timelines) {
       const period = { beganAt: beganAt(state) ?? 0, now: nowSeconds() }
       const store = state.store(historyTimelines).current()
-      // Encoding may pause, and the counts must fit their timelines.
+      // Encoding may yield, so capture the counts now to keep them consistent with their timelines.
       const counts = new Map(
         of === 'services' ? timelines.map((each) => [each, store.counts(each.serviceName)]) : [],
       )
@@ -146,7 +146,7 @@ export async function dismissService(
 ): Promise<ApiReply> {
   if (name === '')
     throw failure('api.bad-request', { reason: 'missing service name; use /v1/health/gone/NAME' })
-  // Names ignore case here, but not in policies.
+  // Service names are case-insensitive here, but case-sensitive in policies.
   const gone = context.registry.state.store(historyTimelines).current().gone(name)
   if (gone) rights.require('service', 'write', gone.serviceName)
   const sidecar = (gone?.serviceName ?? name) + sidecarSuffix
@@ -156,7 +156,7 @@ export async function dismissService(
 
 const nowSeconds = (): number => Math.floor(Date.now() / 1_000)
 
-/** Only entries that the caller selects and may see end its wait. */
+/** Narrows a blocking query, so that only entries that the caller selects and may see wake it. */
 function narrowed<T>(
   context: RegistryContext,
   call: Call,
@@ -172,7 +172,7 @@ function narrowed<T>(
   })
 }
 
-/** Waiting cannot pause, so it ends when the filter has taken this much. The answer then applies the filter in steps. */
+/** The wake-up check cannot yield, so the wait ends once the filter has cost this much. The response then filters in steps. */
 const waitingUnitsMax = 20_000
 
 function mayMatch(entry: Entry, filter: Filter | undefined): boolean {
@@ -180,7 +180,7 @@ function mayMatch(entry: Entry, filter: Filter | undefined): boolean {
   try {
     return filter.keep(entryJson(entry))
   } catch (error) {
-    // A query must not throw. The answer reports it.
+    // A query must not throw, so the error is reported when the response is built.
     if (isFailure(error, 'limits.too-costly')) return true
     throw error
   }
@@ -200,12 +200,12 @@ function noteRights({ rights }: Call, { services }: Selection): void {
   for (const service of services) noteInstances(rights.authorizer, service)
 }
 
-/** The status of a whole service tells something about every node that it runs on. */
+/** A service's status reveals information about every node that it runs on. */
 function isShown({ node, serviceName }: Entry | Timeline, viewer: Authorizer): boolean {
   return (node === '' ? seesNodes(viewer) : seesNode(viewer, node)) && seesService(viewer, serviceName)
 }
 
-/** Only rows that the caller has asked for count as omitted. */
+/** Only rows that the caller requested count as filtered out. */
 function visibleAmong<Row extends Entry | Timeline>(
   isWanted: (row: Row) => boolean,
 ): Visibility<readonly Row[]> {
@@ -215,7 +215,7 @@ function visibleAmong<Row extends Entry | Timeline>(
   }
 }
 
-/** Undefined while the cluster keeps no history. */
+/** Returns undefined while the history is disabled. */
 function beganAt(state: StateReader): number | undefined {
   const limit = state.table(historyLimit).rows().get(limitKey)
   return limit?.bytesMax ? limit.beganAt : undefined

@@ -40,7 +40,7 @@ const skewSecondsMax = 60
 
 export type TimelineJson = ReturnType<typeof timelineJson>
 
-/** Only a service has `counts`. */
+/** `counts` is only set for a service. */
 export function timelineJson(timeline: Timeline, { beganAt, now }: Period, counts: Counts | undefined) {
   const past = (time: number): number => (time > now + skewSecondsMax ? now : time)
   const since = (time: number) => ({

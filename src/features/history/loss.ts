@@ -4,13 +4,13 @@ import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { EntryContext } from './continuation.ts'
 import { cut, type Loss, type Reason, type Timeline } from './records.ts'
 
-/** In characters. Longer tags and metadata are not kept, or one service could displace all others that are gone. */
+/** In characters. Longer tags and metadata are dropped, or one service could evict all other gone services. */
 const labelsLengthMax = 16_384
 
-/** In seconds. A probe can notice that a container stops before its agent hears of the signal. */
+/** In seconds. A probe can notice that a container is stopping before the agent learns of the signal. */
 const stoppingSeconds = 1
 
-/** In seconds. An agent that returns has removed by then what it no longer runs. */
+/** In seconds. Within this time, an agent that comes back has deregistered whatever it no longer runs. */
 const returnSeconds = 60
 
 export interface RemovalCause {
@@ -20,7 +20,7 @@ export interface RemovalCause {
   readonly loss: Loss | undefined
 }
 
-/** `departure` is undefined if the instance was not deregistered, but its service or node has another name now. */
+/** `departure` is undefined if the instance was not deregistered, but its service or node was renamed. */
 export function leavingOf(
   old: Timeline,
   node: Timeline | undefined,
@@ -53,7 +53,7 @@ export function leavingOf(
   return { reason, loss: { ...subject, ...reason, ...about, sidecarOf, ...labelsOf(departure) } }
 }
 
-/** Its failure has ended only because gossip sees its node again. Its own checks still have their results from before. */
+/** Whether the instance's failure ended only because gossip sees its node again. Its own check results are still stale. */
 function hasJustReturned({ since, failures }: Timeline, node: Timeline | undefined, time: number): boolean {
   const gossip = node?.checks.find(({ id }) => id === serfHealth)
   return gossip?.since === since && failures?.at(-1)?.until === since && time - since <= returnSeconds

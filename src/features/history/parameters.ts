@@ -35,7 +35,7 @@ export function pointInTime(query: QueryString, name: string, now: number): numb
   if (!text) return undefined
   const agoMs = parseDurationMs(text.replace(/^(\d{1,5})d/, (_, days: string) => `${Number(days) * 24}h`))
   if (agoMs !== undefined && agoMs >= 0) return Math.floor(now - agoMs / 1_000)
-  // The plus of a time zone arrives as a space unless the client has escaped it.
+  // The `+` of a time zone offset arrives as a space unless the client escaped it.
   const time = text.replace(/ (?=\d\d:\d\d$)/, '+')
   const ms = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(time) ? Date.parse(time) : Number.NaN
   if (Number.isNaN(ms))

@@ -24,12 +24,12 @@ import type { Timelines } from './timelines.ts'
 export interface Recording extends EntryContext {
   readonly catalog: StateWriter['catalog']
   readonly timelines: Timelines
-  /** Undefined at the beginning of the history, when what exists already gets a timeline but no entry. */
+  /** Undefined when the history is initialized: existing instances then get a timeline but no entry. */
   readonly log: EntryLog | undefined
   readonly limit: Limit
 }
 
-/** The part of an entry that says what happened. */
+/** The part of an entry that describes what happened. */
 type Change = Pick<
   Entry,
   'kind' | 'checkId' | 'checkName' | 'from' | 'to' | 'output' | 'isInherited' | 'cause' | 'exitCode'
@@ -88,7 +88,7 @@ export function announce(recording: Recording, { before, after }: Revision): voi
   if (!recording.hasStates || !before) return
   const addEvent = (kind: Entry['kind'], reason?: Reason): void =>
     append(recording, before, after, plainChange(kind, before.status, after.status, reason))
-  // The same log entry may have brought a successor.
+  // The same log entry may have registered a replacement instance.
   if (isGone(after) && !isGone(before) && !recording.catalog.hasService(after.serviceName))
     addEvent('gone', after.loss)
   if (isFlapping(before) !== isFlapping(after)) addEvent(isFlapping(after) ? 'flapping' : 'steady')
@@ -98,7 +98,7 @@ export function announceDismissal(recording: Recording, gone: Timeline, output: 
   append(recording, gone, gone, { ...plainChange('dismissal', '', ''), output })
 }
 
-/** Both lists are sorted by ID. The passing and starting checks of a new instance or node are no changes. */
+/** Both lists are sorted by ID. Passing and starting checks on a new instance or node do not count as changes. */
 function compare(
   known: readonly CheckState[] | undefined,
   current: readonly CheckRecord[],
@@ -173,7 +173,7 @@ const causeOf = ({
   ...(exitCode !== undefined && { exitCode }),
 })
 
-/** Finds the check of the node that this log entry has changed, preferably the one that gave the instance its status. */
+/** Finds the node check that this log entry changed, preferring the check that determines the instance's status. */
 function inherited({ log, index }: Recording, node: string, status: Status): readonly Change[] {
   const causes = log?.nodeChangesAt(index).get(foldCase(node)) ?? []
   const cause =

@@ -19,7 +19,7 @@ const status = choice(...statuses)
 
 const cause = choice('crashed', 'failing', 'node-failed', 'stopped')
 
-/** The entries of these kinds tell what follows from the others, and only readers who ask for them get them. */
+/** Entries of these kinds are derived from the other entries, and are only returned on request. */
 export const stateKinds = ['gone', 'dismissal', 'flapping', 'steady'] as const
 
 export const entry = record({
@@ -44,7 +44,7 @@ export const entry = record({
   /** The status of the whole instance or node. */
   statusBefore: field('StatusBefore', status),
   status: field('Status', status),
-  /** The check belongs to the node, and has changed the status of this instance. */
+  /** The check is a node check that changed this instance's status. */
   isInherited: field('Inherited', flag),
   /** These two cached values let an eviction avoid reading the strings, which would miss the CPU cache. */
   bytes: internal(count),
@@ -63,12 +63,12 @@ const checkState = record({
   since: field('Since', count),
   /** When a starting check becomes critical. */
   until: optional(field('Until', count)),
-  /** It passed without an output, although its type has one. */
+  /** The check passed with empty output, although its type normally produces output. */
   isSilent: optional(internal(flag)),
 })
 export type CheckState = TypeOf<typeof checkState>
 
-/** An instance that has crashed or left while it failed. */
+/** An instance that crashed, or was removed while it was failing. */
 const loss = record({
   time: field('Time', count),
   index: field('Index', count),
@@ -85,13 +85,13 @@ const loss = record({
   tags: field('ServiceTags', texts),
   meta: field('ServiceMeta', dictionary(text)),
   nodeMeta: field('NodeMeta', dictionary(text)),
-  /** The service behind it, if it was a sidecar. */
+  /** The destination service, if the instance was a sidecar. */
   sidecarOf: field('SidecarOf', text),
 })
 export type Loss = TypeOf<typeof loss>
 export type Reason = Pick<Loss, 'cause' | 'output' | 'exitCode'>
 
-/** `until` is 0 while it lasts. */
+/** `until` is 0 while the failure is ongoing. */
 const failure = record({ from: field('From', count), until: field('Until', count) })
 
 const flappingInstance = record({ since: field('Since', count), changedAt: field('ChangedAt', count) })
@@ -105,28 +105,28 @@ export const timeline = record({
   since: field('Since', count),
   /** The strip up to `since`. See strip.ts. */
   past: field('Past', text),
-  /** Its own checks, sorted by ID. */
+  /** The checks of this instance or node itself, sorted by ID. */
   checks: field('Checks', list(checkState)),
   ...stamps,
   /** The most recent failures, oldest first. See flapping.ts. */
   failures: optional(field('Failures', list(failure))),
   flappingSince: optional(field('FlappingSince', count)),
-  /** Only services have the last three, but see restore.ts. One without instances that has a loss is gone. */
+  /** Only services have the last three fields (but see restore.ts). A service with a loss and no instances is gone. */
   loss: optional(field('Loss', orNil(loss))),
   flappingInstance: optional(field('FlappingInstance', orNil(flappingInstance))),
-  /** When it went down or was gone, unless it has been healthy or in maintenance since. */
+  /** When the service went down or became gone, unless it has been healthy or in maintenance since. */
   outageSince: optional(field('OutageSince', count)),
 })
 export type Timeline = TypeOf<typeof timeline>
 
 export const limit = record({
-  /** 0 while the cluster keeps no history. */
+  /** 0 while the history is disabled. */
   bytesMax: field('BytesMax', count),
   beganAt: field('BeganAt', count),
   /** The ID of the newest entry when the history was last turned off, so that no ID is used twice. */
   lastId: field('LastID', count),
   ...stamps,
-  /** The timelines may need `gates.historyStates`. A cluster below it restores no limit, and so begins them anew. */
+  /** The timelines may need `gates.historyStates`. A cluster below that level skips the limit on restore, and so rebuilds them. */
   hasStates: optional(internal(flag)),
 })
 export type Limit = TypeOf<typeof limit>
@@ -136,7 +136,7 @@ export const worse = (a: Status, b: Status): Status => (statuses.indexOf(b) > st
 /** In characters. */
 export const outputLengthMax = 512
 
-/** The copy frees the long output, which a slice would keep in memory. */
+/** Copies the prefix, because a slice would keep the whole output in memory. */
 export function cut(output: string): string {
   if (output.length <= outputLengthMax) return output
   return Buffer.from(`${output.slice(0, outputLengthMax - 1)}…`).toString()

@@ -1,4 +1,4 @@
-/** Restoring a backup repairs no service, so the cluster's outages survive a restore. Pure. */
+/** Restoring a backup does not repair any service, so the cluster's outages survive a restore. Pure. */
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import { foldCase } from '../../state/topics.ts'
 import { continued, keyOf, type EntryContext } from './continuation.ts'
@@ -11,20 +11,20 @@ interface Records {
   readonly present: readonly Timeline[]
 }
 
-/** In seconds. Agents have corrected a restored catalog by then, and an instance that is still there is really back. */
+/** In seconds. By then agents have resynced a restored catalog, so an instance that is still present is really back. */
 const correctionSeconds = 900
 
 const isService = ({ node }: Timeline): boolean => node === ''
 
 /**
- * A service in an outage is gone if the backup has no instance of it. Otherwise each instance that only the backup has gets
- * the loss, since its agent will remove it as if it had been healthy to the end.
+ * A service in an outage is gone if the backup has no instance of it. Otherwise the loss is attached to each instance that
+ * exists only in the backup, because its agent will deregister it as if it had been healthy to the end.
  */
 export function timelinesAfterRestore(
   { saved, present }: Records,
   { index, time }: Omit<EntryContext, 'hasStates'>,
 ): readonly Timeline[] {
-  // A backup without a history begins a new one.
+  // A backup without a history starts a new history.
   if (saved.length === 0) return saved
   const moment = { index, time, hasStates: true }
   const now = new Map(present.map((each) => [keyOf(each), each]))
@@ -48,7 +48,7 @@ export function timelinesAfterRestore(
   return [...kept, ...gone]
 }
 
-/** The loss that a restore has left with an instance, which is removed now. */
+/** Returns the loss that a restore attached to an instance that is now being removed. */
 export function undoneLoss({ loss }: Timeline, { time, index }: EntryContext): Loss | undefined {
   return loss && time <= loss.time + correctionSeconds ? { ...loss, time, index } : undefined
 }

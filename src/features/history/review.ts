@@ -1,4 +1,4 @@
-/** The changes that no write to the catalog causes: those that come with time, and dismissals. */
+/** Changes that are not caused by a catalog write: time-based transitions and dismissals. */
 import { goneSeconds } from './continuation.ts'
 import { announce, announceDismissal, record, type Recording } from './recorder.ts'
 import type { Timeline } from './records.ts'

@@ -1,10 +1,10 @@
-/** Runs on the leader: writes a log entry when a timeline is due, because no time passes in the state. */
+/** Runs on the leader: writes a log entry when a timeline is due, because the state machine has no clock of its own. */
 import { gates } from '../../base/format-level.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import { historyTimelines } from './tables.ts'
 
-/** Timelines change with most log entries, so the task does not wait for their topic. */
+/** Timelines change with most log entries, so the task polls instead of watching their topic. */
 const reviewEveryMs = 1_000
 
 export function reviewWhenDue(

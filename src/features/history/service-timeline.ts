@@ -1,4 +1,4 @@
-/** How the timeline of a service follows those of its instances. Pure. */
+/** Derives a service's timeline from the timelines of its instances. Pure. */
 import { continued, type EntryContext, type Observation } from './continuation.ts'
 import { changedAt, isOver, steadyAfter } from './flapping.ts'
 import type { Loss, Status, Timeline } from './records.ts'
@@ -28,7 +28,7 @@ export function serviceAfter(
   if (!moment.hasStates)
     return counted === old.status ? old : continued(old, { ...old, status: counted }, moment)
   const loss = change ? lossAfter(old, counted, change, moment) : old.loss
-  // Nobody asked for an outage by draining the other instances. A sidecar may also be lost when its service ends cleanly.
+  // Draining the other instances was not meant to cause an outage. But a sidecar may be lost even if its service exits cleanly.
   const status = counted === 'maintenance' && loss?.sidecarOf === '' ? 'critical' : counted
   const isLost = isGone({ status, ...(loss && { loss }) })
   const next = continued(old, { ...absentService(old.serviceName), status, isLost }, moment)
@@ -43,7 +43,7 @@ export function serviceAfter(
   }
 }
 
-/** A start is no recovery, so the outage goes on. */
+/** A starting instance is not a recovery, so the outage continues. */
 function outageAfter(old: Timeline, { status, since }: Timeline): number | undefined {
   const known = outageSince(old)
   if (status === 'critical' || status === '') return known ?? since
@@ -51,8 +51,8 @@ function outageAfter(old: Timeline, { status, since }: Timeline): number | undef
 }
 
 /**
- * A loss counts until the service is seen healthy in a later log entry. So the order in which one entry removes several
- * instances does not matter, and neither does a successor that never finishes its start.
+ * A loss counts until the service is healthy in a later log entry. The order in which one entry removes several
+ * instances therefore does not matter, and neither does a replacement that never finishes starting.
  */
 function lossAfter(
   old: Timeline,
@@ -67,7 +67,7 @@ function lossAfter(
   return isHealthy(old) || isHealthy({ status }) || isRetired || isDrained ? undefined : old.loss
 }
 
-/** The service remembers this itself, because an instance in a restart loop is absent much of the time. */
+/** Stored on the service, because an instance in a restart loop is absent much of the time. */
 function flappingInstanceAfter(
   { flappingInstance: known }: Timeline,
   instance: Timeline | undefined,

@@ -9,7 +9,7 @@ import type { CheckState } from './records.ts'
 
 /** In seconds. A check may be starting for this long, plus its interval. */
 export const startingSeconds = 60
-/** No check is starting for longer. This also applies while Docker says that a container starts, and while a pod does. */
+/** The upper limit for the starting state. It also applies while Docker or Kubernetes reports a container or pod as starting. */
 export const startingSecondsMax = 900
 
 export interface StartupContext {
@@ -37,11 +37,11 @@ export function contextOf(
 /** These check types always produce an output, unless the agent discards it. */
 const typesWithOutput = new Set(['http', 'tcp', 'udp', 'grpc', 'h2ping', 'alias'])
 
-/** An empty output of such a check does not show that it lacks a result. */
+/** For such a check, empty output does not mean that there is no result yet. */
 export const discardsOutput = ({ type, output, status }: CheckRecord): boolean =>
   output === '' && status !== 'critical' && typesWithOutput.has(type)
 
-/** The time at which a critical check stops being starting. 0 if it fails already. */
+/** The time at which a critical check stops counting as starting. 0 if it already counts as failing. */
 export function startingUntil(
   check: CheckRecord,
   old: CheckState | undefined,
@@ -59,7 +59,7 @@ function awaitsResult({ type, output, definition }: CheckRecord, { listensLate }
   return (listensLate && type !== 'ttl') || isNoResult(output)
 }
 
-/** An agent without saved results begins its checks anew, and so does a container that restarts. */
+/** Checks are reset when an agent starts without saved results, and when a container restarts. */
 function wasReset({ type, output }: CheckRecord, old: CheckState): boolean {
   if (old.status === 'critical') return false
   return saysStarting(output) || (output === '' && typesWithOutput.has(type) && !old.isSilent)

@@ -14,7 +14,7 @@ export const serviceStates = [
 export type ServiceState = (typeof serviceStates)[number]
 export type MomentaryState = Exclude<ServiceState, 'flapping'>
 
-/** The number of instances with each status. Those that pass or warn are healthy. */
+/** The number of instances with each status. Passing and warning instances are healthy. */
 export type Counts = Readonly<Record<Exclude<Status, ''> | 'total' | 'healthy', number>>
 
 interface WithStatus {
@@ -25,7 +25,7 @@ export const isHealthy = ({ status }: WithStatus): boolean => status === 'passin
 
 export const isStarting = ({ status }: WithStatus): boolean => status === 'starting'
 
-/** A service also flaps with one of its instances. */
+/** A service also counts as flapping if one of its instances flaps. */
 export const isFlapping = ({ flappingSince, flappingInstance }: Timeline): boolean =>
   flappingSince !== undefined || flappingInstance !== undefined
 
@@ -41,7 +41,7 @@ const byStatus: Readonly<Record<Status, MomentaryState>> = {
   maintenance: 'maintenance',
 }
 
-/** What a service is right now, whether or not it flaps. */
+/** A service's current state, ignoring flapping. */
 export const momentaryState = ({ status }: WithStatus): MomentaryState => byStatus[status]
 
 export function serviceState(service: Timeline): ServiceState {
@@ -56,7 +56,7 @@ export function memberState({ status, flappingSince }: Timeline): Status | 'flap
 /** In seconds since 1970. */
 export const stateSince = (timeline: Timeline): number => flappingStateSince(timeline) ?? timeline.since
 
-/** Since when a service has been down or gone, with nothing but starts in between. Undefined if it has no outage. */
+/** When the service's outage began. Periods of starting do not interrupt an outage. Undefined if there is no outage. */
 export function outageSince(service: Timeline): number | undefined {
   // Timelines from a lower format level lack the field.
   return service.outageSince ?? (service.status === 'critical' ? service.since : undefined)

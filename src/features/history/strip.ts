@@ -1,4 +1,4 @@
-/** A strip has one letter for each quarter of an hour, oldest first: the worst status in it. */
+/** A strip has one letter per 15-minute slot, oldest first: the worst status in that slot. */
 import { isInFailure } from './flapping.ts'
 import type { Status, Timeline } from './records.ts'
 
@@ -18,7 +18,7 @@ const bestFirst = '-spmwc'
 
 export const slotOf = (time: number): number => Math.floor(time / slotSeconds)
 
-/** Continues the past with the current status. The result ends with the slot of `time`, and may be shorter than a day. */
+/** Extends the past strip with the current status. The result ends with the slot of `time`, and may cover less than a day. */
 export function stripUntil(timeline: Timeline, time: number): string {
   const { past, status, since } = timeline
   const [letter, last] = [letters[isInFailure(timeline) ? 'critical' : status], past.at(-1) ?? '-']

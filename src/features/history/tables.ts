@@ -1,4 +1,4 @@
-/** The replicated history. It follows the catalog inside each log entry, from the entry that sets a limit. */
+/** The replicated history. Once a limit is set, it is updated in the same log entry as the catalog. */
 import { gates } from '../../base/format-level.ts'
 import {
   customTable,
@@ -21,7 +21,7 @@ import { ChangeLog, changesMax, merged } from './traffic/change-log.ts'
 import { describeEntry, describeOverride } from './traffic/descriptions.ts'
 import { changeFrom, trafficChange, type Description } from './traffic/record.ts'
 
-/** How much history the cluster keeps from now on. 0 removes it. */
+/** Sets the history's size limit. 0 deletes the history. */
 export interface LimitHistoryCommand {
   readonly type: 'limit-health-history'
   readonly bytesMax: number
@@ -32,7 +32,7 @@ export interface ReviewHealthCommand {
   readonly type: 'review-health'
 }
 
-/** Done if the first service was gone. */
+/** The result is `done` if the first service was gone. */
 export interface DismissCommand {
   readonly type: 'dismiss-gone-services'
   readonly names: readonly string[]
@@ -46,7 +46,7 @@ declare module '../../state/commands/command.ts' {
 
 export const limitKey = 'limit'
 
-/** The changes of traffic may take this much of the limit, besides the entries. */
+/** Traffic changes may use this fraction of the limit, in addition to the entries. */
 const trafficShare = 1 / 4
 
 const common = { level: gates.history, consul: 'none', isHistory: true } as const
@@ -167,7 +167,7 @@ export const trafficChanges = customTable({
     [entryTable.name]: (change: RecordChange<ConfigEntry>, state) =>
       recordTraffic(state, change.index, () => describeEntry(change)),
     [overrideTable.name](change: RecordChange<OverrideRecord>, state) {
-      // What is not in the catalog gets no traffic.
+      // An override for something that is not in the catalog affects no traffic.
       if (isPresent(state.catalog, (change.after ?? change.before) as OverrideRecord))
         recordTraffic(state, change.index, (time) => describeOverride(change, time))
     },
@@ -192,7 +192,7 @@ function recordTraffic(
     state.store(trafficChanges).append(changeFrom(each, origin), bytesMax * trafficShare)
 }
 
-/** Undefined while the cluster keeps no history. */
+/** Returns undefined while the history is disabled. */
 function recordingOf(state: StateWriter, index: number): Recording | undefined {
   const limit = state.rows(historyLimit).get(limitKey)
   if (!limit?.bytesMax) return undefined
@@ -204,7 +204,7 @@ function recordingOf(state: StateWriter, index: number): Recording | undefined {
   return { catalog: state.catalog, timelines, log, limit, index, hasStates, time: state.writtenAt ?? beganAt }
 }
 
-/** Starts anew with a timeline for everything in the catalog, or with none if the history is off. */
+/** Resets the timelines: creates one for everything in the catalog, or none if the history is disabled. */
 function begin(state: StateWriter, index: number): void {
   state.store(historyTimelines).clear(index)
   const recording = recordingOf(state, index)

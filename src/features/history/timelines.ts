@@ -33,7 +33,7 @@ export class Timelines implements CustomStore {
   readonly #removed = new Removed()
   readonly #removedServices = new Removed()
   readonly #gone = new Removed(goneBytesMax)
-  /** The timelines of what exists, if they have a `dueAt`. */
+  /** The timelines of existing nodes, instances and services that have a `dueAt`. */
   readonly #waiting = new Set<Timeline>()
   readonly #report: ReportChange
   #bytes = 0
@@ -46,12 +46,12 @@ export class Timelines implements CustomStore {
     return this.#bytes + this.#removed.bytes + this.#removedServices.bytes + this.#gone.bytes
   }
 
-  /** The timelines on a node by service ID, with its own under the empty ID. */
+  /** The timelines on a node, keyed by service ID. The node's own timeline has the empty ID. */
   on(node: string): ReadonlyMap<string, Timeline> | undefined {
     return this.#byNode.get(foldCase(node))
   }
 
-  /** Only while it has instances. */
+  /** Returns undefined if the service has no instances. */
   service(name: string): Timeline | undefined {
     return this.#services.get(foldCase(name))?.timeline
   }
@@ -82,7 +82,7 @@ export class Timelines implements CustomStore {
     return all
   }
 
-  /** The timelines that change because this time has come, in the same order on every server. */
+  /** The timelines that are due at this time, in the same order on every server. */
   due(time: number): Timeline[] {
     const due = [...this.#waiting, ...this.#gone.all()].filter((each) => isDue(each, time))
     const keyed = due.map((timeline) => ({ timeline, key: keyOf(timeline) }))
@@ -108,7 +108,7 @@ export class Timelines implements CustomStore {
     return revisions
   }
 
-  /** Ends the flapping of a service if its time has come. */
+  /** Ends a service's flapping state if that is due. */
   review(before: Timeline, moment: EntryContext): Revision {
     return this.#revise(before, serviceAfter(before, before.status, moment), moment)
   }
@@ -219,6 +219,6 @@ function countsOf({ passing, warning, starting, critical, maintenance }: Tally):
   return { total, healthy, passing, warning, starting, critical, maintenance }
 }
 
-/** Lets the hash of the state show servers that disagree about a service. */
+/** Included in the state hash, to detect servers that disagree about a service. */
 const digestOf = ({ since, loss, flappingSince = 0, flappingInstance }: Timeline): number =>
   since + (loss?.time ?? 0) + flappingSince + (flappingInstance?.changedAt ?? 0)

@@ -1,4 +1,4 @@
-/** Lets a blocking query sleep through the changes that it does not select, although the history has one index. */
+/** Lets a blocking query ignore changes that it does not select, although the history has a single index. */
 import type { Query } from '../../state/index.ts'
 import type { EntryLog } from './entry-log.ts'
 import type { Entry } from './records.ts'
@@ -10,10 +10,10 @@ interface Waiting {
   readonly concerns: (entry: Entry) => boolean
 }
 
-/** A client that is further behind gets its answer immediately, so that no request holds up the server. */
+/** A client that is further behind gets an immediate response, so that no request stalls the server. */
 const examinedMax = 10_000
 
-/** The result keeps the client's index until an entry concerns the client, or may have. */
+/** The result keeps the client's index until an entry is, or may have been, relevant to the client. */
 export function waitingFor<T>(query: Query<T>, { known, log, concerns }: Waiting): Query<T> {
   let quietUntil = known
   const isQuietUntil = (index: number): boolean => {
@@ -26,7 +26,7 @@ export function waitingFor<T>(query: Query<T>, { known, log, concerns }: Waiting
   return {
     key: query.key,
     topics: [],
-    // The topic moves with every change in the cluster, so the server looks once for several.
+    // This topic fires on every change in the cluster, so the server coalesces its wake-ups.
     busyTopics: query.topics,
     run() {
       const answer = query.run()

@@ -1,4 +1,4 @@
-/** Whether a Service is registered, and what its annotations say about its instances. Pure. */
+/** Reads a Service's annotations: whether to register it, and with which instance settings. Pure. */
 import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
 import { sourceMeta } from './marks.ts'
 import { annotationPrefix, type Service } from './objects.ts'
@@ -14,14 +14,14 @@ export interface Template {
   readonly defaultPort: string | number | undefined
 }
 
-/** Receives a sentence about the Service, with the remedy. */
+/** Receives a description of a problem with the Service, including the remedy. */
 export type Report = (problem: string) => void
 
 const metaPrefix = 'service-meta-'
 const known = new Set(['service-sync', 'service-name', 'service-port', 'service-tags', 'service-weight'])
 /** Other Consul annotations with the same prefix. */
 const meshAnnotations = /^service-(?:ignore|metrics-)/
-/** An instance adds those about its pod. */
+/** Leaves room for the pod metadata that each instance adds. */
 const metaPairsMax = metadataPairsMax - 5
 const tagsLengthMax = 16_384
 const nameLengthMax = 255
@@ -80,7 +80,7 @@ export function templateOf(
   }
 }
 
-/** Undefined if the annotation is absent, or `parse` refuses it. */
+/** Returns undefined if the annotation is absent or `parse` rejects it. */
 type Read = <T>(key: string, parse: (text: string) => T | undefined, remedy: string) => T | undefined
 
 function reader({ annotations }: Service, report: Report): Read {

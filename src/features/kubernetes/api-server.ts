@@ -19,9 +19,9 @@ export interface ApiRequestOptions {
   readonly cancellation: Cancellation
 }
 
-/** A pod's token is replaced while it runs, and those of credential plugins expire. */
+/** A pod's token is rotated while it runs, and tokens from credential plugins expire. */
 const credentialsMs = 300_000
-/** After a failure they are read again sooner, but a plugin must not run for each attempt. */
+/** After a failure, credentials are reloaded sooner, but a plugin must not run for every attempt. */
 const failedCredentialsMs = 5_000
 const requestMs = 15_000
 /** The total time that one read may wait when a busy server throttles it. */
@@ -122,7 +122,7 @@ export class ApiServer {
     }
   }
 
-  /** Repeats a read that is throttled. Otherwise one refused page, or one refused watch, would begin the whole list again. */
+  /** Retries a throttled read. Otherwise a single rejected page or watch would restart the whole list. */
   async #open(client: HttpClient, request: HttpRequest, cancellation: Cancellation): Promise<OpenResponse> {
     for (let leftMs = Math.min(throttledMsMax, request.timeoutMs ?? Infinity); ;) {
       const response = await client.open(request)

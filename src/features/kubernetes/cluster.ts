@@ -1,4 +1,4 @@
-/** What the agent knows of the Kubernetes cluster, and the instances that follow from it. */
+/** The agent's view of the Kubernetes cluster, and the instances derived from it. */
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import { Listeners } from '../../base/listeners.ts'
@@ -26,7 +26,7 @@ export interface DesiredState {
   /** The names of all registered Services, including those without instances. */
   readonly names: ReadonlySet<string>
   readonly terminating: ReadonlySet<string>
-  /** The IDs of stored instances that stay as they are, because an agent with other namespaces may want them. */
+  /** The IDs of stored instances to leave untouched, because an agent that syncs other namespaces may need them. */
   readonly foreign: ReadonlySet<string>
   readonly problems: readonly string[]
 }
@@ -41,7 +41,7 @@ export class Cluster {
   readonly #server: ApiServer
   readonly #nodes: Mirror<NodeAddresses>
   readonly #settings: KubernetesSettings
-  /** Both by the key of the Service. A plan is dropped when something that it was made from changes. */
+  /** Both maps are keyed by Service key. A cached plan is dropped when one of its inputs changes. */
   readonly #slicesOf = new Map<string, Set<Slice>>()
   readonly #plans = new Map<string, Plan>()
 
@@ -70,7 +70,7 @@ export class Cluster {
     return this.mirrors.every(({ isCurrent }) => isCurrent)
   }
 
-  /** Since when the API server has failed. Infinity if it does not. */
+  /** When the API server started failing, or Infinity if it is working. */
   get failingSinceMs(): number {
     return Math.min(...this.mirrors.map(({ failure }) => failure?.sinceMs ?? Infinity))
   }
@@ -80,7 +80,7 @@ export class Cluster {
     return this.services.objects.get('default/kubernetes')?.uid
   }
 
-  /** Undefined if it cannot be read, as with the permissions of 0.5.0. Then `id` decides alone. */
+  /** Returns undefined if the namespace is unreadable, as with the RBAC role for 0.5.0. `id` alone then identifies the cluster. */
   async readKubeSystemId(): Promise<string | undefined> {
     const asking = { timeoutMs: identityTimeoutMs, cancellation: new Cancellation() }
     const found = await this.#server
@@ -93,7 +93,7 @@ export class Cluster {
     for (const [key, service] of this.services.objects) {
       if (!this.#plans.has(key)) this.#plans.set(key, this.#planOf(key, service))
     }
-    // Services may share a name and a pod. The same one must win at every agent.
+    // Services may share a name and a pod. Sorting makes the same Service win on every agent.
     const plans = [...this.#plans].toSorted(compareKeys).map(([, plan]) => plan)
     const instances = byId(
       plans.flatMap((plan) => plan.instances),
@@ -114,7 +114,7 @@ export class Cluster {
     }
   }
 
-  /** No agent wants an instance whose pod or address is gone, and it would stay healthy forever. */
+  /** Excludes instances whose pod or address is gone: no agent would manage them, so they would stay healthy forever. */
   #liveInOtherNamespaces(entries: readonly Entry[]): readonly Entry[] {
     const outside = entries.filter((entry) => !isInNamespaces(namespaceOf(entry), this.#settings))
     if (outside.length === 0) return []

@@ -19,12 +19,12 @@ export interface Pod {
   readonly uid: string
 }
 
-/** An instance as the catalog has it. */
+/** An instance as it is stored in the catalog. */
 export interface Entry {
   readonly service: ServiceJson
   readonly check: CheckJson | undefined
   readonly pods: readonly Pod[]
-  /** Its endpoints that are past their start. If only others are left and none is ready, it is starting. */
+  /** The endpoints that have finished starting. If none of these is left and no endpoint is ready, the instance is starting. */
   readonly started: readonly string[]
   /** The instance that this entry was built from. Undefined if it was read from the catalog. */
   readonly source?: Instance
@@ -38,19 +38,19 @@ export type NotReadyReasons = ReadonlyMap<string, string>
 
 export interface Change {
   readonly entry: Entry
-  /** Empty if the catalog is right already. */
+  /** Empty if the catalog is already up to date. */
   readonly operations: readonly object[]
 }
 
 export interface Difference {
-  /** Those that add a healthy instance come first, so that no reader sees a service without one in between. */
+  /** Changes that add a healthy instance come first, so that readers never see the service without one. */
   readonly changes: readonly Change[]
   readonly removed: readonly Entry[]
 }
 
 const checkType = 'kubernetes-readiness'
 
-/** Leaves out what others have registered on the node. */
+/** Omits services that others have registered on the node. */
 export function entriesOf(
   services: readonly ServiceJson[],
   checks: readonly CheckJson[],
@@ -77,7 +77,7 @@ function foundEntry(service: ServiceJson, check: CheckJson | undefined): Entry {
   return { service, check, pods, started: hasStarted ? [pod.uid || everyEndpoint] : [] }
 }
 
-/** The catalog does not say which pods are behind a load balancer, and Consul's sync wrote no UIDs. */
+/** The catalog does not record which pods are behind a load balancer, and Consul's sync wrote no UIDs. */
 const everyEndpoint = '*'
 
 export function differenceOf(
@@ -98,7 +98,7 @@ export function differenceOf(
   return { changes: changes.toSorted((a, b) => fails(a) - fails(b)), removed }
 }
 
-/** Undefined for a load balancer, and for what Consul's sync wrote. */
+/** Undefined for a load balancer, and for instances written by Consul's sync. */
 export const podUidOf = (entry: Entry | undefined): string | undefined =>
   entry?.service.Meta?.['external-k8s-ref-uid']
 

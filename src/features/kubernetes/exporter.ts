@@ -25,17 +25,17 @@ export interface ExporterParts extends Omit<WriterParts, 'ask'>, Site {
 
 interface Followed {
   readonly cancellation: Cancellation
-  /** Undefined until the first answer, and while the token sees no instance that there is. `empty` if there is none to export. */
+  /** Undefined before the first response, and while the token can see none of the instances. `empty` if there are none to export. */
   wanted?: Export | 'empty' | undefined
   isHidden?: boolean
 }
 
 const servicesMax = 2_000
-/** Clients keep the address of a Service, so it outlasts the restart of its only instance. */
+/** Clients cache a Service's address, so the Service must outlast a restart of its only instance. */
 const retentionMs = 600_000
 const passEveryMs = 10_000
 const retryMs = 2_000
-/** Changes of a busy service or catalog arrive together. */
+/** Batches the changes of a busy service or catalog. */
 const intervalMs = 200
 const waitMs = 300_000
 /** Granting a permission does not wake a blocking query, so a filtered response is requested again after this time. */
@@ -50,7 +50,7 @@ export class Exporter {
   readonly #followed = new Map<string, Followed>()
   #listProblems: readonly string[] = []
   #emptySinceMs = new Map<string, number>()
-  /** Objects that the API server has refused, and when to try again. */
+  /** Objects that the API server rejected, and when to retry them. */
   #refused = new Map<string, { readonly problem: string; readonly untilMs: number }>()
 
   constructor(parts: ExporterParts, term: Term) {
@@ -118,7 +118,7 @@ export class Exporter {
       `/v1/health/service/${name}?tag=${encodeURIComponent(tag)}`,
       followed.cancellation,
       (reply) => {
-        // A sidecar inherits the tags of its service, but takes no plain calls.
+        // A sidecar inherits its service's tags, but accepts no plaintext traffic.
         const rows = jsonIn<readonly Row[]>(reply).filter(
           ({ Node, Service }) => Node.Node.toLowerCase() !== node.toLowerCase() && Service.Kind !== proxyKind,
         )
@@ -157,14 +157,14 @@ export class Exporter {
       .filter((each) => each.namespace === namespace && isOwn(each, site))
       .map(({ name }) => name)
     const [writes, problems, emptySinceMs] = [[] as Write[], [] as string[], new Map<string, number>()]
-    // The list of names does not tell a service that is gone from one that the token may no longer read.
+    // The service list cannot distinguish a deleted service from one that the token may no longer read.
     this.#followOnly(new Set([...tagged, ...made]))
     for (const name of new Set([...this.#followed.keys(), ...slicesOf.keys()])) {
       const { wanted, isHidden }: Partial<Followed> = this.#followed.get(name) ?? { wanted: 'empty' }
       if (isHidden) problems.push(hidden(`all instances of ${name}`))
       if (!wanted) continue
       const service = serviceOf(name)
-      // Without the lock's record, having its instances shows that an export of 0.5.0 is ours.
+      // Without the lock's record, an export from 0.5.0 counts as ours if we have its instances.
       const owner = wanted === 'empty' ? site : { ...site, ownsUnmarked: true }
       const isMade = service !== undefined && isOwn(service, owner)
       const slices = slicesOf.get(name)?.filter((each) => isOwn(each, owner, service)) ?? []
@@ -184,7 +184,7 @@ export class Exporter {
       await server.ask(path, { method, json, cancellation: this.#term.cancellation })
       this.#refused.delete(what)
     } catch (error) {
-      // Our copy is behind, often by our own last write. Its event causes another pass.
+      // Our cache is stale, often because of our own last write. The watch event for that write triggers another pass.
       if (isRefusal(error, 409) || (method !== 'POST' && isRefusal(error, 404))) return
       const remedy = isRefusal(error, 403)
         ? `; bind a Role in ${namespace} with create, update and delete on services and endpointslices to the agent's account`

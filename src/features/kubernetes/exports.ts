@@ -1,4 +1,4 @@
-/** The Services and EndpointSlices that instances elsewhere ask for, and how the cluster differs from that. Pure. */
+/** Computes the Services and EndpointSlices for exported instances, and the writes that bring the cluster in line. Pure. */
 import { formatIp, parseIp } from '../../base/net/ip.ts'
 import { compareKeys } from '../../base/order.ts'
 import { endpointsOf, type HealthRow } from '../mesh/watch/endpoints.ts'
@@ -17,7 +17,7 @@ export type Row = HealthRow & {
   readonly Service: { readonly Kind?: string; readonly Meta?: Readonly<Record<string, string>> | null }
 }
 
-/** A slice has one family of addresses and one port. */
+/** A slice has a single address family and port. */
 interface WantedSlice {
   readonly family: string
   readonly port: number
@@ -41,7 +41,7 @@ export interface Write {
 
 export interface Existing {
   readonly service: Service | undefined
-  /** Whether this site has made the Service. Someone may have taken it over since. */
+  /** Whether this site created the Service. Someone may have taken it over since. */
   readonly isMade: boolean
   /** Only the slices that this site created. */
   readonly slices: readonly Slice[]
@@ -55,7 +55,7 @@ const sliceEndpointsMax = 1_000
 
 export const isServiceName = (name: string): boolean => /^[a-z](?:[a-z\d-]{0,61}[a-z\d])?$/.test(name)
 
-/** Services from an earlier `export_namespace`. Pods may still call them, so the operator decides when they go. */
+/** Services left in a previous `export_namespace`. Pods may still call them, so removing them is up to the operator. */
 export function leftBehind(all: Iterable<Service>, site: Site): readonly string[] {
   const old = [...all].filter(
     (each) => isOwn(each, site) && !each.hasOwnTarget && each.namespace !== site.namespace,
@@ -108,7 +108,7 @@ export function exportOf(name: string, rows: readonly Row[]): Export {
   return { port: portOf(name, rows, problems), slices: wanted, problems }
 }
 
-/** In the spelling that Kubernetes wants. Undefined if it refuses the address. */
+/** Returns the canonical form that Kubernetes requires, or undefined if Kubernetes would reject the address. */
 function endpointAddress(text: string): string | undefined {
   const bytes = parseIp(text)
   const address = bytes && formatIp(bytes)
@@ -144,7 +144,7 @@ export function writesFor(
   const own = isMade && !service?.hasOwnTarget ? service : undefined
   const kept = own && typeof wanted === 'object' ? wanted.slices : new Map<string, WantedSlice>()
   const removals = existing.slices.filter((each) => !kept.has(each.name)).map((each) => removal(slices, each))
-  // With our marks, an agent of 0.5.0 would overwrite it, and so would the command that deletes all exports.
+  // If our marks stayed, a 0.5.0 agent would overwrite the Service, and the command that deletes all exports would hit it too.
   if (service && isMade && !own) return [...removals, put(services, site, service, releasedJson(service))]
   if (typeof wanted !== 'object')
     return own && wanted === 'absent' ? [...removals, removal(services, own)] : removals
@@ -182,7 +182,7 @@ interface ObjectJson {
 const pathOf = ({ group, resource }: Kind<unknown>, namespace: string): string =>
   `${group}/namespaces/${namespace}/${resource}`
 
-/** The version lets the write fail if anyone has changed or replaced the object. */
+/** The resource version makes the write fail if anyone has changed or replaced the object. */
 function put(
   kind: Kind<unknown>,
   { namespace }: Site,

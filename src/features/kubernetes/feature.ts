@@ -1,4 +1,4 @@
-/** Registers the pods of a Kubernetes cluster, and makes Services there for instances elsewhere. */
+/** Registers the pods of a Kubernetes cluster, and creates Services in it for instances outside the cluster. */
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { Feature } from '../feature.ts'
 import { kubernetesMetrics } from './metrics.ts'

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Direction } from './marks.ts'
 import type { KubernetesSettings } from './settings.ts'
 
-/** An agent of 0.5.0 reads and writes only the first two. */
+/** A 0.5.0 agent reads and writes only the first two fields. */
 export interface Holder {
   readonly Agent?: string | undefined
   /** The UID of the Service `default/kubernetes`, which needs no further permission, but may be deleted. */
@@ -11,7 +11,7 @@ export interface Holder {
   /** The UID of the namespace `kube-system`, if an agent could read it. */
   readonly KubeSystem?: string | undefined
   readonly Settings?: SharedSettings | undefined
-  /** An agent of 0.5.0 has held this lock, and has left objects that name no datacenter. */
+  /** A 0.5.0 agent once held this lock, and left objects without a datacenter annotation. */
   readonly OwnsUnmarked?: boolean | undefined
 }
 

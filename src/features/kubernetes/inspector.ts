@@ -1,4 +1,4 @@
-/** Reads single pods, because a slice does not say why one is not ready or has left. */
+/** Fetches individual pods, because a slice does not show why a pod is not ready or has left. */
 import type { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Ending } from '../../base/rules/ending.ts'
@@ -8,7 +8,7 @@ import { endingOf, stopped, notReadyReasonOf, type RawPod } from './pods.ts'
 
 interface Departure {
   readonly pod: Pod
-  /** The pod counts as stopped from then on, unless more is known. */
+  /** After this time, the pod counts as stopped unless more is known. */
   untilMs: number
   isAsked: boolean
   ending?: Ending
@@ -24,7 +24,7 @@ export interface InspectorParts {
 
 /** The longest time for which a removal waits for the API server. */
 const answerMs = 2_000
-/** A pod that still runs may be on its way from one slice to another. */
+/** A pod that is still running may be moving from one slice to another. */
 const moveMs = 500
 const unreadyEveryMs = 10_000
 const requestsMax = 8
@@ -37,7 +37,7 @@ export class Inspector {
   problem: string | undefined
   readonly #parts: InspectorParts
   #departures = new Map<string, Departure>()
-  /** In the order in which they are asked for. */
+  /** Pods that are not ready, in the order in which they are fetched. */
   readonly #unready = new Map<string, { readonly pod: Pod; readonly dueMs: number }>()
   #requests = 0
   #second = { startMs: 0, requests: 0 }
@@ -46,7 +46,7 @@ export class Inspector {
     this.#parts = parts
   }
 
-  /** Replaces the pods that are of interest. `failing` are those that were ready before. */
+  /** Replaces the set of tracked pods. `failing` pods are those that were ready before. */
   follow(pods: Readonly<Record<'departed' | 'failing' | 'starting', readonly Pod[]>>): void {
     const nowMs = this.#parts.clock.nowMs()
     const fresh = (pod: Pod): Departure => ({ pod, untilMs: nowMs + answerMs, isAsked: false })
@@ -65,7 +65,7 @@ export class Inspector {
     this.ask()
   }
 
-  /** How a pod among the `departed` has ended. Undefined while that is still unknown. */
+  /** Returns how a `departed` pod ended, or undefined while that is still unknown. */
   endingOf(pod: Pod): Ending | undefined {
     const departure = this.#departures.get(idOf(pod))
     if (!departure) return stopped
@@ -115,7 +115,7 @@ export class Inspector {
     this.ask()
   }
 
-  /** Undefined if it is gone, or cannot be read. */
+  /** Resolves with undefined if the pod is gone or unreadable. */
   async #read({ namespace, name, uid }: Pod): Promise<RawPod | undefined> {
     const { server, cancellation } = this.#parts
     const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(name)}`

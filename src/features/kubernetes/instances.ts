@@ -19,9 +19,9 @@ export interface ServiceJson {
 export interface Instance {
   readonly namespace: string
   readonly service: ServiceJson
-  /** Its ID if an instance with another port has the usual one. */
+  /** The ID to use if an instance with another port already has the default ID. */
   readonly idWithPort: string
-  /** What answers at its address: one pod, or all that are behind a load balancer. Never empty. */
+  /** The endpoints behind the instance's address: one pod, or all pods behind a load balancer. Never empty. */
   readonly endpoints: readonly Endpoint[]
 }
 
@@ -29,7 +29,7 @@ export interface Plan {
   /** The name in the catalog. Undefined if the Service is not registered. */
   readonly name: string | undefined
   readonly instances: readonly Instance[]
-  /** The UIDs of its pods that were asked to stop. */
+  /** The UIDs of the Service's terminating pods. */
   readonly terminating: readonly string[]
   readonly problems: readonly string[]
 }
@@ -40,7 +40,7 @@ export interface InstanceContext {
 }
 
 interface EndpointGroup {
-  /** The ID comes from this address. For a node port it is the pod's, because a node may have several. */
+  /** The address that the ID is derived from. For a node port this is the pod's address, because a node may run several pods. */
   readonly key: string
   readonly address: string
   readonly ports: readonly Port[]
@@ -78,8 +78,8 @@ export function planOf(service: Service, slices: readonly Slice[], around: Insta
 }
 
 /**
- * Gives the instances of all Services their IDs. Of those with one name and address, one has the usual ID, and the others one with
- * their port. Each keeps the ID that it has in the catalog.
+ * Assigns IDs to the instances of all Services. If several share a name and address, one gets the default ID, and the
+ * others get an ID that includes their port. Each instance keeps the ID that it has in the catalog.
  */
 export function byId(
   all: readonly Instance[],
@@ -123,7 +123,7 @@ function backendsOf(slices: readonly Slice[]): readonly Backend[] {
   )
 }
 
-/** A pod may lack a named target port. Kubernetes then sends it no calls, and another port must not get them instead. */
+/** A pod may lack a named target port. Kubernetes then sends it no traffic, and another port must not be used instead. */
 function withDefaultPort(
   backends: readonly Backend[],
   { ports }: Service,
@@ -222,7 +222,7 @@ function instanceAt(
   return { namespace, service, idWithPort: idOf(`${key}-${service.Port}`), endpoints }
 }
 
-/** The default comes first. */
+/** The default port comes first. */
 function namedPorts(
   ports: readonly Port[],
   wanted: Template['defaultPort'],

@@ -1,4 +1,4 @@
-/** Makes one of the agents with the same `kubernetes.node` the writer for one direction. */
+/** Elects one writer per sync direction among the agents with the same `kubernetes.node`. */
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -11,16 +11,16 @@ import { jsonIn, RegistryRefusal, type AskRegistry } from './registry.ts'
 import type { Reports } from './reports.ts'
 import { Wakeup } from './wakeup.ts'
 
-/** The time for which this agent holds the lock. */
+/** The period during which this agent holds the lock. */
 export interface Term {
   readonly cancellation: Cancellation
-  /** The operation that lets a transaction fail unless the lock is still held. */
+  /** A fencing operation that makes a transaction fail unless the lock is still held. */
   readonly fence: object
   /** See `Holder`. */
   readonly ownsUnmarked: boolean
-  /** Whether the agent knows enough of the right cluster to write. */
+  /** Whether the agent's view of the right cluster is complete enough to write. */
   isInformed(): boolean
-  /** Asks the servers whether the lock is still held, and ends the term if not. */
+  /** Checks with the servers that the lock is still held, and ends the term if it is not. */
   confirm(): Promise<boolean>
 }
 
@@ -31,7 +31,7 @@ export interface LockParts {
   readonly direction: Direction
   readonly settings: SharedSettings
   readonly agent: string
-  /** Whether gossip says that this agent has failed or left. */
+  /** Whether gossip reports the given agent as failed or left. */
   readonly isAway: (agent: string) => boolean
   readonly clock: Clock
   readonly log: Logger
@@ -114,7 +114,7 @@ export class Lock {
     const found = await this.#read()
     if (!held || held !== this.#held) return false
     if (found?.session !== held.session) await this.release('the lock was lost')
-    // Taking it again finds out whether the cluster is still the same.
+    // Reacquiring the lock verifies whether the cluster is still the same.
     else if (differ(found.Cluster, this.#parts.cluster.id))
       await this.release('the Service default/kubernetes was replaced')
     return this.isHeld
@@ -130,7 +130,7 @@ export class Lock {
     const holder = await this.#successorOf(found ?? {})
     if (isInUse) return
     if (found?.session) {
-      // That is safe even if the holder lives, because each of its writes checks the lock.
+      // Destroying the session is safe even if the holder is alive, because each of its writes checks the lock.
       await this.#destroy(found.session)
       return this.#wakeup.wake()
     }
@@ -142,7 +142,7 @@ export class Lock {
     this.#held = { session, cancellation }
     this.#renewedAtMs = clock.nowMs()
     log.info('writing for the Kubernetes cluster', { node })
-    // A watch may have died unnoticed, and what it knows be older than what the last holder wrote.
+    // A watch may have died unnoticed, leaving data that is older than the last holder's writes.
     cluster.refresh()
     onTerm({
       cancellation,

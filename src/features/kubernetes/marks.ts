@@ -1,4 +1,4 @@
-/** How the catalog shows what comes from Kubernetes. The metadata is that of Consul's sync, which filters and dashboards rely on. */
+/** The catalog metadata that marks synced objects. It matches Consul's sync, because filters and dashboards rely on it. */
 
 type Meta = Readonly<Record<string, string>> | null | undefined
 

@@ -1,4 +1,4 @@
-/** A copy of all objects of one kind, kept current by a list and then watches. */
+/** A local cache of all objects of one kind, kept current by list and watch requests. */
 import { isDeepStrictEqual } from 'node:util'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -20,7 +20,7 @@ interface WatchEvent {
 export interface MirrorParts<Cached> {
   readonly server: ApiServer
   readonly clock: Clock
-  /** An object, `isCurrent` or `failure` has changed. */
+  /** Called when an object, `isCurrent` or `failure` has changed. */
   readonly onChange: () => void
   readonly onObject: (key: string, before: Cached | undefined, after: Cached | undefined) => void
 }
@@ -32,10 +32,10 @@ export interface Failure {
 
 const pageSize = 200
 const objectsMax = 200_000
-/** Watches die silently behind load balancers, so each is short, and has a timer here too. */
+/** Watches die silently behind load balancers, so each watch is short and also has a client-side timeout. */
 const watchSeconds = 20
 const watchMs = (watchSeconds + 5) * 1_000
-/** The least time from one watch to the next. */
+/** The minimum time between two watches. */
 const watchEveryMs = 250
 const retryMs = exponentialBackoff({ min: 250, max: 4_000 })
 const gone = 410
@@ -66,7 +66,7 @@ export class Mirror<Cached> {
       } catch (error) {
         if (attempt.cancelled) continue
         this.isCurrent = false
-        // An expired version is ordinary, unless it happens again immediately.
+        // An expired resource version is normal, unless it recurs immediately.
         if (!isRefusal(error, gone) || this.#failures > 0)
           this.failure = { error: error as Error, sinceMs: this.failure?.sinceMs ?? clock.nowMs() }
         onChange()
@@ -75,7 +75,7 @@ export class Mirror<Cached> {
     }
   }
 
-  /** Begins again with a list. */
+  /** Restarts with a full list. */
   refresh(): void {
     this.isCurrent = false
     this.#attempt.cancel()
@@ -85,7 +85,7 @@ export class Mirror<Cached> {
     return `${this.kind.group}/${this.kind.resource}`
   }
 
-  /** Returns the version of the list. */
+  /** Returns the list's resource version. */
   async #list(cancellation: Cancellation): Promise<string> {
     const listed = new Map<string, Cached>()
     let page: Page = {}
@@ -133,7 +133,7 @@ export class Mirror<Cached> {
     }
   }
 
-  /** Returns whether that was a change. */
+  /** Returns whether the object changed. */
   #set(key: string, after: Cached | undefined): boolean {
     const before = this.objects.get(key)
     if (isDeepStrictEqual(before, after)) return false

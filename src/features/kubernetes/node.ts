@@ -6,7 +6,7 @@ interface NodeJson {
   readonly Meta: Readonly<Record<string, string>> | null
 }
 
-/** Creates it, or restores the metadata that a registration has erased. Throws if the name belongs to something else. */
+/** Creates the node, or restores metadata that a registration erased. Throws if the name belongs to another node. */
 export async function ensureNode(ask: AskRegistry, name: string): Promise<void> {
   const found = await readNode(ask, name)
   if (isFromKubernetes(found?.Meta)) return
@@ -32,7 +32,7 @@ async function readNode(ask: AskRegistry, name: string): Promise<NodeJson | unde
   return jsonIn<{ Node: NodeJson | null } | null>(reply)?.Node ?? undefined
 }
 
-/** The key of a lock proves it, unless an agent has taken the name since. */
+/** A lock key proves that the node represents a cluster, unless an agent has since taken the name. */
 async function isClusterNode(ask: AskRegistry, name: string): Promise<boolean> {
   if ((await ask(`GET /v1/kv/${lockFolderOf(name)}?keys`)).status === 404) return false
   const checks = await ask(`GET /v1/health/node/${name}?registered&filter=CheckID%3D%3DserfHealth`)

@@ -1,9 +1,9 @@
-/** The parts of Services, EndpointSlices and Nodes that the agent keeps. Pure. */
+/** The fields of Services, EndpointSlices and Nodes that the agent caches. Pure. */
 
 type Texts = Readonly<Record<string, string>>
 
 export const annotationPrefix = 'consul.hashicorp.com/'
-/** These name the owner of the objects that an agent has made. 0.5.0 reads and writes only the first. */
+/** These annotations identify the owner of objects that an agent created. Release 0.5.0 uses only the first. */
 export const ownerAnnotation = 'proconsul.io/node'
 export const datacenterAnnotation = 'proconsul.io/datacenter'
 export const serviceLabel = 'kubernetes.io/service-name'
@@ -39,7 +39,7 @@ export interface Identity {
   readonly name: string
   readonly uid: string
   readonly version: string
-  /** The node of the agents that have made it. */
+  /** The `kubernetes.node` of the agents that created the object. */
   readonly owner: string | undefined
   readonly datacenter: string | undefined
 }
@@ -56,7 +56,7 @@ function identityOf({
 }
 
 export interface Port {
-  /** Empty if the Service has only this one, and has not named it. */
+  /** Empty if this is the Service's only port and it is unnamed. */
   readonly name: string
   readonly port: number
   readonly nodePort?: number | undefined
@@ -76,7 +76,7 @@ export interface Service extends Identity {
   readonly ports: readonly Port[]
   readonly externalIps: readonly string[]
   readonly balancers: readonly string[]
-  /** It has a selector or is an alias, so it leads somewhere without our slices. */
+  /** The Service has a selector or an external name, so it has a destination without our slices. */
   readonly hasOwnTarget: boolean
   /** Only set for exported Services. An update replaces the whole object, and must preserve what others have added. */
   readonly raw: RawService | undefined
@@ -126,7 +126,7 @@ export interface Endpoint {
 }
 
 export interface Slice extends Identity {
-  /** The name of its Service, in the same namespace. */
+  /** The name of the slice's Service, which is in the same namespace. */
   readonly service: string
   readonly ports: readonly Port[]
   readonly endpoints: readonly Endpoint[]

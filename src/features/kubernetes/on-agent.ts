@@ -40,7 +40,7 @@ export function openKubernetes(agent: AgentBasics): FeatureOnAgent {
         world: realEnvironment(),
       })
       const { compareSoon, stop } = sync
-      // The leader also announces itself after a restore, which the index of a busy node does not show.
+      // The leader also announces itself after a restore, which a busy node's index would not reveal.
       const stopListening = pool && onNewLeader(pool, compareSoon)
       return () => {
         stopListening?.()

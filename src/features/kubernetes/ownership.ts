@@ -13,7 +13,7 @@ export interface Site {
   readonly datacenter: string
   readonly node: string
   readonly namespace: string
-  /** Whether objects of this node that name no datacenter, as those of 0.5.0, are ours. */
+  /** Whether we own this node's objects that have no datacenter annotation, as created by 0.5.0. */
   readonly ownsUnmarked: boolean
 }
 
@@ -22,7 +22,7 @@ const syncAnnotation = `${annotationPrefix}service-sync`
 
 const isOfNode = ({ owner }: Identity, { node }: Site): boolean => owner?.toLowerCase() === node.toLowerCase()
 
-/** A slice that names no datacenter belongs to that of its `service`. */
+/** A slice without a datacenter annotation belongs to the datacenter of its `service`. */
 export function isOwn(object: Identity, site: Site, service?: Service): boolean {
   const datacenter = object.datacenter ?? service?.datacenter
   return (
@@ -49,7 +49,7 @@ export function withoutMarks(metadata: Metadata): Metadata {
   return { ...metadata, labels, annotations }
 }
 
-/** Why the name of a service is not free. */
+/** Explains why a Service's name is not available for an export. */
 export function conflictWith(service: Service, site: Site): string {
   const { namespace, name, datacenter, hasOwnTarget } = service
   const reason = hasOwnTarget

@@ -1,4 +1,4 @@
-/** What the status of a pod says about why it is not ready, or has left its Service. Pure. */
+/** Derives from a pod's status why it is not ready or has left its Service. Pure. */
 import { endingOutputLengthMax, isExitCode, type Ending } from '../../base/rules/ending.ts'
 import type { RawObject } from './objects.ts'
 
@@ -29,16 +29,16 @@ export interface RawPod extends RawObject {
   }
 }
 
-/** It names no pod, so that one transaction can remove many. */
+/** The text names no pod, so that one transaction can remove many instances. */
 export const stopped: Ending = { cause: 'stopped', output: 'the pod was stopped, or has left its Service' }
 
-/** A node that shuts down in order gives its pods one of these, with the phase `Failed`. */
+/** A graceful node shutdown gives its pods one of these reasons, with the phase `Failed`. */
 const shutdownReasons = new Set(['Terminated', 'NodeShutdown'])
 const ordinaryWaits = new Set(['ContainerCreating', 'PodInitializing'])
 /** A node may report an exit only after it has started the container again. */
 const reportMs = 30_000
 
-/** Undefined while the pod runs and nobody has asked it to stop. `pod` is undefined if it does not exist any more. */
+/** Returns undefined while the pod is running and not terminating. `pod` is undefined if it no longer exists. */
 export function endingOf(name: string, pod: RawPod | undefined): Ending | undefined {
   if (!pod || pod.metadata?.deletionTimestamp) return stopped
   const { phase, reason = '', message } = pod.status ?? {}
@@ -51,7 +51,7 @@ export function endingOf(name: string, pod: RawPod | undefined): Ending | undefi
   return { cause: 'crashed', output, ...(isExitCode(exitCode) && { exitCode }) }
 }
 
-/** Undefined if nothing shows that the pod is more than slow. The text stays the same in a restart loop, which so writes nothing. */
+/** Returns undefined if the pod may just be slow. The text is stable during a restart loop, to avoid repeated writes. */
 export function notReadyReasonOf(pod: RawPod): string | undefined {
   const readiness = pod.status?.conditions?.find(({ type }) => type === 'Ready')
   const unreadyAtMs = Date.parse(readiness?.lastTransitionTime ?? '')

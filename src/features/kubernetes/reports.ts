@@ -1,4 +1,4 @@
-/** What is wrong with the sync, for the log and as conditions. */
+/** Reports sync problems in the log and as conditions. */
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -39,7 +39,7 @@ export class Reports {
     }
   }
 
-  /** Replaces the problems with single objects that this part has, and logs the new ones. */
+  /** Replaces this component's per-object problems, and logs the new ones. */
   setProblems(part: string, problems: readonly string[]): void {
     const known = this.#problems.get(part)
     const all = new Set(problems)

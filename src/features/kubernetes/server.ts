@@ -1,4 +1,4 @@
-/** The leader reports nodes of Kubernetes clusters that no agent keeps current. */
+/** The leader reports Kubernetes cluster nodes that no agent is syncing. */
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import type { StateReader } from '../../state/index.ts'

@@ -17,7 +17,7 @@ export class Wakeup {
     const forget = cancellation.onCancel(this.wake)
     await pause(this.#clock, limitMs, this.#woken)
     forget()
-    // Events that have arrived together make one pass.
+    // Yield first, so that events that arrive together are handled in one pass.
     await new Promise<void>((resume) => this.#clock.soon(resume))
     this.#woken = new Cancellation()
   }

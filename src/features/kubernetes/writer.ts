@@ -36,13 +36,13 @@ export interface WriterParts {
   readonly reports: Reports
 }
 
-/** How often the whole node is read, and refused instances are retried. */
+/** How often the whole node is read and rejected instances are retried. */
 const compareEveryMs = 60_000
-/** The least time between two comparisons that the writes of others cause. */
+/** The minimum time between two comparisons that are triggered by other writers. */
 const noticeEveryMs = 2_000
 const retryMs = 500
 const tickMs = 1_000
-/** While a removal waits for the reason. */
+/** The polling interval while a removal is waiting for its reason. */
 const waitingMs = 100
 
 export class Writer {
@@ -52,7 +52,7 @@ export class Writer {
   readonly #inspector: Inspector
   /** The instances in the catalog. */
   #stored = new Map<string, Entry>()
-  /** What the servers have refused, by ID. */
+  /** The changes that the servers rejected, keyed by instance ID. */
   readonly #refused = new Map<
     string,
     { readonly content: string; readonly problem: string; isDue: boolean }
@@ -87,7 +87,7 @@ export class Writer {
     while (!cancellation.cancelled) {
       const isDue = this.#hasWork || this.#isOutdated
       if (isDue && this.#term.isInformed() && !(await reports.attempt('writer', this.#pass()))) {
-        // A write whose reply was lost may have happened.
+        // A write may have succeeded even though its response was lost.
         this.#compareAtMs = 0
         await pause(clock, retryMs, cancellation)
         continue
@@ -98,7 +98,7 @@ export class Writer {
     reports.forget('writer')
   }
 
-  /** Reads the node again, and tries what was refused. */
+  /** Reads the node again, and retries rejected changes. */
   compareSoon(): void {
     this.#compareAtMs = 0
     this.#wake()
@@ -113,7 +113,7 @@ export class Writer {
     return this.#parts.clock.nowMs() >= this.#compareAtMs || this.#nodeIndex > this.#storedIndex
   }
 
-  /** The filter matches nothing, because only the index matters. It falls when a backup is restored. */
+  /** The filter matches nothing, because only the index matters. The index decreases when a backup is restored. */
   async #noticeOthers(): Promise<void> {
     const { follow, node } = this.#parts
     const request = {
@@ -187,7 +187,7 @@ export class Writer {
     for (const id of this.#refused.keys()) if (!ids.has(id)) this.#refused.delete(id)
   }
 
-  /** Crashes come last, so that a service which loses all instances at once is gone. */
+  /** Crashes come last, so that a service that loses all instances simultaneously is recorded as gone. */
   async #remove(removed: readonly Entry[], wanted: DesiredState): Promise<void> {
     const byEnding = new Map<Ending, Change[]>([[stopped, []]])
     for (const entry of removed) {
@@ -203,7 +203,7 @@ export class Writer {
     for (const [ending, changes] of byEnding) await this.#write(changes, ending)
   }
 
-  /** An ID comes from an address, so a later pod would inherit the maintenance or the weight of this one. */
+  /** IDs are derived from addresses, so a later pod would inherit this pod's maintenance or weight override. */
   async #endOverrides(): Promise<void> {
     const { ask, node } = this.#parts
     const ids = this.#vacated
@@ -253,7 +253,7 @@ export class Writer {
     if (error.operations.has(0) || !isAboutContent) throw error
     const byName = Map.groupBy(batch, ({ entry }) => entry.service.Service)
     if (byName.size > 1) return [...byName.values()]
-    // The health of an instance counts also if the quota has no room for its neighbour.
+    // Health updates for existing instances must go through even if the quota has no room for new ones.
     const byAge = Map.groupBy(batch, ({ entry }) => this.#stored.has(entry.service.ID))
     if (byAge.size > 1) return [...byAge.values()]
     for (const { entry, operations } of batch) {
@@ -269,7 +269,7 @@ const hiddenProblem = (node: string): string =>
   `kubernetes.token cannot read all instances on the node ${node}, so their dead pods stay healthy; ` +
   `give it service:write on their names until the agent has removed them, or deregister them`
 
-/** The pods that have left a Service without being asked to stop. */
+/** The pods that have left a Service without being terminated. */
 function unexplainedPods({ service, pods }: Entry, { names, terminating }: DesiredState): readonly Pod[] {
   return names.has(service.Service) ? pods.filter(({ uid }) => !terminating.has(uid)) : []
 }

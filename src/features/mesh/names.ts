@@ -1,4 +1,4 @@
-/** The names of the mesh, as Consul has them: identities in certificates, and server names in TLS. */
+/** Consul-compatible mesh names: certificate identities and TLS server names. */
 
 export interface ServiceIdentity {
   /** Such as `11111111-2222-3333-4444-555555555555.consul`. */
@@ -7,7 +7,7 @@ export interface ServiceIdentity {
   readonly service: string
 }
 
-/** Escapes a segment as Go does in a path, so that proxies of Consul compute the same URI. */
+/** Escapes a path segment as Go does, so that Consul's proxies compute the same URI. */
 export function uriSegment(name: string): string {
   return encodeURIComponent(name.toWellFormed())
     .replace(/%(?:24|26|2B|2C|3A|3B|3D|40)/g, decodeURIComponent)

@@ -1,4 +1,4 @@
-/** The block `connect`. Release 0.3.0 started with any value in it, so a bad value is a warning and not an error. */
+/** The `connect` block. Release 0.3.0 accepted any value here, so an invalid value is only a warning. */
 import { Secret } from '../../base/secret.ts'
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import type { AgentConfig } from '../../config/config.ts'
@@ -62,6 +62,6 @@ export const meshSettings = featureSettings({
 
 export const isMeshEnabled = (config: AgentConfig): boolean => settingsOf(config, meshSettings).enabled
 
-/** The error of all endpoints that need the mesh. Programs look for its first words, which are Consul's. */
+/** The error for all endpoints that need the mesh. Clients match on its first words, which are Consul's. */
 export const meshDisabled =
   'Connect must be enabled in order to use this endpoint; set connect.enabled = true'

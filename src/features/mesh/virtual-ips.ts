@@ -5,7 +5,7 @@ import { count, flag, text, type Type, type TypeOf } from '../../records/types.t
 import type { Query, StateReader } from '../../state/reader.ts'
 import type { TableRef } from '../../state/schema/table.ts'
 
-/** The distance from 240.0.0.0. Consul writes it as an IPv4 address within an IPv6 one. */
+/** The offset from 240.0.0.0. Consul writes it as an IPv4-mapped IPv6 address. */
 const offset: Type<number> = {
   ...count,
   read: (value) => (Buffer.isBuffer(value) && value.length >= 4 ? value.readUInt32BE(value.length - 4) : 0),
@@ -16,12 +16,12 @@ const offset: Type<number> = {
   },
 }
 
-/** A Consul snapshot may have services of peers. They keep their addresses, and nothing here finds them. */
+/** A Consul snapshot may contain peered services. They keep their addresses, but are never looked up. */
 const peeredName = record({ name: field('ServiceName', within('Name', text)), peer: field('Peer', text) })
 
 const owner: typeof peeredName = {
   ...peeredName,
-  // Before release 1.13, Consul had the name alone.
+  // Before release 1.13, Consul stored only the name.
   read: (value) => ({ ...peeredName.read(value), ...(nameIn(value) && { name: nameIn(value) }) }),
   unread: () => [],
 }

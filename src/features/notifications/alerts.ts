@@ -13,7 +13,7 @@ type Status = Change['status']
 /** The critical alert comes last, so that a retry after a partial failure never opens it twice. */
 const statuses: readonly Status[] = ['warning', 'critical']
 
-/** `announced` already has the effect of `queue`, which begins with the message unless that is a reminder or a notice. */
+/** `announced` already reflects `queue`, which starts with `message` unless that is a reminder or a notice. */
 export function alertEvents(
   message: Outgoing,
   announced: readonly Row[],
@@ -73,7 +73,7 @@ export function alertEvents(
   ]
 }
 
-/** The rows before these messages. One that they have closed or replaced no longer shows an outage, so in doubt there is a page. */
+/** The rows as they were before these messages. A row that they closed or replaced shows no outage, which errs towards paging. */
 function undone(
   announced: readonly Row[],
   messages: readonly Queued[],

@@ -1,6 +1,6 @@
 /**
- * What a watch last said about a service. Each message writes the health of the service into the rows that it opens or repeats,
- * and a recovery into those that remain, so the newest open row has it. Pure.
+ * The service health that a watch last announced. Each message stores the health in the rows that it opens or
+ * repeats, and a recovery stores it in the remaining rows, so the newest open row has it. Pure.
  */
 import { isWhole, type Announced, type Failure } from './records.ts'
 
@@ -22,7 +22,7 @@ export const isOutage = (announcedHealth: AnnouncedHealth): boolean =>
 
 type Stamped = Failure & Pick<Announced, 'modifyIndex'>
 
-/** Among the rows of one message, a critical one counts. */
+/** Among the rows of one message, a critical row wins. */
 export function newestOf<Row extends Stamped>(rows: readonly Row[]): Row | undefined {
   const rank = ({ modifyIndex, status }: Row): number => 2 * modifyIndex + (status === 'critical' ? 1 : 0)
   return rows.reduce<Row | undefined>(

@@ -17,12 +17,12 @@ export interface Attempt {
   readonly nowMs: number
   /** The log index that queued the message. */
   readonly index: number
-  /** Sends the message without the text of checks. */
+  /** Whether to send the message without check output. */
   readonly isShort: boolean
   readonly signal: AbortSignal
 }
 
-/** Resolves with the receiver's answer, or rejects with an `Undelivered`. Neither contains a secret of the watch. */
+/** Resolves with the receiver's response, or rejects with an `Undelivered`. Neither contains any of the watch's secrets. */
 export type Deliver = (watch: HealthWatch, message: Outgoing, attempt: Attempt) => Promise<string>
 
 export class Undelivered extends Error {
@@ -78,7 +78,7 @@ export const deliver: Deliver = async (watch, message, attempt) => {
       },
     )
   } catch (error) {
-    // A failed connection to a name with several addresses has only a code.
+    // A failed connection to a hostname with several addresses has an error code but no message.
     const { message: text, code = 'failed' } = error as NodeJS.ErrnoException
     const reason = shown(timeout.aborted ? `no response within ${formatDurationMs(timeoutMs)}` : text || code)
     throw new Undelivered(reason, verdictOn(error, nowMs, errorIn))
@@ -94,9 +94,9 @@ function verdictOn(
   nowMs: number,
   errorIn: Format['errorIn'],
 ): Partial<Pick<Undelivered, 'isRefusal' | 'retryAfterMs'>> {
-  // A template that yields no JSON for this message may do so for the next.
+  // A template that yields invalid JSON for this message may still work for the next.
   if (error instanceof SyntaxError) return { isRefusal: true }
-  // Firewalls and some servers end the connection instead of answering a message that they dislike.
+  // Firewalls and some servers reset the connection instead of responding to a message that they reject.
   if (!(error instanceof HandlerRefusal))
     return { isRefusal: ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '') }
   const { status, retryAfter, answer } = error
@@ -109,7 +109,7 @@ function verdictOn(
 
 const idHeader = 'X-Proconsul-Message-Id'
 
-/** DingTalk takes the signature in the URL, and Feishu in the body. Each attempt needs a new one. PagerDuty takes the key itself. */
+/** DingTalk expects a fresh signature for each attempt in the URL, and Feishu in the body. PagerDuty takes the key itself. */
 function signed(
   { handler, format, secret }: HealthWatch,
   payload: string,

@@ -1,4 +1,4 @@
-/** A failing check with all that filters may ask about it, and the bounded part of that which a record keeps. Pure. */
+/** A failing check with all the fields that filters can use, and the size-limited part of it that is stored. Pure. */
 import { exitCodeBeside } from '../../base/rules/ending.ts'
 import type { StateReader } from '../../state/index.ts'
 import type { CheckState, Entry, Loss, Timeline } from '../history/records.ts'
@@ -9,7 +9,7 @@ import type { Facts, Failure } from './records.ts'
 export type Evidence = Omit<Failure, 'facts'> & Facts
 export type Health = Pick<Facts, 'state' | 'healthy' | 'instances'>
 
-/** In characters: of an output, of notes, and of the tags or one kind of metadata together. */
+/** In characters. The first limit is for an output or notes, the second for all tags or one kind of metadata. */
 const outputLengthMax = 256
 const labelsLengthMax = 1_024
 
@@ -33,11 +33,11 @@ export function timelineOf(state: StateReader, service: string): Timeline | unde
   return timelines.service(service) ?? timelines.gone(service)
 }
 
-/** Also if its last healthy instance has crashed while another was starting, so that it was never down or gone. */
+/** Also covers a service whose last healthy instance crashed while another was starting, so that it was never down or gone. */
 export const outageOf = (service: Timeline): number | undefined =>
   outageSince(service) ?? (isStarting(service) ? service.loss?.time : undefined)
 
-/** A start that has not ended an outage yet is no news. */
+/** A service that is starting during an outage is still reported as down. */
 const wordFor = (service: Timeline): Health['state'] =>
   isStarting(service) && outageOf(service) !== undefined ? 'down' : momentaryState(service)
 
@@ -47,7 +47,7 @@ export function healthOf(state: StateReader, service: string): Health {
   return { state: timeline ? wordFor(timeline) : '', healthy, instances: total }
 }
 
-/** For sidecars that were registered without saying so. */
+/** For sidecars that were not registered as proxies. */
 const withoutSidecar = (name: string): string => name.replace(/(?<=.)-sidecar-proxy$/, '')
 
 /** An instance or a node, without a check. */
@@ -62,7 +62,7 @@ export function memberEvidence(state: StateReader, { node, serviceId, serviceNam
   return { node, serviceId, serviceName, service, ...noCheck, ...labels, ...healthOf(state, serviceName) }
 }
 
-/** One for each of its checks that `isWanted` selects. An instance also has the checks of its node. */
+/** Returns evidence for each check that `isWanted` selects. An instance also has its node's checks. */
 export function checkEvidence(
   state: StateReader,
   timeline: Timeline,
@@ -102,7 +102,7 @@ export function lossEvidence(state: StateReader, serviceName: string, loss: Loss
   return { ...names, ...check, tags, meta, nodeMeta, ...healthOf(state, serviceName) }
 }
 
-/** An instance that has left. The history has no labels of it, so it has those of `sample`, which is any other. */
+/** Evidence for a removed instance. The history has none of its labels, so they come from `sample`, any other instance. */
 export function departureEvidence(state: StateReader, sample: Timeline, entry: Entry): Evidence {
   const { node, serviceId } = entry
   const nodeMeta = state.catalog.nodeRecord(node)?.meta ?? {}
@@ -123,13 +123,13 @@ export function flappingEvidence(state: StateReader, member: Timeline): readonly
 
 /** What a filter sees of a whole service. */
 export interface ServiceEvidence {
-  /** Its last instance, until another is healthy. */
+  /** The service's last lost instance, until another instance is healthy. */
   readonly lost: readonly Evidence[]
   outage(): readonly Evidence[]
   flapping(): readonly Evidence[]
 }
 
-/** `instances` are those that fail or flap, and `sample` is any. */
+/** `instances` are the failing or flapping instances, and `sample` is an arbitrary instance. */
 export function serviceEvidence(
   state: StateReader,
   service: Timeline,
@@ -176,7 +176,7 @@ export function filterRow(evidence: Evidence): object {
   }
 }
 
-/** Filters see everything, and messages have a bounded part. */
+/** Filters see all the evidence, but messages contain only a size-limited part. */
 export function recordOf(evidence: Evidence): Failure & { readonly facts: Facts } {
   const { service, state, healthy, instances, notes, tags, meta, nodeMeta, output, ...rest } = evidence
   const labels = {
@@ -198,7 +198,7 @@ function beginning(text: string): string {
 const bounded = (meta: Facts['meta']): Facts['meta'] =>
   Object.fromEntries(shortest(Object.entries(meta), ([key, value]) => key.length + value.length))
 
-/** Long values are configuration for other programs. Users route by the short ones. */
+/** Long values are usually configuration for other software. Users route by the short ones. */
 function shortest<Item>(items: readonly Item[], lengthOf: (item: Item) => number): readonly Item[] {
   let length = 0
   const sorted = items.map((item, at) => ({ item, at })).sort((a, b) => lengthOf(a.item) - lengthOf(b.item))

@@ -1,4 +1,4 @@
-/** Reads from the timelines of the history what fails now, and whether and why a failure has ended. */
+/** Derives from the history's timelines what is failing now, and whether and why a failure has ended. */
 import type { Steps } from '../../base/steps.ts'
 import type { StateReader } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
@@ -10,13 +10,13 @@ import type { Losses } from './losses.ts'
 import type { Ending } from './planner.ts'
 import { isWhole, serviceOf, type Failure } from './records.ts'
 
-/** What all watches start from. */
+/** The input that all watches share. */
 export interface UnhealthyTimelines {
   /** The instances and nodes that may have a failing check, or flap. None is in maintenance. */
   readonly members: readonly Timeline[]
   /** The services that flap, or have no healthy instance. */
   readonly services: readonly Timeline[]
-  /** Any instance of each service, by its name with folded case. */
+  /** An arbitrary instance of each service, keyed by case-folded name. */
   readonly samples: ReadonlyMap<string, Timeline>
   readonly losses: Losses
 }
@@ -45,7 +45,7 @@ export function* unhealthyTimelinesOf(
   return { members, services, samples, losses }
 }
 
-/** A start is no failure, but no recovery either. */
+/** Starting is neither a failure nor a recovery. */
 const isUnsettled = (service: Timeline): boolean =>
   service.status !== 'maintenance' && (!isHealthy(service) || isFlapping(service))
 
@@ -67,7 +67,7 @@ export function isHeld(state: StateReader, failure: Failure): boolean {
   })
 }
 
-/** Explains why an announced failure is not among the current ones. Undefined if that is no ending yet. */
+/** Explains why an announced failure is no longer current. Undefined if it does not count as ended yet. */
 export function endingOf(state: StateReader, failure: Failure): Ending | undefined {
   if (isHeld(state, failure)) return undefined
   const { node, serviceId, serviceName, checkId } = failure

@@ -1,4 +1,4 @@
-/** Notifications: the leader tells receivers about failed checks and their recovery. `boot-server.ts` opens it. */
+/** Notifications: the leader notifies receivers of failed checks and their recovery. `boot-server.ts` opens this feature. */
 import type { Feature } from '../feature.ts'
 import { notificationMetrics } from './metrics.ts'
 import { notificationRoutes } from './routes.ts'

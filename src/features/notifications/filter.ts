@@ -1,4 +1,4 @@
-/** The filter of a watch, and what its text tells about it. Pure. */
+/** A watch's filter, and the properties derived from its expression. Pure. */
 import { compile, FieldMismatch, type Test } from '../../api/filter/compile.ts'
 import type { Comparison, Expression } from '../../api/filter/expression.ts'
 import type { Field, Fields } from '../../api/filter/fields.ts'
@@ -7,13 +7,13 @@ import { unlimited } from '../../base/budget.ts'
 
 export interface WatchFilter {
   matches(row: object): boolean
-  /** Comparisons with a value that never occurs. Earlier releases accepted them, so they are no errors. */
+  /** Comparisons with a value that never occurs. Earlier releases accepted them, so they are not errors. */
   readonly mistakes: readonly string[]
-  /** It depends on other instances, so a check can begin to match long after it has failed. */
+  /** The filter depends on other instances, so a check can start to match long after it failed. */
   readonly readsHealth: boolean
-  /** It reads `Healthy`, which can also fall without a failing check. */
+  /** The filter reads `Healthy`, which can decrease without a failing check. */
   readonly countsHealthy: boolean
-  /** The values that it compares `ServiceName` with. */
+  /** The values that the filter compares `ServiceName` with. */
   readonly services: readonly string[]
 }
 
@@ -41,7 +41,7 @@ const possibleValues: Readonly<Record<string, readonly string[]>> = {
   ServiceState: ['degraded', 'down', 'gone', 'flapping', 'starting', 'passing', 'maintenance', ''],
 }
 
-/** Throws an error with a message if the filter is invalid. Without a text, everything matches. */
+/** Throws if the filter is invalid. Without a filter, everything matches. */
 export function compileFilter(text: string | undefined): WatchFilter {
   const expression = text === undefined ? undefined : parse(text, unlimited, { canOrder: true })
   const test = expression && testOf(expression)
@@ -81,7 +81,7 @@ function errorIn(comparison: Comparison): readonly string[] {
     value,
   } = comparison
   const possible = possibleValues[name]
-  // This one is a common way to ask for every failure.
+  // `Status != "passing"` is a common way to select every failure.
   if (!possible || (name === 'Status' && operator === 'Not Equal' && value === 'passing')) return []
   const test = testOf(comparison)
   if (possible.some((each) => test({ [name]: each }, unlimited) !== operator.includes('Not'))) return []

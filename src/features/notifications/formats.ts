@@ -3,21 +3,21 @@
 export interface Format {
   /** Undefined if the body is the whole message as JSON. */
   readonly template: string | undefined
-  /** Keeps the receiver from reading a text as its own markup. */
+  /** Prevents the receiver from interpreting text as markup. */
   readonly escape: (text: string) => string
   /** The pause after each message, which keeps a watch below the receiver's rate limit. */
   readonly pauseMs: number
-  /** How often the receiver wants to hear again what still fails. 0 means never. */
+  /** How often ongoing failures must be resent to the receiver. 0 means never. */
   readonly repeatMs: number
   /** The size limit for the title and the text together. */
   readonly textBytesMax: number
   /** Finds the error in the body of a response, whose status may report success. */
   readonly errorIn?: (answer: string) => 'refused' | 'busy' | undefined
-  /** The receiver keeps alerts for each service or node, and takes one of them in each request. See alerts.ts. */
+  /** The receiver tracks alerts per service or node, and accepts one alert per request. See alerts.ts. */
   readonly isBySubject?: true
 }
 
-/** For answers whose first field among `fields` must be 0. `busyCodes` say nothing about the message. */
+/** For responses in which the first of `fields` must be 0. `busyCodes` do not indicate a problem with the message. */
 const codeIn =
   (fields: readonly string[], busyCodes: readonly unknown[]): NonNullable<Format['errorIn']> =>
   (answer) => {
@@ -28,7 +28,7 @@ const codeIn =
       return 'refused'
     }
     const code = fields.map((name) => json?.[name]).find((each) => each !== undefined)
-    // Feishu has one code for this and for a bad request.
+    // Feishu uses the same code for rate limiting and for a bad request.
     const isBusy = busyCodes.includes(code) || json?.['msg'] === 'too many request'
     return code === 0 ? undefined : isBusy ? 'busy' : 'refused'
   }
@@ -40,13 +40,13 @@ const teamsError: Format['errorIn'] = (answer) => {
   return isRefusal(Number(status)) ? 'refused' : 'busy'
 }
 
-/** Webhooks tell errors by their status, but `chat.postMessage` answers them with 200. */
+/** Webhooks report errors by status, but `chat.postMessage` returns them with status 200. */
 const slackError: Format['errorIn'] = (answer) => {
   if (!/^\s*\{\s*"ok"\s*:\s*false/.test(answer)) return undefined
   return /"(?:rate_?limited|service_unavailable|request_timeout)"/.test(answer) ? 'busy' : 'refused'
 }
 
-/** Whether the status may be due to the message, and not to the load or the way to the receiver. */
+/** Whether the status may be caused by the message, rather than by load or the network path to the receiver. */
 export const isRefusal = (status: number): boolean => ![408, 425, 429, 502, 503, 504].includes(status)
 
 const zeroWidthSpace = '\u200b'
@@ -57,7 +57,7 @@ const breakMarkup = (text: string): string => text.replaceAll(/@|\](?=\()/g, `$&
 const escapeSlack = (text: string): string =>
   breakMarkup(text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 
-/** These receivers have no entities in plain text, so tags get brackets that only look the same. */
+/** These receivers do not support entities in plain text, so angle brackets are replaced with lookalike characters. */
 const escapeTags = (text: string): string => breakMarkup(text).replaceAll('<', '＜').replaceAll('>', '＞')
 
 /** Cards replace `{{DATE(…)}}` and `{{TIME(…)}}` in any text. */
@@ -78,7 +78,7 @@ const alerts = `[{{#Checks}}
     "startsAt": "{{Since}}", "endsAt": "{{EndsAt}}" }{{^Last}},{{/Last}}
 {{/Checks}}]`
 
-/** A `TextRun` shows no Markdown, unlike a `TextBlock`. */
+/** A `TextRun` does not render Markdown, unlike a `TextBlock`. */
 const card = `{ "type": "message", "attachments": [{
   "contentType": "application/vnd.microsoft.card.adaptive", "contentUrl": null,
   "content": { "type": "AdaptiveCard", "version": "1.2", "msteams": { "width": "Full" },

@@ -40,7 +40,7 @@ export function removalOf(
   ]
 }
 
-/** A backup says what receivers knew at its time, or in another cluster. These commands put back what they know now. */
+/** A backup records what receivers knew at that time, or in another cluster. These commands restore what they know now. */
 export function reinstatementOf(before: Ledger, restored: Ledger): readonly EditNotificationsCommand[] {
   const byOwner = Map.groupBy(before.announced.all(), (row) => `${row.watch} ${ownerKey(row)}`)
   // The newest row of each service must stay the newest.

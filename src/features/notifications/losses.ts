@@ -1,6 +1,6 @@
 /**
- * Follows the entries of the history, and finds what no timeline shows: instances that were lost and not replaced, and restart
- * loops whose instances have ever new IDs. A new leader replays the entries, so nothing here is replicated. Pure.
+ * Follows the history's entries to find what no timeline shows: lost instances that were not replaced, and restart loops in
+ * which each instance has a new ID. A new leader replays the entries, so nothing here is replicated. Pure.
  */
 import type { Steps } from '../../base/steps.ts'
 import { foldCase } from '../../state/topics.ts'
@@ -12,7 +12,7 @@ export interface Vacancy {
   readonly node: string
   readonly serviceId: string
   readonly since: number
-  /** Its deregistration. */
+  /** The instance's deregistration entry. */
   readonly loss?: Entry
 }
 
@@ -29,7 +29,7 @@ export interface ServiceLosses {
   readonly vacancies: Map<string, Vacancy>
   readonly generations: Map<string, Generation>
   next?: Generation
-  /** Since when it is in a restart loop, and its latest loss. */
+  /** When the service's restart loop began, and its latest loss. */
   loop?: { readonly since: number; readonly last: Entry }
 }
 
@@ -58,7 +58,7 @@ export const loopOf = ({ loop }: ServiceLosses, time: number): ServiceLosses['lo
   loop && Math.abs(time - loop.last.time) < steadyAfter ? loop : undefined
 
 export class Losses {
-  /** The ID of the last entry that it has read. */
+  /** The ID of the last entry that was read. */
   lastId = 0
   readonly #services = new Map<string, ServiceLosses>()
   #prunedAt = 0
@@ -115,7 +115,7 @@ export class Losses {
   }
 }
 
-/** A deployment that stops its instances roughly loses many, but all of one generation. An autoscaler may switch off each host that it adds. */
+/** A deployment that kills its instances loses many, but all of one generation. An autoscaler may power off every host that it adds. */
 function noteLoss(service: ServiceLosses, key: string, loss: Entry): void {
   const { vacancies, generations } = service
   const { time } = loss

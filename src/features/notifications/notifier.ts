@@ -38,7 +38,7 @@ export interface Trial extends Pick<WatchStatus, 'Name' | 'Receiver'> {
 }
 
 const passMs = 1_000
-/** A new cluster needs a moment to raise its format level and to begin its history. */
+/** A new cluster needs a moment to raise its format level and start its history. */
 const startMs = 10_000
 /** How long a skipped message remains a condition. */
 const skippedMs = 3_600_000
@@ -67,7 +67,7 @@ export class Notifier {
     this.#cancellation.onCancel(repeat({ purpose: 'queue notifications', run }))
   }
 
-  /** An unchanged watch continues. A changed one starts anew with the records of its name. */
+  /** An unchanged watch keeps running. A changed watch restarts with the records stored under its name. */
   configure(watches: readonly HealthWatch[]): void {
     if (this.#removeOrphansAtMs === Infinity || !isDeepStrictEqual(watches, this.#watches))
       this.#removeOrphansAtMs = this.#parts.clock.nowMs() + orphanMs
@@ -99,7 +99,7 @@ export class Notifier {
     }))
   }
 
-  /** Sends one message past the queue, once. The empty name means all watches. */
+  /** Sends one test message, bypassing the queue and without retries. An empty name selects all watches. */
   test(name: string): Promise<readonly Trial[]> {
     const { registry, deliver: send = deliver } = this.#parts
     const tried = async (watch: HealthWatch): Promise<Trial> => {
@@ -173,7 +173,7 @@ export class Notifier {
         this.#running.set(watch.name, new RunningWatch(watch, parts, this.#restoredMs))
   }
 
-  /** What keeps all watches from seeing failures. */
+  /** The reason why no watch can see failures, if there is one. */
   #blocker(): string | undefined {
     const { state } = this.#parts.registry
     if (state.formatLevel < gates.notifications)

@@ -2,8 +2,8 @@
 const roundingMs = 1_000
 
 /**
- * An event lies in the future if the clock was set back since, or if an earlier leader's was ahead. A message must not wait
- * for that time, so it counts as the moment at which it was first seen.
+ * An event appears to be in the future if the clock has been set back, or if an earlier leader's clock was ahead.
+ * A message must not wait for that time, so the event is dated to when it was first seen.
  */
 export class PastTimes {
   #nowMs = 0

@@ -1,4 +1,4 @@
-/** Compares what fails with what a watch has announced, and decides which messages are due. Pure. */
+/** Compares current failures with what a watch has announced, and decides which messages are due. Pure. */
 import type { Steps } from '../../base/steps.ts'
 import { formats, type Format } from './formats.ts'
 import { PastTimes } from './past-times.ts'
@@ -19,31 +19,31 @@ export type Draft = Pick<Message, 'event' | 'changes'>
 
 export interface Ending {
   readonly reason: Change['reason']
-  /** In seconds since 1970, or 0 if the history does not tell. */
+  /** In seconds since 1970, or 0 if the history does not have the time. */
   readonly since: number
   /** The capacity that its service has lost. */
   readonly output?: string
 }
 
-/** The last message called a service down or gone, and it has a healthy instance now. */
+/** A service that the last message reported as down or gone, and that now has a healthy instance. */
 export interface Return {
-  /** The row that says so: `_flapping`, or one that stays open. */
+  /** The row that reports the return: `_flapping`, or a row that stays open. */
   readonly row: Failure
-  /** In seconds since 1970, when its latest failure ended. */
+  /** When the service's latest failure ended, in seconds since 1970. */
   readonly since: number
 }
 
 export interface PlanInput {
   /** The current wall-clock time. */
   readonly nowMs: number
-  /** One whose `since` is 0 counts from when the planner first sees it. */
+  /** A failure whose `since` is 0 counts from when the planner first sees it. */
   readonly failing: readonly Failure[]
-  /** News about a whole service or node, whose row may be open already. Each is left out if a failing check tells the same in time. */
+  /** Events for a whole service or node, whose row may already be open. Each is dropped if a failing check reports the same in time. */
   readonly fallbacks: readonly Failure[]
-  /** Each is left out if another message tells the same in time. */
+  /** Each is dropped if another message reports the same in time. */
   readonly returns: readonly Return[]
   readonly announced: readonly Failure[]
-  /** `for` counts from when the filter began to select a check, and not from when it began to fail. */
+  /** Whether `for` counts from when the filter started to match a check, rather than from when the check started to fail. */
   readonly isTimedByMatch: boolean
   /** Undefined while the failure must stay announced. */
   endingOf(failure: Failure): Ending | undefined
@@ -58,7 +58,7 @@ interface Candidate {
 
 interface Pending {
   readonly last: Failure
-  /** Since when it has not passed. */
+  /** When the check stopped passing. */
   readonly since: number
   readonly noticedMs: number
 }
@@ -67,7 +67,7 @@ interface Pending {
 const groupWaitMsMax = 10_000
 /** How long a fallback waits for a check. Their times are rounded in different ways. */
 const fallbackWaitMs = 3_000
-/** More causes than this at one time share a message. */
+/** If more causes than this are due together, they share one message. */
 const causesMax = 5
 export const changesMax = 1_000
 /** In characters, for all changes of a message. */
@@ -81,7 +81,7 @@ type Timing = Pick<HealthWatch, 'forMs' | 'recoveryForMs' | 'format'>
 const eventOf = ({ change }: Candidate): Draft['event'] =>
   isWhole(change, 'gone') ? 'gone' : isWhole(change, 'flapping') ? 'flapping' : 'failure'
 
-/** It only remembers when it first saw a change. A new leader that lacks this sends a message later, never wrongly. */
+/** The planner's only state is when it first saw each change. A new leader lacks that, which can delay a message but not falsify it. */
 export class Planner {
   /** The unannounced failures. */
   #pending = new Map<string, Pending>()
@@ -93,7 +93,7 @@ export class Planner {
   readonly #restoredMs: number
   readonly #past = new PastTimes()
 
-  /** The times in a backup say nothing about how long something has lasted, so nothing counts from before a restore. */
+  /** A backup's timestamps do not show how long something has lasted, so durations count from the restore at the earliest. */
   constructor(restoredMs = 0) {
     this.#restoredMs = restoredMs
   }
@@ -129,7 +129,7 @@ export class Planner {
     ]
   }
 
-  /** Removes from `unmatched` what still fails. */
+  /** Removes the failures that are still current from `unmatched`. */
   *#failures(situation: PlanInput, unmatched: Map<string, Failure>, forMs: number): Steps<Candidate[]> {
     const { failing, fallbacks, nowMs, isTimedByMatch } = situation
     const before = this.#pending
@@ -142,7 +142,7 @@ export class Planner {
     const candidateOf = (failure: Failure, previous: Change['previous']): Candidate => {
       const key = failureKey(failure)
       const seen = previous === '' ? before.get(key) : undefined
-      // A change between warning and critical continues a failure. The same status with a new time has been interrupted.
+      // A change between warning and critical continues a failure. The same status with a new time means that it was interrupted.
       const continues = seen && (seen.last.status !== failure.status || seen.last.since === failure.since)
       const { since, noticedMs } = continues
         ? seen
@@ -232,7 +232,7 @@ function dueGroups(candidates: readonly Candidate[], nowMs: number, waitMs: numb
   })
 }
 
-/** Some receivers take only one service or node at a time. */
+/** Some receivers accept only one service or node per message. */
 export function inMessages(changes: readonly Change[], { isBySubject }: Format): readonly Change[][] {
   return (isBySubject ? [...Map.groupBy(changes, subjectKey).values()] : [changes]).flatMap(inPortions)
 }

@@ -15,7 +15,7 @@ import type { Unstamped } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
 
 const facts = record({
-  /** The service itself, or that of a sidecar. Empty for a node, like the state. */
+  /** The service itself, or a sidecar's destination service. Empty for a node, as is the state. */
   service: field('Service', text),
   /** The health of `serviceName` when the message was queued. */
   state: field('ServiceState', text),
@@ -28,7 +28,7 @@ const facts = record({
 })
 export type Facts = TypeOf<typeof facts>
 
-/** What can be wrong with a service as a whole. Its row has such a check, and no node. A node can flap too. */
+/** Pseudo-checks for problems with a whole service. Such a row has no node. A node can also flap. */
 export const wholeChecks = {
   gone: { id: '_gone', name: 'Gone', begins: 'has lost its last instance', ends: 'is back' },
   down: { id: '_down', name: 'Down', begins: 'has no healthy instance', ends: 'is back' },
@@ -43,7 +43,7 @@ export const wholeChecks = {
 } as const
 export type WholeKind = keyof typeof wholeChecks
 
-/** The check of a condition's row is this and its code. It has no node and no service. */
+/** A condition's row uses this prefix plus the condition code as its check ID. It has no node and no service. */
 export const conditionPrefix = '_condition:'
 
 const failureFields = {
@@ -54,7 +54,7 @@ const failureFields = {
   serviceName: field('ServiceName', text),
   checkId: field('CheckID', text),
   checkName: field('CheckName', text),
-  /** The check belongs to the node of this instance. */
+  /** The check belongs to this instance's node. */
   isInherited: field('Inherited', flag),
   status: field('Status', choice('warning', 'critical')),
   since: field('Since', count),
@@ -92,7 +92,7 @@ export const queued = record({
 export type Queued = TypeOf<typeof queued>
 export type Message = Unstamped<Queued>
 
-/** The messages about a watch itself. They are never in the log. */
+/** Messages about a watch itself. They are never written to the Raft log. */
 const notices = {
   test: { checkName: 'Trial message', status: 'warning' },
   skipped: { checkName: 'Skipped message', status: 'warning' },
@@ -102,11 +102,11 @@ const notices = {
 /** What a receiver gets. */
 export interface Outgoing extends Omit<Message, 'event'> {
   readonly event: Message['event'] | keyof typeof notices
-  /** The subject and the level of the alert at a receiver with state. */
+  /** The alert's subject and level, for a stateful receiver. */
   readonly alert?: readonly [subject: string, level: string]
 }
 
-/** It says that a service is back, although none of its rows can close. */
+/** Whether the message reports that a service is back, although none of its rows can close. */
 export const isReturn = ({ event, changes }: Outgoing): boolean =>
   event === 'reminder' && changes.some(({ previous }) => previous !== '')
 
@@ -165,7 +165,7 @@ interface Notice extends Pick<Message, 'watch' | 'id'> {
   readonly text: string
 }
 
-/** It has one row, so that templates for checks show it too. */
+/** A notice has one row, so that templates written for checks display it too. */
 export function noticeOf(event: keyof typeof notices, { watch, id, nowMs, text }: Notice): Outgoing {
   const time = Math.floor(nowMs / 1_000)
   const nowhere = { node: '', serviceId: '', serviceName: '', isInherited: false }

@@ -1,4 +1,4 @@
-/** One watch on the leader: selects its failures, queues the messages that are due, and has them delivered. */
+/** One watch on the leader: selects its failures, queues the messages that are due, and hands them to the sender. */
 import { denied } from '../../access/authorizers.ts'
 import { seesNode } from '../../api/reading/visibility.ts'
 import { runSteps, type Steps } from '../../base/steps.ts'
@@ -26,7 +26,7 @@ export const limits = { announced: 20_000, queuedMessages: 200, queuedChanges: 2
 const visibilityMs = 5_000
 /** A condition's report outlasts its cause by less than this. */
 const reportLagMs = 60_000
-/** A token may be late after a start or a restore. */
+/** A token may not be available immediately after a start or a restore. */
 const blockedMs = { first: 60_000, repeat: 3_600_000 }
 
 export class RunningWatch {
@@ -129,7 +129,7 @@ export class RunningWatch {
     return yield* this.#planner.plan(situation, this.watch)
   }
 
-  /** A receiver that forgets failures would resolve those that a silence leaves out. */
+  /** A receiver that expires alerts would resolve the silenced failures if reminders omitted them. */
   #reminders(): readonly Failure[] {
     const { registry, ledger } = this.#parts
     const { state } = registry

@@ -47,9 +47,9 @@ export interface SelectionContext {
   readonly viewer: Authorizer | undefined
   readonly announced: readonly Announced[]
   readonly forMs: number
-  /** Its receiver would hear of its own outage only when that is over. */
+  /** The watch's receiver would only learn of its own outage once that is over. */
   readonly hasFailedLately: boolean
-  /** Undefined unless the watch asks for them and may read them. */
+  /** Undefined unless the watch subscribes to conditions and may read them. */
   readonly conditions: ReportedConditions | undefined
 }
 
@@ -68,7 +68,7 @@ export function isUnderSilence(state: StateReader, failure: Failure | Evidence, 
   )
 }
 
-/** An announced failure with the present health of its service. Its labels stay, because they identify alerts. */
+/** Updates an announced failure with its service's current health. Its labels are unchanged, because they identify alerts. */
 export function refreshed(
   { state, viewer }: Pick<SelectionContext, 'state' | 'viewer'>,
   failure: Failure,
@@ -184,7 +184,7 @@ export class Selection {
     for (const name of new Set(filter.services)) if (!samples.has(foldCase(name))) this.#selectTooFew(name)
   }
 
-  /** Offers the row for the state of a service, unless the last message has told that. */
+  /** Offers the row for a service's state, unless the last message already reported that state. */
   #selectService(service: Timeline, evidence: ServiceEvidence): void {
     const { lost } = evidence
     if (lost[0] && isLeftOver(this.#at.state, service, lost[0].service)) return
@@ -228,7 +228,7 @@ export class Selection {
     this.#returns.push({ row, since: service.failures?.at(-1)?.until ?? 0 })
   }
 
-  /** A crash opens no row of a check, and instances with ever new IDs never flap. */
+  /** A crash opens no check row, and instances that get a new ID on every restart never flap. */
   #selectLosses(losses: ServiceLosses, sample: Timeline | undefined): void {
     const { state, filter, nowMs, forMs } = this.#at
     const service = timelineOf(state, losses.name)
@@ -243,7 +243,7 @@ export class Selection {
       const row = evidence.service === evidence.serviceName && this.#whole(kind, since, [evidence])
       if (row) this.#fallbacks.push(row)
     }
-    // The recovery from an outage says what was lost in it.
+    // The recovery message for an outage already reports what was lost during it.
     const outageEnd = service.failures?.at(-1)?.until ?? 0
     const loop = loopOf(losses, nowMs / 1_000)
     if (
@@ -279,7 +279,7 @@ export class Selection {
     return !instance || isFlapping(instance)
   }
 
-  /** Instances can also become too few by leaving, without any failing check. */
+  /** The instance count can also drop too low through deregistrations, without any failing check. */
   #selectTooFew(serviceName: string, sample?: Timeline): void {
     const { state, filter, viewer } = this.#at
     const timeline = timelineOf(state, serviceName)

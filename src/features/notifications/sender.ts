@@ -1,4 +1,4 @@
-/** Delivers the queue of one watch in order. A message that the receiver keeps refusing does not hold up the next. */
+/** Delivers one watch's queue in order. A message that the receiver keeps rejecting does not block the next. */
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Meter } from '../../base/metrics.ts'
 import { pause } from '../../base/pause.ts'
@@ -25,7 +25,7 @@ type Outcome = 'accepted' | 'refused' | 'unavailable'
 
 const idleMs = 250
 const retryMs = { min: 1_000, max: 30_000 }
-/** After so many refusals, a message is shortened, and then the later ones are tried. */
+/** After this many rejections, a message is shortened, and then later messages are tried. */
 const refusalsMax = 3
 
 export class Sender {
@@ -43,9 +43,9 @@ export class Sender {
   readonly #remindersOf: () => readonly Failure[]
   readonly #meters: Readonly<Record<'delivered' | 'failed' | 'skipped', Meter>>
   readonly #cancellation = new Cancellation()
-  /** Keyed by ID, the messages that are done with, while their removal from the queue is not committed. */
+  /** The IDs of the finished messages whose removal from the queue is not committed yet. */
   readonly #done = new Set<string>()
-  /** Keyed by ID, how often the receiver has refused a queued message. */
+  /** How often the receiver has rejected each queued message, keyed by message ID. */
   readonly #refusals = new Map<string, number>()
   #remindAtMs: number
   #reminderRefusals = 0
@@ -64,7 +64,7 @@ export class Sender {
       failed: parts.metrics.meter('notifications.failed', labels),
       skipped: parts.metrics.meter('notifications.skipped', labels),
     }
-    // A receiver that forgets failures must not wait another interval after each election.
+    // A receiver that expires alerts must not wait another full interval after each election.
     this.#remindAtMs = parts.clock.nowMs() + (this.#format.repeatMs > 0 ? 0 : watch.repeatMs)
     void this.#run()
   }
@@ -125,11 +125,11 @@ export class Sender {
       .toSorted((a, b) => this.#countOf(a) - this.#countOf(b))
     const probed = later && (await this.#offer(later, true))
     if (later && probed === 'accepted') return this.#settleBefore(later)
-    // Without reminders, Alertmanager would resolve everything. An accepted one counts as a later message.
+    // Without reminders, Alertmanager would resolve everything. An accepted reminder counts as a later message.
     const end = (this.#queue.at(-1)?.sequence ?? 0) + 1
     if (this.#isReminderDue && (await this.#remind(end)))
       return this.#settleBefore({ id: '', sequence: end, changes: [] })
-    // A new message must not wait for a long pause behind each refused one.
+    // A new message must not wait out a long backoff behind each rejected message.
     const hasUntried = probed === 'refused' && others.some((each) => this.#countOf(each) === 0)
     return hasUntried ? this.#pause(retryMs.min) : this.#backOff()
   }
@@ -150,11 +150,11 @@ export class Sender {
         isOutdated ||= outcome === 'accepted' && earlier.changes.flatMap(keysOf).some((key) => keys.has(key))
       }
     }
-    // Otherwise it comes again, so that the receiver's last message about each service and node is the newest.
+    // Otherwise the accepted message is resent, so that the receiver's last message about each service and node is the newest.
     if (!isOutdated && accepted.id !== '') this.#done.add(accepted.id)
   }
 
-  /** Resolves with false if the message must stay, because the receiver cannot be told. */
+  /** Resolves with false if the message must stay queued, because the receiver cannot be notified of the skip. */
   async #skip(message: Queued): Promise<boolean> {
     const { registry, clock, log } = this.#parts
     const { watch, id, time } = message
@@ -169,7 +169,7 @@ export class Sender {
     return true
   }
 
-  /** The requests that a message takes. A receiver with state needs none if its alerts stay as they are. */
+  /** The requests needed to deliver a message. A stateful receiver needs none if its alerts are unchanged. */
   #requestsOf(message: Outgoing): readonly Outgoing[] {
     if (!this.#format.isBySubject) return [message]
     const queue = this.#queue.filter(({ sequence }) => sequence >= message.sequence)
@@ -226,7 +226,7 @@ export class Sender {
     return 'accepted'
   }
 
-  /** Begins with the pause that the receiver needs. */
+  /** First waits for the pause that the receiver requires. */
   async #attempt(message: Outgoing, index: number, isShort: boolean): Promise<Outcome> {
     const { registry, deliver, log, clock } = this.#parts
     if (this.#notBeforeMs > clock.nowMs()) await this.#pause(this.#notBeforeMs - clock.nowMs())

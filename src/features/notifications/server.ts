@@ -1,4 +1,4 @@
-/** What servers do for notifications. The leader loads the notifier only if it has a watch, or the records of one. */
+/** The server part of notifications. The leader loads the notifier only if it has a watch, or records left by one. */
 import type { Call } from '../../api/call.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { jsonReply } from '../../api/replies.ts'

@@ -1,4 +1,4 @@
-/** Reads the watches of the type `health_changes`. */
+/** Parses watches of type `health_changes`. */
 import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
 import { featureSettings } from '../../config/feature-settings.ts'
 import { server } from '../../config/node.ts'
@@ -20,7 +20,7 @@ export interface HealthWatch {
   readonly recoveryForMs: number
   /** 0 if the watch sends no reminders. */
   readonly repeatMs: number
-  /** Whether it also announces the conditions of agents that need action. */
+  /** Whether the watch also announces agent conditions that need action. */
   readonly hasConditions: boolean
   readonly format: FormatName
   readonly template: Template | undefined
@@ -28,7 +28,7 @@ export interface HealthWatch {
   readonly textBytesMax: number
   /** The web UI's URL with a trailing slash, or empty. */
   readonly uiUrl: string
-  /** The key for the signatures of DingTalk and Feishu, or the integration key of PagerDuty. */
+  /** The signing key for DingTalk and Feishu, or the PagerDuty integration key. */
   readonly secret: string | undefined
   readonly token: string | undefined
   readonly handler: WatchHandler

@@ -44,7 +44,7 @@ const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
     const rows = state.rows(announcedTable)
     const isRecovery = message.event === 'recovery'
     const failures = message.changes.map((change) => ({ watch: message.watch, ...failureOf(change) }))
-    // The leader plans again if it has not learned the outcome of a write, which must not queue the same news twice.
+    // The leader plans again if it does not learn a write's outcome, which must not queue the same changes twice.
     const isNews = message.changes.every((change) => {
       const known = rows.get(announcedKey({ watch: message.watch, ...change }))
       return (known?.status ?? '') === (isRecovery ? change.status : change.previous)
@@ -60,7 +60,7 @@ const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
   },
 }
 
-/** The rows that remain after a recovery record that the recovery reported their service as healthy. See announced.ts. */
+/** Records in the rows that remain after a recovery that their service was reported as healthy. See announced.ts. */
 function noteHealth({ watch, changes }: Message, state: StateWriter, index: number): void {
   const announcedHealth = new Map(
     changes.flatMap((each) => (each.facts?.healthy ? [[ownerKey(each), each.facts]] : [])),

@@ -1,4 +1,4 @@
-/** Templates for JSON bodies, with the variables and sections of Mustache. A value can never leave its string. Pure. */
+/** Templates for JSON bodies, with Mustache variables and sections. A value can never break out of its string. Pure. */
 import { nearest } from '../../base/syntax/nearest.ts'
 import { parseJson, placeAt } from '../../base/text.ts'
 
@@ -12,7 +12,7 @@ type Labels = Readonly<Record<string, string>>
 const isList = (value: View[string] | undefined): value is readonly View[] | readonly string[] =>
   Array.isArray(value)
 
-/** Texts in a list become one text, and `ServiceMeta.team` is one of the labels. Undefined for an unknown variable. */
+/** A list of strings is joined into one, and `ServiceMeta.team` selects a label. Undefined for an unknown variable. */
 function valueIn(view: View, name: string): View[string] | undefined {
   const [variable = '', key] = name.split(/\.(.+)/s)
   const value = Object.hasOwn(view, variable) ? view[variable] : undefined
@@ -107,7 +107,7 @@ function takeTag(tag: string, { open, section, at, isInString, fail }: Position)
   section.parts.push({ kind: 'value', name })
 }
 
-/** `escape` disarms the receiver's own markup. The escaping for JSON follows it. */
+/** `escape` neutralizes the receiver's markup. JSON escaping is applied afterwards. */
 export function render(template: Template, view: View, escape: (text: string) => string): string {
   const renderPart = (part: Part): string => {
     if (typeof part === 'string') return part

@@ -6,13 +6,13 @@ import type { Change, Facts, Outgoing } from './records.ts'
 /** How much room a text has. */
 export interface TextLimit {
   readonly bytesMax: number
-  /** Its size at the receiver. */
+  /** The text's size as the receiver counts it. */
   bytesOf(this: void, text: string): number
 }
 
 const lineLengthMax = 400
 const namesMax = 3
-/** The characters for an output or for notes. A text takes the first of these with which all its lines fit. */
+/** Length limits for an output or notes. A text uses the first limit with which all of its lines fit. */
 const detailLengths = [256, 100, 40, 0]
 
 const distinct = (names: readonly string[]): string[] => [...new Set(names)].filter((name) => name !== '')
@@ -24,13 +24,13 @@ export function listed(names: readonly string[]): string {
 
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
-/** Keeps the output of a check from posing as further lines of the message. */
+/** Prevents check output from posing as additional lines of the message. */
 export function oneLine(text: string, lengthMax = lineLengthMax): string {
   const line = printable(text.replaceAll(/\s+/g, ' ').trim())
   return line.length > lengthMax ? `${line.slice(0, lengthMax - 1)}…` : line
 }
 
-/** Cuts the text at its end until it fits. */
+/** Truncates the text until it fits. */
 export function fitted(text: string, { bytesMax, bytesOf }: TextLimit): string {
   let [result, length] = [text, text.length]
   while (length > 0 && bytesOf(result) > bytesMax) {
@@ -52,7 +52,7 @@ export interface ServiceChanges {
 
 const hasNoneHealthy = (facts: Facts | undefined): boolean => facts?.healthy === 0
 
-/** Services without a healthy instance come first. A sidecar speaks for its service only if the service has no change. */
+/** Services without a healthy instance come first. A sidecar represents its service only if the service itself has no change. */
 export function byService(changes: readonly Change[]): readonly ServiceChanges[] {
   const ofServices = changes.filter(({ serviceName }) => serviceName !== '')
   return [...Map.groupBy(ofServices, serviceOf)]
@@ -68,7 +68,7 @@ export function byService(changes: readonly Change[]): readonly ServiceChanges[]
 const isUnrecovered = ({ serviceName, facts, checkId, reason }: Change): boolean =>
   (serviceName !== '' && facts?.instances === 0) || (checkId === 'serfHealth' && reason === 'deregistered')
 
-/** Only such a recovery has an output. */
+/** Only a recovery with lost capacity has an output. */
 const hasLostCapacity = (change: Change): boolean =>
   change.reason === '' ? isWhole(change, 'lost') : change.output !== ''
 
@@ -129,7 +129,7 @@ function failuresIn(changes: readonly Change[]): string {
     : `check "${first.checkName}" on ${where}${affected}`
 }
 
-/** The counts of a sidecar must not pass for those of its service. */
+/** A sidecar's counts must not be mistaken for its service's counts. */
 const labelOf = ({ name, changes: [first] }: ServiceChanges): string =>
   first.serviceName === name ? name : `${name} (sidecar)`
 
@@ -181,7 +181,7 @@ interface Line {
 function nodeLines(changes: readonly Change[]): Line[] {
   const keyOf = ({ node, checkId }: Change): string => JSON.stringify([node, checkId])
   const own = new Set(changes.filter(({ serviceId }) => serviceId === '').map(keyOf))
-  // An instance may have left while the check of its node passes again.
+  // An instance may have been removed while its node's check has recovered.
   const groups = Map.groupBy(
     changes.filter((each) => isOfNode(each) && (each.serviceId === '' || !own.has(keyOf(each)))),
     (each) => `${each.reason || each.status} ${each.checkId}`,
@@ -230,7 +230,7 @@ function written({ head, output, notes }: Line, detailLength: number): string {
   )
 }
 
-/** One line for each check of nodes, and one for each service. Where room is short, details go first and names last. */
+/** One line per node check, and one per service. If space is short, details are dropped first and names last. */
 export function textOf(message: Outgoing, room: TextLimit): string {
   const { event, changes } = message
   if (event === 'test' || event === 'skipped' || event === 'blocked')

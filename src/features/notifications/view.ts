@@ -8,13 +8,13 @@ import { byService, fitted, summaryOf, textOf, titleOf, worstOf, type TextLimit 
 
 export interface Delivery {
   readonly datacenter: string
-  /** In seconds since 1970. A receiver such as Alertmanager may drop a failure that it has not heard of again by then. */
+  /** In seconds since 1970. A receiver such as Alertmanager may drop a failure that has not been repeated by then. */
   readonly validUntil: number
   /** The web UI's URL with a trailing slash, or empty. */
   readonly uiUrl: string
   /** The room for the title, a line break and the text. */
   readonly room: TextLimit
-  /** Leaves out what checks and registrations say, because the receiver has refused that. */
+  /** Omits text that comes from checks and registrations, because the receiver has rejected it. */
   readonly isShort: boolean
 }
 
@@ -114,7 +114,7 @@ function linkOf(change: Change, isBack: boolean, delivery: Delivery): string {
   return pageLink(change.serviceName === '' ? '' : `services/${segment(serviceOf(change))}`, delivery)
 }
 
-/** One view for each shape that a message can have. The settings try templates with them. */
+/** One view for each possible message shape. The settings validate templates against them. */
 export function exampleViews(): readonly [View, ...View[]] {
   const health = { service: 'shop', state: 'degraded', healthy: 1, instances: 2 }
   const facts: Facts = { ...health, notes: 'runbook', tags: ['v1'], meta: {}, nodeMeta: {} }

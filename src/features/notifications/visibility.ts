@@ -1,4 +1,4 @@
-/** Tells whether the token of a watch hides so much that it is probably a mistake. */
+/** Detects when a watch's token hides so much that it is probably a mistake. */
 import { seesNode, seesService } from '../../api/reading/visibility.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { StateReader } from '../../state/index.ts'

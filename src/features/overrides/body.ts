@@ -71,7 +71,7 @@ function requestOf(body: Body): OverrideRequest {
   const passing = Weights?.Passing
   const given: Parts = {
     ...(Maintenance !== undefined && { maintenance: Maintenance }),
-    // An instance without traffic must not get some when a check warns.
+    // An instance that gets no traffic must not start getting some when a check warns.
     ...(passing !== undefined && { weights: { passing, warning: Weights?.Warning ?? Math.min(1, passing) } }),
     ...(Tags && { tags: Tags }),
     ...(Meta && { meta: Meta }),

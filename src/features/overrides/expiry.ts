@@ -1,4 +1,4 @@
-/** The leader removes parts whose TTL has passed, and overrides whose instance or node has been gone for long. */
+/** The leader removes parts whose TTL has expired, and overrides whose instance or node has been absent for too long. */
 import type { Registry } from '../../ports/registry.ts'
 import type { Tools } from '../../ports/tools.ts'
 import { Lifetimes, type WallClock } from '../../server/leader/lifetimes.ts'

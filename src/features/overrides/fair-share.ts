@@ -1,4 +1,4 @@
-/** Keeps one service from using up the overrides that others need. Pure. */
+/** Prevents one service from using up the override capacity that others need. Pure. */
 import type { OverlayTarget } from '../../state/catalog/overlay.ts'
 import type { StateReader } from '../../state/reader.ts'
 import { foldCase } from '../../state/topics.ts'
@@ -22,7 +22,7 @@ export function isUrgent(state: StateReader, changes: readonly OverrideChange[])
   )
 }
 
-/** The removals that make room for these targets: overrides of absent instances, of the services that have most of them. */
+/** Returns removals that make room for these targets: overrides of absent instances, from the services that have the most. */
 export function evictionsFor(
   state: StateReader,
   targets: readonly OverlayTarget[],

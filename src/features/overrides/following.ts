@@ -1,4 +1,4 @@
-/** Keeps overrides with their node or instance when that gets another node name. Runs inside log entries. Pure. */
+/** Moves overrides along with their node or instance when the node name changes. Runs inside log entries. Pure. */
 import { gates } from '../../base/format-level.ts'
 import type { Rows } from '../../state/schema/rows.ts'
 import type { RecordChange, StateWriter } from '../../state/schema/table.ts'
@@ -7,7 +7,7 @@ import { keyOf, type OverrideRecord } from './record.ts'
 
 type OverrideRows = Rows<OverrideRecord, never, 'node' | 'service' | 'nodeId'>
 
-/** Undefined if the node has none, or is not in the catalog. */
+/** Undefined if the node has no ID, or is not in the catalog. */
 export function nodeIdOf(
   {
     catalog,
@@ -46,7 +46,7 @@ export function followInstance(
   }
 }
 
-/** Parts that the new name has already stay. */
+/** Parts that already exist under the new name are preserved. */
 function copy(rows: OverrideRows, moved: OverrideRecord, index: number): void {
   const { absentSince: _, ...record } = moved
   const there = rows.get(keyOf(record))

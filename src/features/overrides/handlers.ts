@@ -71,7 +71,7 @@ export async function setOverride(context: RegistryContext, call: Call): Promise
   return write(context, changeOverrides(changes, countMax), call.rights.author)
 }
 
-/** A new leader must not call an instance absent that it has not applied yet. */
+/** A new leader must not treat an instance as absent just because it has not applied the registration yet. */
 async function catchUp({ registry }: RegistryContext, { rights, request }: Call): Promise<void> {
   refuseForeign(request, registry.datacenter)
   await registry.readBarrier('default')

@@ -1,4 +1,4 @@
-/** The metrics of overrides. */
+/** The override metrics. */
 import type { MetricTable } from '../../base/metrics.ts'
 
 export const overrideMetrics = {

@@ -1,4 +1,4 @@
-/** An override of one instance or node. Each of its parts is set, removed and expires by itself. */
+/** An override for one instance or node. Each of its parts is set, removed and expired independently. */
 import { field, internal, optional, record, stamps } from '../../records/record.ts'
 import { weights } from '../../records/service.ts'
 import {
@@ -31,15 +31,15 @@ const origin = record({
 
 export const override = record({
   node: field('Node', text),
-  /** Empty for the node itself, like the name. */
+  /** Empty for the node itself, as is the service name. */
   serviceId: field('ServiceID', text),
   serviceName: field('ServiceName', text),
   /** The reason for the maintenance. */
   maintenance: optional(field('Maintenance', textOrNone)),
   weights: optional(field('Weights', orNil(weights))),
-  /** Added to the registered ones. `!tag` hides one. */
+  /** Added to the registered tags. `!tag` hides a tag. */
   tags: optional(field('Tags', orNil(texts))),
-  /** Replaces registered values. An empty one hides its key. */
+  /** Replaces registered values. An empty value hides its key. */
   meta: optional(field('Meta', labels)),
   /** Keyed by the `partNames` of the parts that are set. */
   origins: field('Origins', dictionary(origin)),
@@ -66,7 +66,7 @@ export type Parts = Pick<OverrideData, Part>
 
 export const parts = Object.keys(partNames) as readonly Part[]
 
-/** The name is part of it, so a service that takes over an ID neither gets nor replaces the override of another. */
+/** The key includes the service name, so a service that reuses an ID neither inherits nor replaces another's override. */
 export function keyOf({ node, serviceId, serviceName }: OverlayTarget): string {
   return JSON.stringify([foldCase(node), serviceId, foldCase(serviceName)])
 }

@@ -1,4 +1,4 @@
-/** The endpoints of overrides. */
+/** The override endpoints. */
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
 import type * as handlers from './handlers.ts'
@@ -9,14 +9,14 @@ export const overrideRoutes: readonly FeatureRoute<typeof handlers, RegistryCont
   { permission: 'by-record' },
   [
     get('/v1/catalog/overrides', (api) => api.listOverrides, {
-      // A client agent needs those of its node when it answers without servers.
+      // A client agent needs its node's overrides to respond without servers.
       isCopied: true,
       exposes: ['/v1/catalog/node/', '/v1/catalog/service/', '/v1/health/state/'],
     }),
     ...sharing(
       {
         isRepeatable: true,
-        // The cache of a client agent then waits for the write.
+        // A client agent's cache then waits for the write.
         isDiscovery: true,
         exposes: ['/v1/catalog/register', '/v1/agent/maintenance', '/v1/agent/service/maintenance/'],
       },

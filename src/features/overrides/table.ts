@@ -9,7 +9,7 @@ import { overlayOf } from './overlay.ts'
 import { keyOf, override, partNames, parts, targetOf } from './record.ts'
 import type { Origin, OverrideData, OverrideRecord, Part, Parts } from './record.ts'
 
-/** Parts that it does not name stay as they are. */
+/** Parts that the change does not name are left unchanged. */
 export interface OverrideChange extends OverlayTarget {
   readonly set?: { readonly parts: Parts; readonly origin: Omit<Origin, 'index'> }
   readonly remove?: readonly Part[]
@@ -23,7 +23,7 @@ export interface ChangeOverridesCommand {
   readonly type: 'change-overrides'
   /** At most one for each target. */
   readonly changes: readonly OverrideChange[]
-  /** The command is refused if it adds overrides beyond this number. */
+  /** The command is rejected if it adds overrides beyond this number. */
   readonly countMax: number
 }
 
@@ -44,7 +44,7 @@ export function changeOverrides(
   return { type: 'change-overrides', changes, countMax }
 }
 
-/** As many commands as the changes need. */
+/** Splits the changes into as many commands as needed. */
 export function inPortions(changes: readonly OverrideChange[]): readonly ChangeOverridesCommand[] {
   return Array.from({ length: Math.ceil(changes.length / changesMax) }, (_, at) =>
     changeOverrides(changes.slice(at * changesMax, (at + 1) * changesMax)),

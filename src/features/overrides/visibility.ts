@@ -1,4 +1,4 @@
-/** Decides which overrides callers may see, and whether with the descriptions of tokens. */
+/** Decides which overrides callers may see, and whether they also see token descriptions. */
 import {
   readsTokens,
   seesNode,

@@ -17,11 +17,11 @@ import { changeRecentHealth, setPolicy } from './rules.ts'
 export interface SetProtectionCommand {
   readonly type: 'set-protection'
   readonly service: string
-  /** Undefined if the service no longer asks for protection. */
+  /** Undefined if the service no longer requests protection. */
   readonly policy: Policy | undefined
 }
 
-/** The same with the rules of format level 5, to which it also converts a service. */
+/** The same command with the rules of format level 5. It also converts a service to those rules. */
 export interface ProtectServiceCommand {
   readonly type: 'protect-service'
   readonly service: string
@@ -29,7 +29,7 @@ export interface ProtectServiceCommand {
 }
 
 export type Step =
-  /** `start` adds the time to a protection that has begun. `expire` ends it at its limit, and begins the pause. */
+  /** `start` records the start time of a protection that has begun. `expire` ends it at its time limit, and starts the pause. */
   | { readonly kind: 'start' | 'expire'; readonly nowMs: number }
   /** `recover` ends a protection of level 4 because enough instances pass. `resume` ends the pause. */
   | { readonly kind: 'recover' | 'resume' }

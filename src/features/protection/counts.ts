@@ -1,4 +1,4 @@
-/** Keeps the records of instances, the counts of their service, and what readers see in step. Pure. */
+/** Keeps the instance records, their service's counts and what readers see consistent. Pure. */
 import type { ServiceInstance, Unstamped } from '../../state/index.ts'
 import type { StateWriter } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
@@ -61,7 +61,7 @@ function count(protection: Protection, instance: Recent | undefined, step: 1 | -
   return { ...protection, ...counts, tally: { ...tally, warning, failedWhileNew, aging } }
 }
 
-/** Stores the record of a service, and tells readers about the instances that are now kept, or no longer. */
+/** Stores a service's record, and notifies readers of the instances that become or stop being protected. */
 export function update(before: Protection, after: Protection, entry: Entry): Protection {
   const { state, index } = entry
   state.rows(protections).put(after, index)
@@ -87,7 +87,7 @@ export function setPhase(
   return update(protection, { ...protection, ...phase }, entry)
 }
 
-/** These instances no longer count. */
+/** Removes these instances from the counts. */
 export function forget(protection: Protection, instances: readonly Recent[], entry: Entry): Protection {
   return instances.reduce(
     (counted, before) => store(counted, { before, after: undefined }, entry),
@@ -95,7 +95,7 @@ export function forget(protection: Protection, instances: readonly Recent[], ent
   )
 }
 
-/** The first one with the lowest log index. */
+/** Returns the first item with the lowest log index. */
 export function earliest<Item>(items: readonly Item[], indexOf: (item: Item) => number): Item | undefined {
   return items.length === 0 ? undefined : items.reduce((a, b) => (indexOf(b) < indexOf(a) ? b : a))
 }

@@ -1,4 +1,4 @@
-/** Protection against mass failure: keeps instances in DNS and `?passing` when most of a service fails at once. */
+/** Protection against mass failure: keeps instances in DNS and `?passing` when most of a service fails simultaneously. */
 import type { Feature } from '../feature.ts'
 import { protectionMetrics } from './metrics.ts'
 

@@ -1,4 +1,4 @@
-/** What the catalog calls for each instance. */
+/** The hooks that the catalog calls for each instance. */
 import type { InstanceMark } from '../../state/changes.ts'
 import type { ServiceInstance } from '../../state/index.ts'
 import type { StateView, StateWriter } from '../../state/schema/table.ts'

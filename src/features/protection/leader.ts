@@ -12,7 +12,7 @@ import { PolicySync, type LeaderRegistry } from './policy-sync.ts'
 import { keepsWarnings, isProtecting, protections, type Protection } from './records.ts'
 import { Schedule, type DueStep } from './schedule.ts'
 
-/** The pause after each pass, so that a busy catalog causes few of them. */
+/** The pause after each pass, which limits the number of passes on a busy catalog. */
 const pauseMs = 100
 const concurrentWritesMax = 64
 
@@ -52,7 +52,7 @@ export class ProtectionLeader implements LeaderTask {
     return Math.min(this.#schedule.next - clock.nowMs(), isWallTrusted ? Infinity : postponedMs)
   }
 
-  /** Protections end, and warnings are kept, without a step of the leader. */
+  /** Protections can end, and warning instances can become protected, without any action by the leader. */
   #logChanges(): void {
     const rows = this.#registry.state.table(protections).rows()
     const { log } = this.#tools

@@ -1,4 +1,4 @@
-/** Runs on the leader: keeps the replicated policies equal to what the metadata of the services asks for. */
+/** Runs on the leader: keeps the replicated policies in sync with the services' metadata. */
 import { gates } from '../../base/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
 import { forEachInSteps, runSteps } from '../../base/steps.ts'
@@ -17,7 +17,7 @@ export class PolicySync {
   readonly #log: Logger
   /** The last logged metadata problems of each service. */
   readonly #problems = new Map<string, string>()
-  /** Services to look at. They stay here until a write has succeeded. */
+  /** The services to re-evaluate. They stay here until a write has succeeded. */
   readonly #pending = new Set<string>()
   #seen: { readonly applied: number; readonly restores: number; readonly formatLevel: number } | undefined
 

@@ -1,4 +1,4 @@
-/** Reads the metadata with which a service asks for protection. Pure. */
+/** Parses the metadata with which a service requests protection. Pure. */
 import { duration, threshold, valueOf, window, type Option } from '../../base/rules/protection-options.ts'
 import type { ServiceRecord } from '../../state/records.ts'
 import type { Policy } from './records.ts'

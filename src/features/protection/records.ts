@@ -5,9 +5,9 @@ import type { TableRef, Unstamped } from '../../state/index.ts'
 
 const policy = record({
   threshold: field('Threshold', real),
-  /** For how long a failed instance still counts, and a started one is new. */
+  /** How long a failed instance still counts, and how long a started instance is considered new. */
   windowMs: field('WindowMs', count),
-  /** The longest protection, and the pause after one that lasted so long. */
+  /** The maximum duration of a protection, and the length of the pause after one that reached it. */
   durationMs: field('DurationMs', count),
 })
 export type Policy = TypeOf<typeof policy>
@@ -23,15 +23,15 @@ const tally = record({
   endedAt: field('EndedAt', count),
 })
 
-/** One for each service that asks for protection. */
+/** One record for each service that requests protection. */
 export const protectionRecord = record({
   service: field('Service', text),
   policy: field('Policy', policy),
-  /** `starting` protects like `active`, but the leader has not added the time yet. */
+  /** `starting` protects like `active`, but the leader has not recorded the start time yet. */
   phase: field('Phase', choice('ready', 'starting', 'active', 'paused')),
   /** The leader's time at which `active` or `paused` began, and otherwise 0. */
   sinceMs: field('SinceMs', count),
-  /** The number of its counting instances that are up, and of those that have failed. */
+  /** The number of counted instances that are up, and the number that have failed. */
   passing: field('Passing', count),
   failed: field('Failed', count),
   /** Missing while the service has the rules of format level 4. */
@@ -41,25 +41,25 @@ export const protectionRecord = record({
 export type Protection = TypeOf<typeof protectionRecord>
 
 const recentHealth = record({
-  /** The index of the entry in which it began to count, or 0 when it is no longer new. */
+  /** The index of the log entry in which the instance began to count, or 0 once it is no longer new. */
   newSince: field('NewSince', count),
-  /** It is new, and has not replaced another. */
+  /** The instance is new, and has not replaced another. */
   isSpare: field('Spare', flag),
   hasFailedWhileNew: field('FailedWhileNew', flag),
   isWarning: field('Warning', flag),
-  /** The index of the entry in which it stopped passing. 0 if it passes, never did, or not within the duration. */
+  /** The index at which the instance stopped passing. 0 if it is passing, never passed, or has not passed within the duration. */
   passedUntil: field('PassedUntil', count),
 })
 export type RecentHealth = TypeOf<typeof recentHealth>
 
-/** One for each instance of these services that counts. */
+/** One record for each counted instance of these services. */
 export const recentRecord = record({
   service: field('Service', text),
   node: field('Node', text),
   id: field('ServiceID', text),
-  /** The address and port at which it was up. */
+  /** The address and port at which the instance was up. */
   endpoint: field('Endpoint', text),
-  /** The index of the entry in which it failed, or 0 while it is up. */
+  /** The index of the log entry in which the instance failed, or 0 while it is up. */
   failedAt: field('FailedAt', count),
   /** Missing under the same condition as `tally`. */
   course: optional(field('Course', orNil(recentHealth))),
@@ -69,7 +69,7 @@ export type RecentInstance = TypeOf<typeof recentRecord>
 
 export const protections: TableRef<Protection, never, 'health'> = { name: 'protection' }
 
-/** All groups are by service. `spare` has only instances that are up. */
+/** All groups are keyed by service. `spare` contains only instances that are up. */
 export const recentInstances: TableRef<
   RecentInstance,
   never,
@@ -109,6 +109,6 @@ export function isKept({ failedAt, course }: Unstamped<RecentInstance>, protecti
   return course?.isWarning === true && course.passedUntil > 0 && keepsWarnings(protection)
 }
 
-/** The index from which the window of a failed instance runs. */
+/** The index at which a failed instance's window starts. */
 export const windowStartOf = ({ failedAt }: RecentInstance, { tally }: Protection): number =>
   Math.max(failedAt, tally?.endedAt ?? 0)

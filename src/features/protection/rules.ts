@@ -68,14 +68,14 @@ function nextRecent(
   return { ...recentOf(instance), failedAt: index, course: { ...course, ...now } }
 }
 
-/** Rule 2, for a deployment that stops first. */
+/** Rule 2, for a deployment that stops old instances first. */
 function replaceFirstFailure(protection: Protection, entry: Entry): Protection {
   const failed = entry.state.rows(recentInstances).where('failed', protection.service)
   const first = earliest(failed, ({ failedAt }) => failedAt)
   return (first && replace(protection, first, entry)) ?? protection
 }
 
-/** Rule 2, for a deployment that starts first, and rule 3. */
+/** Rule 2, for a deployment that starts new instances first, and rule 3. */
 function afterFailure(protection: Protection, failed: Recent, entry: Entry): Protection {
   const replaced = failed.course?.hasFailedWhileNew ? undefined : replace(protection, failed, entry)
   if (replaced) return replaced
@@ -87,7 +87,7 @@ function afterFailure(protection: Protection, failed: Recent, entry: Entry): Pro
 function replace(protection: Protection, failed: Recent, entry: Entry): Protection | undefined {
   const { state } = entry
   const spares = state.rows(recentInstances).where('spare', protection.service)
-  // One entry can fail several instances, and the records of the others follow later.
+  // One log entry can fail several instances, and the other instances' records are updated later.
   const able = spares.filter((each) => isUp(state.catalog.instance(each)))
   const spare = earliest(able, ({ course }) => course?.newSince ?? 0)
   return spare && forget(changeRecentHealth(protection, [spare], { isSpare: false }, entry), [failed], entry)

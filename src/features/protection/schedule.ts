@@ -31,7 +31,7 @@ type State = Pick<StateReader, 'table'>
 
 export class Schedule {
   readonly #deadlines = new Deadlines<Timer>({ keyOf: ({ key }) => key, msOf: ({ afterMs }) => afterMs })
-  /** The record of a service changes with those of its instances, so quiet services are not searched again. */
+  /** A service's record changes whenever its instances' records do, so unchanged services are not scanned again. */
   readonly #instanceTimers = new WeakMap<Protection, readonly Timer[]>()
 
   /** The monotonic time of the next step, or `Infinity`. */
@@ -64,7 +64,7 @@ export class Schedule {
 const kindOf = ({ command }: Timer): string =>
   `${command.type === 'age-instances' ? command.field : command.step.kind} ${command.service}`
 
-/** The state has log indexes instead of times, so a new leader starts the timers of instances anew. */
+/** The state has log indexes instead of times, so a new leader restarts the instance timers. */
 const oldestFirst = (indexes: readonly number[]): readonly number[] =>
   [...new Set(indexes)].filter((index) => index > 0).toSorted((a, b) => a - b)
 

@@ -1,4 +1,4 @@
-/** Gives the routes of prepared queries their handlers. Only servers load this file. */
+/** Provides the handlers for the prepared query routes. Only servers load this file. */
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
 import * as handlers from './handlers.ts'

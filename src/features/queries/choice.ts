@@ -9,7 +9,7 @@ import type { Labels, ServiceInstance } from '../../state/records.ts'
 
 type Test = (instance: ServiceInstance) => boolean
 
-/** Judges by the checks that the search looks at. */
+/** Evaluates an instance using only the checks that the search does not ignore. */
 function judgeOf({ onlyPassing, ignoreCheckIds }: Search): (instance: ServiceInstance) => Candidate {
   const ignored = new Set(ignoreCheckIds)
   return (instance) => {
@@ -19,7 +19,7 @@ function judgeOf({ onlyPassing, ignoreCheckIds }: Search): (instance: ServiceIns
   }
 }
 
-/** Whether it needs no protection. */
+/** Tests whether an instance is healthy without protection. */
 export function healthy(search: Search): Test {
   const judge = judgeOf(search)
   return (instance) => judge(instance).standing === 'healthy'
@@ -75,7 +75,7 @@ export async function arranged(
   return { rows: limit > 0 && limit < rows.length ? limited(rows, search, limit) : rows, isOrdered }
 }
 
-/** Drops those that get no traffic first, and keeps the order. */
+/** Applies the limit, dropping instances that get no traffic first. The order is preserved. */
 function limited(
   rows: readonly ServiceInstance[],
   search: Search,

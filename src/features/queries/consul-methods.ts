@@ -1,4 +1,4 @@
-/** Prepared queries. */
+/** The prepared query RPC methods that Consul agents call. */
 import { fieldsOf, numberOf, textOf, type Fields } from '../../base/msgpack/value.ts'
 import {
   givenOf,
@@ -24,7 +24,7 @@ function queryChange({ Datacenter, Op, Query }: Fields): Target {
     : { ...put(path, givenOf(body, ['NodeMeta', 'ServiceMeta']) ?? {}), query }
 }
 
-/** Sorting by distance needs the node of the agent, or the address of its client. */
+/** Sorting by distance needs the agent's node or its client's address. */
 function originOf({ Agent, Source }: Fields): Readonly<Record<string, string>> {
   const [node, address] = [textOf(fieldsOf(Agent)['Node']), textOf(fieldsOf(Source)['Ip'])]
   return {

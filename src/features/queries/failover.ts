@@ -10,7 +10,7 @@ import type { ExecuteOptions, Found } from './run.ts'
 /** Prepared queries exist in one datacenter only, so others receive the whole search. */
 const searchPath = '/v1/internal/search'
 
-/** Marks an answer that has only protected instances. */
+/** Marks a response that contains only protected instances. */
 export const fallbackHeader = 'X-Proconsul-Fallback'
 
 /** After this time the next datacenter is queried too, because DNS clients often give up after 5 s. */
@@ -20,8 +20,8 @@ const nothing = Buffer.from('[]')
 type RemoteResult = Omit<Found, 'isPartial'> & { readonly isHealthy: boolean }
 
 /**
- * Returns the result of the first datacenter that has healthy instances, or else of the first with protected ones. The next
- * one is queried if one has none or is slow.
+ * Returns the result of the first datacenter with healthy instances, or else of the first with protected
+ * instances. The next datacenter is queried if one has no healthy instances or is slow.
  */
 export async function searchElsewhere(
   { registry, clock, log }: RegistryContext,

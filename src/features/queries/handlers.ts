@@ -114,7 +114,7 @@ function readOf(query: PreparedQueryRecord, rights: Rights): Permission {
     : { resource: 'acl', access: 'write', name: '' }
 }
 
-/** Waits until this server has the current data, the permissions of the caller included. */
+/** Waits until this server's data, including the caller's permissions, is current. */
 async function catchUp(
   { registry }: RegistryContext,
   { rights }: Call,
@@ -208,7 +208,7 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   })
 }
 
-/** Everything that the answer for a name depends on. Its value is how long other datacenters may go unasked. */
+/** Everything that the result for a name depends on. Its value is the interval at which other datacenters are polled. */
 function sourceOf({ registry }: RegistryContext, name: string): Query<number> {
   const { state } = registry
   const kept = preparedQueryFor(state, name)
@@ -245,7 +245,7 @@ function foundReply(
   return encodedReply(request, body, isProtected ? { ...headers, ...protectedHeader } : headers)
 }
 
-/** These answers do not support blocking queries, so their index has no meaning. */
+/** These responses do not support blocking queries, so their index has no meaning. */
 function headersOf({ registry }: RegistryContext, options: ReadOptions): ApiReply['headers'] {
   return { ...freshness(registry, 1), ...options.headers, 'X-Consul-Query-Backend': 'blocking-query' }
 }

@@ -17,7 +17,7 @@ import type { Unstamped } from '../../state/schema/table.ts'
 
 const datacenters = list(within('Datacenter', text, { unsupported: { Peer: '' }, jsonOrder: ['Peer'] }))
 
-/** Targets in peers, partitions and namespaces cannot be asked. */
+/** Targets in peers, partitions and namespaces cannot be queried. */
 const targets: Type<readonly string[]> = {
   ...datacenters,
   read: (value) =>
@@ -41,7 +41,7 @@ const localSearch = record(
     failover: field('Failover', failover),
     onlyPassing: field('OnlyPassing', flag),
     ignoreCheckIds: field('IgnoreCheckIDs', orNil(texts)),
-    /** A node, or `_agent` for that of the caller. If empty, the order is random. */
+    /** A node name, or `_agent` for the caller's node. If empty, the order is random. */
     near: field('Near', text),
     /** A tag with the prefix `!` must be absent. */
     tags: field('Tags', orNil(texts)),
@@ -56,15 +56,15 @@ const localSearch = record(
 /** Selects instances of a service. */
 export type Search = TypeOf<typeof localSearch>
 
-/** The field by which a search of Consul asks for other instances than those in our catalog, if it does. */
+/** The field, if any, with which a Consul search selects instances outside our catalog. */
 export function foreignFieldOf(value: Value): string | undefined {
   const fields = fieldsOf(value)
   return foreignScopeOf(fields)?.field ?? (hasValue(fields['Peer']) ? 'Peer' : undefined)
 }
 
 /**
- * A search for other instances gets a condition that no node meets. Leaving the query out would not do: a template
- * could then answer for its name, with local instances.
+ * A search for foreign instances gets a condition that no node meets. Dropping the query would be
+ * wrong, because a template could then match its name and return local instances.
  */
 export const search: Type<Search> = {
   ...localSearch,
@@ -82,7 +82,7 @@ export const search: Type<Search> = {
 const templateType = choice('', 'name_prefix_match')
 
 const template = record({
-  /** Empty if the query is not a template. `readPreparedQuery` refuses other types with Consul's message. */
+  /** Empty if the query is not a template. `readPreparedQuery` rejects other types with Consul's message. */
   type: field('Type', { ...templateType, fromJson: text.fromJson } as typeof templateType),
   regexp: field('Regexp', text),
   removeEmptyTags: field('RemoveEmptyTags', flag),
@@ -91,14 +91,14 @@ const template = record({
 export const preparedQuery = record({
   /** A lower-case UUID. */
   id: field('ID', text),
-  /** For a template, the prefix of the names that it answers. If empty, the query is only found by its id. */
+  /** For a template, the prefix of the names that it matches. If empty, the query can only be found by its ID. */
   name: field('Name', text),
   /** The query is deleted when this session ends. Empty if there is none. */
   session: field('Session', text),
   token: field('Token', text),
   template: field('Template', template),
   search: field('Service', search),
-  /** TTL of DNS answers as written by the user, e.g. `10s`. If empty, that of the service applies. */
+  /** The TTL for DNS answers as written by the user, such as `10s`. If empty, the service's TTL applies. */
   ttl: field('DNS', within('TTL', text)),
   ...stamps,
 })

@@ -5,7 +5,7 @@ import type { QueryApi } from './api.ts'
 
 const { get, put, post, del } = featureRoutes<QueryApi, RegistryContext>()
 
-/** A query may find its instances in another datacenter, which its answer names. */
+/** A query may find its instances in another datacenter, which the response names. */
 function datacenterInReply(body: Buffer): string | undefined {
   return (JSON.parse(body.toString()) as { readonly Datacenter?: string }).Datacenter
 }

@@ -44,7 +44,7 @@ export async function run(context: RegistryContext, search: Search, asked: Execu
   const elsewhere = instances.some(healthy(search))
     ? undefined
     : await searchElsewhere(context, search, asked)
-  // Healthy instances of another datacenter go before the protected ones of this one.
+  // Healthy instances in another datacenter take priority over protected local instances.
   if (elsewhere && (elsewhere.isHealthy || instances.length === 0)) return { ...elsewhere, isPartial }
   const { rows: found, isOrdered } = await arranged(instances, search, asked, context)
   const rows = await encoded(context, found)
@@ -85,7 +85,7 @@ function encoded(
   return encodeRows(rows, (row) => JSON.stringify(instanceJson(row, registry.datacenter, 'passing')))
 }
 
-/** Handles a search of another datacenter. Distances are ignored, because they differ for the original caller. */
+/** Handles a search sent by another datacenter. Distances are ignored, because they differ for the original caller. */
 export async function answerSearch(context: RegistryContext, call: Call): Promise<ApiReply> {
   const search = readSearch(call.request.body)
   await context.registry.readBarrier(readOptions(call, context).mode)

@@ -7,7 +7,7 @@ import { foldCase } from '../../state/topics.ts'
 import { foreignFieldOf, preparedQuery, type PreparedQueryData, type PreparedQueryRecord } from './record.ts'
 
 export interface SetPreparedQueryCommand {
-  /** The second one is for queries with `connect`, which older servers would not apply. */
+  /** The second type is for queries with `connect`, which older servers would not apply. */
   readonly type: 'set-prepared-query' | 'set-connect-query'
   readonly id: string
   /** If false, the query must exist. */

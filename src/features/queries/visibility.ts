@@ -1,4 +1,4 @@
-/** Decides which prepared queries callers may see, and whether with their tokens. */
+/** Decides which prepared queries callers may see, and whether they also see the queries' tokens. */
 import type { Visibility } from '../../api/reading/visibility.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { PreparedQueryRecord } from './record.ts'

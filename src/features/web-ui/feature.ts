@@ -1,4 +1,4 @@
-/** What only the web UI asks for: past leaders, recent changes of keys, and the contents of a folder. */
+/** Data that only the web UI needs: past leaders, recent key changes, and the contents of a KV folder. */
 import type { Feature } from '../feature.ts'
 import { webUiRoutes } from './routes.ts'
 

@@ -1,4 +1,4 @@
-/** Sums up the keys and folders directly in a folder, without their values. */
+/** Summarizes the keys and subfolders directly in a KV folder, without their values. */
 import type { Steps } from '../../base/steps.ts'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
 import type { KeyEdit } from '../../state/reader.ts'
@@ -10,7 +10,7 @@ interface Entry {
   Keys: number
   Bytes: number
   Locks: number
-  /** When one of its keys was last written, while that version is kept. */
+  /** When one of its keys was last written, as long as that version is retained. */
   Time?: string
 }
 

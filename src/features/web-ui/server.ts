@@ -15,7 +15,7 @@ export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
   whileLeader: (repeat) => repeat(recordElection(server)),
 })
 
-/** Writes as soon as the format level permits it, and again after a restore, which brings the list of the backup. */
+/** Writes as soon as the format level permits it, and again after a restore, which replaces the list with the backup's. */
 function recordElection({ registry, config }: ServerPorts): LeaderTask {
   const { state } = registry
   let restoresSeen: number | undefined

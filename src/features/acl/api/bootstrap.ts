@@ -23,7 +23,7 @@ export async function bootstrap(context: AclContext, { request }: Call): Promise
   }
   const { BootstrapSecret } =
     request.body.length === 0 ? { BootstrapSecret: '' } : readBootstrapBody(request.body)
-  // Tools repeat a bootstrap with the same secret, and take this refusal to mean that nothing changed.
+  // Tools repeat a bootstrap with the same secret, and treat this error as "nothing changed".
   const resetIndex = await allowedReset(context)
   const secretId = BootstrapSecret === '' ? registry.newId() : checkedSecret(BootstrapSecret, registry)
   // A new cluster's leader may not have written the built-in policies yet, which would leave the token without permissions.

@@ -22,7 +22,7 @@ export function isPrimary(context: AclContext): boolean {
   return context.acl.primaryDatacenter === context.registry.datacenter
 }
 
-/** In other datacenters, forwards the request to the servers of the primary one. */
+/** In a secondary datacenter, forwards the request to the primary datacenter's servers. */
 export function inPrimary(run: Run<AclContext>): Run<AclContext> {
   return (context, call) => (isPrimary(context) ? run(context, call) : askPrimary(context, call))
 }

@@ -1,4 +1,4 @@
-/** Validates what a token or role allows, and replaces names by ids. */
+/** Validates the grants of a token or role, and resolves names to IDs. */
 import { isIdentityName, policyTemplate, invalidVariables } from '../../../access/templates.ts'
 import type { GrantsBody, LinkBody } from '../json/bodies.ts'
 import type { AccessReader, Grants } from '../../../state/access.ts'

@@ -62,7 +62,7 @@ async function logInWith(context: AclContext, methodName: string, given: Login):
   })
 }
 
-/** The binding rules of the method that match. */
+/** Returns the auth method's binding rules that match the identity. */
 export function rulesFor(
   context: AclContext,
   { name }: AuthMethodRecord,

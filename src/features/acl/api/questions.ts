@@ -37,7 +37,7 @@ export interface AuthorizationRequest {
   readonly Segment: string
 }
 
-/** Returns for each of these accesses whether the caller has it. */
+/** Returns whether the caller has each of the requested permissions. */
 export async function authorize(_: AclContext, { request, rights }: Call): Promise<ApiReply> {
   const questions = readAuthorizations(request.body)
   if (questions.length > questionsMax) {
@@ -75,7 +75,7 @@ export function permissionOf({
   return { resource, access, name }
 }
 
-/** Returns the rule that decides. Callers need no permission to query their own token. */
+/** Returns the deciding rule. Callers need no permission to query their own token. */
 export async function explainAccess(context: AclContext, call: Call): Promise<ApiReply> {
   const { registry } = context
   const { request, query } = call

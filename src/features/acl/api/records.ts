@@ -34,7 +34,7 @@ export function readAclRecords(context: RegistryContext, call: Call): Promise<Ap
     visible: visibleToAll,
     permission: () => permission,
     encode(all) {
-      // Indexes may go back when a snapshot is restored.
+      // Indexes can decrease when a snapshot is restored.
       const isKnown = since > 0 && since <= query.run().index
       const removed = isKnown ? access.removedAfter(kind, since) : undefined
       const page = pageOf(all, after || (removed ? since : 0))

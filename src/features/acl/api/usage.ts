@@ -1,4 +1,4 @@
-/** What trial mode recorded about tokens, combined from all servers. */
+/** Token usage recorded in trial mode, aggregated across all servers. */
 import { suggestPolicy } from '../../../access/suggest.ts'
 import { findToken } from '../../../access/token-policies.ts'
 import { readUsageBody } from '../json/bodies.ts'

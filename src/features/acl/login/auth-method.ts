@@ -15,7 +15,7 @@ export interface VerifiedIdentity {
   readonly fields: object
   /** The values of bind name variables such as `${serviceaccount.name}`. */
   readonly variables: ReadonlyMap<string, string>
-  /** Fields whose values the issuer may have, but did not send. A comparison with one never helps a rule to match. */
+  /** Fields that the issuer may have withheld. A comparison on such a field never helps a rule to match. */
   readonly withheld?: readonly string[]
 }
 

@@ -1,4 +1,4 @@
-/** Auth methods by type. Cached, because they keep the keys that they have fetched. */
+/** Auth methods by type. Instances are cached, because they hold the keys that they have fetched. */
 import { gates } from '../../../base/format-level.ts'
 import type { AuthMethodData, AuthMethodRecord } from '../../../state/access.ts'
 import type { AuthMethod, AuthMethodContext } from './auth-method.ts'

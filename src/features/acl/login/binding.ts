@@ -1,4 +1,4 @@
-/** Applies the binding rules of an auth method: what a new login may do. */
+/** Applies an auth method's binding rules, which determine the permissions of a new login. */
 import { isIdentityName, policyTemplate, invalidVariables } from '../../../access/templates.ts'
 import { Budget } from '../../../base/budget.ts'
 import type { Registry } from '../../../ports/registry.ts'
@@ -13,14 +13,14 @@ export interface Bindings extends Grants {
   readonly roles: readonly string[]
 }
 
-/** A changed rule is a new record, and the type of its method never changes. */
+/** Caching by record is safe: a changed rule is a new record, and an auth method's type never changes. */
 const selectors = new WeakMap<BindingRuleData, ReturnType<typeof compileSelector>>()
 
 /** When a problem with each rule was last logged. */
 const warnedAtMs = new WeakMap<BindingRuleData, number>()
 const warningIntervalMs = 60_000
 
-/** Stored rules may be invalid, because snapshots bring them unchecked. Those match nobody, and are logged. */
+/** Stored rules may be invalid, because snapshots are restored without validation. Invalid rules match nobody and are logged. */
 export function matchingRules(
   { fields, withheld = [] }: VerifiedIdentity,
   rules: readonly BindingRuleData[],
@@ -42,7 +42,7 @@ export function matchingRules(
   })
 }
 
-/** Whether the method maps every claim of the rule. Consul ignores that, so a misspelt claim with `!=` admits everyone. */
+/** Checks that the auth method maps every claim in the rule. Consul does not, so a misspelt claim with `!=` admits everyone. */
 function checkMapped(
   rule: BindingRuleData,
   { names }: Selector,
@@ -68,7 +68,7 @@ function warn(
   log.warn(sentence, { rule: rule.id, method: rule.authMethod, selector: rule.selector, ...details })
 }
 
-/** A rule that creates an invalid name grants nothing. Throws `api.failed` if no other one grants anything. */
+/** A rule that produces an invalid name grants nothing. Throws `api.failed` if no other rule grants anything. */
 export function bindingsFor(
   { variables }: VerifiedIdentity,
   matching: readonly BindingRuleData[],

@@ -1,4 +1,4 @@
-/** Selects the claims of a JWT that binding rules can use, and gives them their names there. */
+/** Maps JWT claims to the names under which binding rules can use them. */
 import { authFailure } from './auth-method.ts'
 
 export type Claims = Readonly<Record<string, unknown>>
@@ -6,7 +6,7 @@ export type Claims = Readonly<Record<string, unknown>>
 /** Maps a claim, or a JSON pointer to a claim, to its name in binding rules. */
 export type Mappings = Readonly<Record<string, string>>
 
-/** Throws `api.failed` if one of them is a list or an object. */
+/** Throws `api.failed` if a mapped claim is a list or an object. */
 export function singleValues(claims: Claims, mappings: Mappings): ReadonlyMap<string, string> {
   return mapped(claims, mappings, (value, claim) => {
     const text = textOf(value)
@@ -60,10 +60,10 @@ const kindOf = (value: unknown): string => (Array.isArray(value) ? 'a list' : 'a
 export const isBlank = (value: unknown): boolean =>
   value === undefined || value === null || value === '' || (Array.isArray(value) && value.length === 0)
 
-/** Whether the issuer may have more for a claim with this value. */
+/** Whether the issuer may have withheld part of a claim that has this value. */
 export type IsWithheld = (value: unknown) => boolean
 
-/** The names of the mapped claims that are unknown. An issuer can also say so itself, as Entra ID does for more than 200 groups. */
+/** The names of the mapped claims that may be withheld. An issuer can also signal this, as Entra ID does above 200 groups. */
 export function withheldNames(claims: Claims, mappings: Mappings, isWithheld: IsWithheld): readonly string[] {
   const named = [...Object.keys(claims['_claim_names'] ?? {}), ...(claims['hasgroups'] ? ['groups'] : [])]
   return Object.entries(mappings)

@@ -7,7 +7,7 @@ export type IssuerMetadata = Readonly<Record<string, unknown>>
 export const isWebUrl = (url: unknown): boolean =>
   typeof url === 'string' && /^https?:$/.test(URL.parse(url)?.protocol ?? '')
 
-/** Rejects with `api.failed`, even if one of the `endpoints` is missing. */
+/** Rejects with `api.failed`, including when one of the `endpoints` is missing. */
 export async function discover(
   { OIDCDiscoveryURL: address, OIDCDiscoveryCACert: ca }: Issuer,
   endpoints: readonly string[],

@@ -45,7 +45,7 @@ export async function fetchJson(question: Question): Promise<unknown> {
   }
 }
 
-/** Follows redirects, and repeats the request when a busy server asks for that. */
+/** Follows redirects, and retries when a busy server responds with `Retry-After`. */
 async function successOf(question: Question, shown: string): Promise<AsyncIterable<Buffer>> {
   const { url, ca, accept = 'application/json', token, body: json } = question
   const client = new HttpClient({ tls: trusting(ca || undefined) })

@@ -2,9 +2,9 @@
 import { authFailure } from './auth-method.ts'
 import type { Claims } from './claims.ts'
 
-/** 0 selects the default; negative values mean none. */
+/** 0 selects the default, and a negative value means no leeway. */
 export interface Leeways {
-  /** If a token has no expiration time, its latest other time plus this. */
+  /** A token without an expiration time expires this long after its latest other timestamp. */
   readonly expirationMs: number
   /** If a token only has an expiration time, it is valid this long before that. */
   readonly notBeforeMs: number
@@ -48,7 +48,7 @@ function timeOf(claims: Claims, name: string): number {
   throw authFailure(`failed to unmarshal claims: ${name} is not a time`)
 }
 
-/** Google leaves the scheme out of some of its tokens. Consul accepts those with discovery. */
+/** Google omits the URL scheme from the issuer in some tokens. Consul accepts this when discovery is used. */
 export const isIssuer = (claim: unknown, expected: string, isDiscovered: boolean): boolean =>
   claim === expected ||
   (isDiscovered && expected === 'https://accounts.google.com' && claim === 'accounts.google.com')

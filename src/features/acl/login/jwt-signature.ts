@@ -14,7 +14,7 @@ export interface KeySet {
   readonly algorithms: readonly string[]
 }
 
-/** `fault`: why these keys do not verify the token. Newer ones may. */
+/** `fault` is the reason why these keys cannot verify the token. Refreshed keys might succeed. */
 export type Verification = { readonly claims: Claims } | { readonly fault: string }
 
 /** Returns undefined if this is not a JSON Web Key Set. */
@@ -40,7 +40,7 @@ export async function verifySignature(token: string, { find, algorithms }: KeySe
   try {
     keys.push(await find(header))
   } catch (error) {
-    // No key fits, or the issuer has published a damaged one.
+    // No key matches, or the issuer has published a malformed key.
     if (!(error instanceof errors.JWKSMultipleMatchingKeys)) return { fault: (error as Error).message }
     for await (const key of error) keys.push(key)
   }

@@ -1,4 +1,4 @@
-/** JWTs of any issuer, verified with fixed keys, a JWKS, or the keys that OIDC discovery finds. */
+/** Verifies JWTs from any issuer, using static keys, a JWKS, or keys found through OIDC discovery. */
 import { createPublicKey, type KeyObject } from 'node:crypto'
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose'
 import { authFailure, readConfig } from './auth-method.ts'
@@ -21,7 +21,7 @@ const allAlgorithms = [...knownAlgorithms, 'EdDSA', 'Ed25519']
 /** Kubernetes serves its keys only with the second type. */
 const keySetTypes = 'application/json, application/jwk-set+json'
 
-/** Where the keys are, and the algorithms that apply if the method names none. */
+/** The JWKS URL, and the algorithms to accept if the auth method lists none. */
 interface KeySource {
   readonly url: string
   readonly algorithms: readonly string[]
@@ -88,7 +88,7 @@ export class JwtAuth implements AuthMethod {
     }
   }
 
-  /** Resolves with the claims, if signature, issuer, times and audience are right. */
+  /** Resolves with the claims if the signature, issuer, timestamps and audience are valid. */
   async verified(token: string): Promise<Claims> {
     if (token === '') throw authFailure('missing jwt')
     const { BoundIssuer, BoundAudiences, OIDCDiscoveryURL } = this.#settings
@@ -134,7 +134,7 @@ export class JwtAuth implements AuthMethod {
     return { find, algorithms: this.#algorithms(algorithms) }
   }
 
-  /** Discovers again each time, because a new key may come with a new algorithm or address. */
+  /** Repeats discovery each time, because a new key may come with a new algorithm or URL. */
   async #keySource(): Promise<KeySource> {
     const { JWKSURL } = this.#settings
     if (JWKSURL !== '') return { url: JWKSURL, algorithms: allAlgorithms }
@@ -157,7 +157,7 @@ export class JwtAuth implements AuthMethod {
 
 function finderOf(keys: readonly KeyObject[]): KeySet['find'] {
   const find = createLocalJWKSet({ keys: keys.map((key) => key.export({ format: 'jwk' })) } as JSONWebKeySet)
-  // These keys have no ids, but most tokens name one.
+  // Static keys have no key ID, so ignore the one that most tokens specify.
   return ({ alg = '' }) => find({ alg })
 }
 
@@ -195,7 +195,7 @@ function checkTargets(name: string, mappings: Readonly<Record<string, string>> =
   }
 }
 
-/** PEM: a public key or a certificate. */
+/** Parses a PEM-encoded public key or certificate. */
 function publicKey(pem: string, at: number): KeyObject {
   const errorPrefix = `error parsing public key JWTValidationPubKeys[${at}]`
   if (pem.includes('PRIVATE KEY')) throw authFailure(`${errorPrefix}: this is a private key; keep it secret`)

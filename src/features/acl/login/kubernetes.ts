@@ -1,4 +1,4 @@
-/** Service accounts of Kubernetes. Its API server verifies their tokens. */
+/** The auth method for Kubernetes service accounts. The Kubernetes API server verifies their tokens. */
 import { X509Certificate } from 'node:crypto'
 import { realEnvironment } from '../../../agent/discovery/ask.ts'
 import { readPodAccount, type Account, type Pod } from '../../../agent/discovery/pod-account.ts'
@@ -12,7 +12,7 @@ const readKubernetes = object({
   BoundAudiences: list(text),
 })
 
-/** An annotation of a service account that replaces its name. */
+/** A service account annotation that overrides the account's name. */
 const nameAnnotation = 'consul.hashicorp.com/service-name'
 
 const isJwt = (token: string): boolean => /^[\w-]+\.[\w-]+\.[\w-]*$/.test(token)
@@ -115,7 +115,7 @@ function accountOf(settings: Readonly<Record<'Host' | 'CACert' | 'ServiceAccount
   const missing = Object.entries(settings).find(([, value]) => value === '')
   if (missing) throw authFailure(`Config.${missing[0]} is required`)
   const { Host: host, CACert: ca } = settings
-  // Files with tokens often end in a newline.
+  // Token files often end in a newline.
   const token = settings.ServiceAccountJWT.trim()
   if (!isCertificate(ca)) throw authFailure('Config.CACert is not a PEM-encoded certificate')
   if (!isJwt(token)) throw authFailure('Config.ServiceAccountJWT is not a valid JWT')

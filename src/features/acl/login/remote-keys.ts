@@ -1,13 +1,13 @@
-/** Caches the keys of an issuer, so that logins work while it is down, and a new key works immediately. */
+/** Caches an issuer's keys, so that logins work while the issuer is down. New keys are still picked up immediately. */
 import type { AuthMethodContext } from './auth-method.ts'
 
-/** A key that the issuer has withdrawn is accepted for at most this long, while the issuer answers. */
+/** A key that the issuer has withdrawn is accepted for at most this long, as long as the issuer is reachable. */
 const freshMs = 600_000
-/** After a failed fetch, logins with a known key cause the next one this much later. */
+/** After a failed fetch, logins with a known key wait this long before they trigger another fetch. */
 const retryMs = 30_000
 /** How long a login with a known key waits for a slow issuer. */
 const refreshWaitMs = 2_000
-/** Anyone can send a token with an unknown key. Such logins share one fetch in this time. */
+/** Anyone can send a token with an unknown key, so such logins share one fetch per interval. */
 const fetchIntervalMs = 1_000
 
 export class RemoteKeys<Keys> {
@@ -42,7 +42,7 @@ export class RemoteKeys<Keys> {
     return this.#known
   }
 
-  /** The result of a fetch that starts after this call: one that is running may be older than the key. */
+  /** Resolves with the result of a fetch that starts after this call, because a running fetch may predate the key. */
   newest(): Promise<Keys> {
     this.#queued ??= this.#nextTurn().then(() => {
       this.#queued = undefined

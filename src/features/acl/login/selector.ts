@@ -7,7 +7,7 @@ import { unlimited, type Budget } from '../../../base/budget.ts'
 
 const text: Field = { kind: 'text' }
 
-/** Both dictionaries have only the mapped claims that a token has. */
+/** Both dictionaries contain only the mapped claims that are present in the token. */
 export const jwtFields: Fields = {
   value: { kind: 'dictionary', each: text },
   list: { kind: 'dictionary', each: { kind: 'texts' } },
@@ -19,13 +19,13 @@ export const kubernetesFields: Fields = {
 
 export interface Selector {
   readonly test: Test
-  /** The fields that it compares, such as `value.team`. */
+  /** The fields that the selector compares, such as `value.team`. */
   readonly names: readonly string[]
   /** Whether the selector can reject a token that lacks a claim, where Consul would accept the token. */
   readonly isStricterThanConsul: boolean
 }
 
-/** Returns the reason if the selector is invalid. An empty one selects everyone. Throws `limits.too-costly`. */
+/** Returns the reason if the selector is invalid. An empty selector matches everyone. Throws `limits.too-costly`. */
 export function compileSelector(
   source: string,
   fields: Fields,
@@ -34,7 +34,7 @@ export function compileSelector(
   if (source === '') return { test: () => true, names: [], isStricterThanConsul: false }
   try {
     const expression = parse(source, budget)
-    // Reports invalid fields and patterns, which the guards need not expect then.
+    // Reports invalid fields and patterns first, so that the guards below need not handle them.
     compile(expression, fields, budget)
     const names = new Set<string>()
     let isStricterThanConsul = false
@@ -55,13 +55,13 @@ export function compileSelector(
   }
 }
 
-/** What the test of a selector takes. A holder such as `list` is withheld with any of its claims. */
+/** Builds the input for a selector's test. A parent field such as `list` counts as withheld if any of its claims is. */
 export const rowOf = (fields: object, withheld: readonly string[]): object => ({
   ...fields,
   withheld: withheld.flatMap((name) => [name, name.replace(/\..*/s, '')]),
 })
 
-/** A comparison with an unknown claim has the result that admits nobody. The other parts of the selector still count. */
+/** A comparison on a withheld claim evaluates to the result that denies access. The rest of the selector still applies. */
 function unlessWithheld(
   { selector, operator, value }: Comparison,
   isNegated: boolean,
@@ -75,8 +75,8 @@ function unlessWithheld(
 }
 
 /**
- * A token must gain nothing by leaving a claim out instead of empty. In Consul it does: `value.team != ""` and
- * `value.branch matches "^main$"` both admit it. Undefined if the comparison needs no guard.
+ * A token must gain nothing by omitting a claim instead of leaving it empty. In Consul, both `value.team != ""` and
+ * `value.branch matches "^main$"` admit such a token. Returns undefined if the comparison needs no guard.
  */
 function guardedComparison(
   comparison: Comparison,

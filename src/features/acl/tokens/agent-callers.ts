@@ -1,4 +1,4 @@
-/** What servers and client agents have in common when they look up the token of a request. */
+/** Token resolution code shared by servers and client agents. */
 import { denied } from '../../../access/authorizers.ts'
 import { Usage } from '../../../access/usage.ts'
 import type { AccessControl } from '../../../api/rights.ts'

@@ -85,10 +85,7 @@ export class OwnTokens implements AgentTokens {
     return () => void this.#listeners.delete(run)
   }
 
-  /**
-   * To be called after a reload. A token that changed in the configuration replaces one that was set over HTTP, unless
-   * those are stored.
-   */
+  /** Call after a reload. A token that changed in the configuration replaces one set over HTTP, unless token persistence is enabled. */
   reconfigure({ tokens }: AclConfig): void {
     const before = tokenPurposes.map((purpose) => this.get(purpose))
     const changed = (purpose: TokenPurpose): boolean =>

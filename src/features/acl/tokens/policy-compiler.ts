@@ -6,7 +6,7 @@ import type { GrantedPolicy } from '../../../access/token-policies.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Authorizer } from '../../../ports/access.ts'
 
-/** Compiles the policies of a token into its permissions. Parses each policy of the state only once. */
+/** Compiles a token's policies into its permissions. Each stored policy is parsed only once. */
 export class PolicyCompiler {
   readonly #authorizers: Authorizers
   readonly #log: Logger

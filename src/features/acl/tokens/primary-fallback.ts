@@ -1,6 +1,6 @@
 /**
- * For servers that replicate tokens: asks the primary datacenter about a token of which there is no complete copy. It may be new, or
- * replication may not have started because it still needs a token itself.
+ * On servers that replicate tokens, queries the primary datacenter for a token that is not fully replicated. The
+ * token may be new, or replication may not have started because it still needs a token itself.
  */
 import type { Clock } from '../../../base/clock.ts'
 import type { Caller, Callers } from '../../../ports/access.ts'
@@ -9,12 +9,12 @@ import { isUnknownToken } from './remote-token-resolver.ts'
 
 interface FallbackParts {
   readonly copies: Callers & { isIncomplete(secret: string): boolean }
-  /** Must not cache, or a token would outlive the deletion of its copy. */
+  /** Must not cache, or a token would keep working after its replica is deleted. */
   readonly primary: Callers
   readonly clock: Clock
 }
 
-/** The longest time that an invalid token waits for its refusal. */
+/** The maximum delay before an invalid token is rejected. */
 const answerMsMax = 2_000
 /** For this long, a rejected secret is not looked up again, and an unresponsive primary datacenter is not queried at all. */
 const pauseMs = 5_000
@@ -22,7 +22,7 @@ const refusedMax = 4_096
 
 export class PrimaryFallback implements Callers {
   readonly #parts: FallbackParts
-  /** The end of the pause, by the hash of the secret. */
+  /** When each pause ends, keyed by the hash of the secret. */
   readonly #refused = new Map<string, number>()
   /** Callers are replaced when a token, policy or role changes. */
   readonly #complete = new WeakSet<Caller>()

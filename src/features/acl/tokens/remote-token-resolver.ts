@@ -24,7 +24,7 @@ interface RemoteSettings {
   /** The datacenter in which the permissions must be valid. */
   readonly datacenter: string
   readonly acl: Pick<AclConfig, 'defaultPolicy' | 'downPolicy' | 'cacheMs'>
-  /** Only a server that is up to date may answer. */
+  /** Whether only an up-to-date server may respond. */
   readonly needsCurrent?: boolean
 }
 
@@ -46,12 +46,12 @@ interface Lookup {
 
 /** More than the number of services on an agent. Beyond this, the oldest tokens are evicted from the cache. */
 const knownMax = 4_096
-/** A longer wait for a renewal would let TTL checks expire whose heartbeats carry the token. */
+/** Waiting longer for a renewal would expire the TTL checks whose heartbeats use the token. */
 const renewalWaitMsMax = 1_000
-/** A token that was unused for longer waits for the servers, because it may have been revoked long ago. */
+/** A token that has been idle for longer must be revalidated first, because it may have been revoked long ago. */
 const inUseMs = 60_000
 
-/** Requests the permissions of tokens from a server, and caches them for a while. */
+/** Fetches token permissions from a server and caches them. */
 export class RemoteCallers implements Callers {
   readonly #parts: RemoteParts
   readonly #settings: RemoteSettings
@@ -116,7 +116,7 @@ export class RemoteCallers implements Callers {
       return this.#remember(key, resolved)
     } catch (error) {
       const isExtended = known !== undefined && this.#settings.acl.downPolicy.endsWith('-cache')
-      // A server without a leader may not have heard of the token yet.
+      // A server without a leader may not have received the token yet.
       if (isUnknownToken(error) && !(isExtended && error instanceof UnconfirmedError)) {
         this.#known.delete(key)
         throw error
@@ -176,7 +176,7 @@ export interface TokenRights {
   readonly Description?: string
   /** Absent if the token does not expire. */
   readonly ExpiresAtMs?: number
-  /** The newest change of the token, its roles and its policies. */
+  /** The index of the latest change to the token, its roles or its policies. */
   readonly ModifyIndex: number
   readonly Policies: readonly {
     readonly Name: GrantedPolicy['name']

@@ -19,7 +19,7 @@ export async function readTokenRights(context: AclContext, call: Call): Promise<
   const token = hasLocalTokens(context)
     ? findToken(access, secret, { hashOf, nowMs: registry.nowMs() })
     : undefined
-  // The token is valid, so another datacenter knows it.
+  // The token is valid but not stored here, so the primary datacenter must have it.
   if (!token && !isPrimary(context)) return askPrimary(context, call)
   if (token && !isPrimary(context) && awaitsCopies(token, access, registry.nowMs())) {
     const reply = await askPrimary(context, call).catch(() => undefined)

@@ -15,8 +15,8 @@ interface ReporterParts {
 const everyMs = 10_000
 
 /**
- * Client agents check requests for `/v1/agent` themselves. This reports to the servers what trial mode recorded there,
- * using the token in question.
+ * Client agents authorize `/v1/agent` requests themselves. This class reports the usage that trial
+ * mode recorded there to the servers, authenticating with the token in question.
  */
 export class UsageReporter {
   readonly #parts: ReporterParts
@@ -26,7 +26,7 @@ export class UsageReporter {
     this.#parts = parts
   }
 
-  /** Remembers secrets until the use of their tokens is reported. */
+  /** Retains each secret until its token's usage has been reported. */
   around(callers: Callers): Callers {
     return {
       of: async (secret) => {

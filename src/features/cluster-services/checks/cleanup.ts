@@ -1,4 +1,4 @@
-/** Runs on the leader: creates the secret of the servers, and removes what direct changes of the catalog have left behind. */
+/** Runs on the leader: creates the servers' shared secret, and removes rows orphaned by direct catalog changes. */
 import { randomBytes } from 'node:crypto'
 import { gates } from '../../../base/format-level.ts'
 import type { Cancellation } from '../../../base/cancellation.ts'

@@ -24,7 +24,7 @@ export class Contact {
     this.#clock = clock
   }
 
-  /** The leader has answered a request that was sent at `askedMs`. */
+  /** Records that the leader responded to a request sent at `askedMs`. */
   noteAnswer(askedMs: number): void {
     const nowMs = this.#clock.nowMs()
     if (nowMs - this.#lastMs > gapMsMax) this.#sinceMs = nowMs
@@ -34,7 +34,7 @@ export class Contact {
     for (const { beganMs, resolve } of answered) resolve(beganMs >= this.#sinceMs)
   }
 
-  /** Resolves at the next contact, with whether there was no outage since `beganMs`. */
+  /** Resolves at the next contact: true if there has been no outage since `beganMs`. */
   confirm(beganMs: number): Promise<boolean> {
     return new Promise((resolve) => this.#waiting.push({ beganMs, endedMs: this.#clock.nowMs(), resolve }))
   }

@@ -23,7 +23,7 @@ interface CoordinatorParts {
 /** If a server is silent for this long, the others take over its probes. */
 export const presenceMs = 1_500
 const runsMax = 1_024
-/** A server that was present within this time is expected back, so no other one counts as the only one. */
+/** A server seen within this time is expected to return, so no other server counts as the only prober. */
 const absenceMs = 60_000
 
 interface RequestedRun {
@@ -60,7 +60,7 @@ export class Coordinator {
     return [...this.#present.values()].filter(({ seenMs }) => nowMs - seenMs <= ms)
   }
 
-  /** Results need no token, so nobody but a server may send them. */
+  /** Results carry no ACL token, so the shared secret ensures that only servers can send them. */
   requireSecret(given = ''): void {
     const { registry } = this.#parts
     const secret = registry.state.metadata('server-secret')
@@ -69,7 +69,7 @@ export class Coordinator {
     throw failure('api.blocked', { reason: 'only servers use this path' })
   }
 
-  /** A response proves that the server is in contact with a majority. */
+  /** A response proves to the server that it is in contact with a quorum. */
   async notePresence(presence: Presence): Promise<Roster> {
     const { registry, clock } = this.#parts
     await registry.readBarrier('consistent')
@@ -80,7 +80,7 @@ export class Coordinator {
       .map(({ Server }) => Server)
       .toSorted()
     const working = all.filter((name) => !this.#present.get(name)?.IsFailing)
-    // If the probes of all servers fail, the targets are at fault.
+    // If the probes fail on all servers, the targets are at fault.
     const servers = working.length > 0 ? working : all
     this.#serverOf = shareAmong(servers)
     return {
@@ -92,7 +92,7 @@ export class Coordinator {
     }
   }
 
-  /** Resolves when the catalog has the results. */
+  /** Resolves once the results are in the catalog. */
   async accept({ Server, Results, Runs }: Report): Promise<void> {
     for (const run of Runs) this.#witnesses.accept(Server, run)
     await Promise.all(Results.map((result) => this.#accept(Server, result)))
@@ -120,7 +120,7 @@ export class Coordinator {
     return hasHeardAll && this.#seenWithin(absenceMs).every(({ Server }) => Server === server)
   }
 
-  /** Asks the server that has the check to run it now. Resolves with undefined if no result arrives. */
+  /** Requests an immediate run from the server that is assigned the check. Resolves with undefined if no result arrives. */
   requestRun(check: CheckRecord): Promise<RunResult | undefined> {
     const { registry, clock } = this.#parts
     if (this.#runs.size >= runsMax)
@@ -132,7 +132,7 @@ export class Coordinator {
         this.#runs.delete(id)
         resolve(result)
       }
-      // A run in progress ends first, and the server may fail in between.
+      // Allow time for a run in progress to finish first, and for the server to fail in between.
       const cancel = clock.after(2 * (parseDurationMs(check.timeout) ?? 0) + 4 * presenceMs, () =>
         finish(undefined),
       )

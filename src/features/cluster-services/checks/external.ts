@@ -66,7 +66,7 @@ const usedFields = (
   'TLSSkipVerify Interval Timeout DeregisterCriticalServiceAfter PassingStatuses BodyContains'
 ).split(' ')
 
-/** Undefined if the definition has nothing that servers can probe. */
+/** Returns undefined if the definition contains nothing that servers can probe. */
 export function externalTerms({ definition }: CheckData): CheckSpec | undefined {
   const given = usedFields.flatMap((name) => (definition[name] ? [[name, definition[name]] as const] : []))
   try {

@@ -24,16 +24,16 @@ interface HeartbeatParts {
 }
 
 const tickMs = 250
-/** Leaves room in Raft's queue for other writes when thousands expire together. */
+/** Leaves room in Raft's queue for other writes when thousands of checks expire together. */
 const writesMax = 256
 
-/** Applications put counters and times into their notes, and each new reason is a log entry. */
+/** Applications put counters and timestamps in their notes, and each new output costs a log entry. */
 const reasonEveryMs = 30_000
 
 interface Reason {
   /** Another instance may take over the ID. */
   readonly createIndex: number
-  /** What the application has reported last. */
+  /** The application's most recent report. */
   readonly latest: RunResult
   /** The earliest time at which the output in the catalog may be replaced. */
   readonly openAtMs: number
@@ -76,7 +76,7 @@ export class Heartbeats {
     this.#renewedAtMs.set(id, nowMs)
   }
 
-  /** Resolves when the catalog has the status. */
+  /** Resolves once the status is in the catalog. */
   report(check: CheckRecord, { status, output }: RunResult): Promise<void> {
     const { board, writer, settings } = this.#parts
     this.#received.add(1)
@@ -99,7 +99,7 @@ export class Heartbeats {
     )
   }
 
-  /** Lets the result replace the reason of the check, unless that has happened a moment ago. */
+  /** Lets the result replace the check's failure reason, unless the reason was replaced recently. */
   #weigh(check: CheckRecord, result: RunResult): Finding {
     if (isNews(check, result) || !this.#isNewReason(check, result)) return result
     const { latest = result } = this.#reasonOf(check) ?? {}
@@ -163,7 +163,7 @@ export class Heartbeats {
     }
   }
 
-  /** The board may not have seen yet that the check has another status, TTL or kind. */
+  /** The job board may not have noticed yet that the check's status, TTL or kind has changed. */
   #isCurrent({ check, source }: Job): boolean {
     const { state } = this.#parts
     const terms = state.table(checkTable).rows().get(check.id)?.terms

@@ -1,4 +1,4 @@
-/** Derives from the state which checks the servers must run. Every server keeps the whole list, so that it can take over. */
+/** Derives from the state which checks the servers must run. Every server holds the full list, so that it can take over. */
 import { gates } from '../../../base/format-level.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { retentionMsMax } from '../../../base/rules/protection-options.ts'
@@ -26,20 +26,20 @@ export interface Job {
   /** The text that `terms` was read from. */
   readonly source: string
   readonly isExternal: boolean
-  /** When this server first saw the check with this status and these terms. It survives elections. */
+  /** When this server first saw the check with this status and definition. The value survives elections. */
   readonly sinceMs: number
   /** Only on the leader: when the application last registered the check. */
   registeredAtMs: number
-  /** Until then, the check is critical only because it is new. */
+  /** Until this time, the check is critical only because it is new. */
   readonly startingUntilMs: number
-  /** Its service may need a longer time than `terms` allow. */
+  /** The service may need a longer critical period than `terms` allow. */
   readonly criticalMsMin: () => number
 }
 
 export const keyOf = ({ node, id }: Pick<CheckRecord, 'node' | 'id'>): string =>
   `${node.length}:${node}/${id}`
 
-/** Whether the check has been critical for longer than its service may be. */
+/** Whether the check has been critical long enough for its service to be deregistered. */
 export function isOverdue(job: Job, nowMs: number): boolean {
   const { check, terms, sinceMs } = job
   if (check.status !== 'critical' || check.serviceId === '' || !terms.deregisterCriticalAfterMs) return false
@@ -63,7 +63,7 @@ export type Leftovers = Omit<TidyCommand, 'type'>
 
 const pauseMsMin = 100
 const pauseMsMax = 2_000
-/** In a catalog that changes all the time, scans take about a twentieth of the time. */
+/** Limits scans to about 5% of the time when the catalog changes constantly. */
 const pauseFactor = 20
 
 export class JobBoard {
@@ -75,7 +75,7 @@ export class JobBoard {
   readonly #clock: Clock
   readonly marker: Marker
   readonly #listeners = new Set<() => void>()
-  /** By key: healthy versions of checks, until a scan has seen a later one. */
+  /** The healthy version of each check by key, retained until a scan has seen a later version. */
   readonly #healthy = new Map<string, CheckRecord>()
   #restores = 0
 
@@ -101,7 +101,7 @@ export class JobBoard {
     if (job) job.registeredAtMs = this.#clock.nowMs()
   }
 
-  /** Whether a critical check is new, and has not had the time to pass. */
+  /** Whether a critical check is new and has not had time to pass yet. */
   isStarting(check: CheckRecord): boolean {
     const job = this.jobs.get(keyOf(check))
     if (this.#healthy.get(keyOf(check))?.createIndex === check.createIndex) return false

@@ -34,7 +34,7 @@ interface LineParts {
 const presenceEveryMs = 250
 const presenceTimeoutMs = 2_000
 const reportTimeoutMs = 10_000
-/** A server with older state does not know what to probe, and leaves its share to the others. */
+/** A server whose state is older than this does not know what to probe, and leaves its share to the other servers. */
 const stateAgeMsMax = 5_000
 /** The limit for one report. Outputs count according to their length. */
 const resultsMax = 256
@@ -87,11 +87,11 @@ export class LeaderClient {
   async #send(): Promise<void> {
     if (this.#isSending) return
     this.#isSending = true
-    // Results that the same contact has confirmed go together.
+    // Yield first, so that results confirmed by the same leader contact are sent in one batch.
     await new Promise<void>((resolve) => this.#parts.clock.soon(resolve))
     while (this.#results.size + this.#runs.length > 0 && !this.#stopping.cancelled) {
       const batch = this.#takeResults()
-      // The caller of a run reads the catalog next, so all results go first.
+      // Whoever requested a run reads the catalog next, so all results must be sent before the runs.
       const runs = this.#results.size === 0 ? this.#runs.splice(0) : []
       const answer = await this.#put(
         resultsPath,

@@ -1,4 +1,4 @@
-/** The messages about probes that the servers and their leader exchange. */
+/** The probe coordination messages between the servers and the leader. */
 import { count, flag, list, object, oneOf, text } from '../../../records/decode.ts'
 
 /** Carries the metadata `server-secret`, which client agents and applications cannot read. */
@@ -11,9 +11,9 @@ const status = oneOf(['critical', 'warning', 'passing'])
 export const readPresence = object(
   {
     Server: text,
-    /** All probes of this server fail, which may be its own fault. */
+    /** All of this server's probes are failing, which may indicate a local fault. */
     IsFailing: flag,
-    /** Always true. Without it, a leader of 0.5.0 asks this server to repeat no probes. */
+    /** Always true. Without it, a 0.5.0 leader never has this server repeat a probe. */
     IsWitness: flag,
   },
   lenient,
@@ -29,11 +29,11 @@ export const readRoster = object(
     Servers: list(text),
     /** False while a new leader may not have heard from all servers. */
     IsComplete: flag,
-    /** The checks that someone wants to run now. */
+    /** The checks for which an immediate run was requested. */
     Runs: list(readRunRequest),
     /** Checks assigned to other servers that this server should probe once. */
     Repeats: list(readRunRequest),
-    /** Always true. Without it, a server of 0.5.0 asks for no removal unless it is the only one. */
+    /** Always true. Without it, a 0.5.0 server requests a removal only if it is the only prober. */
     AsksWitnesses: flag,
   },
   lenient,

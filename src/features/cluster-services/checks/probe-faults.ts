@@ -1,4 +1,4 @@
-/** Tells operators when this server cannot trust its own probes, since an instance that has failed then stays in use for longer. */
+/** Alerts operators when this server cannot trust its own probes, because failed instances then stay in use for longer. */
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
 import type { Meter, Metrics } from '../../../base/metrics.ts'

@@ -1,4 +1,4 @@
-/** Runs on the leader: answers the servers that probe. */
+/** Runs on the leader: handles requests from the probing servers. */
 import type { Call } from '../../../api/call.ts'
 import { emptyReply, jsonReply } from '../../../api/replies.ts'
 import type { ApiReply } from '../../../ports/request.ts'

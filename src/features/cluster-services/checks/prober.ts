@@ -1,4 +1,4 @@
-/** Runs on every server: runs this server's share of the probes, and tells the leader when a status should change. */
+/** Runs on every server: executes this server's share of the probes, and reports status changes to the leader. */
 import { outputLimit } from '../../../agent/local/checks/check-terms.ts'
 import { LiveCheck } from '../../../agent/local/checks/live-check.ts'
 import type { ProbeResult } from '../../../agent/local/probes/probe.ts'
@@ -39,7 +39,7 @@ interface Running {
   job: Job
   readonly live: LiveCheck
   readonly cancelFirstRun: Stop
-  /** The newest result that has passed the thresholds of the check. */
+  /** The latest result that has met the check's thresholds. */
   last?: ProbeResult
   isRefused?: boolean
 }
@@ -60,7 +60,7 @@ export class Prober {
   #isNeeded = false
   /** All probes of this server have failed, and none has succeeded since. */
   #isFailing = false
-  /** The others have taken over. This server keeps probing its old share to notice its recovery, and reports nothing. */
+  /** Other servers have taken over. This server keeps probing its old share to detect its own recovery, but reports nothing. */
   #isExcluded = false
   #assigning: 'idle' | 'busy' | 'due again' | 'stopped' = 'idle'
 
@@ -107,7 +107,7 @@ export class Prober {
     ]
   }
 
-  /** The server is only at fault if another one reaches a target. */
+  /** This server is only at fault if another server can reach one of its targets. */
   #unreachableConditions(): readonly Condition[] {
     const disputed = this.#isExcluded
       ? [...this.#running.values()].find(({ job, last }) => last && job.check.status !== 'critical')
@@ -133,10 +133,10 @@ export class Prober {
   #follow({ Servers, IsComplete, Runs, Repeats: repeats }: Roster): void {
     this.#repeats.follow(repeats)
     const wasExcluded = this.#isExcluded
-    // A new leader may not have heard from the servers that work.
+    // A new leader may not have heard from the working servers yet.
     if (wasExcluded && !IsComplete) return
     this.#isExcluded = this.#isFailing && !Servers.includes(this.#parts.nodeName)
-    // Without probes, it could never notice its recovery.
+    // Without any probes, this server could never detect its recovery.
     if (this.#isExcluded && this.#running.size === 0) this.#isFailing = false
     if (this.#isExcluded) return
     if (wasExcluded) {
@@ -155,7 +155,7 @@ export class Prober {
     this.#requestedRuns = new Set(own.map(({ ID }) => ID))
   }
 
-  /** It waits until the catalog has the failures, so that a change of servers never delays them. */
+  /** Only true once the failures are in the catalog, so that reassigning the checks never delays them. */
   #haveAllFailed(): boolean {
     const hosts = new Set<string>()
     for (const { job, last, isRefused } of this.#running.values()) {
@@ -202,7 +202,7 @@ export class Prober {
       if (!job || !isSame || serverOf(key) !== nodeName) this.#stop(key)
       else if (job !== running.job) {
         running.job = job
-        // The leader drops a result about an older version of the check.
+        // The leader discards results for an older version of the check.
         this.#report(running, { isFresh: false })
       }
       yield
@@ -221,7 +221,7 @@ export class Prober {
 
   #start(job: Job, action: NetworkAction, firstRunMs: number): void {
     const { settings, clock, random } = this.#parts
-    // The board measures how long a check has been critical, because the check may move between servers.
+    // The job board tracks how long a check has been critical, because the check may move between servers.
     const held = { ...job.terms, data: job.check, deregisterCriticalAfterMs: undefined }
     const probe = sharedProbe(action, outputLimit(settings, held), {
       ...this.#shared,

@@ -1,4 +1,4 @@
-/** Runs on every server: repeats the probes of other servers when the leader asks for it. */
+/** Runs on every server: repeats other servers' probes at the leader's request. */
 import type { ProbeResult } from '../../../agent/local/probes/probe.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Stop } from '../../../base/stop.ts'
@@ -23,7 +23,7 @@ export class Repeats {
     this.#parts = parts
   }
 
-  /** Starts the new requests, and stops those that are no longer listed. */
+  /** Starts probes for new requests, and stops probes that are no longer listed. */
   follow(requests: readonly RunRequest[]): void {
     const listed = new Set(requests.map(({ ID }) => ID))
     for (const [id, stop] of this.#begun) {

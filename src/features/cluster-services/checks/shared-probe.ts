@@ -1,4 +1,4 @@
-/** Wraps a probe of the agent for a server that runs it for another host. */
+/** Wraps an agent probe so that a server can run it on behalf of another host. */
 import { notAllowed } from '../../../agent/local/probes/dial.ts'
 import { probeOf } from '../../../agent/local/probes/index.ts'
 import { foregone, type Probe, type ProbeResult } from '../../../agent/local/probes/probe.ts'
@@ -18,13 +18,13 @@ export interface ProbeParts {
 }
 
 export interface ProbeEvents {
-  /** The run says nothing about the target, and should be repeated soon. */
+  /** Called when a run revealed nothing about the target and should be repeated soon. */
   onProbeFault(): void
-  /** After each run, with whether the guard has stopped it. Returns true if the run then has no result. */
+  /** Called after each run with whether the address guard blocked it. Returns true to discard the run's result. */
   onGuard(isRefused: boolean): boolean
 }
 
-/** Raft needs file descriptors too, even if thousands of targets stop answering. */
+/** Raft needs file descriptors too, even if thousands of targets stop responding. */
 export const openProbesMax = 4_096
 
 /** This many consecutive failures count, even if each coincided with a gap in contact with the leader. */
@@ -76,7 +76,7 @@ export function sharedProbe(
   }
 }
 
-/** A probe throws if the guard refuses its IP address, or a header is invalid. */
+/** A probe throws if the guard rejects its IP address or a header is invalid. */
 function start(probe: Probe, done: (result: ProbeResult) => void): ReturnType<Probe> {
   try {
     return probe(done)

@@ -1,7 +1,7 @@
-/** Shares the checks among the servers by rendezvous hashing: when one comes or goes, only its own checks move. Pure. */
+/** Distributes checks by rendezvous hashing: when a server joins or leaves, only that server's checks move. Pure. */
 import { crc32 } from 'node:zlib'
 
-/** Returns a function that names the server of a check; undefined without servers. */
+/** Returns a function that maps a check to its server, or to undefined if there are no servers. */
 export function shareAmong(servers: readonly string[]): (key: string) => string | undefined {
   const seeds = servers.map((server) => ({ server, seed: crc32(server) }))
   return (key) => {

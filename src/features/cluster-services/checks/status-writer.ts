@@ -25,7 +25,7 @@ export interface Finding extends RunResult {
   readonly isNewReason?: boolean
 }
 
-/** Only a new status enters the log, and the first reason of a check that is not passing. */
+/** Only a status change is written to the log, or a new failure reason for a check that is not passing. */
 export function isNews(check: RunResult, { status, output, isNewReason = false }: Finding): boolean {
   const isOpen = check.output === '' || (isNewReason && output !== check.output)
   return status !== check.status || (status !== 'passing' && isOpen && output !== '')
@@ -90,7 +90,7 @@ export class StatusWriter {
     })
   }
 
-  /** For writes that no caller waits for. Their cause persists, so they are retried. */
+  /** For writes that no caller awaits. The condition that triggered them persists, so they are retried. */
   readonly logFailure = (error: unknown): void => {
     if (!leaderMoved(error)) this.#parts.log.warn('could not write a check result', { error: String(error) })
   }
@@ -110,7 +110,7 @@ export class StatusWriter {
   }
 }
 
-/** The index makes sure that a result never brings back a check that was removed or replaced. */
+/** The index ensures that a result never resurrects a check that was removed or replaced. */
 function resultCommand(record: CheckRecord, result: RunResult): Command {
   const { node, modifyIndex: index } = record
   return {

@@ -1,6 +1,6 @@
 /**
- * Runs on the leader: has the other servers repeat the probes of critical checks. One server's network fault then shows as a
- * condition, and removes no instance.
+ * Runs on the leader: has other servers repeat the probes of critical checks. A network fault on one
+ * server then raises a condition instead of deregistering instances.
  */
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
@@ -18,7 +18,7 @@ export interface WitnessParts {
   newId(): string
   /** The server that runs the check. */
   serverOf(key: string): string | undefined
-  /** The servers that are present. */
+  /** The servers that are currently probing. */
   witnesses(): readonly string[]
   /** Runs the check once more on its own server. */
   runAgain(job: Job): Promise<RunResult | undefined>
@@ -38,9 +38,9 @@ interface Case {
   readonly job: Job
   dueMs: number
   isOpen: boolean
-  /** The server that has asked to remove the instance, since the last round began. */
+  /** The server that has requested the instance's removal since the last round began. */
   accuser?: string | undefined
-  /** Set while other servers reach the target and its own does not. */
+  /** Set while other servers can reach the target but the assigned server cannot. */
   dispute?: { readonly failing: string; readonly reaching: string } | undefined
   hasFailedRemoval?: boolean
 }
@@ -65,12 +65,12 @@ export class Witnesses {
   /** `server` has seen the check fail for too long. The instance is removed if the other servers see it fail too. */
   askRemoval(job: Job, server: string): void {
     const found = this.#caseOf(job)
-    // After a round without effect, the next one comes at its usual time.
+    // After a round that removed nothing, the next round keeps its normal schedule.
     if (found.accuser === undefined && !found.hasFailedRemoval) found.dueMs = 0
     found.accuser = server
   }
 
-  /** The probes that this server should repeat. Servers ask several times a second, which also drives the rounds. */
+  /** Returns the probes that this server should repeat. Servers poll several times a second, which also drives the rounds. */
   requestsFor(server: string): RunRequest[] {
     this.#look()
     return [...this.#rounds].flatMap(([ID, { key, waiting }]) =>
@@ -153,7 +153,7 @@ export class Witnesses {
     if (again) heard.dispute = again.status === 'critical' ? { failing, reaching } : undefined
   }
 
-  /** Resolves with the status that each server has found, without those that did not respond in time. */
+  /** Resolves with the status that each server found, omitting servers that did not respond in time. */
   #ask({ key, terms: { action } }: Job, servers: readonly string[]): Promise<ReadonlyMap<string, string>> {
     const answers = new Map<string, string>()
     if (servers.length === 0 || !isNetworkAction(action)) return Promise.resolve(answers)

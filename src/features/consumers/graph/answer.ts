@@ -1,4 +1,4 @@
-/** The answer of `/v1/internal/ui/graph`. */
+/** The response of `/v1/internal/ui/graph`. */
 import type { ServiceState } from '../../history/states.ts'
 
 export interface Graph {
@@ -17,14 +17,14 @@ export interface ServiceVertex {
   readonly Kind: string
   /** Only set for another datacenter, in which case nothing is known about the instances. */
   readonly Datacenter?: string
-  /** Missing if its instances are elsewhere or hidden. */
+  /** Absent if the service's instances are in another datacenter or hidden. */
   readonly State?: State
   readonly Instances?: Health
   /** The health of its sidecars, if it has any. */
   readonly Proxies?: Health
 }
 
-/** `absent`: it has no instances, and did not lose them by a failure. */
+/** `absent`: the service has no instances, and did not lose them through a failure. */
 export type State = ServiceState | 'absent'
 
 /** Instance counts by worst check status. Instances in maintenance are counted only as such. */
@@ -34,7 +34,7 @@ export interface Health {
   readonly critical: number
   readonly starting: number
   readonly maintenance: number
-  /** The name and the first line of the output of the worst check that fails. */
+  /** The name and first output line of the worst failing check. */
   readonly Reason?: string
 }
 
@@ -45,13 +45,13 @@ export interface HostsVertex {
   readonly Count: number
   /** The first few nodes, or addresses where no node is known. */
   readonly Hosts: readonly string[]
-  /** The first few services there that may be the reader. */
+  /** The first few services on those hosts that may be the reader. */
   readonly Candidates: readonly string[]
 }
 
 /**
- * How a call is known. `upstream`, `failover` and `gateway` are configured. `xds` and `token` are readers that name their service.
- * `address` and `host` are inferred from where a reader is. `intention` only says that it is allowed.
+ * The source of an edge. `upstream`, `failover` and `gateway` are configured. `xds` and `token` are readers that identify
+ * their service. `address` and `host` are inferred from a reader's location. `intention` only means that the call is allowed.
  */
 export type Evidence =
   | 'upstream'
@@ -69,7 +69,7 @@ export interface Edge {
   readonly From: string
   readonly To: string
   readonly Evidence: readonly Evidence[]
-  /** The names that the caller asks for, where routing or a prepared query leads them here. */
+  /** The names that the caller requests, if routing or a prepared query redirects them to this service. */
   readonly Through?: readonly string[]
   /** Only set for calls that go through the mesh. */
   readonly Verdict?: Verdict

@@ -11,7 +11,7 @@ export interface Reader {
 export interface Attribution {
   /** Keyed by case-folded service name. */
   readonly callers: ReadonlyMap<string, 'address' | 'host'>
-  /** Nodes, or addresses without one, whose reads none of the callers explains. */
+  /** The nodes (or addresses, if no node is known) whose reads cannot be attributed to any of the callers. */
   readonly hosts: readonly string[]
   /** The services on those hosts that may be the reader. */
   readonly candidates: readonly string[]
@@ -80,7 +80,7 @@ export class InstanceLocations {
     return onlyOf(this.#servicesAt.get(`${node} ${address}`) ?? this.#servicesAt.get(address))
   }
 
-  /** A program may ask the agent of another host. */
+  /** An application may query the agent on another host. */
   #hostOf({ node, address }: Reader): string {
     const nodes = this.#nodesAt.get(address)
     return isLocal(address) || nodes?.has(node) ? node : (onlyOf(nodes) ?? address)

@@ -1,4 +1,4 @@
-/** Puts the graph of calls together from the mesh and the readers of services, with what the caller may see. */
+/** Builds the call graph from the mesh configuration and the service readers, limited to what the caller may see. */
 import { createHash } from 'node:crypto'
 import type { Steps } from '../../../base/steps.ts'
 import { foldCase } from '../../../state/topics.ts'
@@ -11,7 +11,7 @@ import { healthOf, servicesIn, type Services } from './services.ts'
 export interface GraphView extends MeshView {
   /** The readers of all services. */
   readonly readers: readonly Consumer[]
-  /** Only the callers of this service, and all that it depends on. */
+  /** Limits the graph to this service's callers and all of its dependencies. */
   readonly around: string | undefined
 }
 
@@ -104,7 +104,7 @@ class Builder {
     return true
   }
 
-  /** The same hosts are one vertex, whatever they read. */
+  /** The same set of hosts is a single vertex, whichever services it reads. */
   addHosts({ hosts, candidates }: Attribution, to: string): void {
     const Candidates = candidates.map((name) => this.#spelling(name)).filter((name) => this.#sees(name))
     const Hosts = hosts.filter((host) => this.#view.rights.allows('node', 'read', host)).slice(0, namesMax)

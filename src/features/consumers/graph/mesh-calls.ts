@@ -1,4 +1,4 @@
-/** The calls that the mesh is configured for: upstreams and gateways through their routing, and what intentions allow. */
+/** The calls that the mesh is configured for: routed upstreams and gateways, and the calls that intentions allow. */
 import type { Rights } from '../../../api/rights.ts'
 import type { Steps } from '../../../base/steps.ts'
 import type { Upstream } from '../../../records/proxy.ts'
@@ -87,7 +87,7 @@ function* callsOf(
   }
 }
 
-/** What a caller changes in a chain. */
+/** A caller's overrides for a discovery chain. */
 interface ChainOverrides {
   readonly meshGatewayMode?: string
   readonly skipsRouter?: boolean
@@ -161,7 +161,7 @@ function meshGatewaysOf({ nodes, targets }: Chain, { state, datacenter }: MeshVi
   const first = new Set(Object.values(nodes).map(({ resolver }) => resolver?.target))
   const isFailover = !passing.some(({ id }) => first.has(id))
   const registered = state.meshGatewayNames().run().value
-  // Without a gateway the calls fail, and a line to the usual name shows why.
+  // Without a gateway the calls fail, and an edge to the default gateway name shows why.
   const names = registered.length > 0 ? registered : ['mesh-gateway']
   return names.map((service) => ({ service, datacenter, isFailover, isMeshGateway: true }))
 }

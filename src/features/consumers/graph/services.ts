@@ -1,4 +1,4 @@
-/** What the graph needs to know of each service in the catalog. */
+/** The per-service catalog data that the graph needs. */
 import type { Rights } from '../../../api/rights.ts'
 import { isMaintenanceId } from '../../../base/rules/check-ids.ts'
 import { worstStatus } from '../../../base/rules/traffic.ts'

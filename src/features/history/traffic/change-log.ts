@@ -1,9 +1,9 @@
-/** The changes of traffic, oldest first. Their sizes and limits decide the state, so others need a new format level. */
+/** The traffic changes, oldest first. Their sizes and limits affect the replicated state, so changing them needs a new format level. */
 import type { CustomStore, ReportChange } from '../../../state/schema/custom-store.ts'
 import type { TrafficChange } from './record.ts'
 
 export const changesMax = 10_000
-/** What a full log keeps of each intention, entry and part of an override. */
+/** The number of changes that a full log retains per intention, config entry and override part. */
 export const ofSubjectMax = 32
 
 export class ChangeLog implements CustomStore {
@@ -61,7 +61,7 @@ function bytesOf(change: TrafficChange): number {
   return texts.reduce((sum, { length }) => sum + length, overheadBytes)
 }
 
-/** The changes of a backup, followed by the later ones of this cluster, which the restore undoes. */
+/** Returns the backup's changes, followed by this cluster's later changes, which the restore undoes. */
 export function merged(
   saved: readonly TrafficChange[],
   present: readonly TrafficChange[],

@@ -1,4 +1,4 @@
-/** Says what a change of an entry or an override means. The result is replicated, so other words need a new format level. Pure. */
+/** Describes a change to a config entry or override. The result is replicated, so rewording needs a new format level. Pure. */
 import { compareKeys } from '../../../base/order.ts'
 import type { RecordChange } from '../../../state/schema/table.ts'
 import { sameContent } from '../../../state/tables/same-content.ts'
@@ -8,13 +8,13 @@ import { partNames, parts, type OverrideRecord, type Part } from '../../override
 import { cut } from '../records.ts'
 import type { Description } from './record.ts'
 
-/** A write that changes more intentions of one destination is one change of their entry. */
+/** A write that changes more intentions than this for one destination is recorded as a single config entry change. */
 export const intentionsMax = 32
 
 const actionOf = (before: unknown, after: unknown): Description['action'] =>
   before === undefined ? 'created' : after === undefined ? 'deleted' : 'changed'
 
-/** Entries may hold secrets, so only the values of intentions and splitters are kept. */
+/** Config entries may contain secrets, so values are only recorded for intentions and splitters. */
 export function describeEntry({ before, after }: RecordChange<ConfigEntry>): readonly Description[] {
   const { kind: entryKind, name } = (after ?? before) as ConfigEntry
   if (entryKind === 'service-intentions') {
@@ -45,7 +45,7 @@ function sharesOf(entry: ConfigEntry | undefined): string {
 
 type Sources = ReadonlyMap<string, IntentionSource>
 
-/** A source of a peer matches no caller. */
+/** A source with a peer matches no caller. */
 function sourcesOf(entry: ConfigEntry | undefined): Sources {
   const all = entry?.kind === 'service-intentions' ? entry.sources : []
   return new Map(all.filter(({ peer }) => !peer).map((source) => [source.name, source]))
@@ -73,7 +73,7 @@ export function describeOverride(
   const { node, serviceId, serviceName: name } = (after ?? before) as OverrideRecord
   return parts.flatMap((part): Description | [] => {
     const [old, now] = [before, after].map((record) => record?.origins[partNames[part]])
-    // An override that follows its node to another name keeps its origin.
+    // An override that moves with its renamed node keeps its original index.
     if ((now && now.index !== index) || sameContent(before?.[part], after?.[part])) return []
     const action = !now && (old?.expiresAt ?? Infinity) < (time + 1) * 1_000 ? 'expired' : actionOf(old, now)
     const [from, to] = [cut(valueOf(before, part)), cut(valueOf(after, part))]

@@ -1,4 +1,4 @@
-/** The endpoint for the changes of traffic. */
+/** The endpoint for traffic changes. */
 import { gates } from '../../../base/format-level.ts'
 import type { Call } from '../../../api/call.ts'
 import { filterOf } from '../../../api/filter/filter.ts'

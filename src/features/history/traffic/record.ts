@@ -20,13 +20,13 @@ export const trafficChange = record({
   from: field('From', text),
   to: field('To', text),
   reason: field('Reason', text),
-  /** Empty if the servers wrote it themselves, and without ACLs. */
+  /** Empty if the servers made the change themselves, or if ACLs are disabled. */
   author: field('Author', text),
   ...stamps,
 })
 export type TrafficChange = TypeOf<typeof trafficChange>
 
-/** What happened, without when and by whom. */
+/** A change without its time and author. */
 export type Description = Pick<TrafficChange, 'kind' | 'action'> & Partial<typeof blank>
 
 const blank = {

@@ -1,4 +1,4 @@
-/** Decides which routes are bound to which listeners. The status of entries and the gateways both follow from it. Pure. */
+/** Decides which routes are bound to which listeners. Both entry status and gateway configuration derive from this. Pure. */
 import { foldCase } from '../../../state/topics.ts'
 import { isHttpLike } from '../chain/chain.ts'
 import { protocolOf } from '../chain/resolve-defaults.ts'
@@ -25,7 +25,7 @@ import { hostsOf } from './rules.ts'
 
 export type CertificateEntry = EntryOf<(typeof certificateKinds)[number]>
 
-/** `reason` is one of Consul's words, which programs compare. */
+/** `reason` is one of Consul's reason codes, which clients match on. */
 export interface Fault {
   readonly reason: string
   readonly message: string
@@ -55,12 +55,12 @@ export class Bindings {
     return remembered(this.#refusals, route, () => refusalOf(route, this.#entries))
   }
 
-  /** Why some rules or shares of a route that is not refused return 503. */
+  /** Why some rules or weighted services of an accepted route return 503. */
   ruleFaultOf(route: ApiRoute): Fault | undefined {
     return this.refusalOf(route) ? undefined : protocolFault(route, this.#entries)
   }
 
-  /** Why the route gets no calls through this one of its parents. */
+  /** Why the route receives no traffic through this parent. */
   faultAt(route: ApiRoute, parent: EntryReference): Fault | undefined {
     const gateway = this.#entries.get('api-gateway', parent.name)
     if (!gateway) return { reason: 'GatewayNotFound', message: `api-gateway/${parent.name} does not exist` }
@@ -68,7 +68,7 @@ export class Bindings {
     return message === undefined ? undefined : { reason: 'FailedToBind', message }
   }
 
-  /** A TCP listener cannot tell the calls for several routes apart. */
+  /** A TCP listener cannot distinguish the traffic for several routes. */
   hasConflict(gateway: ApiGateway, { protocol, port }: ApiListener): boolean {
     return protocol === 'tcp' && this.#routesOn(gateway, port).length > 1
   }
@@ -82,7 +82,7 @@ export class Bindings {
     return { hasEntry: gateway !== undefined, defaults: gateway?.defaults, ports, certificates, unbound }
   }
 
-  /** What the gateway does not serve of a route that names it. */
+  /** Returns the parts of a route that the gateway does not serve, although the route names it as a parent. */
   unserved(route: ApiRoute, gateway: string): BoundGateway['unbound'] {
     const row = (label: string, services: readonly RoutedService[], { message: reason }: Fault) => ({
       label,
@@ -97,7 +97,7 @@ export class Bindings {
     return [...whole, row(`a part of ${entryLabel(route)}`, withOtherProtocol(route, this.#entries), fault)]
   }
 
-  /** A rule without services returns 503, so its requests reach no rule that was not meant for them. */
+  /** A rule without services returns 503, so that its requests never fall through to another rule. */
   #asServed(route: HttpRoute): HttpRoute {
     const isClosed = (rule: HttpRule): boolean =>
       Boolean(this.refusalOf(route)) || !isServed(rule, this.#entries)
@@ -111,7 +111,7 @@ export class Bindings {
   #openPorts(gateway: ApiGateway): OpenPort[] {
     const open = gateway.listeners.filter((each) => this.#whyClosed(gateway, each) === undefined)
     return [...Map.groupBy(open, ({ port }) => port)].flatMap(([port, sharing]): OpenPort | [] => {
-      // Consul lets a listener in plain text share a port with one that has TLS.
+      // Consul lets a plaintext listener share a port with a TLS listener.
       const first = sharing.find(tlsOf) ?? (sharing[0] as ApiListener)
       const routes = this.#routesOn(gateway, port)
       if (first.protocol === 'tcp' && routes.length !== 1) return []
@@ -147,7 +147,7 @@ export class Bindings {
     return byPort.get(port) ?? []
   }
 
-  /** A route may ask for a check that we lack, such as of a JWT. Its requests must not reach the service by another route. */
+  /** A route may require an unsupported check, such as JWT validation. Its requests must not fall through to another route. */
   #takesRequests(route: ApiRoute): boolean {
     return !this.refusalOf(route) || (route.kind === 'http-route' && unsupportedIn(route).length > 0)
   }
@@ -175,7 +175,7 @@ export class Bindings {
     return this.#whyClosed(gateway, listener)
   }
 
-  /** A listener never falls back to plain text, to another certificate, or to less protection than its entry asks for. */
+  /** A listener never falls back to plaintext, to another certificate, or to less protection than its entry requires. */
   #whyClosed(gateway: ApiGateway, listener: ApiListener): string | undefined {
     return remembered(this.#closures, listener, () => {
       const [unsupported] = unsupportedIn({ ...gateway, listeners: [listener] })
@@ -208,7 +208,7 @@ export const withOtherProtocol = (route: ApiRoute, entries: Entries): RoutedServ
 const isServed = ({ services }: HttpRule, entries: Entries): boolean =>
   services.some(({ name }) => isHttpLike(protocolOf(entries, name)))
 
-/** Writes keep every chain valid, so its protocol is all that is left to check. */
+/** Writes keep every chain valid, so only the protocol needs to be checked here. */
 function refusalOf(route: ApiRoute, entries: Entries): Fault | undefined {
   const services = routedServices(route)
   if (services.length === 0)

@@ -1,11 +1,11 @@
-/** An API gateway with the routes that are bound to it: what servers compute, and what agents turn into Envoy's resources. */
+/** An API gateway with its bound routes. Servers compute this, and agents turn it into Envoy resources. */
 import { field, record } from '../../../records/record.ts'
 import { flag, list, orNil, text, texts, type TypeOf } from '../../../records/types.ts'
 import { apiListener, serviceLimits } from '../entries/kinds/api-gateway.ts'
 import { httpRoute, routedServices, tcpRoute, type RoutedService } from '../entries/kinds/api-routes.ts'
 
 const openPort = record({
-  /** Stands for all listeners on the port. It names only certificates that exist. */
+  /** Represents all listeners on the port. It refers only to certificates that exist. */
   listener: field('Listener', apiListener),
   /** Sorted by name. */
   httpRoutes: field('HTTPRoutes', list(httpRoute)),
@@ -16,7 +16,7 @@ const openPort = record({
 })
 export type OpenPort = TypeOf<typeof openPort>
 
-/** An entry of either kind of certificate. */
+/** An inline or file system certificate entry. */
 const servedCertificate = record({
   kind: field('Kind', text),
   name: field('Name', text),
@@ -42,7 +42,7 @@ export const boundGateway = record({
 })
 export type BoundGateway = TypeOf<typeof boundGateway>
 
-/** With `?keys`, the certificates have their keys. */
+/** With `?keys`, the certificates include their private keys. */
 export const boundPath = (gateway: string): string =>
   `/v1/internal/mesh/api-gateway/${encodeURIComponent(gateway.toWellFormed())}`
 

@@ -1,4 +1,4 @@
-/** The rules of one host take the place of the routers of their services, and make a discovery chain with the rest. Pure. */
+/** Builds a discovery chain for one host, in which the host's rules replace the routers of their services. Pure. */
 import { chain as chainRecord } from '../chain/chain.ts'
 import type { Chain, ChainNode, ChainRoute, ChainSplit } from '../chain/chain.ts'
 import { nestSplit } from '../chain/splits.ts'
@@ -7,7 +7,7 @@ import type { Rule, Share } from './rules.ts'
 const blankChain = chainRecord.read(undefined)
 const blankNode = { name: '', routes: [], splits: [], resolver: undefined, loadBalancer: undefined }
 
-/** Begins where the last route leads, which is the service's own splitter or resolver. */
+/** Starts the chain at the last route's destination, which is the service's own splitter or resolver. */
 export function withoutRouter(chain: Chain): Chain {
   const startNode = chain.nodes[chain.startNode]?.routes.at(-1)?.nextNode
   if (startNode === undefined) return chain
@@ -22,10 +22,10 @@ export function withoutRouter(chain: Chain): Chain {
   return { ...chain, startNode, nodes: Object.fromEntries(nodes), targets: Object.fromEntries(targets) }
 }
 
-/** `chains` are by service, and without routers. */
+/** Chains without routers, keyed by service. */
 type Chains = ReadonlyMap<string, Chain>
 
-/** Has one route for each rule, and none for other requests. That of a rule without shares leads nowhere. */
+/** The chain has one route per rule and no catch-all route. The route of a rule without shares leads nowhere. */
 export function chainOfRules(rules: readonly Rule[], chains: Chains): Chain {
   const names = new Set(rules.flatMap(({ shares }) => shares.map(({ service }) => service)))
   const used = [...names].flatMap((name) => chains.get(name) ?? [])

@@ -1,4 +1,4 @@
-/** The reads that concern API gateways: their entries with a status and without keys, and a gateway with its routes. */
+/** API gateway reads: config entries with their status and without keys, and a gateway with its bound routes. */
 import type { Call } from '../../../api/call.ts'
 import type { Question } from '../../../api/reading/answers.ts'
 import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
@@ -20,7 +20,7 @@ import { withStatus } from './status.ts'
 
 type Shown<T> = Pick<Question<T>, 'query' | 'visible'>
 
-/** Client agents keep such responses on disk. */
+/** Client agents cache such responses on disk. */
 const mayBeCopied = ({ request: { scope } }: Call): boolean => scope.consistency === 'stale' || scope.isCached
 
 function shown(some: readonly ConfigEntry[], entries: Entries, isCopy: boolean): ConfigEntry[] {
@@ -61,8 +61,8 @@ export function shownEntry(
 }
 
 /**
- * `?keys` adds the keys, for a token that may also run the gateway. `?links` answers with rows like those of
- * `/v1/catalog/gateway-services`, for the web page.
+ * `?keys` adds the private keys, if the token may also run the gateway. `?links` returns rows like
+ * those of `/v1/catalog/gateway-services`, for the web UI.
  */
 export function readBound(context: RegistryContext, call: Call): Promise<ApiReply> {
   const name = nameOf(call, 'gateway name')
@@ -75,7 +75,7 @@ export function readBound(context: RegistryContext, call: Call): Promise<ApiRepl
     query,
     form: `${form} `,
     visible: visibleToAll,
-    // Names match in any case, and rules of policies do not.
+    // Entry names are case-insensitive, but policy rules are case-sensitive.
     permission: ({ value: { stored = name } }) =>
       form === 'keys' && call.rights.allows('mesh', 'read', '')
         ? { resource: 'service', access: 'write', name: stored }

@@ -14,7 +14,7 @@ export interface Rule {
   /** The new path, the timeouts and the retries. It names no service. */
   readonly destination: RouteDestination
   readonly shares: readonly Share[]
-  /** The part of its requests that returns 503, because the other services must not get them. */
+  /** The percentage of the rule's requests that returns 503, because the other services must not receive them. */
   readonly closedPercent: number
 }
 
@@ -34,7 +34,7 @@ export function hostsOf({ hostnames }: HttpRoute, listener: ApiListener): readon
   return [...new Set(hostnames.map(hostOf))].filter((host) => host !== '' && admits(host))
 }
 
-/** In the order in which they are tried. A rule with the same match as an earlier one is left out. */
+/** Returns the rules in matching order. A rule with the same match as an earlier rule is omitted. */
 export function rulesByHost({
   listener,
   httpRoutes,
@@ -57,7 +57,7 @@ export function rulesByHost({
   return new Map(byHost.map(([host, parts]) => [host, inOrder(parts.flatMap(({ rules }) => rules))]))
 }
 
-/** The rule without the shares of these services. */
+/** Returns the rule with the shares of closed services moved to `closedPercent`. */
 export function closing(rule: Rule, isClosed: (service: string) => boolean): Rule {
   const closed = rule.shares.filter(({ service }) => isClosed(service))
   const closedPercent = closed.reduce((sum, { percent }) => sum + percent, rule.closedPercent)
@@ -71,7 +71,7 @@ function withOneSlash(rule: Rule): Rule[] {
   return [{ ...rule, match: { ...match, pathPrefix: `${match.pathPrefix}/` } }, rule]
 }
 
-/** The entry `mesh` may turn normalization off. */
+/** The `mesh` config entry may disable path normalization. */
 const inBothSpellings = (rule: Rule): Rule[] => [rule, { ...rule, match: normalMatch(rule.match) }]
 
 export const pathOf = ({ pathExact, pathPrefix, pathRegex }: HttpMatch): string =>
@@ -99,7 +99,7 @@ function rulesOf(rule: HttpRule, route: string): Rule[] {
   return matches.map((match) => ({ route, match: matchOf(match), destination, shares, closedPercent: 0 }))
 }
 
-/** Envoy decides these before it chooses among several services. */
+/** Envoy applies these settings before it chooses among several services. */
 function destinationOf({ filters, services }: HttpRule): RouteDestination {
   const own = services.length === 1 ? services[0]?.filters : undefined
   return {

@@ -5,7 +5,7 @@ import type { ApiRoute } from '../entries/kinds/api-routes.ts'
 import { quoted } from '../entries/validation/rules.ts'
 import { isRoute, type Bindings, type Fault } from './binding.ts'
 
-/** What each type of condition says while all is well. */
+/** The value of each condition type when there is no problem. */
 const fine = {
   Accepted: { status: 'True', reason: 'Accepted', message: 'the entry can be used' },
   Bound: { status: 'True', reason: 'Bound', message: 'the gateway serves the route' },

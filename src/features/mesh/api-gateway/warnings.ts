@@ -10,7 +10,10 @@ import { Bindings, isRoute, withOtherProtocol } from './binding.ts'
 import { inlineDates } from './conditions.ts'
 import { isFault, withStatus } from './status.ts'
 
-/** `changed` were written or deleted, and `entries` are those afterwards. The author may not be allowed to read routes, so no other is named. */
+/**
+ * `changed` are the written or deleted entries, and `entries` is the resulting state. No other route
+ * is named, because the author may not be allowed to read routes.
+ */
 export function gatewayWarnings(changed: readonly EntryId[], entries: Entries, nowMs: number): string[] {
   const bindings = new Bindings(entries)
   const mismatches = mismatchesIn(entries)

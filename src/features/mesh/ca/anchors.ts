@@ -1,10 +1,10 @@
-/** Roots for libraries that end a chain only at a self-signed certificate, as gRPC's do in Node.js, Python and C++. */
+/** Trust anchors for libraries that require a self-signed root, such as gRPC for Node.js, Python and C++. */
 import { certificatesIn } from './pem.ts'
 import { joinPem, trustedPem, type Roots } from './records.ts'
 
 /**
- * Like `trustedPem`, but a CA that another one signed appears as its own issuer. Its name, key, dates and constraints stay. Its
- * signature becomes meaningless, and no library checks that of a certificate which it trusts.
+ * Like `trustedPem`, but a CA that was signed by another CA is rewritten as self-issued, keeping its name, key, dates and
+ * constraints. Its signature becomes invalid, but no library verifies the signature of a trust anchor.
  */
 export async function selfIssuedPem(roots: Roots): Promise<string> {
   const all = certificatesIn(trustedPem(roots)).flatMap((certificate) => certificate ?? [])

@@ -40,8 +40,8 @@ export const trustDomainOf = ({ configuration }: Authority): string =>
 export const withColons = (hex: string): string => hex.toLowerCase().replace(/..(?!$)/g, '$&:')
 
 /**
- * Consul finds the key of a configuration by this hash, so it must be the same in a snapshot that goes back. Newer releases of Consul
- * hash more fields, and also look for this form.
+ * Consul looks up a configuration's key by this hash, so it must match in a snapshot that is restored
+ * into Consul. Newer Consul releases hash more fields, but also look for this form.
  */
 export function keyIdOf({ PrivateKey, RootCert }: Settings, isPrimary: boolean): string {
   return withColons(createHash('sha256').update([PrivateKey, RootCert, isPrimary].join(',')).digest('hex'))
@@ -66,7 +66,7 @@ export function bitsOf({
   return type === 'ec' ? curveBits.get(details?.namedCurve) : undefined
 }
 
-/** What signs the leaves of this datacenter: the active root, or an intermediate below it. */
+/** The certificate that signs this datacenter's leaves: the active root, or an intermediate below it. */
 export interface Issuer {
   readonly certificate: X509Certificate
   readonly isRoot: boolean
@@ -117,7 +117,7 @@ function parseSigner({ privateKey, rootCert, intermediateCert }: Unstamped<Store
   }
 }
 
-/** Returns the certificates in which an earlier root vouches for this one, while they are valid. */
+/** Returns the unexpired certificates in which an earlier root cross-signs this root. */
 export function crossCertsOf(
   root: Pick<StoredRoot, 'rootCert' | 'intermediateCerts'>,
   nowMs: number,
@@ -130,7 +130,7 @@ export function crossCertsOf(
   })
 }
 
-/** With the leaf and an intermediate, that stays below the eight certificates that Java accepts. */
+/** Together with the leaf and an intermediate, this stays below Java's limit of eight certificates. */
 export const crossCertsMax = 5
 
 /**
@@ -156,7 +156,7 @@ export function crossChainOf(authority: Authority, nowMs: number): string[] {
   return chain.slice(1, 1 + crossCertsMax).map((cross) => cross.toString())
 }
 
-/** Both verify the same leaves, as a root and its renewal do. */
+/** Whether both certificates verify the same leaves, as a root and its renewal do. */
 export const isSameAuthority = (a: X509Certificate, b: X509Certificate): boolean =>
   a.subject === b.subject && a.publicKey.equals(b.publicKey)
 
@@ -172,7 +172,7 @@ export function withActiveRoot(
   return { configuration, roots: [...others, root], keys: key ? [key] : [] }
 }
 
-/** Removes the earlier roots that have expired, or whose leaves all have. Returns the same object if there are none. */
+/** Removes earlier roots that have expired or whose leaves have all expired. Returns the same object if there are none. */
 export function withoutOldRoots(authority: Authority, nowMs: number): Authority {
   const { config, earlierLeavesEndMs } = authority.configuration
   const retentionMs = 2 * settingsIn(config).LeafCertTTL
@@ -184,7 +184,7 @@ export function withoutOldRoots(authority: Authority, nowMs: number): Authority 
     )
   if (roots.length === authority.roots.length) return authority
   if (roots.some(({ active }) => !active)) return { ...authority, roots }
-  // No proxy trusts only an earlier root any more, so leaves need no cross-signed certificate.
+  // No proxy still trusts only an earlier root, so leaves no longer need a cross-signed certificate.
   const alone = roots.map((root) => {
     const crossCerts = crossCertsOf(root, 0)
     return { ...root, intermediateCerts: root.intermediateCerts.filter((pem) => !crossCerts.includes(pem)) }

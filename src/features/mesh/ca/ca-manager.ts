@@ -46,7 +46,7 @@ export interface CaManagerParts extends Omit<Tools, 'metrics'> {
 }
 
 const passMs = 60_000
-/** With Vault, a pass is due when its token is, but within these bounds. */
+/** With Vault, a pass runs when the Vault token is due for renewal, but within these bounds. */
 const vaultPassMs = { min: 250, max: 30_000 }
 const switchToVault = 'to enable it, pass its settings to proconsul connect ca set-config'
 const retryDelayMs = exponentialBackoff({ min: 500, max: 15_000 })
@@ -54,9 +54,9 @@ const answerMsMax = 30_000
 const topics = [metadataTopic, ...tables.map(tableTopic)]
 
 export class CaManager {
-  /** Why the last pass failed. Undefined on a server that does not lead. */
+  /** Why the last pass failed. Undefined on followers. */
   problem: string | undefined
-  /** Why proxies cannot use the active root, which an earlier release or Consul took without a trial. */
+  /** Why proxies cannot use the active root, which an earlier release or Consul accepted without testing it. */
   rootProblem: string | undefined
   #triedRootId: string | undefined
   readonly #parts: CaManagerParts
@@ -120,8 +120,8 @@ export class CaManager {
   }
 
   /**
-   * In a secondary datacenter, gets the intermediate that a new configuration needs before that is stored, so that a wrong one
-   * cannot stop the signing of leaves.
+   * In a secondary datacenter, obtains the intermediate for a new configuration before storing it, so
+   * that a bad configuration cannot break leaf signing.
    */
   async ableToSign(before: Authority | undefined, next: Authority): Promise<Authority> {
     if (this.#isPrimary || !issuerOf(before)) return next
@@ -185,7 +185,7 @@ export class CaManager {
     return { clusterId, isPrimary: this.#isPrimary, nowMs, formatLevel: registry.state.formatLevel, vaults }
   }
 
-  /** Earlier releases accepted Vault in a file without effect, and an upgrade must not give it one. */
+  /** Earlier releases ignored a Vault provider in the configuration file, and an upgrade must not activate it. */
   async #requireNewCluster(): Promise<void> {
     const { registry } = this.#parts
     const key = 'founded-with-vault'
@@ -199,7 +199,7 @@ export class CaManager {
     const { provider, config: given } = this.#parts.initial
     if (provider === vaultProvider) await this.#requireNewCluster()
     if (!isObject(given)) throw invalid('connect.ca_config must be a block')
-    // Datacenters often share one file, whose root only concerns the primary one.
+    // Datacenters often share one configuration file, whose root applies only to the primary datacenter.
     const isUsed = (name: string): boolean => this.#isPrimary || !/^(?:private_?key|root_?cert)$/i.test(name)
     const isId = ([name]: [string, unknown]): boolean => /^cluster_?id$/i.test(name)
     const [, clusterId = ownId] = Object.entries(given).find(isId) ?? []

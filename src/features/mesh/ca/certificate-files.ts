@@ -1,4 +1,4 @@
-/** Knows the dates of certificates in files on this host. It reads in the background, so a later call has the result. */
+/** Tracks the validity dates of certificate files on this host. Files are read in the background, for a later call to return. */
 import { constants, open } from 'node:fs/promises'
 import type { Clock } from '../../../base/clock.ts'
 import { validitiesIn, type Supplied, type Validity } from './validity.ts'
@@ -16,7 +16,7 @@ const fileBytesMax = 1_048_576
 export class CertificateFiles {
   readonly #clock: Pick<Clock, 'nowMs'>
   #known: ReadonlyMap<string, readonly Validity[]> = new Map()
-  /** The paths that were asked for since the last reading began. */
+  /** The paths that have been requested since the last scan began. */
   readonly #wanted = new Set<string>()
   #dueMs = -Infinity
 
@@ -24,7 +24,7 @@ export class CertificateFiles {
     this.#clock = clock
   }
 
-  /** Leaves out what the agent cannot read, such as a file in the container of a gateway. */
+  /** Omits files that the agent cannot read, such as a file inside a gateway's container. */
   datesOf(files: readonly CertificateFile[]): Supplied[] {
     for (const { path } of files) if (this.#wanted.size < filesMax) this.#wanted.add(path)
     if (this.#wanted.size > 0 && this.#clock.nowMs() >= this.#dueMs) void this.#read()

@@ -29,7 +29,7 @@ export function signingKeyIdOf(certificate: X509Certificate): string {
   return withColons(Buffer.from(ownIdOf(certificate) ?? new ArrayBuffer(0)).toString('hex'))
 }
 
-/** Whether other CAs may stand between this one and a leaf. */
+/** Whether this CA may sign intermediate CAs. */
 export const maySignAuthorities = ({ certificate }: Pick<Signer, 'certificate'>): boolean =>
   pathLengthOf(certificate) !== 0
 
@@ -38,7 +38,7 @@ interface Period {
   readonly notAfter: Date
 }
 
-/** No certificate outlives its issuer, so that its own end tells when to renew it. */
+/** No certificate outlives its issuer, so its own expiry is enough to schedule its renewal. */
 function periodOf(nowMs: number, lifetimeMs: number, issuer?: X509Certificate): Period {
   const fromMs = nowMs - Math.min(toleranceMs, lifetimeMs / 10)
   const toMs = Math.min(fromMs + lifetimeMs, issuer?.validToDate.getTime() ?? Infinity)
@@ -55,7 +55,7 @@ export interface NewRoot {
   readonly key: KeyObject
 }
 
-/** Takes the key and the certificate from the settings, and creates what they lack. Throws if those are unusable. */
+/** Uses the key and certificate from the settings, and generates whichever is missing. Throws if they are unusable. */
 export async function createRoot(settings: Settings, clusterId: string, nowMs: number): Promise<NewRoot> {
   const key = settings.PrivateKey === '' ? await newKey(settings) : givenKey(settings.PrivateKey)
   const name = authorityName('CA')
@@ -66,7 +66,7 @@ export async function createRoot(settings: Settings, clusterId: string, nowMs: n
       publicKey: createPublicKey(key),
       issuer: { name, key },
       ...periodOf(nowMs, settings.RootCertTTL),
-      // The API shows it as a number.
+      // Kept short, because the API returns the serial number as a JSON number.
       serialNumber: Buffer.concat([Buffer.of(1), randomBytes(5)]),
       isAuthority: true,
       uris: [`spiffe://${clusterId}.consul`],
@@ -143,7 +143,7 @@ interface Request {
   readonly lifetimeMs: number
 }
 
-/** The CA of another datacenter, which can sign only leaves. */
+/** Signs another datacenter's intermediate CA, which can sign only leaves. */
 export function signIntermediate(root: Signer, { publicKey, uri, nowMs, lifetimeMs }: Request): string {
   return createCertificate({
     subject: authorityName('intermediate CA'),

@@ -10,7 +10,7 @@ export type Config = Readonly<Record<string, unknown>>
 
 export const builtInProvider = 'consul'
 
-/** Stands for a secret in responses. In a request, it keeps the stored one. */
+/** The placeholder for a secret in responses. In a request, it preserves the stored secret. */
 export const hidden = 'hidden'
 
 const hourMs = 3_600_000
@@ -75,10 +75,10 @@ const options = {
   PrivateKey: text(),
   RootCert: text(),
   CSRMaxPerSecond: amount(50),
-  /** Only for Vault. The built-in authority signs one request at a time. */
+  /** Only applies to Vault. The built-in CA signs one request at a time. */
   CSRMaxConcurrent: amount(0),
   DisableCrossSigning: flag,
-  /** Lifts the limits of the three lifetimes. */
+  /** Disables the limits on the three TTLs. */
   SkipValidate: flag,
   /** Old Consul releases wrote this field, but never used it. */
   RotationPeriod: duration(0),
@@ -94,7 +94,7 @@ const lifetimes = ['LeafCertTTL', 'IntermediateCertTTL', 'RootCertTTL'] as const
 export const fold = (name: string): string => name.replaceAll('_', '').toLowerCase()
 const nameOf = (given: string): Name | undefined => names.find((name) => fold(name) === fold(given))
 
-/** What a new cluster shows. */
+/** The configuration that a new cluster reports. */
 export const defaultConfig: Config = {
   IntermediateCertTTL: '8760h',
   LeafCertTTL: '72h',
@@ -103,7 +103,7 @@ export const defaultConfig: Config = {
 
 /** Accepts any stored configuration. Invalid values count as absent. */
 export function settingsIn(config: Config): Settings {
-  // Consul ignores the case of names, but does not know those with underscores.
+  // Consul treats field names case-insensitively, but does not recognize names with underscores.
   const given = new Map(Object.entries(config).map(([name, value]) => [name.toLowerCase(), value]))
   const valueOf = (name: Name): unknown => {
     const value = given.get(name.toLowerCase()) ?? ''
@@ -120,7 +120,7 @@ export function unsupportedProvider(provider: string): string {
   return `the CA provider ${JSON.stringify(provider.slice(0, 100))} is not supported; use "vault", or "consul", the built-in CA, which also accepts your own PrivateKey and RootCert`
 }
 
-/** Returns what to store for a request or a file. Throws if a value is invalid. `more` are the other fields of the provider. */
+/** Validates a configuration from a request or file, and returns what to store. `more` are the provider's additional fields. */
 export function checkedConfig(given: Config, more: readonly string[] = []): Config {
   const known = [...more, ...names.slice(0, 9)].join(', ')
   const entries = Object.entries(given).flatMap(([key, value]) => {
@@ -142,7 +142,7 @@ function storedValue(name: Name, value: unknown): unknown {
     const got = name === 'PrivateKey' || name === 'RootCert' ? '' : `, got ${exactText(value).slice(0, 100)}`
     throw invalid(`${name}: expected ${options[name].expected}${got}`)
   }
-  // Nanoseconds of several years do not fit into a number.
+  // Several years in nanoseconds exceed the safe integer range.
   const isNanoseconds = /TTL|Period/.test(name) && typeof value !== 'string'
   return isNanoseconds ? formatDurationMs(read as number) : value
 }

@@ -4,7 +4,7 @@ import { id_ce_nameConstraints, NameConstraints, type GeneralSubtrees } from '@p
 import { contentOf, pathLengthOf } from '../../../rpc/certificate.ts'
 import { certificatesIn } from './pem.ts'
 
-/** Undefined if the root has no constraints for DNS names. One name that it forbids makes the whole leaf invalid. */
+/** Undefined if the root has no DNS name constraints. A single forbidden name invalidates the whole leaf. */
 export function hostFilterOf(rootCert: string): ((name: string) => boolean) | undefined {
   const [root] = certificatesIn(rootCert)
   const found = root && contentOf(root).extensions?.find(({ extnID }) => extnID === id_ce_nameConstraints)
@@ -16,16 +16,16 @@ export function hostFilterOf(rootCert: string): ((name: string) => boolean) | un
   if (permitted.length + excluded.length === 0) return undefined
   return (name) =>
     (permitted.length === 0 || permitted.some((domain) => isWithin(name, domain))) &&
-    // Some libraries also refuse a wildcard that could stand for an excluded name.
+    // Some libraries also reject a wildcard that could match an excluded name.
     !excluded.some((domain) => isWithin(name, domain) || name === domain.replace(/^[^.]+/, '*'))
 }
 
-/** A domain that begins with a dot stands only for the names below it. */
+/** A domain with a leading dot matches only its subdomains. */
 const isWithin = (name: string, domain: string): boolean =>
   domain === '' ||
   (`.${name}`.endsWith(domain.startsWith('.') ? domain : `.${domain}`) && `.${name}` !== domain)
 
-/** For a root that proxies can use. `others` are the other datacenters. */
+/** Warnings about a root that is otherwise usable. `others` are the other datacenters. */
 export function rootWarnings(rootCert: string, others: readonly string[]): string[] {
   const warnings: string[] = []
   const [root] = certificatesIn(rootCert)

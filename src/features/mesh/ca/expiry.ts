@@ -38,7 +38,7 @@ export function lacksKey({ configuration: { provider, usesVault } }: Authority):
   )
 }
 
-/** The leader does not replace such a root by itself, because the wrong clock may be its own. */
+/** The leader does not replace such a root automatically, because its own clock may be the wrong one. */
 function notValidYet(root: Authority['roots'][number], nowMs: number): Condition[] {
   const crossStarts = crossCertsOf(root, nowMs).map((pem) => new X509Certificate(pem).validFromDate.getTime())
   const startMs = Math.max(root.notBeforeMs, ...crossStarts)

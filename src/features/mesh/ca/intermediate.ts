@@ -1,4 +1,7 @@
-/** A secondary datacenter shares the roots of the primary one, and signs with an intermediate from there. With Vault, both have one. */
+/**
+ * A secondary datacenter shares the primary's roots, and signs with an intermediate that the primary
+ * issues. With Vault, the primary uses an intermediate too.
+ */
 import { X509Certificate, createPublicKey, type KeyObject } from 'node:crypto'
 import type { Unstamped } from '../../../state/index.ts'
 import { activeRootOf, bitsOf, crossCertsOf, issuerOf, keyIdOf, withActiveRoot } from './authority.ts'
@@ -8,7 +11,7 @@ import type { Root } from './records.ts'
 import type { Authority } from './tables.ts'
 import type { Vault } from './vault/vault.ts'
 
-/** True without an intermediate of the primary's active root, before it is valid, and in the second half of its life. */
+/** True if there is no intermediate under the primary's active root, or if it is not valid yet or past half of its lifetime. */
 export function needsIntermediate(authority: Authority, activeRootId: string, nowMs: number): boolean {
   const [issuer, root] = [issuerOf(authority), activeRootOf(authority)]
   if (!issuer || issuer.isRoot || root?.id !== activeRootId) return true
@@ -19,14 +22,14 @@ export function needsIntermediate(authority: Authority, activeRootId: string, no
 
 function isDue({ validFromDate, validToDate }: X509Certificate, rootEndMs: number, nowMs: number): boolean {
   const [fromMs, toMs] = [validFromDate.getTime(), validToDate.getTime()]
-  // A new one would end with the root too.
+  // Renewal is pointless if the intermediate already expires with the root.
   return nowMs < fromMs || (nowMs >= (fromMs + toMs) / 2 && toMs < rootEndMs)
 }
 
 const isValid = ({ validFromDate, validToDate }: X509Certificate, nowMs: number): boolean =>
   validFromDate.getTime() <= nowMs && nowMs < validToDate.getTime()
 
-/** With a wrong clock on either side, each new intermediate is due immediately. It is only taken if there is none, or if it helps. */
+/** With a wrong clock on either side, each new intermediate is due immediately. Accept it only if there is none, or if it is better. */
 function refuseIfNoBetter(
   authority: Authority,
   fresh: X509Certificate,
@@ -58,7 +61,7 @@ interface Primary {
   sign(key: ProvenKey): Promise<string>
 }
 
-/** Makes a key, which never leaves this datacenter or its Vault, and has the primary one sign it. */
+/** Generates a key, which never leaves this datacenter or its Vault, and has the primary datacenter sign it. */
 export async function withIntermediate(
   authority: Authority,
   primary: Primary,

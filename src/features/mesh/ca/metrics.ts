@@ -1,4 +1,4 @@
-/** The metrics of the certificate authority and the leaves. */
+/** The metrics of the CA and of leaf certificates. */
 import type { MetricTable } from '../../../base/metrics.ts'
 
 export const caMetrics = {

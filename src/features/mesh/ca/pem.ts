@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto'
 
 const block = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[^-]*(?:-----END [A-Z\d ]+-----)?/g
 
-/** Skips the text around them. Undefined stands for one that cannot be read. */
+/** Ignores any text around the certificates. An unreadable certificate is returned as undefined. */
 export function certificatesIn(pem: string): (X509Certificate | undefined)[] {
   return [...pem.matchAll(block)].map(([text]) => {
     try {
@@ -14,7 +14,7 @@ export function certificatesIn(pem: string): (X509Certificate | undefined)[] {
   })
 }
 
-/** Writes the certificates again from their parsed form. A text without any stays as it is. */
+/** Re-encodes the certificates from their parsed form. Text without any certificate is returned unchanged. */
 export function normalPem(pem: string): string {
   return (
     certificatesIn(pem)

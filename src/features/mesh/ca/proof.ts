@@ -1,6 +1,6 @@
 /**
- * Proves that we have a private key, with a certificate request (PKCS #10) that has no names. Vault signs no bare public key.
- * Only the key and the signature vary, so agents need no library for ASN.1.
+ * Proves possession of a private key with a certificate request (PKCS #10) without names, because Vault does not
+ * sign bare public keys. Only the key and signature vary, so agents need no ASN.1 library.
  */
 import { createPublicKey, type KeyObject } from 'node:crypto'
 import { signatureOf } from '../../../base/tls/keys.ts'

@@ -1,4 +1,4 @@
-/** The responses of the CA. `roots.fromJson(json)` reads one, and `roots.toJson(value)` writes it. */
+/** The CA's response formats. `roots.fromJson(json)` parses a response, and `roots.toJson(value)` writes it. */
 import { field, record } from '../../../records/record.ts'
 import {
   count,
@@ -19,7 +19,7 @@ const moment: Type<number> = {
   fromJson: (value, at) => time.fromJson(value, at) ?? 0,
 }
 
-/** Unlike `stamps`, reading JSON keeps them. */
+/** Unlike `stamps`, these are also read from JSON. */
 const indexes = { createIndex: field('CreateIndex', count), modifyIndex: field('ModifyIndex', count) }
 
 export const rootFields = {
@@ -27,7 +27,7 @@ export const rootFields = {
   id: field('ID', text),
   name: field('Name', text),
   serialNumber: field('SerialNumber', count),
-  /** The key that signs leaves in this datacenter. Each leaf names it as its authority key. */
+  /** The key that signs leaves in this datacenter. Each leaf has it as its authority key identifier. */
   signingKeyId: field('SigningKeyID', text),
   /** The trust domain without `.consul`. */
   externalTrustDomain: field('ExternalTrustDomain', text),

@@ -40,7 +40,7 @@ export interface RotationContext {
   readonly vaults: Vaults
 }
 
-/** Each rotation adds one for two lifetimes of a leaf, and every proxy holds them all. */
+/** Each rotation adds a root for two leaf lifetimes, and every proxy holds all roots. */
 export const rootsMax = 64
 const keyFields = ['PrivateKey', 'RootCert', 'PrivateKeyType', 'PrivateKeyBits'] as const
 const weekMs = 7 * 24 * 3_600_000
@@ -131,7 +131,7 @@ async function withNewRoot(
   return withActiveRoot(next, { root: { ...root, intermediateCerts }, key: stored }, nowMs)
 }
 
-/** The root is the default issuer at `RootPKIPath`, so another one there is a rotation too. */
+/** The root is the default issuer at `RootPKIPath`, so a change of that issuer is also a rotation. */
 async function inVault(
   before: Authority | undefined,
   next: Authority,
@@ -173,7 +173,7 @@ async function bridgeTo(
   const [active, { nowMs }] = [activeRootOf(before), rotation]
   if (!before || !active || active.notAfterMs <= nowMs || next.configuration.forceWithoutCrossSigning)
     return []
-  // A root that returns is still vouched for by its first predecessor.
+  // A root that is reactivated keeps the cross-signed certificate from its original predecessor.
   const earlier = next.roots
     .filter(({ id }) => id === successor.root.id)
     .flatMap((each) => crossCertsOf(each, nowMs))
@@ -206,7 +206,7 @@ async function crossCerts(
         .catch(({ message }: Error) => Promise.reject(cannotCrossSign(message)))
   const problem = await problemWith({ chain: [cross], trusted: old.toString() })
   if (problem === undefined) return [cross]
-  // An old root with a fault of its own still vouches for the new one to those proxies that overlook it.
+  // Even if the old root is itself faulty, the cross-signed certificate helps the proxies that tolerate the fault.
   if (signer && (await rootProblem({ signer, trustDomain: trustDomainOf(next), nowMs }))) return [cross]
   throw cannotCrossSign(problem)
 }

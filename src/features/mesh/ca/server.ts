@@ -37,7 +37,7 @@ export function caHandlers(ca: CaSettings, metrics: Metrics): Handlers<RegistryC
       limited: metrics.meter('mesh.ca.rate_limited'),
     }
     const context = { ...core, ca, signing }
-    // Agents answer this route from a copy, which they fetch under the same path.
+    // Agents serve this route from a cache, which they fill by requesting the same path.
     const forAgents = agentRoutes
       .filter(({ pattern }) => pattern === agentRootsPath)
       .map((route): BoundRoute => [route, (call) => listMeshRoots(context, call)])
@@ -97,7 +97,7 @@ export async function open({
   }
 }
 
-/** Consul's agents have neither tag, and always send a certificate request. Other datacenters ask only the primary one. */
+/** Consul agents have neither tag, and always send a CSR. Secondary datacenters send their requests only to the primary. */
 export function agentsWithoutProof(
   cluster: Pick<ClusterPorts, 'pool' | 'wan'> | undefined,
   { datacenter, primaryDatacenter }: { readonly datacenter: string; readonly primaryDatacenter: string },

@@ -1,4 +1,4 @@
-/** The three tables of the CA, as Consul has them, and the command that writes them together. Pure. */
+/** The three CA tables, which mirror Consul's, and the command that writes them atomically. Pure. */
 import { gates } from '../../../base/format-level.ts'
 import { field, internal, optional, record, stamps, type Stamped } from '../../../records/record.ts'
 import { anything, count, flag, labels, text, time, type TypeOf } from '../../../records/types.ts'
@@ -37,9 +37,9 @@ const storedConfiguration = record({
   config: field('Config', anything),
   state: field('State', labels),
   forceWithoutCrossSigning: field('ForceWithoutCrossSigning', flag),
-  /** Leaves from before the last change of `LeafCertTTL` may be valid until then. */
+  /** Leaves issued before the last change of `LeafCertTTL` may be valid until this time. */
   earlierLeavesEndMs: internal(count),
-  /** Release 0.4.0 stored the provider `vault` of Consul's snapshots without using it, and an upgrade does not change that. */
+  /** Release 0.4.0 stored the `vault` provider from Consul snapshots without using it, and an upgrade must not activate it. */
   usesVault: optional(internal(flag)),
   ...stamps,
 })
@@ -60,7 +60,7 @@ export interface SetAuthorityCommand extends Authority {
   readonly version: number
 }
 
-/** Changes nothing. Each leaf takes the index of such an entry, so that a newer leaf always has a higher one. */
+/** A no-op. Each leaf takes the index of such an entry, so that a newer leaf always has a higher index. */
 export interface CountLeafCommand {
   readonly type: 'count-leaf'
 }
@@ -118,7 +118,7 @@ const countLeaf: CommandDeclaration<CountLeafCommand> = {
   growth: () => 0,
 }
 
-/** A leader without a CA creates one, so every cluster has these records without any user. */
+/** A leader creates a CA if there is none, so every cluster has these records even if nobody uses the mesh. */
 const common = {
   command: [setAuthority, countLeaf],
   level: gates.meshCa,

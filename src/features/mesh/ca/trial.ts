@@ -16,13 +16,13 @@ export interface Trial {
   readonly nowMs: number
 }
 
-/** Why some proxies would refuse the leaves of this root; undefined if all accept them. */
+/** Why some proxies would reject this root's leaves. Undefined if all accept them. */
 export async function rootProblem(trial: Trial): Promise<string | undefined> {
   const { certificate } = trial.signer
   return encodingProblem(certificate) ?? chainProblem(trial, { chain: [], trusted: certificate.toString() })
 }
 
-/** OpenSSL reads these forms. Go, and so Traefik and Consul's proxies, or Envoy do not. */
+/** OpenSSL accepts these encodings, but Envoy or Go (and so Traefik and Consul's proxies) do not. */
 export function encodingProblem(certificate: X509Certificate): string | undefined {
   const { subjectPublicKeyInfo: key, serialNumber, extensions } = contentOf(certificate)
   const firstByte = (bytes: ArrayBuffer | null | undefined): number =>
@@ -51,7 +51,7 @@ export function encodingProblem(certificate: X509Certificate): string | undefine
 }
 
 export interface Path {
-  /** What follows the leaf, and what its peer trusts, in PEM. */
+  /** The certificates that follow the leaf, and the certificates that the peer trusts, in PEM. */
   readonly chain: readonly string[]
   readonly trusted: string
 }
@@ -71,7 +71,7 @@ export async function chainProblem(
   return handshakeProblem(options, trustDomain)
 }
 
-/** `options` have a leaf with its chain, its key, and what its peer trusts, in PEM. */
+/** `options` holds a leaf with its chain, its key, and the peer's trusted CAs, in PEM. */
 export async function handshakeProblem(
   options: { readonly cert: string; readonly key: string; readonly ca: string },
   trustDomain: string,
@@ -93,6 +93,6 @@ export async function handshakeProblem(
 function remedyFor(code: string, trustDomain: string): string {
   if (code === 'INVALID_PURPOSE')
     return 'an extended key usage of the root must include both clientAuth and serverAuth'
-  // Node.js has no code for name constraints and for unknown extensions.
+  // Node.js has no error code for name constraints or unknown extensions.
   return `name constraints of the root must permit URIs with the host ${trustDomain}, and it may have no unusual critical extension`
 }

@@ -1,4 +1,4 @@
-/** When a root leaves the bundle, and when a certificate is close to its end. Conditions and `explain` share it. Pure. */
+/** When a root is dropped from the bundle, and when a certificate is about to expire. Used by conditions and `explain`. Pure. */
 import type { X509Certificate } from 'node:crypto'
 import type { Condition } from '../../../base/condition.ts'
 import { certificatesIn } from './pem.ts'
@@ -30,8 +30,8 @@ export const untilRemovalMs = (roots: readonly DatedRoot[], nowMs: number): numb
   Math.min(...roots.map((root) => removalMsOf(root) - nowMs).filter((ms) => ms > 0))
 
 /**
- * The roots to hand out. Among roots with one name and key, Envoy tries only the first, even if that has expired. So the one
- * that lasts longest comes first, which protects a proxy that gets no update any more.
+ * The roots to distribute. Among roots with the same name and key, Envoy tries only the first, even if it has expired. The
+ * root that expires last therefore comes first, which protects a proxy that no longer receives updates.
  */
 export function currentRoots<R extends DatedRoot>(roots: readonly R[], nowMs: number): R[] {
   return roots.filter((root) => nowMs < removalMsOf(root)).toSorted((a, b) => b.notAfterMs - a.notAfterMs)
@@ -42,7 +42,7 @@ export function isRootExpiring({ notBeforeMs, notAfterMs }: Validity, nowMs: num
   return notAfterMs - nowMs < Math.min((notAfterMs - notBeforeMs) / 3, Math.max(90 * dayMs, 2 * leafMs))
 }
 
-/** It is renewed after half of its life, unless it ends with the root. */
+/** An intermediate is renewed after half of its lifetime, unless it expires together with the root. */
 export function isIntermediateOverdue(own: Validity, root: Validity, nowMs: number): boolean {
   return own.notAfterMs - nowMs < 0.4 * (own.notAfterMs - own.notBeforeMs) && own.notAfterMs < root.notAfterMs
 }
@@ -61,7 +61,7 @@ export interface Supplied extends Validity {
   readonly remedy: string
 }
 
-/** The CAs that follow the root in `RootCert`. Proxies trust them too, and some refuse a chain that ends in an expired one. */
+/** The CAs that follow the root in `RootCert`. Proxies trust them too, and some reject a chain that ends in an expired CA. */
 export function appendedTo({ rootCert, notAfterMs }: Pick<Root, 'rootCert' | 'notAfterMs'>): Supplied[] {
   const remedy = 'renew or remove it with proconsul connect ca set-config'
   return validitiesIn(rootCert)

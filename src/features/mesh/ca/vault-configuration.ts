@@ -35,7 +35,7 @@ type Texts = Readonly<Record<(typeof textNames)[number], string>>
 
 export interface AuthMethod {
   readonly Type: string
-  /** Empty for the name of the type. */
+  /** Empty to use the auth method type as the mount path. */
   readonly MountPath: string
   readonly Params: Readonly<Record<string, string>>
 }
@@ -45,7 +45,7 @@ export interface VaultSettings extends Texts {
   readonly AuthMethod: AuthMethod | undefined
 }
 
-/** A parameter of a login. `Params` has it, or the path of a file with it. */
+/** A login parameter. `Params` contains either its value or the path of a file with the value. */
 export interface Credential {
   readonly name: string
   readonly fileName: string
@@ -168,7 +168,7 @@ function typeProblem(own: Config): string | undefined {
   return undefined
 }
 
-/** Returns what to store for a request or a file, like `checkedConfig`. `earlier` has the secrets that `hidden` keeps. */
+/** Validates a configuration like `checkedConfig`. `earlier` provides the secrets that the placeholder `hidden` preserves. */
 export function checkedVaultConfig(given: Config, earlier: Config): Config {
   const { own, others } = split(given, names)
   const settings = vaultSettingsIn(own)
@@ -184,7 +184,7 @@ export function checkedVaultConfig(given: Config, earlier: Config): Config {
   return Object.fromEntries([...Object.entries(common), ...stored].toSorted(compareKeys))
 }
 
-/** A secret stays only with its address. Otherwise, whoever may configure could have it sent to a server of their own. */
+/** A stored secret is only reused with the same address. Otherwise anyone who may configure the CA could exfiltrate it. */
 function withStoredSecrets(settings: VaultSettings, earlier: VaultSettings): VaultSettings {
   const kept = (name: string, given: string, stored: string | undefined): string => {
     if (given !== hidden) return given

@@ -25,7 +25,7 @@ export class Vaults {
     this.#parts = parts
   }
 
-  /** Rejects if the configuration is invalid. It sends nothing yet. */
+  /** Rejects if the configuration is invalid. Does not contact Vault yet. */
   async of(config: Config): Promise<Vault> {
     const loaded = await import('./vault/vault.ts')
     const key = exactText(config)

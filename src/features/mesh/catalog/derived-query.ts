@@ -1,12 +1,12 @@
-/** Builds a query from others, where their results decide which further ones it needs. */
+/** Builds a query from other queries, whose results determine which further queries it needs. */
 import type { Query, Topic } from '../../../state/reader.ts'
 
-/** Returns a function for the result of a query, on which the derived query then depends. */
+/** Registers a dependency on a query, and returns a getter for its result. */
 export type Use = <T>(query: Query<T>) => () => T
 
 /**
- * `plan` should be quick, and leave the work to the function that it returns: most callers only need the index. That index
- * never decreases, because whatever removes a dependency is a newer change of one that stays.
+ * `plan` should be cheap and leave the work to the function that it returns, because most callers only need the index. The
+ * index never decreases, because a dependency is only removed by a newer change to a remaining dependency.
  */
 export function derivedQuery<T>(key: string, plan: (use: Use) => () => T): Query<T> {
   const planned = (): { index: number; topics: Topic[]; compute: () => T } => {

@@ -10,7 +10,7 @@ export const gatewayService = record({
   service: field('Service', name),
   /** `ingress-gateway` or `terminating-gateway`. */
   gatewayKind: field('GatewayKind', text),
-  /** Port, protocol and hosts are those of an ingress listener. A service has one link for each of its listeners. */
+  /** Port, protocol and hosts come from an ingress listener. A service has one link per listener. */
   port: field('Port', number, omitted),
   protocol: field('Protocol', text, omitted),
   hosts: field('Hosts', texts, omitted),
@@ -19,7 +19,7 @@ export const gatewayService = record({
   certFile: field('CertFile', text, omitted),
   keyFile: field('KeyFile', text, omitted),
   sni: field('SNI', text, omitted),
-  /** The entry of the gateway names `*`, and not this service. */
+  /** The gateway's entry matches this service through `*` instead of by name. */
   fromWildcard: field('FromWildcard', flag, omitted),
   /** `service` if the service of a terminating gateway has instances, else empty. */
   serviceKind: field('ServiceKind', text, omitted),

@@ -1,4 +1,4 @@
-/** Answers the reads of proxies and gateways in the catalog. */
+/** Handles catalog reads for proxies and gateways. */
 import type { Call } from '../../../api/call.ts'
 import { read, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import { visibleInstances, visibleToAll, type Visibility } from '../../../api/reading/visibility.ts'
@@ -38,7 +38,7 @@ function listing(
   }
 }
 
-/** The rows have other names than the service, so the caller must be allowed to read both. */
+/** The rows are named differently from the service, so the caller needs read access to both names. */
 function visibleFor(service: string): Visibility<Instances> {
   return {
     isOpenTo: visibleInstances.isOpenTo,
@@ -81,7 +81,7 @@ export const readVirtualIp: Handler = (context, call) =>
 function merging(usual: Handler, merged: Handler): readonly [Handler, Handler] {
   const either: Handler = (context, call) => {
     if (!wantsMerged(call)) return usual(context, call)
-    // Merging reads config entries by itself, and not through queries.
+    // Merging reads config entries directly, not through queries.
     call.request.lease?.end()
     return merged(context, call)
   }
@@ -95,7 +95,7 @@ const readMergedNode: Handler = (context, call) => {
   return catalog.readNodeServices(context, call, mergedNode(state, state.node(nameOf(call, 'node name'))))
 }
 
-/** The handlers of the core whose answers the mesh adds to, each with the one that takes its place. */
+/** Maps each core handler whose response the mesh extends to its replacement. */
 export const replacements: ReadonlyMap<unknown, Handler> = new Map([
   merging(health.readService, listing(health.readInstances, instancesOf)),
   merging(catalog.readService, listing(catalog.readInstances, instancesOf)),

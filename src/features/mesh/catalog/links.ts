@@ -15,9 +15,9 @@ export const wildcard = '*'
 /** The facts that decide whether the wildcard `*` covers a service. */
 export interface Candidate {
   readonly name: string
-  /** It has a proxy or a native instance. */
+  /** Whether the service has a proxy or a native instance. */
   isInMesh(): boolean
-  /** It has an instance that cannot speak mutual TLS. */
+  /** Whether the service has an instance that cannot use mutual TLS. */
   isPlain(): boolean
   protocol(): string
 }
@@ -27,7 +27,7 @@ type Links = ReadonlyMap<string, readonly GatewayService[]>
 const blank = gatewayService.read(undefined)
 const declared = new WeakMap<Gateway, Links>()
 
-/** The links as the entry has them, by case-folded service. */
+/** The links as declared in the entry, keyed by case-folded service name. */
 export function declaredLinks(entry: Gateway): Links {
   const links = declared.get(entry) ?? Map.groupBy(listedIn(entry), ({ service }) => foldCase(service))
   declared.set(entry, links)
@@ -55,7 +55,7 @@ function listedIn(entry: Gateway): readonly GatewayService[] {
   })
 }
 
-/** Sorted by port. A link that names the service replaces that of `*`, and inherits nothing from it. */
+/** Sorted by port. A link that names the service replaces the `*` link, and inherits nothing from it. */
 export function linksTo(entry: Gateway, candidate: Candidate): readonly GatewayService[] {
   if (candidate.name === wildcard) return []
   const links = declaredLinks(entry)

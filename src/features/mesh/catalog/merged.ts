@@ -1,4 +1,4 @@
-/** `?merge-central-config`: proxies as they are with their defaults, for those that have no agent to merge them. */
+/** `?merge-central-config`: returns proxies with their defaults merged in, for proxies that have no agent to do that. */
 import type { Call } from '../../../api/call.ts'
 import type { NodeWithServices, Query, StateReader } from '../../../state/reader.ts'
 import type { ServiceInstance, ServiceRecord } from '../../../state/records.ts'

@@ -13,7 +13,7 @@ import { allLinks, declaredLinks, linksTo, wildcard, type Candidate, type Gatewa
 
 type Instances = readonly ServiceInstance[]
 
-/** The proxies of a service, its native instances, and then the terminating gateways that stand in for it. */
+/** Returns a service's proxies and native instances, followed by the terminating gateways that represent it. */
 export function connectInstances(state: StateReader, service: string): Query<Instances> {
   return derivedQuery(`mesh connect ${foldCase(service)}`, (use) => {
     const own = use(state.connectInstances(service))
@@ -66,7 +66,7 @@ export function gatewayLinks(state: StateReader, gateway: string): Query<readonl
   })
 }
 
-/** For answers that show the defaults of any number of services. */
+/** Adds the dependencies for responses that include the defaults of arbitrary services. */
 export function useDefaults(state: StateReader, use: Use): void {
   use(entryListQuery(state, 'service-defaults'))
   use(entryListQuery(state, 'proxy-defaults'))

@@ -19,7 +19,7 @@ export const meshCatalogRoutes: readonly FeatureRoute<typeof handlers, RegistryC
       ...ofService,
       listsInstances: { of: 'gateways', hasChecks: true },
     }),
-    // As in Consul, a caller who may not read the service gets no row here, and also no error.
+    // As in Consul, a caller who may not read the service gets an empty list instead of an error.
     get('/v1/catalog/connect/', (api) => api.readConnectCatalog, {
       ...ofService,
       permission: 'by-record',

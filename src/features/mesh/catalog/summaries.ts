@@ -7,7 +7,7 @@ import { derivedQuery } from './derived-query.ts'
 import { allLinks, type Gateway } from './links.ts'
 import { useDefaults } from './queries.ts'
 
-/** By case-folded name. It only waits for entries, because that list waits for the whole catalog anyway. */
+/** Keyed by case-folded name. Blocks only on config entries, because the service list already blocks on the whole catalog. */
 export function meshSummaries(state: StateReader): Query<ReadonlyMap<string, MeshSummary>> {
   return derivedQuery('mesh summaries', (use) => {
     const kinds = ['ingress-gateway', 'terminating-gateway'] as const

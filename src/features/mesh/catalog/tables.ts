@@ -1,4 +1,4 @@
-/** Assigns and frees virtual IPs inside the log entry that causes it, so all servers decide alike. Pure. */
+/** Assigns and frees virtual IPs in the log entry that causes the change, so that all servers decide identically. Pure. */
 import { gates } from '../../../base/format-level.ts'
 import { meshNameOf } from '../../../state/catalog/mesh-index.ts'
 import type { ServiceInstance } from '../../../state/records.ts'
@@ -43,7 +43,7 @@ function isNamedInEntries(service: string, state: StateView): boolean {
   )
 }
 
-/** An instance outside the mesh gets no address, but keeps one, so that it survives the restart of a sidecar. */
+/** An instance outside the mesh is not assigned an address, but holds an existing one, which thus survives a sidecar restart. */
 function settle(service: string, state: StateWriter, index: number): void {
   if (service === wildcard) return
   const isWanted = state.catalog.mesh.has(service) || isNamedInEntries(service, state)
@@ -74,7 +74,7 @@ function onEntryChange({ before, after, index }: RecordChange<ConfigEntry>, stat
   }
 }
 
-/** The registered record lacks the address, so agents find no difference when they compare their node. */
+/** The address is added on reads and not stored, so that anti-entropy on agents finds no difference. */
 function showInstance(instance: ServiceInstance, state: StateView): ServiceInstance {
   const { service } = instance
   const name = meshNameOf(service)
@@ -85,7 +85,7 @@ function showInstance(instance: ServiceInstance, state: StateView): ServiceInsta
   return { ...instance, service: { ...service, taggedAddresses } }
 }
 
-/** Consul 1.11 and 1.12 have them in another layout. */
+/** Consul 1.11 and 1.12 store virtual IPs in a different format. */
 const since = (): { minor: number; what: string } => ({ minor: 13, what: 'virtual IPs' })
 
 const shared = { command: [], level: gates.virtualIps, isDerived: true, lostAs: 'virtual IPs' } as const

@@ -36,7 +36,7 @@ const chainSplit = record({
 
 const chainResolver = record({
   connectTimeoutMs: field('ConnectTimeout', milliseconds, omitted),
-  /** No entry shapes this resolver. */
+  /** True if no config entry defines this resolver. */
   default: field('Default', flag, omitted),
   requestTimeoutMs: field('RequestTimeout', nanoseconds, omitted),
   /** A key of `targets`. */
@@ -97,16 +97,16 @@ export type ChainSplit = TypeOf<typeof chainSplit>
 export type ChainResolver = TypeOf<typeof chainResolver>
 export type ChainTarget = TypeOf<typeof chainTarget>
 
-/** What the upstream of one proxy changes about a chain. Empty values change nothing. */
+/** One proxy upstream's overrides for a chain. Empty values change nothing. */
 export interface ChainOverrides {
-  /** Where the caller looks first, if not in its own datacenter. */
+  /** The datacenter to compile the chain for, if it is not the caller's own. */
   readonly datacenter?: string
   readonly protocol?: string
   readonly connectTimeoutMs?: number
   readonly meshGatewayMode?: string
 }
 
-/** The path and query with which `GET` reads a chain. */
+/** Returns the path and query string for reading a chain with `GET`. */
 export function chainPath(service: string, overrides: ChainOverrides = {}): string {
   const { datacenter, protocol, connectTimeoutMs, meshGatewayMode } = overrides
   const query = Object.entries({
@@ -119,7 +119,7 @@ export function chainPath(service: string, overrides: ChainOverrides = {}): stri
   return query.length > 0 ? `${path}?${query.join('&')}` : path
 }
 
-/** Reads the reply of that request. */
+/** Parses the response to a `chainPath` request. */
 export function readChain(json: unknown): Chain {
   return chain.fromJson(membersOf(json)['Chain'])
 }

@@ -1,4 +1,4 @@
-/** The checks across entries. They run inside the log command, so two writes cannot race. Pure. */
+/** Validation across config entries. It runs inside the log command, so two writes cannot race. Pure. */
 import { foldCase } from '../../../state/topics.ts'
 import { entryLabel, type ChangedEntry, type ConfigEntry, type Entries } from '../entries/entry.ts'
 import type { IngressGateway } from '../entries/kinds/ingress-gateway.ts'
@@ -11,7 +11,7 @@ import { ChainError } from './targets.ts'
 /** The step limit for all chains that one write touches. Every server is blocked while it compiles them. */
 export const checkStepsMax = 500_000
 
-/** Why the entries do not fit together, or undefined. `entries` already has all changes. */
+/** Returns why the entries are inconsistent, or undefined. `entries` already includes all changes. */
 export function checkEntries(entries: Entries, changed: readonly ChangedEntry[]): string | undefined {
   try {
     for (const change of changed) {
@@ -59,7 +59,7 @@ function checkChains(entries: Entries, changed: readonly ChangedEntry[]): void {
   for (const gateway of gateways) checkListeners(gateway, { chainOf, isWritten: false })
 }
 
-/** What the checks need of a chain. */
+/** The parts of a chain that validation needs. */
 interface Outline extends Pick<Chain, 'serviceName' | 'protocol'> {
   readonly startsWithResolver: boolean
 }
@@ -98,7 +98,7 @@ function concernedBy(
 ): { readonly services: readonly string[]; readonly gateways: ReadonlySet<IngressGateway> } {
   const services = new Map<string, string>()
   const gateways = new Set<IngressGateway>()
-  /** Services through which other chains may pass. No chain passes through the router of another. */
+  /** Services that other chains may pass through. No chain passes through another service's router. */
   const passed = new Set<string>()
   const add = ({ kind, name }: Pick<ConfigEntry, 'kind' | 'name'>): void => {
     services.set(foldCase(name), name)

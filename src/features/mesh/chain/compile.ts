@@ -18,7 +18,7 @@ export interface ChainRequest extends ChainOverrides {
   readonly trustDomain: string
 }
 
-/** Routes, splits with their headers, redirects and failover targets of one chain. Nested splitters multiply their splits. */
+/** The limit on routes, splits, split headers, redirects and failover targets per chain. Nested splitters multiply their splits. */
 export const stepsMax = 20_000
 export const splitterDepthMax = 32
 
@@ -26,7 +26,7 @@ type OnSteps = (count: number) => void
 
 const defaultConnectTimeoutMs = 5_000
 
-/** Throws a `ChainError`. `onSteps` learns of the work while it is done. */
+/** Throws a `ChainError`. `onSteps` is called with the amount of work as compilation proceeds. */
 export function compileChain(entries: Entries, request: ChainRequest, onSteps?: OnSteps): Chain {
   return new Compiler(entries, request, onSteps).compile()
 }
@@ -38,7 +38,7 @@ class Compiler {
   readonly #entries: Entries
   readonly #request: ChainRequest
   readonly #onSteps: OnSteps | undefined
-  /** Only those that traffic can reach: inner splitters are merged into the outer ones. */
+  /** Only reachable nodes. Nested splitters are merged into the outer ones. */
   readonly #nodes = new Map<string, ChainNode>()
   readonly #targets = new Map<string, ChainTarget>()
   /** Keyed by case-folded name. */
@@ -130,7 +130,7 @@ class Compiler {
     return { ...emptyNode, type: 'router', name: `${service}.default.default`, routes }
   }
 
-  /** `path` has the splitters that lead here. */
+  /** `path` lists the splitters that lead here. */
   #next(to: Destination, origin: string, path: readonly string[] = []): ChainNode {
     const isOwn = foldCase(to.service) === path.at(-1)
     const splitter =

@@ -1,4 +1,4 @@
-/** The hash of the overrides that changed a chain. Names of Envoy's clusters and statistics contain it, so it equals Consul's. */
+/** The hash of the overrides that changed a chain. It must match Consul's, because Envoy cluster and stat names contain it. */
 import type { ChainOverrides } from './chain.ts'
 
 /** The 64-bit FNV-1 hash. */

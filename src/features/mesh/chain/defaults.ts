@@ -1,4 +1,4 @@
-/** What `proxy-defaults` and `service-defaults` give to the proxy of one service, and how they join its registration. */
+/** The defaults that `proxy-defaults` and `service-defaults` give one proxy, and how they are merged into its registration. */
 import {
   accessLogs,
   emptyProxy,
@@ -18,7 +18,7 @@ const upstreamDefaults = record({
   config: field('Config', anything),
 })
 
-/** As Consul's agents receive it. */
+/** The resolved defaults, in the form that Consul agents receive. */
 export const resolvedDefaults = record({
   proxyConfig: field('ProxyConfig', anything),
   upstreamConfigs: field('UpstreamConfigs', list(upstreamDefaults)),
@@ -32,7 +32,7 @@ export const resolvedDefaults = record({
 
 export type ResolvedDefaults = TypeOf<typeof resolvedDefaults>
 
-/** Whose defaults a proxy needs. */
+/** Identifies the defaults that a proxy needs. */
 export interface DefaultsRequest {
   readonly service: string
   readonly upstreams: readonly string[]
@@ -57,7 +57,7 @@ export function defaultsRequestOf({ name, kind, proxy = emptyProxy }: Proxied): 
   }
 }
 
-/** The path and query with which `GET` reads them. `resolvedDefaults.fromJson` reads the reply. */
+/** Returns the path and query string for reading the defaults. `resolvedDefaults.fromJson` parses the response. */
 export function defaultsPath({ service, upstreams, meshGatewayMode }: DefaultsRequest): string {
   const encode = (name: string): string => encodeURIComponent(name.toWellFormed())
   const query = upstreams.map((name) => `upstream=${encode(name)}`)

@@ -1,4 +1,4 @@
-/** What entries mean for one service: its discovery chain and its merged defaults. */
+/** What config entries mean for one service: its discovery chain and its merged defaults. */
 import type { Feature } from '../../feature.ts'
 import { chainRoutes } from './routes.ts'
 

@@ -20,7 +20,7 @@ export function gatewayModeOf(
   return datacenter !== own && isGatewayMode(mode) ? mode : undefined
 }
 
-/** Nobody in the mesh knows the instances of an external service. */
+/** The mesh does not know the instances of an external service. */
 const isElsewhere = (target: ChainTarget, own: string): boolean =>
   target.datacenter !== own && !target.external
 
@@ -33,7 +33,7 @@ export function hasGatewayModes({ targets }: Chain, { datacenter, gatewayMode = 
 
 const variants = new WeakMap<Chain, Map<string, Chain>>()
 
-/** The chain with the modes that hold for this caller. Equal arguments give the same object. */
+/** Returns the chain with the modes that apply to this caller. Equal arguments return the same object. */
 export function chainInEffect(chain: Chain, origin: Origin, areModesOn: boolean): Chain {
   const mode = areModesOn ? origin.gatewayMode : modeOff
   if (!mode || !hasGatewayModes(chain, origin)) return chain
@@ -51,7 +51,7 @@ function withMode(chain: Chain, own: string, mode: string): Chain {
   const targets = Object.entries(chain.targets).map(
     ([id, target]) => [id, differs(target) ? { ...target, meshGateway: { mode } } : target] as const,
   )
-  // Envoy's clusters have this in their names, so upstreams that reach one target in different ways share none.
+  // The hash is part of Envoy's cluster names, so upstreams that reach a target in different ways do not share a cluster.
   const customizationHash = chain.customizationHash + (mode === modeOff ? '' : mode)
   return { ...chain, customizationHash, targets: Object.fromEntries(targets) }
 }

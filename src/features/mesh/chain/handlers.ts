@@ -90,7 +90,7 @@ function answerChain(
   })
 }
 
-/** A query must not throw. Replicated or restored entries may not fit together, and an override may lead to unchecked ones. */
+/** A query must not throw. Replicated or restored entries may be inconsistent, and an override may reach unvalidated entries. */
 function chainOrError(entries: Entries, request: ChainRequest): Chain | ChainError {
   try {
     return compileChain(entries, request)

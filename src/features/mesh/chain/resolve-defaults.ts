@@ -43,7 +43,7 @@ export function resolveDefaults(entries: Entries, request: DefaultsRequest): Res
   }
 }
 
-/** What a service speaks in chains. As in Consul, `service-defaults` without a protocol hide the global one here. */
+/** A service's protocol in chains. As in Consul, a `service-defaults` entry without a protocol hides the global protocol here. */
 export function protocolOf(entries: Entries, service: string): string {
   return (entries.get('service-defaults', service)?.protocol ?? givenProtocol(entries, service)) || 'tcp'
 }

@@ -2,8 +2,8 @@
 import type { HttpMatch, RouteDestination } from '../entries/kinds/service-router.ts'
 
 /**
- * The start of the paths that a route must not take. If `/static` is rewritten to `/public/`, then `/static../admin`, which
- * is a normal path, would become `/public/../admin`.
+ * Returns the path prefix that a route must not match. If `/static` is rewritten to `/public/`, the
+ * normalized path `/static../admin` would become `/public/../admin`.
  */
 export function escapingPrefix(
   match: HttpMatch | undefined,

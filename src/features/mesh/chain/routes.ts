@@ -9,7 +9,7 @@ export const chainRoutes: readonly FeatureRoute<typeof handlers, RegistryContext
   { permission: { resource: 'service', access: 'read', on: 'name-in-path' } },
   [
     get('/v1/discovery-chain/', (api) => api.getChain, { isCopied: true }),
-    // A read, whose body has the overrides.
+    // A read that uses POST, because the overrides are in the body.
     post('/v1/discovery-chain/', (api) => api.postChain, { answeredBy: 'any-server', isRepeatable: true }),
     get('/v1/internal/mesh/defaults/', (api) => api.getDefaults, {
       isCopied: true,

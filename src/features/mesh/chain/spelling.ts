@@ -1,4 +1,4 @@
-/** A gateway normalizes a request before it compares it with the paths of routes, so these need the same spelling. Pure. */
+/** A gateway normalizes a request path before matching it, so route paths must be normalized the same way. Pure. */
 import type { HttpMatch } from '../entries/kinds/service-router.ts'
 import type { Chain } from './chain.ts'
 

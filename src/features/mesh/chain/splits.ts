@@ -1,8 +1,8 @@
-/** Merges a split with one of the splitter that it leads to. Pure. */
+/** Merges a split with a split of the nested splitter that it leads to. Pure. */
 import type { HeaderModifiers } from '../entries/kinds/shared.ts'
 import type { ChainSplit } from './chain.ts'
 
-/** The split that a header passes last decides about it: the inner one in requests, the outer one in responses. */
+/** The last split to process a header wins: the inner split for requests, the outer split for responses. */
 export function nestSplit(outer: ChainSplit, inner: ChainSplit): ChainSplit {
   const requestHeaders = inOrder(outer.definition.requestHeaders, inner.definition.requestHeaders)
   const responseHeaders = inOrder(inner.definition.responseHeaders, outer.definition.responseHeaders)

@@ -7,7 +7,7 @@ import {
   type ServiceResolver,
 } from '../entries/kinds/service-resolver.ts'
 
-/** The entries of a chain do not fit together. The message names them, and the remedy. */
+/** The entries of a chain are inconsistent. The message names the entries and the remedy. */
 export class ChainError extends Error {}
 
 export interface Destination {
@@ -32,7 +32,7 @@ export function isSame(a: Destination, b: Destination): boolean {
   return a.service === b.service && a.serviceSubset === b.serviceSubset && a.datacenter === b.datacenter
 }
 
-/** Another service resets the subset. */
+/** Changing the service resets the subset. */
 function rewrite(from: Destination, to: Destination): Destination {
   const service = to.service || from.service
   return {
@@ -77,7 +77,7 @@ export function resolve(
   }
 }
 
-/** Where traffic goes while the target has no healthy instance, in order, and before their own resolvers. */
+/** The failover destinations in order, before their own resolvers are applied. */
 export function failoversOf(target: Resolved): readonly Destination[] {
   const { failover } = target.resolver
   const rule = Object.hasOwn(failover, target.serviceSubset) ? failover[target.serviceSubset] : failover['*']
@@ -97,7 +97,7 @@ export function isEmptyResolver(resolver: ServiceResolver): boolean {
   return !settings.some(Boolean) && Object.keys({ ...resolver.subsets, ...resolver.failover }).length === 0
 }
 
-/** Nobody in the mesh knows the instances of a service with an external SNI, so no resolver can choose among them. */
+/** The mesh does not know the instances of a service with an external SNI, so no resolver can choose among them. */
 export function checkExternal({ service, resolver }: Resolved): void {
   const [what] = Object.entries({
     redirects: resolver.redirect !== undefined,

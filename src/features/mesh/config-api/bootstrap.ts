@@ -1,4 +1,4 @@
-/** Creates the entries of `config_entries.bootstrap`. One that cannot be used is an error in the log, and the server runs on. */
+/** Creates the entries in `config_entries.bootstrap`. An unusable entry is logged as an error, and the server keeps running. */
 import { gates } from '../../../base/format-level.ts'
 import { RegistryError } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -59,7 +59,7 @@ export function bootstrapEntries(parts: Parts, all: readonly ConfigEntry[]): Lea
         (entry) => levelOfEntry(entry) > doneLevel && levelOfEntry(entry) <= formatLevel,
       )
       const missing = entries.filter((entry) => !isStored(state, entry))
-      // Release 0.4.0 did not create these, and an upgrade must not change where calls go.
+      // Release 0.4.0 did not create these entries, and an upgrade must not reroute traffic.
       const early = areModesOn(state) ? [] : missing.filter((entry) => gatewayModesIn(entry).length > 0)
       for (const entry of early)
         warnOf(tools.log, entryLabel(entry), 'it has a MeshGateway.Mode, and the modes are not enabled')
@@ -78,7 +78,7 @@ export function bootstrapEntries(parts: Parts, all: readonly ConfigEntry[]): Lea
 const isStored = (state: Registry['state'], { kind, name }: ConfigEntry): boolean =>
   entriesOf(state).get(kind, name) !== undefined
 
-/** All in one step, so their order does not matter. If that is refused, as many as possible one by one. */
+/** Writes all entries atomically, so their order does not matter. If that is rejected, writes as many as possible one by one. */
 async function createMissing({ registry, tools }: Parts, entries: readonly ConfigEntry[]): Promise<void> {
   const refusalOf = async (some: readonly ConfigEntry[]): Promise<string | undefined> => {
     const { result } = await registry.write(changeEntries(some.map((put) => ({ put, cas: 0 }))))

@@ -22,8 +22,8 @@ export interface EntryPage extends Omit<Page<never>, 'rows'> {
 }
 
 /**
- * The entries that changed after `?since=`, and those that were deleted. The caller sees all or gets an error, so a copy
- * never takes a hidden entry for a deleted one.
+ * Returns the entries that were changed or deleted after `?since=`. The caller sees all entries or
+ * gets an error, so replication never mistakes a hidden entry for a deleted one.
  */
 export function readChanges(context: RegistryContext, call: Call): Promise<ApiReply> {
   const table = context.registry.state.table(entryTable)
@@ -33,12 +33,12 @@ export function readChanges(context: RegistryContext, call: Call): Promise<ApiRe
     query,
     form: `changes ${since} ${after}`,
     visible: hidingKeys(visibleToAll, copiesKeys),
-    // A token with this permission could give itself all others. The replication token of access control has it.
+    // A token with this permission could grant itself all others. The ACL replication token has it.
     permission: ({ value }) =>
       value.length === 0 || seesAll(call.rights) ? undefined : { resource: 'acl', access: 'write', name: '' },
     encode(all) {
-      // Indexes may go back when a snapshot is restored.
-      // An empty table needs no permission, so it must not name what was deleted.
+      // Indexes can decrease when a snapshot is restored. Reading an empty table needs no permission, so the
+      // response must not name deleted entries.
       const isPartial = all.length > 0 && since > 0 && since <= query.run().index
       const removed = isPartial ? table.removedAfter(since) : undefined
       const wanted = all.filter(
@@ -47,7 +47,7 @@ export function readChanges(context: RegistryContext, call: Call): Promise<ApiRe
       const [entries = []] = inPieces(wanted, pageBytes)
       const last = entries.length < wanted.length ? entries.at(-1) : undefined
       const page = { isWhole: !removed, entries: entries.map(entryJson), removed: removed ?? [] }
-      // A table that was never written has the index of any name that never existed, which grows with reaping.
+      // A table that was never written has the same index as a name that never existed. That index grows as tombstones are reaped.
       const isBlank = all.length === 0 && query.run().index === table.get('').run().index
       const cluster = context.registry.state.metadata('cluster-id')
       return encodeJson({

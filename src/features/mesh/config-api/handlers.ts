@@ -57,7 +57,7 @@ function pathOf({ rest }: Call): { readonly kind: string; readonly name: string 
     : { kind: rest.slice(0, slash), name: rest.slice(slash + 1) }
 }
 
-/** Consul's kinds that we lack have no entries. Its agents ask for them. */
+/** Consul kinds that we do not support are returned as empty, because Consul agents request them. */
 export function readEntries(context: MeshContext, call: Call): Promise<ApiReply> {
   const { kind, name } = pathOf(call)
   if (kind !== '' && !isEntryKind(kind) && unsupportedKind(kind) === undefined) {
@@ -98,7 +98,7 @@ async function readEntry(
       ? (await apiGateways()).shownEntry(state, call, { kind: kind as EntryKind, name })
       : { query: entryQuery(state, kind as EntryKind, name), visible: visibleToAll }),
     form: '',
-    // Names match in any case, and rules of policies do not.
+    // Entry names are case-insensitive, but policy rules are case-sensitive.
     permission: ({ value }) => (isEntryKind(kind) ? readPermission(value ?? { kind, name }) : undefined),
     encode: (entry) => entry && encodeJson(entryJson(entry)),
   })
@@ -113,7 +113,7 @@ export const putEntry = inPrimary<MeshContext>(async (context, call) => {
   return applyChanges(context, call, [{ put, cas: casOf(call) }])
 })
 
-/** Only those who may write the entry make the server decode and validate it. */
+/** Authorizes first, so that only callers who may write the entry can make the server decode and validate it. */
 function* accept(
   { rights }: Call,
   json: unknown,
@@ -124,7 +124,7 @@ function* accept(
     const needed = writePermission(id)
     rights.require(needed.resource, needed.access, needed.name)
   }
-  // Decoding reports a kind or a name that is wrong.
+  // An invalid kind or name is reported by the decoder.
   if (isEntryKind(kind) && typeof name === 'string' && name !== '') require({ kind, name })
   yield
   const entry = decodeEntry(json, label)
@@ -160,7 +160,7 @@ function casOf({ query }: Call): number | undefined {
 
 const readBatch = decode.list(decode.object({ Set: raw, Delete: raw, CAS: decode.optional(decode.count) }))
 
-/** Answers `false`, and changes nothing, if one `CAS` does not match. */
+/** Returns `false` and changes nothing if any `CAS` does not match. */
 export const applyBatch = inPrimary<MeshContext>(async (context, call) => {
   const { body } = call.request
   const operations =
@@ -225,6 +225,6 @@ async function applyChanges(
   const reply = await warnedWrite(context, { rights, written, deleted }, () =>
     write(context, changeEntries(changes, countMax), rights.author),
   )
-  // The commands of release 0.4.0 derive a warning from this header.
+  // The CLI of release 0.4.0 derives a warning from this header.
   return { ...reply, headers: { ...reply.headers, [defaultPolicyHeader]: context.defaultPolicy } }
 }

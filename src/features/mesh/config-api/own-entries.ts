@@ -42,7 +42,7 @@ export function markOwnEntries(registry: Store): LeaderTask {
   }
 }
 
-/** Runs before each write of copies. Rejects if that would remove or replace own entries. */
+/** Runs before each replication write. Rejects if the write would remove or replace entries that were written locally. */
 export async function giveUpOwnEntries(
   registry: Store,
   { changed, removed }: Readonly<Record<'changed' | 'removed', readonly ConfigEntry[]>>,

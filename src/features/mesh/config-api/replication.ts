@@ -1,4 +1,4 @@
-/** The entries, as a table that is copied from the primary datacenter. */
+/** Config entries, as a table that is replicated from the primary datacenter. */
 import { gates } from '../../../base/format-level.ts'
 import { ReplyError } from '../../../base/reply-error.ts'
 import { decodeJson } from '../../../follow/follow.ts'
@@ -58,7 +58,7 @@ function pageOf(reply: ApiReply): Page<ConfigEntry> {
   return { ...page, rows }
 }
 
-/** Such an entry keeps its copy, and holds up no other. */
+/** Such an entry keeps its old replica, and does not block the replication of other entries. */
 function whyNotCopied(entry: ConfigEntry, formatLevel: number): string | undefined {
   if (isApiGatewayKind(entry.kind) && formatLevel < gates.apiGateways)
     return `${entryLabel(entry)} needs format level ${gates.apiGateways}; upgrade the servers of this datacenter`

@@ -18,7 +18,7 @@ export const entryRoutes: readonly FeatureRoute<typeof handlers, MeshContext>[] 
     put('/v1/config-batch', (api) => api.applyBatch, { exposes: ['/v1/config', '/v1/config/'] }),
     get('/v1/exported-services', (api) => api.listExported),
     get(changesPath, (api) => api.readChanges, { exposes: ['/v1/config/'] }),
-    // It can delete any entry and intention.
+    // This endpoint can cause any config entry or intention to be deleted.
     put(consentPath, (api) => api.acceptPrimary, {
       permission: aclWrite,
       isRepeatable: true,

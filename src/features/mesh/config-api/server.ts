@@ -21,7 +21,7 @@ import { UnusableEntries } from './unusable.ts'
 
 export { entryMethods as consulMethods } from './consul/methods.ts'
 
-/** By default, this datacenter is the primary one. `defaultPolicy` is that of intentions, if it differs from access control's. */
+/** By default, this datacenter is the primary. `defaultPolicy` is the default intention policy, if it differs from the ACL default. */
 export function entryHandlers(
   settings: Partial<Pick<MeshContext, 'primaryDatacenter' | 'defaultPolicy' | 'domain'>> = {},
 ): Handlers<RegistryContext> {

@@ -1,4 +1,4 @@
-/** The block `config_entries`. Release 0.3.0 started with any value in it, so a bad value is a warning and not an error. */
+/** The `config_entries` block. Release 0.3.0 accepted any value here, so an invalid value is only a warning. */
 import { featureSettings } from '../../../config/feature-settings.ts'
 import { setting } from '../../../config/setting.ts'
 

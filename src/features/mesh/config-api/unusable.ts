@@ -1,4 +1,4 @@
-/** Finds the stored entries that a write would refuse. They come from earlier releases, from Consul, or from a restore. */
+/** Finds stored entries that a write would reject. They come from earlier releases, from Consul, or from a restore. */
 import { unlimited } from '../../../base/budget.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
@@ -21,7 +21,7 @@ export class UnusableEntries {
     this.#state = state
   }
 
-  /** A long check runs in the background, and a later call has its result. */
+  /** A long check runs in the background, and a later call returns its result. */
   conditions(): readonly Condition[] {
     if (!this.#isChecking) this.#checkIfChanged()
     const { length } = this.#found
@@ -57,7 +57,7 @@ function* problemOf(entry: ConfigEntry): Steps<string> {
   try {
     return (yield* findInvalid(entry, unlimited)) ?? ''
   } catch (error) {
-    // One of its expressions is too costly.
+    // One of the entry's expressions is too costly to compile.
     return (error as Error).message
   }
 }

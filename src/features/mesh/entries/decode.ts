@@ -55,7 +55,7 @@ const isMap = (value: unknown): value is object => membersOf(value) === value
 const within = (at: string, key: string): string => (at === '' ? key : `${at}.${key}`)
 const shown = (value: unknown): string => exactText(value).slice(0, 200)
 
-/** Returns JSON in the exact form of the shape. Values that do not fit stay as they are, for the record to refuse. */
+/** Coerces JSON to the exact form of the shape. Values that do not fit are left for the record type to reject. */
 function conform(value: unknown, shape: Shape, at: string): unknown {
   if (value === undefined || value === null) return undefined
   switch (shape.kind) {
@@ -76,7 +76,7 @@ function conform(value: unknown, shape: Shape, at: string): unknown {
 }
 
 function asScalar(value: unknown, kind: Shape['kind'], at: string): unknown {
-  // The usual refusal would show the value, also in the log.
+  // The usual error would show the value, including in the log.
   if (typeof value === 'object' && keyFields.has(at)) refuse(`${at}: expected a string`)
   if (typeof value === 'object') return value
   const text = String(value as string).toWellFormed()
@@ -108,7 +108,7 @@ function asObject(value: unknown, fields: Readonly<Record<string, Shape>>, at: s
   return result
 }
 
-/** Passes only the empty value of a field that Consul has. */
+/** Accepts an unsupported Consul field only if its value is empty. */
 function checkOtherKey([key, value]: readonly [string, unknown], names: readonly string[], at: string): void {
   const reason = unsupportedField(within(at, key))
   if (reason !== undefined && isVoid(value)) return
@@ -118,12 +118,12 @@ function checkOtherKey([key, value]: readonly [string, unknown], names: readonly
   refuse(`invalid config key ${shown(within(at, key))}; ${remedy}`)
 }
 
-/** HCL has a list for each block. */
+/** HCL represents each block as a list. */
 function unwrapped(value: unknown): unknown {
   return Array.isArray(value) && value.length === 1 && isMap(value[0]) ? value[0] : value
 }
 
-/** HCL has one object for each label of a block. */
+/** HCL produces one object per block label. */
 function merged(value: unknown): unknown {
   const isBlocks = Array.isArray(value) && value.every(isMap)
   return isBlocks ? Object.fromEntries(value.flatMap((block) => Object.entries(block))) : value

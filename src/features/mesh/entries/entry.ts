@@ -50,12 +50,12 @@ export interface EntryId {
   readonly name: string
 }
 
-/** Names match in any case. */
+/** Names are case-insensitive. */
 export interface Entries {
   get<Kind extends EntryKind>(kind: Kind, name: string): EntryOf<Kind> | undefined
   /** Sorted by name. */
   list<Kind extends EntryKind>(kind: Kind): readonly EntryOf<Kind>[]
-  /** Those that name a service, a source or an ID. `references.ts` makes the argument. */
+  /** Returns the entries that refer to a service, source or ID. `references.ts` builds the argument. */
   referring(reference: string): readonly ConfigEntry[]
 }
 
@@ -105,12 +105,12 @@ export function entriesFrom(all: readonly ConfigEntry[]): Entries {
   }
 }
 
-/** Any other kind counts as the first, as with `choice`. */
+/** An unknown kind falls back to the first kind, as with `choice`. */
 function recordNamed(kind: unknown): RecordType<ConfigEntry> {
   return recordOf(isEntryKind(kind) ? kind : 'service-defaults')
 }
 
-/** The record of each entry's own kind. */
+/** A record type that dispatches on each entry's kind. */
 export const configEntry: RecordType<ConfigEntry> = {
   fields: {},
   shape: { kind: 'anything' },

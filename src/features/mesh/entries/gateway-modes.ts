@@ -1,4 +1,4 @@
-/** Whether the modes `local` and `remote` of `MeshGateway` have their effect in this datacenter. Pure. */
+/** Whether the `MeshGateway` modes `local` and `remote` are in effect in this datacenter. Pure. */
 import { gates } from '../../../base/format-level.ts'
 import type { MeshGateway } from '../../../records/proxy.ts'
 import type { StateReader } from '../../../state/reader.ts'

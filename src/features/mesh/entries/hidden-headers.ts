@@ -1,2 +1,2 @@
-/** gRPC libraries hide these headers from their rules. For some, they reject the listener and would keep the old rules. */
+/** gRPC libraries hide these headers from access rules. Some of them make a library reject the listener and keep its old rules. */
 export const isHiddenByGrpc = (header: string): boolean => /^grpc-|^:scheme$|-bin$/i.test(header)

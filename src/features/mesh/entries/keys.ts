@@ -7,7 +7,7 @@ export const hiddenKey = 'hidden'
 
 const keyBlock = /-----BEGIN [A-Z\d ]{0,20}PRIVATE KEY-----.*?(?:-----END [A-Z\d ]*-----\s*|$)/gs
 
-/** One file with the certificate and the key may stand in both fields. */
+/** A combined PEM file with both the certificate and the key may be used in both fields. */
 export function withoutKey<Entry extends { readonly kind: string; readonly certificate?: string }>(
   entry: Entry,
 ): Entry {
@@ -18,7 +18,7 @@ export function withoutKey<Entry extends { readonly kind: string; readonly certi
 export const lacksKey = (entry: ConfigEntry): boolean =>
   entry.kind === 'inline-certificate' && entry.privateKey === hiddenKey
 
-/** It decides what is shown, so trial mode must not count it as a use. */
+/** This check only decides what is shown, so trial mode must not record it as a use. */
 export const writesKeys = (authorizer: Authorizer): boolean => authorizer.allowsAllBelow('mesh', 'write', '')
 
 export function hidingKeys(

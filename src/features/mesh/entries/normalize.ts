@@ -1,4 +1,4 @@
-/** Gives an entry the form in which it is stored, so that equal meanings are equal entries. Pure. */
+/** Normalizes an entry to its stored form, so that equivalent entries are equal. Pure. */
 import { isZero } from '../../../records/proxy.ts'
 import type { ConfigEntry } from './entry.ts'
 import type { ApiListener, EntryReference } from './kinds/api-gateway.ts'
@@ -59,7 +59,7 @@ function apiRoute<Route extends ApiRoute>(given: Route): Route {
   return { ...given, parents: withKind(given.parents, 'api-gateway'), status: noStatus }
 }
 
-/** Programs send the weight 0 for "not set". */
+/** Clients send a weight of 0 to mean "not set". */
 function httpRule(rule: HttpRule): HttpRule {
   const matches = rule.matches.map((match) => ({
     ...match,
@@ -114,7 +114,7 @@ function intentions(entry: ServiceIntentions): ServiceIntentions {
   return { ...entry, sources: sources.toSorted((a, b) => b.precedence - a.precedence) }
 }
 
-/** A source as a write of its whole entry leaves it: only the old API of intentions gives IDs. */
+/** Strips a source's legacy fields, as a write of the whole entry does. Only the legacy intentions API assigns IDs. */
 export function withoutLegacyId({
   legacyCreateTime: _created,
   legacyUpdateTime: _updated,

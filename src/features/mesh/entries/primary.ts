@@ -9,7 +9,7 @@ export interface MeshContext extends RegistryContext {
   readonly domain: string
 }
 
-/** In other datacenters, forwards the request to the servers of the primary one. */
+/** In a secondary datacenter, forwards the request to the primary datacenter's servers. */
 export function inPrimary<Context extends Omit<MeshContext, 'domain'>>(run: Run<Context>): Run<Context> {
   return (context, call) => {
     const { registry, primaryDatacenter } = context

@@ -1,4 +1,4 @@
-/** What an entry names, for the index that finds the entries concerned by a change or a question. Pure. */
+/** The references in an entry, for the index that finds the entries affected by a change or a query. Pure. */
 import { foldCase } from '../../../state/topics.ts'
 import type { EntryData } from './entry.ts'
 
@@ -11,7 +11,7 @@ export const behindGateway = (kind: 'ingress-gateway' | 'terminating-gateway', n
 export const toGateway = (name: string): string => `parent:${foldCase(name)}`
 /** Intentions with this source. */
 export const fromSource = (name: string): string => `source:${name}`
-/** The entry with this intention of the old API. */
+/** The entry that contains the legacy intention with this ID. */
 export const withLegacyId = (id: string): string => `id:${id.toLowerCase()}`
 
 export function referencesOf(entry: EntryData): readonly string[] {

@@ -8,7 +8,7 @@ import type { ConfigEntry, EntryData, EntryId, EntryKind } from './entry.ts'
 import { isApiGatewayKind } from './kinds/api-gateway.ts'
 import { entriesOf } from './table.ts'
 
-/** Undefined if everyone may: each proxy needs these entries. */
+/** Undefined if everyone may read the entry, because every proxy needs it. */
 export function readPermission({ kind, name }: EntryId): Permission | undefined {
   if (kind === 'proxy-defaults' || kind === 'mesh') return undefined
   if (kind === 'exported-services' || (isApiGatewayKind(kind) && kind !== 'api-gateway'))
@@ -23,7 +23,7 @@ export function writePermission({ kind, name }: EntryId): Permission {
   return { resource: 'mesh', access: 'write', name: '' }
 }
 
-/** Whoever sends traffic to other services must be allowed to discover them. */
+/** Routing traffic to other services also requires permission to discover them. */
 export function putPermissions(entry: EntryData): readonly Permission[] {
   const others = new Set(destinationsOf(entry).map((destination) => destination?.service || entry.name))
   others.delete(entry.name)
@@ -39,7 +39,7 @@ export function putPermissions(entry: EntryData): readonly Permission[] {
  */
 export function requireAllSpellings(state: StateReader, rights: Rights, id: EntryId): void {
   const { resource, access, name } = writePermission(id)
-  // An existing entry only takes writes in its own spelling.
+  // An existing entry only accepts writes that use its own spelling.
   if (!rights.authorizer || resource === 'mesh' || entriesOf(state).get(id.kind, name)) return
   const instances = state.instances(name).run().value
   for (const spelling of new Set(instances.map(({ service }) => service.name)))

@@ -1,15 +1,15 @@
-/** Reads the table of entries. `config-api/tables.ts` declares it, and `writes/apply.ts` changes it. Pure. */
+/** Reads the config entry table. `config-api/tables.ts` declares it, and `writes/apply.ts` changes it. Pure. */
 import type { Answer, Query, StateReader, Topic } from '../../../state/reader.ts'
 import type { RowReader } from '../../../state/schema/rows.ts'
 import type { StateView, TableRef } from '../../../state/schema/table.ts'
 import { entryLabel, type ConfigEntry, type Entries, type EntryKind, type EntryOf } from './entry.ts'
 
-/** The key of an entry is its `entryLabel`, in any case. */
+/** An entry's key is its `entryLabel`, compared case-insensitively. */
 export const entryTable: TableRef<ConfigEntry, never, 'kind' | 'reference'> = { name: 'config entry' }
 
 type State = Pick<StateReader, 'table'>
 
-/** The current entries, in a command, in a hook, or for a read that does not wait. */
+/** The current entries, for use in a command, a hook or a non-blocking read. */
 export function entriesOf(view: Pick<StateView, 'rows'> | State): Entries {
   return entriesIn('rows' in view ? view.rows(entryTable) : view.table(entryTable).rows())
 }
@@ -40,8 +40,8 @@ export function entryListQuery<Kind extends EntryKind>(
 }
 
 /**
- * Any pure function of the entries. Its index and topics are those of what `read` asked for, present or not, so a blocking
- * read ignores all other entries. `id` identifies the function with its arguments, for caches.
+ * Builds a query from any pure function of the entries. Its index and topics cover only what `read` looked up, present or not,
+ * so a blocking query ignores all other entries. `id` identifies the function and its arguments for caching.
  */
 export function selectEntries<T>(
   state: State & Pick<StateReader, 'applied'>,
@@ -49,7 +49,7 @@ export function selectEntries<T>(
   read: (entries: Entries) => T,
 ): Query<T> {
   let known: (Selection<T> & { readonly applied: number }) | undefined
-  // One request asks several times for the same state.
+  // Cached, because one request runs the query several times against the same state.
   const current = (): Selection<T> => {
     if (known?.applied !== state.applied) known = { ...selection(state, read), applied: state.applied }
     return known
@@ -82,7 +82,7 @@ function selection<T>(state: State, read: (entries: Entries) => T): Selection<T>
   return { answer: { index, value }, topics: [...topics] }
 }
 
-/** Answers each question by passing its query to `run`. */
+/** Implements each lookup by passing its query to `run`. */
 export function entriesThrough(state: State, run: <T>(query: Query<T>) => T): Entries {
   return {
     get: (kind, name) => run(entryQuery(state, kind, name)),

@@ -22,25 +22,25 @@ const kindReasons: ReadonlyMap<string, string> = new Map([
 
 const olderCheck = 'use MaxFailures and EnforcingConsecutive5xx, which count all failures'
 
-/** Fields of Consul's newer releases that our records lack. */
+/** Fields from newer Consul releases that our records lack. */
 const newerFields: readonly (readonly [path: RegExp, reason: string])[] = [
   [/^MaxRequestHeadersKB$/i, "Envoy's limit of 60 kB applies; remove it"],
   [/\.PassiveHealthCheck\.Consecutive5xx$/i, 'use MaxFailures'],
   [/\.PassiveHealthCheck\.(?:Enforcing)?ConsecutiveGatewayFailure$/i, olderCheck],
 ]
 
-/** Why an entry cannot have this field of Consul. Undefined for unknown fields. */
+/** Why this Consul field is not supported. Undefined for unknown fields. */
 export function unsupportedField(path: string): string | undefined {
   return newerFields.find(([pattern]) => pattern.test(path.replaceAll('_', '')))?.[1]
 }
 
-/** Why there are no entries of this kind of Consul. Undefined for our kinds, and for unknown ones. */
+/** Why this Consul entry kind is not supported. Undefined for supported and unknown kinds. */
 export function unsupportedKind(kind: string): string | undefined {
   const reason = kindReasons.get(kind)
   return reason && `Kind = "${kind}" is not supported: ${reason}`
 }
 
-/** One sentence for each field, with its value and the reason. Empty values ask for nothing. */
+/** Returns one sentence per unsupported field, with its value and the reason. Empty values are ignored. */
 export function unsupportedIn(entry: ConfigEntry): readonly string[] {
   return [...candidatesIn(entry)]
     .filter(([, value]) => hasValue(valueOf(value)))

@@ -5,7 +5,7 @@ import type { EnvoyJson } from './resource.ts'
 import { extension } from './json.ts'
 import { escapePercent } from './variables.ts'
 
-/** Envoy's operators that have the name of their field. */
+/** The Envoy command operators that are named like their log field. */
 const operators = [
   'start_time',
   'route_name',

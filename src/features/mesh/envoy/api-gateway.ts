@@ -1,4 +1,4 @@
-/** An API gateway: like an ingress gateway, but with routes and certificates of its own. */
+/** An API gateway: like an ingress gateway, but with its own routes and certificates. */
 import { serviceNamesOn, servicesOn } from '../api-gateway/bound.ts'
 import type { BoundGateway, OpenPort, ServedCertificate } from '../api-gateway/bound.ts'
 import { chainOfRules } from '../api-gateway/chains.ts'
@@ -27,7 +27,7 @@ export function apiGatewayResources(state: ApiGatewayState): Resource[] {
     if (isHttpLike(port.listener.protocol))
       return [...httpListeners(port, registration, mesh), routesOf(port, mesh, chains)]
     const [chain] = chains
-    // The chain may learn of a new protocol before the route is unbound.
+    // The chain may reflect a new protocol before the route is unbound.
     return chain?.nodes[chain.startNode]?.resolver ? tcpListeners(chain, port, registration) : []
   })
   const certificates = bound.certificates.map((each) => certificateSecret(each))
@@ -63,7 +63,7 @@ const callerOf = memoized(
   },
 )
 
-/** Envoy reads the files of a secret again when another file is moved to their place. */
+/** Envoy reloads a secret's files when another file is moved into their place. */
 const certificateSecret = memoized((given: ServedCertificate): Resource => {
   const source = (text: string): EnvoyJson =>
     given.kind === 'inline-certificate' ? { inline_string: text } : { filename: text }
@@ -72,7 +72,7 @@ const certificateSecret = memoized((given: ServedCertificate): Resource => {
   })
 })
 
-/** Envoy chooses among several certificates by the server name, and else takes the first. Undefined for plain text. */
+/** Envoy selects among several certificates by SNI, and otherwise uses the first. Undefined for plaintext. */
 function outsideTls(given: ApiListener, gateway: string): EnvoyJson | undefined {
   const tls = tlsOf(given)
   if (!tls) return undefined
@@ -131,13 +131,13 @@ const routesOf = memoizedList(
       routes: hostRoutes(rules, chains),
     }))
     const routes = routeConfiguration(String(port.listener.port), hosts, mesh?.validateClusters)
-    // Behind a load balancer, the port in the Host is not that of the listener.
+    // Behind a load balancer, the port in the Host header differs from the listener's port.
     const json = { ...routes.json, ignore_port_in_host_matching: true }
     return { ...routes, json, fallback: { kind: 'by-host' } }
   },
 )
 
-/** A rule or share that cannot be served still takes its requests, because no other was meant for them. */
+/** A rule or share that cannot be served still matches its requests, so that they do not fall through to another rule. */
 function hostRoutes(all: readonly Rule[], chains: ReadonlyMap<string, Chain>): EnvoyJson[] {
   const rules = all.map((rule) => closing(rule, (service) => !chains.has(service)))
   return chainRoutes(chainOfRules(rules, chains)).flatMap((route, at): EnvoyJson[] => {

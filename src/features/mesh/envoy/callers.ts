@@ -3,7 +3,7 @@ import { uriSegment } from '../names.ts'
 import { escapeRegex } from './json.ts'
 import type { ConnectionRule } from './rbac.ts'
 
-/** The characters of names in one pattern. RE2 takes more than linear time to compile a pattern, and limits its size. */
+/** The maximum total length of the names in one pattern. RE2 compiles in superlinear time, and limits pattern size. */
 const charactersMax = 400
 
 /** Patterns for the name at the end of a URI. A name is allowed if one of them matches. */
@@ -34,7 +34,7 @@ function byFirst(rests: readonly string[]): [first: string, rests: string[]][] {
   return [...groups].map(([first, group]) => [first, group.map((rest) => rest.slice(1))])
 }
 
-/** RE2 has no negation. A name differs from all listed ones if it ends, or goes on, where none of them does. */
+/** RE2 has no negation. A name differs from all listed names if it ends or continues where none of them does. */
 function anyNameBut(rests: readonly string[], start: string): string[] {
   const branches = byFirst(rests)
   const isLarge = ([, group]: [string, string[]]): boolean =>
@@ -56,10 +56,10 @@ function longer([first, rests]: [string, string[]]): string {
   return `${escapeRegex(first)}(?:${[...departures(rests, false), ...byFirst(rests).map(longer)].join('|')})`
 }
 
-/** The steps for each character, of which URIs have less than a hundred. */
+/** Caches the pattern fragment for each character. URIs use fewer than a hundred characters. */
 const steps = new Map<string, string>()
 
-/** As `longer`, where only one name is left. That is so for most characters of a long list. */
+/** Like `longer`, for the case that only one name is left, which holds for most characters in a long list. */
 function longerThan(first: string, rest: string): string {
   const pattern = [escapeRegex(first)]
   for (const next of rest) {
@@ -69,13 +69,13 @@ function longerThan(first: string, rest: string): string {
   return `${pattern.join('')}(?:${anyCharacter})${')'.repeat(rest.length)}`
 }
 
-/** The next character is none that a listed name has here, or the name ends where none does. */
+/** Matches if the next character differs from that of every listed name, or if the name ends where no listed name does. */
 function departures(rests: readonly string[], isStart: boolean): string[] {
   const next = anyOf(rests.map((rest) => rest.charAt(0)).join(''))
   return isStart || rests.includes('') ? [next] : [next, '$']
 }
 
-/** A class of the characters that a name in a URI can have. Ranges of ASCII cost a fraction of what `[^…]` does. */
+/** A class of the characters allowed in a URI's name, minus `except`. ASCII ranges are much cheaper than `[^…]`. */
 function anyOf(except: string): string {
   const gaps = [...new Set(`/${except}`)].map((each) => each.charCodeAt(0)).toSorted((a, b) => a - b)
   const ranges = [0x20, ...gaps].map((gap, at) => [gap + 1, (gaps[at] ?? 0x7f) - 1] as const)

@@ -20,7 +20,7 @@ export interface Cluster {
   readonly name: string
   /** All cluster fields except those that specify where the endpoints come from. */
   readonly fields: EnvoyJson
-  /** Balances over all addresses of a single host name. Otherwise each new connection takes the first. */
+  /** Balances over all addresses of a single hostname. Otherwise each new connection uses the first address. */
   readonly isStrictDns?: boolean
   readonly fallback?: Withdrawal
 }
@@ -43,7 +43,7 @@ const dnsCluster = memoized(
   },
 )
 
-/** The cluster and its endpoints. Only addresses get the `metadata`: with host names, it would change the cluster. */
+/** The cluster and its endpoints. Only IP endpoints get `metadata`, because with hostnames it would change the cluster. */
 export function withEndpoints(
   cluster: Cluster,
   endpoints: readonly Endpoint[],
@@ -53,7 +53,7 @@ export function withEndpoints(
   return [edsCluster(cluster), endpointsResource(endpoints, cluster.name, metadata)]
 }
 
-/** After `lifetimeMs`, a connection for HTTP takes no further requests. */
+/** After `lifetimeMs`, an HTTP connection accepts no further requests. */
 export function connectionFields(
   protocol: string,
   connectTimeoutMs: number | undefined,
@@ -68,7 +68,7 @@ export function connectionFields(
   }
   return {
     connect_timeout: duration(Math.max(unlessZero(connectTimeoutMs) ?? 5000, 1)),
-    // By default, Envoy also calls unhealthy instances once they are the majority.
+    // By default, Envoy also sends traffic to unhealthy instances once they are the majority.
     common_lb_config: { healthy_panic_threshold: { value: 0 } },
     typed_extension_protocol_options:
       usesHttp2(protocol) || isLimited ? { [`envoy.extensions.${options}`]: http } : undefined,
@@ -101,7 +101,7 @@ export function limitFields(limits: Partial<UpstreamLimits>): EnvoyJson {
   return isLimited ? { circuit_breakers: { thresholds: [threshold] } } : {}
 }
 
-/** Without settings, Envoy's defaults hold: five failures in a row eject an instance for 30 s. */
+/** Without settings, Envoy's defaults apply: five consecutive failures eject an instance for 30 s. */
 export function outlierFields(check: Partial<PassiveHealthCheck>): EnvoyJson {
   const percent = (value: number | undefined): number | undefined => uint32(value && Math.min(value, 100))
   const positive = (ms = 0): string | undefined => (ms > 0 ? duration(Math.max(ms, 1)) : undefined)

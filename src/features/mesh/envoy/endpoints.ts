@@ -7,12 +7,12 @@ import { memoized } from './memo.ts'
 
 const isUsable = ({ address, port }: Endpoint): boolean => address !== '' && port > 0 && port < 65_536
 
-/** Envoy resolves names only in a cluster that lists its endpoints itself. */
+/** Envoy resolves hostnames only in a cluster that lists its endpoints inline. */
 export const hasHostNames: (endpoints: readonly Endpoint[]) => boolean = memoized(
   (endpoints: readonly Endpoint[]) => endpoints.some((each) => isUsable(each) && isIP(each.address) === 0),
 )
 
-/** Each address once, and healthy if any of its instances is. */
+/** Deduplicates by address. An address is healthy if any of its instances is. */
 export function distinctEndpoints(endpoints: readonly Endpoint[]): Endpoint[] {
   const usable = endpoints.filter(isUsable).toSorted((a, b) => Number(b.isHealthy) - Number(a.isHealthy))
   return distinct(usable, ({ address, port }) => `${address} ${port}`)
@@ -36,7 +36,7 @@ export function loadAssignment(name: string, lbEndpoints: readonly EnvoyJson[]):
   })
 }
 
-/** Leaves out host names. Each endpoint gets the `metadata`. */
+/** Omits hostnames. Each endpoint gets the `metadata`. */
 export const endpointsResource: (
   endpoints: readonly Endpoint[],
   cluster: string,

@@ -1,6 +1,6 @@
 /**
- * The filter chain through which the mesh reaches a service, on its sidecar or on a terminating gateway. It holds
- * neither certificates nor intentions: Envoy closes the connections of a filter chain that changes.
+ * The filter chain through which the mesh reaches a service, on its sidecar or a terminating gateway. It embeds neither
+ * certificates nor intentions, because Envoy closes a filter chain's connections when the chain changes.
  */
 import type { Roots } from '../ca/records.ts'
 import { isHttpLike } from '../chain/chain.ts'
@@ -31,7 +31,7 @@ const rbacMessage = (layer: Layer): string => `filters.${layer}.rbac.v3.RBAC`
 const rulesName = (layer: Layer, service: string): string => `intentions:${layer}:${service}`
 const callersName = (service: string): string => `callers:${service}`
 
-/** The rules for both layers always exist, so connections of the former protocol stay guarded while they drain. */
+/** The rules for both layers always exist, so connections with the previous protocol stay protected while they drain. */
 export const intentionResources: (
   intentions: Intentions,
   roots: Roots,
@@ -57,8 +57,8 @@ export const intentionResources: (
 })
 
 /**
- * Envoy applies the rules for a connection when its caller first sends. A denied caller that stays silent would
- * receive what the service sends, so the handshake already accepts only those that are allowed.
+ * Envoy applies connection rules when the caller first sends data. A denied caller that stays silent would still
+ * receive what the service sends, so the handshake itself accepts only allowed callers.
  */
 function allowedUris(intentions: Intentions, trustDomain: string): EnvoyJson[] {
   const start = serviceUriStart(trustDomain)
@@ -68,8 +68,8 @@ function allowedUris(intentions: Intentions, trustDomain: string): EnvoyJson[] {
 const metadataKey = 'intentions'
 
 /**
- * For the endpoints behind the chain. An open TCP connection keeps the filters that it began with; the metadata of
- * its endpoint is all that Envoy updates under it. `revocation` reads it whenever the caller sends.
+ * Metadata for the endpoints behind the chain. An open TCP connection keeps its original filters, and only its
+ * endpoint's metadata is updated. `revocation` reads that metadata whenever the caller sends data.
  */
 export const revocationMetadata: (
   intentions: Intentions,
@@ -82,7 +82,7 @@ export const revocationMetadata: (
   return { filter_metadata: { [metadataKey]: { prefix: uriOf(''), open: isOpen, exceptions: listed } } }
 })
 
-/** `caller.startsWith(prefix) && (caller in exceptions) == open`, as a syntax tree of CEL. */
+/** `caller.startsWith(prefix) && (caller in exceptions) == open`, as a CEL syntax tree. */
 function isRevoked(): EnvoyJson {
   const select = (name: string, ...fields: string[]): EnvoyJson =>
     fields.reduce<EnvoyJson>((operand, field) => ({ select_expr: { operand, field } }), {
@@ -117,7 +117,7 @@ function rulesFilter(layer: Layer, service: string): EnvoyJson {
   }
 }
 
-/** The settings of the chain that protect its service. */
+/** The security-relevant settings of the filter chain. */
 export const inboundRules = (mesh: MeshEntry | undefined): string =>
   rulesText([tlsParameters(mesh?.tls?.incoming), mesh?.http?.incoming?.requestNormalization])
 

@@ -1,4 +1,4 @@
-/** An ingress gateway: plain or TLS outside, and a caller with its own name inside the mesh. */
+/** An ingress gateway: plaintext or TLS on the outside, and a caller with its own identity inside the mesh. */
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import { isHttpLike, type Chain } from '../chain/chain.ts'
 import { withNormalPaths } from '../chain/spelling.ts'
@@ -22,7 +22,7 @@ import { chainRoutes, headerChanges, routeConfiguration } from './routes.ts'
 import { alpnProtocols, leafReference, leafSecret, serverTls, tlsParameters } from './tls.ts'
 import { upstreamClusters, type Caller } from './upstream.ts'
 
-/** A service on a listener. `settings` may be those of the wildcard. */
+/** A service on a listener. `settings` may come from the wildcard. */
 interface Served {
   readonly name: string
   readonly settings: IngressService
@@ -59,7 +59,7 @@ const settingsByName = memoized(
   (port: IngressListener) => new Map(port.services.map((each) => [each.name, each])),
 )
 
-/** The wildcard stands only for services with the listener's protocol. */
+/** The wildcard covers only services with the listener's protocol. */
 function withSettings(port: IngressListener, chain: Chain | undefined): Served[] {
   if (!chain) return []
   const byName = settingsByName(port)
@@ -99,7 +99,7 @@ const callerOf = memoized(
       ...outlierFields({
         intervalMs: unlessZero(check?.intervalMs) ?? fallback?.intervalMs ?? 0,
         maxFailures: unlessZero(check?.maxFailures) ?? fallback?.maxFailures ?? 0,
-        // As in Consul, 0 does not turn ejection off here: programs send it for "not set".
+        // As in Consul, 0 does not disable ejection here, because clients send it to mean "not set".
         enforcingConsecutive5xx:
           unlessZero(check?.enforcingConsecutive5xx) ?? unlessZero(fallback?.enforcingConsecutive5xx),
         maxEjectionPercent: check?.maxEjectionPercent ?? fallback?.maxEjectionPercent,
@@ -116,7 +116,7 @@ function listeners(
   [port, entry]: readonly [IngressListener, IngressGateway],
   chains: readonly EnvoyJson[],
 ): Resource[] {
-  // A service that gets its own certificate leaves the routes of the others, so its TLS need not close them.
+  // A service with its own certificate leaves the shared routes, so its TLS settings need not close the other services.
   const tls = outsideTls(
     registration.name,
     entry,
@@ -194,7 +194,7 @@ const httpListeners = memoized(
   },
 )
 
-/** A filter that lets each host name pass once. */
+/** Returns a filter that passes each hostname only once. */
 function firstUse(): (host: string) => boolean {
   const seen = new Set<string>()
   return (host) => seen.size < seen.add(host.toLowerCase()).size
@@ -220,7 +220,7 @@ const routesOf = memoizedList(
 function virtualHosts({ port }: IngressListener, served: readonly Served[]): EnvoyJson[] {
   const unused = firstUse()
   return served.flatMap(({ name, settings, chain }) => {
-    // Clients add the port to the host, unless it is the usual one.
+    // Clients append the port to the host unless it is the default port.
     const hosts = settings.hosts.flatMap((host) => (/:\d+$/.test(host) ? [host] : [host, `${host}:${port}`]))
     const domains = (hosts.length > 0 ? hosts : [`${name}.ingress.*`]).filter(
       (host) => !/\p{Cc}/u.test(host) && unused(host),
@@ -231,7 +231,7 @@ function virtualHosts({ port }: IngressListener, served: readonly Served[]): Env
   })
 }
 
-/** Each setting comes from the service, else the listener, else the gateway. Undefined for plain text. */
+/** Each setting comes from the service, else the listener, else the gateway. Undefined for plaintext. */
 function outsideTls(
   gateway: string,
   entry: IngressGateway,
@@ -247,7 +247,7 @@ function outsideTls(
     transport_api_version: 'V3',
     grpc_services: [{ envoy_grpc: { cluster_name: cluster } }],
   }
-  // Envoy keeps the listener that this one replaces, also one in plain text, for as long as it waits for the certificate.
+  // While it waits for the certificate, Envoy keeps the previous listener, even a plaintext one.
   const source = { api_config_source: server, resource_api_version: 'V3', initial_fetch_timeout: '3s' }
   const external = { name, sds_config: source }
   const context = {

@@ -1,7 +1,7 @@
 /** Helpers that build small pieces of Envoy's JSON configuration. */
 import { typeUrl, type EnvoyJson, type Resource, type ResourceType, type Withdrawal } from './resource.ts'
 
-/** The source of every resource that another one names: the stream that delivered the other one. */
+/** The config source for referenced resources: the same ADS stream that delivered the referring resource. */
 export const ads: EnvoyJson = { ads: {}, resource_api_version: 'V3' }
 
 export const extensionType = (message: string): string => typeUrl(`envoy.extensions.${message}`)
@@ -15,7 +15,7 @@ export function resource(type: ResourceType, name: string, fields: EnvoyJson): R
   return { type, name, json: { [type === 'endpoints' ? 'cluster_name' : 'name']: name, ...fields } }
 }
 
-/** Settings that protect, as the `rules` of a `Withdrawal`. Those that are unset or empty do not count. */
+/** Serializes security-relevant settings as the `rules` of a `Withdrawal`. Unset and empty settings are ignored. */
 export function rulesText(settings: readonly unknown[]): string {
   const isEmpty = (value: unknown): boolean =>
     !value || (typeof value === 'object' && Object.values(value).every(isEmpty))
@@ -36,7 +36,7 @@ export function duration(ms: number | undefined): string | undefined {
   return `${(Math.min(Math.max(ms, 0), 1e12) / 1000).toFixed(6).replace(/\.?0+$/, '')}s`
 }
 
-/** For fields in which 0 means that Envoy's default holds. */
+/** For fields in which 0 selects Envoy's default. */
 export const unlessZero = (value: number | undefined): number | undefined => (value === 0 ? undefined : value)
 
 export const uint32 = (value: number | undefined): number | undefined =>
@@ -48,10 +48,10 @@ export const socketAddress = (address: string, port: number): EnvoyJson => ({
 
 export const regex = (pattern: string): EnvoyJson => ({ safe_regex: { regex: pattern } })
 
-/** RE2 takes a backslash before any punctuation, but lacks some escapes of `RegExp.escape`. */
+/** RE2 accepts a backslash before any punctuation, but not all of the escapes that `RegExp.escape` produces. */
 export const escapeRegex = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
 
-/** Keeps the first of the items that share a key. Envoy rejects a whole update for one name that it has twice. */
+/** Keeps the first item for each key. Envoy rejects a whole update if it contains a duplicate name. */
 export function distinct<T>(items: Iterable<T>, keyOf: (item: T) => string): T[] {
   const first = new Map<string, T>()
   for (const item of items) {

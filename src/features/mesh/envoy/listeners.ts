@@ -1,4 +1,4 @@
-/** Listeners, and the two filters that end a filter chain: one for TCP and one for HTTP. */
+/** Listeners, and the two terminal filters: one for TCP and one for HTTP. */
 import type { AccessLogs } from '../../../records/proxy.ts'
 import type { Chain } from '../chain/chain.ts'
 import type { MeshEntry } from '../entries/kinds/mesh.ts'
@@ -16,7 +16,7 @@ export interface Port {
 }
 
 export interface ListenerOptions {
-  /** The listener's name is this and its address. */
+  /** The listener's name consists of this label and its address. */
   readonly label: string
   readonly bind: Port | { readonly path: string; readonly mode: number }
   readonly direction: 'INBOUND' | 'OUTBOUND'
@@ -24,7 +24,7 @@ export interface ListenerOptions {
   readonly chains: readonly EnvoyJson[]
   /** `exact_balance` gives each thread the same number of connections. */
   readonly balance?: string
-  /** Whether a chain is chosen by the server name. */
+  /** Whether filter chains are selected by SNI. */
   readonly readsSni?: boolean
   readonly fallback?: Withdrawal
 }
@@ -64,7 +64,7 @@ export interface FilterOptions {
   readonly fields?: EnvoyJson
 }
 
-/** The statistics of the calls to a service. */
+/** The stats prefix for calls to a service. */
 export function upstreamStats(service: string, datacenter: string): string {
   return `upstream.${service}.default.default.${datacenter}`
 }
@@ -81,7 +81,7 @@ export function tcpProxy(cluster: string, options: FilterOptions, balancer?: Loa
   })
 }
 
-/** A chain for TCP consists of one resolver. */
+/** A TCP discovery chain consists of a single resolver. */
 export function chainTcpProxy(chain: Chain, logs: AccessLogs): EnvoyJson {
   const { name = '', loadBalancer } = resolverClusters(chain).get(chain.startNode) ?? {}
   return tcpProxy(
@@ -98,7 +98,7 @@ const grpcFilters = [
   extension('envoy.filters.http.grpc_http1_bridge', 'filters.http.grpc_http1_bridge.v3.Config'),
 ]
 
-/** `routes` is the name of a resource of their own, or the routes themselves. */
+/** `routes` is either the name of a separate route resource or the inline routes. */
 export function httpManager(
   routes: string | Resource,
   options: FilterOptions & { readonly protocol: string; readonly filters?: readonly EnvoyJson[] },
@@ -135,7 +135,7 @@ export function pathFields(mesh: MeshEntry | undefined): EnvoyJson {
   }
 }
 
-/** Where a gateway listens. An ingress gateway takes the ports of its listeners instead of these. */
+/** A gateway's bind addresses. An ingress gateway uses its listeners' ports instead of these ports. */
 export function gatewayAddresses(registration: Registration): (Port & { readonly name: string })[] {
   const { config } = registration.proxy
   const own = { name: 'default', address: registration.address || '0.0.0.0', port: registration.port }

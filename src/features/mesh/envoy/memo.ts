@@ -5,8 +5,8 @@ interface Step {
 }
 
 /**
- * Returns the same result for the same arguments, comparing objects by identity. A result lives as long as all of its
- * objects. Pass the one that changes most often first, because other values stay as long as the objects before them.
+ * Returns the same result for the same arguments, comparing objects by identity. A result lives as long as all of its object
+ * arguments. Pass the most frequently changing object first, because other values live as long as the objects before them.
  */
 export function memoized<Arguments extends readonly [object, ...unknown[]], Result>(
   compute: (...given: Arguments) => Result,
@@ -19,7 +19,7 @@ export function memoized<Arguments extends readonly [object, ...unknown[]], Resu
   }
 }
 
-/** Keeps only the last result for each owner. For lists that change while their items stay. */
+/** Caches only the last result per owner. Use it for lists that are rebuilt while their items stay the same. */
 export function memoizedList<Owner extends object, Extra, Item, Result>(
   compute: (owner: Owner, extra: Extra, items: readonly Item[]) => Result,
 ): (owner: Owner, extra: Extra, items: readonly Item[]) => Result {

@@ -1,4 +1,4 @@
-/** A mesh gateway: it reads the server name of a connection, and passes the encrypted bytes on. */
+/** A mesh gateway: it routes each connection by SNI, and forwards the encrypted bytes. */
 import type { ServiceResolver } from '../entries/kinds/service-resolver.ts'
 import { serviceSni } from '../names.ts'
 import type { MeshGatewayState, OfferedService, Registration } from '../watch/proxy-state.ts'
@@ -34,7 +34,7 @@ export function meshGatewayResources(state: MeshGatewayState): Resource[] {
   ]
 }
 
-/** The end of all server names of a datacenter. Envoy reads them in lower case. */
+/** The common suffix of a datacenter's SNI names. Envoy reads them in lower case. */
 const domainOf = (datacenter: string, trustDomain: string): string =>
   `${datacenter}.internal.${trustDomain}`.toLowerCase()
 
@@ -55,7 +55,7 @@ const datacenterCluster = memoized((registration: Registration, name: string): C
   }
 })
 
-/** Hashes would need what is in a request, or the address of the caller. */
+/** Hash-based balancing would need the request's content or the caller's address. */
 function serviceFields(registration: Registration, resolver: ServiceResolver | undefined): EnvoyJson {
   const balancer = resolver?.loadBalancer
   const usesHash = balancer?.policy === 'ring_hash' || balancer?.policy === 'maglev'
@@ -65,7 +65,7 @@ function serviceFields(registration: Registration, resolver: ServiceResolver | u
   }
 }
 
-/** Each cluster has the server name that selects it. */
+/** Each cluster is named after the SNI that selects it. */
 const serviceClusters = memoized(
   (
     { name: service, resolver, endpoints }: OfferedService,
@@ -94,7 +94,7 @@ const listeners = memoizedList(
       tcpProxy(cluster, { statPrefix, logs, fields: { max_connect_attempts: connectAttemptsMax } })
     const own = domainOf(registration.datacenter, trustDomain)
     return gatewayAddresses(registration).map(({ name, address, port }) => {
-      // Without the match, a caller could name any cluster, also those of the bootstrap.
+      // Without the match, a caller could name any cluster, including the bootstrap's clusters.
       const local = {
         filter_chain_match: { server_names: [`*.default.${own}`] },
         filters: [clusterBySni, proxyTo(own, `mesh_gateway_local.${name}`)],

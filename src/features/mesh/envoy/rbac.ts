@@ -1,4 +1,4 @@
-/** Intentions as Envoy's rules, which have no order and no default. They decide as `intentions/decision.ts` does. */
+/** Translates intentions into Envoy RBAC rules, which have no order and no default. They must agree with `intentions/decision.ts`. */
 import type { IntentionPermission } from '../entries/kinds/service-intentions.ts'
 import { byPrecedence, wildcard, type Intention } from '../intentions/intention.ts'
 import { uriSegment } from '../names.ts'
@@ -14,7 +14,7 @@ type Http = NonNullable<IntentionPermission['http']>
 
 /** The matchers in which Envoy and gRPC libraries differ. */
 export interface Matchers {
-  /** For the URI of any service of the mesh. */
+  /** Matches the URI of any service in the mesh. */
   anyService(trustDomain: string): EnvoyJson
   /** Undefined if the permission names no path. */
   path(http: Http, isAllowed: boolean): EnvoyJson | undefined
@@ -54,12 +54,12 @@ export function connectionRule(intentions: Intentions): ConnectionRule {
   }
 }
 
-/** Matches the URI of every service of the mesh, up to its name. The datacenter of a caller does not count. */
+/** Matches every mesh service's URI up to the service name. The caller's datacenter is ignored. */
 export function serviceUriStart(trustDomain: string): string {
   return `spiffe://${escapeRegex(trustDomain)}/ns/default/dc/[^/]+/svc/`
 }
 
-/** Only services pass, whatever else the CA has signed. A name in a URI has no slash, so its end is exact. */
+/** Only services pass, whatever else the CA has signed. A name in a URI contains no slash, so a suffix match is exact. */
 function principals(service: EnvoyJson, { isOpen, exceptions }: ConnectionRule): EnvoyJson[] {
   const uri = (matcher: EnvoyJson): EnvoyJson => ({ authenticated: { principal_name: matcher } })
   const anyService = uri(service)
@@ -70,7 +70,7 @@ function principals(service: EnvoyJson, { isOpen, exceptions }: ConnectionRule):
 
 const anything = { any: true }
 
-/** Without `rules`, Envoy would allow everything. With no policy in them, it allows nothing. */
+/** Without `rules`, Envoy would allow everything. With `rules` but no policy, it allows nothing. */
 function allowing(
   policies: readonly (readonly [string, readonly EnvoyJson[], EnvoyJson | undefined])[],
 ): EnvoyJson {
@@ -122,7 +122,7 @@ export function requestRules(
   ])
 }
 
-/** Of several steps, the first that matches decides. */
+/** The first matching step decides. */
 interface Step {
   readonly isAllowed: boolean
   readonly match: EnvoyJson
@@ -155,7 +155,7 @@ function stepsOf(
   ]
 }
 
-/** An allow matches its path as written. A deny also matches what an application might take for its path. */
+/** An allow matches its path literally. A deny also matches paths that an application might treat as equivalent. */
 function pathMatch(http: Http, isAllowed: boolean): EnvoyJson | undefined {
   const { pathExact: exact, pathPrefix: prefix, pathRegex } = http
   if (exact !== '') return urlPath(isAllowed ? { exact } : regex(spellingsOf(exact, 'exact')))
@@ -171,8 +171,8 @@ const envoyMatchers: Matchers = {
 }
 
 /**
- * The requests that the steps allow, or undefined for none. Halving keeps the rule small and shallow: repeating all
- * earlier denies in each allow grows with the square, and nesting them exceeds the depth that protobuf accepts.
+ * Matches the requests that the steps allow, or returns undefined for none. Splitting in halves keeps the rule small and
+ * shallow: repeating all earlier denies in each allow is quadratic, and nesting them exceeds protobuf's depth limit.
  */
 function allowedBy(steps: readonly Step[]): EnvoyJson | undefined {
   const allows = steps.filter((step) => step.isAllowed)

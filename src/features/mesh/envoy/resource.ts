@@ -1,9 +1,9 @@
-/** A resource of xDS in its plain form: what pure functions return, and what the server encodes and sends. */
+/** An xDS resource in plain form: pure functions return it, and the server encodes and sends it. */
 
 /** A message in Envoy's JSON form: snake_case, enum names, durations such as `1.5s`, and `@type` in each `Any`. */
 export type EnvoyJson = Readonly<Record<string, unknown>>
 
-/** The message of each type of resource. */
+/** The protobuf message name for each resource type. */
 export const messageNames = {
   secret: 'envoy.extensions.transport_sockets.tls.v3.Secret',
   extension: 'envoy.config.core.v3.TypedExtensionConfig',
@@ -21,16 +21,16 @@ export interface Resource {
   readonly name: string
   /** Needs no `@type`. Fields that are undefined are left out. */
   readonly json: EnvoyJson
-  /** What a client gets if it rejects this. Without one, it keeps the version that it has. */
+  /** What a client gets if it rejects this resource. Without a fallback, it keeps its current version. */
   readonly fallback?: Fallback | undefined
-  /** Returns `json` with a mark that changes its bytes, and not its meaning. */
+  /** Returns `json` with a mark that changes its bytes but not its meaning. */
   readonly variant?: (mark: string) => EnvoyJson
 }
 
-/** `by-host` is for routes with a virtual host for each service: only those that are rejected stay as they were. */
+/** `by-host` is for routes with one virtual host per service: only the rejected virtual hosts keep their old version. */
 export type Fallback = Denial | Withdrawal | { readonly kind: 'by-host' }
 
-/** For access rules. `denial` has their name and allows nothing. It also replaces them if one of the `secrets` is rejected. */
+/** The fallback for access rules. `denial` has the same name and allows nothing. It also applies if any of `secrets` is rejected. */
 export interface Denial {
   readonly kind: 'deny'
   readonly service: string
@@ -38,11 +38,11 @@ export interface Denial {
   readonly secrets: readonly string[]
 }
 
-/** For listeners and clusters. The client's version is removed if it has other `rules`, which closes the `services`. */
+/** The fallback for listeners and clusters. The client's version is removed if its `rules` differ, which closes `services`. */
 export interface Withdrawal {
   readonly kind: 'withdraw'
   readonly services: readonly string[]
-  /** The settings that protect, as a text. Empty if all have their defaults. */
+  /** The security-relevant settings, serialized. Empty if all have their defaults. */
   readonly rules: string
 }
 

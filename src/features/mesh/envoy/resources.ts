@@ -24,7 +24,7 @@ export async function loadGatewayResources(kind: 'api-gateway' | 'mesh-gateway')
 
 /** If a resource's part of the state is the same object as before, the returned resource is also the same object. */
 export function envoyResources(state: ProxyState): readonly Resource[] {
-  // Upstreams that lead to the same target share its cluster, with the settings of the first.
+  // Upstreams with the same target share its cluster, which uses the first upstream's settings.
   const all = distinct(
     [rootsSecret(state.roots), ...ownResources(state)],
     ({ type, name }) => `${type} ${name}`,

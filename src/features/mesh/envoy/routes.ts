@@ -12,7 +12,7 @@ import { escapePercent } from './variables.ts'
 
 export const everyPath: EnvoyJson = { prefix: '/' }
 
-/** In the order in which they are tried. The last one matches every request. */
+/** The routes in matching order. The last route matches every request. */
 export const chainRoutes: (chain: Chain) => readonly EnvoyJson[] = memoized((chain: Chain) => {
   const start = chain.nodes[chain.startNode]
   if (start?.type !== 'router') return [{ match: everyPath, route: actionOf(chain, chain.startNode) }]
@@ -82,7 +82,7 @@ export function hashPolicies(balancer: LoadBalancer | undefined): EnvoyJson[] {
       if (sourceIp) return { connection_properties: { source_ip: true }, terminal }
       if (field === 'header') return { header: { header_name: name }, terminal }
       if (field === 'query_parameter') return { query_parameter: { name }, terminal }
-      // With a lifetime, Envoy sets the cookie if it is missing. 0 makes it a session cookie.
+      // With a TTL, Envoy sets the cookie if it is missing. A TTL of 0 makes it a session cookie.
       const ttl = duration(cookieConfig?.session ? 0 : unlessZero(cookieConfig?.ttlMs))
       return { cookie: { name, path: cookieConfig?.path, ttl }, terminal }
     })
@@ -110,7 +110,7 @@ function routeMatch(match: HttpMatch, destination: RouteDestination | undefined)
 
 type HeaderMatch = RouteHeader & { readonly contains?: string; readonly ignoreCase?: boolean }
 
-/** The conditions of a route or a permission on headers and the method. All must hold. */
+/** The header and method conditions of a route or permission. All must match. */
 export function headerMatchers(match: {
   readonly header: readonly HeaderMatch[]
   readonly methods: readonly string[]

@@ -8,7 +8,7 @@ export type Config = Readonly<Record<string, unknown>>
 
 const fold = (key: string): string => key.replaceAll('_', '').toLowerCase()
 
-/** Finds `max_connections` also as `MaxConnections`. */
+/** Also matches other spellings, such as `MaxConnections` for `max_connections`. */
 function valueOf(config: Config, key: string): unknown {
   const folded = fold(key)
   return config[key] ?? Object.entries(config).find(([name]) => fold(name) === folded)?.[1]

@@ -50,7 +50,7 @@ function bindAddress({ address, proxy }: Registration): string {
   return textSetting(proxy.config, 'bind_address') || address || '0.0.0.0'
 }
 
-/** Envoy cannot listen on a host name. Mutual TLS guards this port, so it may listen as if there were no address. */
+/** Envoy cannot listen on a hostname. Mutual TLS protects this port, so it can bind as if no address were set. */
 function meshAddress(registration: Registration): string {
   const { address } = registration
   return bindAddress(
@@ -181,7 +181,7 @@ function exposedListener(
   })
 }
 
-/** Where the agent's checks come from. Envoy rejects a range of IPv6 on a host without it. */
+/** The source ranges of the agent's checks. Envoy rejects an IPv6 range on a host without IPv6. */
 function agentRanges(registration: Registration): EnvoyJson[] {
   const { address: own, agentAddress = '' } = registration
   const addresses = new Set([own, agentAddress, ...(isIP(bindAddress(registration)) === 6 ? ['::1'] : [])])
@@ -211,7 +211,7 @@ const callerOf = memoized(({ config }: Upstream, mesh: MeshEntry | undefined, se
   connectTimeoutMs: numberSetting(config, 'connect_timeout_ms'),
 }))
 
-/** The name of its routes, and the start of the name of its listener. */
+/** The name of the upstream's routes, and the prefix of its listener's name. */
 export function upstreamLabel({ destinationType, destinationName, datacenter }: Upstream): string {
   const prefix = destinationType === 'prepared_query' ? 'prepared_query:' : ''
   return `${prefix}${destinationName}${datacenter && `?dc=${datacenter}`}`

@@ -1,4 +1,4 @@
-/** A terminating gateway: it answers in the mesh for services outside, with their leaves and their intentions. */
+/** A terminating gateway: it represents external services in the mesh, using their leaf certificates and intentions. */
 import { isIP } from 'node:net'
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import { isHttpLike } from '../chain/chain.ts'
@@ -27,7 +27,7 @@ export function terminatingResources(state: TerminatingState): Resource[] {
       sni: serviceSni({ trustDomain, datacenter, service: service.name }, subset),
     })),
   )
-  // Envoy ignores the case of server names, and takes `*` for a wildcard. Callers check whom they reached.
+  // Envoy matches SNI case-insensitively, and treats `*` as a wildcard. Callers verify which service they reached.
   const reachable = distinct(subsets, ({ sni }) => sni.toLowerCase()).filter(({ sni }) => !sni.includes('*'))
   const sniRoutes = reachable.map(({ service, subset, sni }) => {
     const { link, resolver, intentions } = service
@@ -82,7 +82,7 @@ const listeners = memoizedList(
   },
 )
 
-/** From one server name to its instances. The cluster and the routes have that name too. */
+/** Routes one SNI name to its instances. The cluster and the routes have the same name. */
 interface SniRoute {
   readonly service: string
   readonly protocol: string
@@ -160,7 +160,7 @@ export function keepalive(config: Config): EnvoyJson | undefined {
   }
 }
 
-/** `CAFile` turns TLS on. The files are those on the gateway's host. */
+/** `CAFile` enables TLS. The paths refer to files on the gateway's host. */
 function outsideTls(
   { caFile, certFile, keyFile, sni }: GatewayService,
   protocol: string,

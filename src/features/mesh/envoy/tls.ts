@@ -1,4 +1,4 @@
-/** TLS. Certificates and roots are secrets of their own, so a new one changes no listener and no cluster. */
+/** TLS settings. Certificates and roots are separate secrets, so rotating them changes no listener or cluster. */
 import { trustedPem, type Leaf, type Roots } from '../ca/records.ts'
 import type { MeshEntry, MeshTls } from '../entries/kinds/mesh.ts'
 import { staysBelow13 } from '../entries/validation/tls.ts'
@@ -20,7 +20,7 @@ export const leafSecret: (leaf: Leaf, service: string) => Resource = memoized((l
   }),
 )
 
-/** Its variant has a line after the certificates, which readers of PEM skip. */
+/** The secret's variant appends a line after the certificates, which PEM parsers skip. */
 export function trustSecret(name: string, roots: Roots, fields: EnvoyJson = {}): Resource {
   const secret = (end: string): Resource =>
     resource('secret', name, {
@@ -61,7 +61,7 @@ export function meshClientTls(
   { sni, identities }: { readonly sni: string; readonly identities: readonly string[] },
 ): EnvoyJson {
   const context = {
-    // As a client, Envoy offers TLS 1.3 only if it is told to.
+    // As a client, Envoy offers TLS 1.3 only if explicitly configured to.
     tls_params: tlsParameters(mesh?.tls?.outgoing, staysBelow13(mesh?.tls) ? undefined : 'TLSv1_3'),
     tls_certificate_sds_secret_configs: [leafReference(service)],
     combined_validation_context: {
@@ -81,7 +81,7 @@ export function tlsParameters(given: MeshTls | undefined, defaultMaximum?: strin
   }
 }
 
-/** Entries have the names of IANA, such as `TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA` for `ECDHE-RSA-AES128-SHA`. */
+/** Converts an entry's IANA name, such as `TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA`, to OpenSSL's `ECDHE-RSA-AES128-SHA`. */
 function opensslName(suite: string): string {
   return suite
     .replace(/^TLS_(?:RSA_WITH_)?|_WITH|_CBC|(?<=POLY1305)_SHA256/g, '')

@@ -10,12 +10,12 @@ import { extension, resource, rulesText, withdrawal } from './json.ts'
 import { memoized } from './memo.ts'
 import { meshClientTls, tlsParameters } from './tls.ts'
 
-/** The cluster that routes name for one resolver. */
+/** The cluster that routes refer to for one resolver. */
 export interface ResolverCluster {
   readonly name: string
   readonly resolver: ChainResolver
   readonly loadBalancer: LoadBalancer | undefined
-  /** The clusters with endpoints, in the order of failover. Without a failover, the only one has `name`. */
+  /** The clusters that have endpoints, in failover order. Without failover there is only one, called `name`. */
   readonly members: readonly { readonly name: string; readonly targetId: string }[]
 }
 
@@ -49,19 +49,19 @@ export const aggregateCluster: (cluster: ResolverCluster) => Resource = memoized
     }),
 )
 
-/** How one proxy calls one upstream. Keep the object while nothing in it changes. */
+/** How one proxy calls one upstream. Reuse the object as long as nothing in it changes. */
 export interface Caller {
   /** The service whose leaf certificate the proxy presents. */
   readonly service: string
   readonly mesh: MeshEntry | undefined
   /** Limits and passive health checks. */
   readonly fields: EnvoyJson
-  /** These two are for a prepared query. A chain has its own. */
+  /** These two fields only apply to a prepared query. A chain has its own values. */
   readonly protocol: string
   readonly connectTimeoutMs: number | undefined
 }
 
-/** A mesh gateway keeps a connection at one instance, even when that is drained or others are added. */
+/** A mesh gateway pins a connection to one instance, even if that instance is drained or others are added. */
 const gatewayConnectionMs = 30_000
 
 const meshCluster = memoized(
@@ -106,7 +106,7 @@ function isPassedOver(
   return at >= 0 && inFailoverOrder(all.slice(at))[0] !== all[at]
 }
 
-/** The clusters in lost datacenters whose calls a failover takes. */
+/** The clusters in lost datacenters whose traffic goes to a failover target. */
 export function lostClusters({ chain, targets }: UpstreamState): string[] {
   return [...(chain ? resolverClusters(chain).values() : [])].flatMap((cluster) =>
     cluster.members

@@ -1,4 +1,4 @@
-/** Envoy's variables, such as `%START_TIME%`. Envoy rejects a whole listener or route for one that it cannot read. */
+/** Envoy's variables, such as `%START_TIME%`. Envoy rejects a whole listener or route if it cannot parse one. */
 
 const words = (text: string): string[] => text.trim().split(/\s+/)
 const prefixed = (prefixes: string, endings: string): string[] =>
@@ -66,7 +66,7 @@ export const variableForms: readonly (readonly [readonly string[], string])[] = 
 const variables = variableForms.map(([names, rest]) => `%(?:${names.join('|')})${rest}%`)
 const percent = new RegExp(['%%', ...variables, '%'].join('|'), 'g')
 
-/** Keeps the variables that every supported Envoy knows. Any other `%` becomes text. */
+/** Preserves the variables that every supported Envoy knows. Any other `%` is escaped. */
 export function escapePercent(text: string): string {
   return text.replace(percent, (found) => (found === '%' ? '%%' : found))
 }

@@ -20,7 +20,7 @@ const say = about('intention')
 
 export interface Call {
   readonly source: string
-  /** The service of the target, which after a redirect is not the one that was called. */
+  /** The target's service, which differs from the called service after a redirect. */
   readonly destination: string
   readonly request: Request | undefined
 }
@@ -28,7 +28,7 @@ export interface Call {
 /** What enforces the intentions. */
 export interface Guard {
   readonly program: Program
-  /** Why it sees only connections, and what to do about that. Undefined if it sees requests. */
+  /** Why the guard sees only connections, and the remedy. Undefined if it sees requests. */
   readonly l4Only: { readonly reason: string; readonly remedy: string } | undefined
   readonly fallback: Fallback
 }
@@ -37,7 +37,7 @@ export interface Guard {
 export interface Fallback {
   readonly policy: DefaultPolicy | undefined
   readonly origin: string
-  /** That agent may have a default of its own. */
+  /** The receiver's agent may have its own default. */
   readonly isAssumed?: boolean
 }
 
@@ -114,7 +114,7 @@ function byDefault(reason: string, { policy, origin, isAssumed }: Fallback, reme
   return say(isAssumed ? 'unchecked' : 'ok', `${reason}, so the default allows it (${origin})${unless}`)
 }
 
-/** `stated` is the default in the responses of this agent, which is its own if it has one. */
+/** `stated` is the default that this agent reports, which is its own setting if it has one. */
 export function fallbackAt(
   { isLocal, node, report }: Pick<Instance, 'isLocal' | 'node' | 'report'>,
   stated: DefaultPolicy | undefined,
@@ -139,7 +139,7 @@ function originOf(agent: Fact<AgentFacts>, policy: DefaultPolicy): string {
   return isServer ? 'default_intention_policy is not set' : 'neither this agent nor the servers deny'
 }
 
-/** `intention create` adds no source to an entry that was written as a whole. */
+/** `intention create` cannot add a source to an entry that was written as a whole. */
 function allowing({ source, destination }: Call, list: readonly Intention[]): string {
   const own = list.filter(({ destinationName }) => destinationName !== wildcard)
   const exists = own.some(({ sourceName }) => sourceName === source)

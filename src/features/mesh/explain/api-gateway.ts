@@ -31,7 +31,7 @@ export function routedNames({ bound }: CallerFacts, destination: string): string
 
 const isSame = (a: string, b: string): boolean => foldCase(a) === foldCase(b)
 
-/** Without an entrance, `reasons` say why. */
+/** If there is no listener route, `reasons` explains why. */
 export function listenerRoutesOf(facts: Facts): { listenerRoutes: ListenerRoute[]; reasons: Finding[] } {
   const { source, destination } = facts.question
   const { bound: known = { problem: 'not read' } } = facts.caller
@@ -51,7 +51,7 @@ export function listenerRoutesOf(facts: Facts): { listenerRoutes: ListenerRoute[
   )
   const listenerRoutes = found.filter((result) => 'step' in result)
   const misses = found.filter((result): result is Finding => 'status' in result)
-  // A port or host that may lead there outweighs those that do not.
+  // A port or host that may lead to the destination takes precedence over those that do not.
   const open = misses.filter(({ status }) => status === 'unknown')
   const reasons = open.length > 0 ? open : misses
   return { listenerRoutes, reasons: reasons.length > 0 ? reasons : [withoutRoute(bound, facts)] }
@@ -108,13 +108,13 @@ function pathsOn(port: OpenPort, facts: Facts): (ListenerRoute | Finding)[] {
   })
 }
 
-/** As Envoy chooses: the name itself, else the longest wildcard. */
+/** Chooses as Envoy does: an exact match, or else the longest wildcard. */
 function bestHost(hosts: readonly string[], asked: string): string | undefined {
   const fitting = hosts.filter((host) => host.startsWith('*') && asked.endsWith(host.slice(1)))
   return hosts.includes(asked) ? asked : fitting.toSorted((a, b) => b.length - a.length)[0]
 }
 
-/** Why the gateway may choose another of these rules than the question suggests. */
+/** Why the gateway may choose a different rule than the given request suggests. */
 function doubtAbout(facts: Facts, rules: readonly Rule[], request: Request): Finding | undefined {
   const route = about('route')
   if (isNormalizedFirst(facts, request))

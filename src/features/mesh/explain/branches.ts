@@ -34,7 +34,7 @@ export function plainTarget(service: string): Target {
   return { id: service, service, serviceSubset: '', datacenter: '', subset, external: false }
 }
 
-/** With a request, only those that it can take. gRPC libraries send each call as a POST, and change nothing in it. */
+/** With a request, returns only the branches that it can take. gRPC libraries send each call as a POST, and do not modify it. */
 export function branchesOf(chain: Chain, given: Request | undefined, isGrpc: boolean): Branch[] {
   if (!isGrpc) return branchesFor(chain, given, () => true)
   const request = given && { ...given, method: 'POST', query: '' }
@@ -82,7 +82,7 @@ export interface Step {
   readonly request: Request | undefined
   /** The route's request timeout. */
   readonly timeoutMs?: number | undefined
-  /** The kind of entry that has the route. */
+  /** The kind of config entry that defines the route. */
   readonly origin?: string
 }
 
@@ -127,7 +127,7 @@ function requestTimeout(
   return "15s for a request (Envoy's default)"
 }
 
-/** A path with a backslash, a segment of dots or another spelling. A gateway normalizes it before it chooses a route. */
+/** Whether a path has a backslash, a dot segment or a non-normal encoding. A gateway normalizes it before choosing a route. */
 export const isAbnormal = (text: string): boolean =>
   normalSpelling(text) !== text || /\\|(?:^|\/)(?:\.|%2e){1,2}(?:[/;]|$)/i.test(text)
 
@@ -155,7 +155,7 @@ export function matches(
   )
 }
 
-/** Intentions judge a request after the caller's proxy has changed it. */
+/** Intentions apply to a request after the caller's proxy has rewritten it. */
 function routed(request: Request, { definition: { match, destination } }: ChainRoute): Request {
   const matched = match?.http?.pathExact || match?.http?.pathPrefix || '/'
   const { prefixRewrite = '', requestHeaders } = destination ?? {}
@@ -175,7 +175,7 @@ export function withHeaders(request: Request, changes: HeaderModifiers | undefin
   return { ...request, headers: Object.fromEntries(headers) }
 }
 
-/** The headers that routes of this chain look at. */
+/** The headers that this chain's routes match on. */
 export function routingHeaders({ nodes, startNode }: Chain): string[] {
   const matches = (nodes[startNode]?.routes ?? []).flatMap(({ definition }) => definition.match?.http ?? [])
   return matches.flatMap(({ header }) => header.map(({ name }) => name))

@@ -24,7 +24,7 @@ const entranceKinds = ['ingress-gateway', 'api-gateway']
 
 type Known = Pick<Facts, 'question' | 'caller' | 'local' | 'streams'>
 
-/** A sidecar without the upstream is no caller if the source has another way in. */
+/** A sidecar without the upstream does not count as a caller if the source has another entry point. */
 export function callersOf({ question, caller: { inMesh, named }, local, streams }: Known): Instance[] {
   const { source, destination } = question
   const isSource = ({ service }: { readonly service: string }): boolean =>
@@ -56,7 +56,7 @@ function unregistered(service: string): Instance {
   }
 }
 
-/** Other spellings count only if there is none with that of the question. */
+/** Other spellings only count if no upstream has the exact spelling in the question. */
 export function upstreamsOf({ proxy }: Instance, destination: string): Upstream[] {
   const all = proxy.upstreams.filter(
     (each) =>
@@ -69,7 +69,7 @@ export function upstreamsOf({ proxy }: Instance, destination: string): Upstream[
   return exact.length > 0 ? exact : all
 }
 
-/** With the overrides of the upstream, and written as its proxy asks for it, so that the cache has it. */
+/** Includes the upstream's overrides, and matches its proxy's request exactly, so that the response is cached. */
 export function chainPathOf({ destinationName, datacenter, config }: Upstream): string {
   const protocol = textSetting(config, 'protocol')
   return chainPath(destinationName, {
@@ -88,7 +88,7 @@ export function chainPathsOf(known: Known): string[] {
   return [...new Set([chainPath(destination), ...upstreams.map(chainPathOf), ...links, ...routed])]
 }
 
-/** Why there may be callers that are not known. `isAlone`: none is known. */
+/** Why there may be unknown callers. `isAlone` means that no caller is known. */
 export function unknownCallers(
   { inMesh, named }: CallerFacts,
   { source }: Question,

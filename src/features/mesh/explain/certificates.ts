@@ -37,7 +37,7 @@ function explainRoot({ roots, nowMs }: Facts): Finding {
     )
   }
   const root = roots.value.roots.find(({ active }) => active)
-  // The placeholder for tools that wait for a root comes from no entry of the log.
+  // The placeholder root, for tools that wait for one, was not created by a log entry.
   if (!root || root.createIndex <= 1)
     return certificates(
       'failed',
@@ -51,7 +51,7 @@ function explainRoot({ roots, nowMs }: Facts): Finding {
   return isRootExpiring(root, nowMs) ? certificates('warning', message, remedy) : certificates('ok', message)
 }
 
-/** The last certificate signs the leaves of `place`, unless it has the key of the root, as a cross-signed one does. */
+/** The last certificate signs the leaves in `place`, unless it has the root's key, as a cross-signed certificate does. */
 function explainIntermediate(root: Root, nowMs: number, place: string): Finding[] {
   const [[last], [anchor]] = [
     certificatesIn(root.intermediateCerts.at(-1) ?? ''),
@@ -65,7 +65,7 @@ function explainIntermediate(root: Root, nowMs: number, place: string): Finding[
   return [certificates(own.notAfterMs <= nowMs ? 'failed' : 'warning', message, remedy)]
 }
 
-/** Whether an expired one fails the call depends on the program that verifies it. */
+/** Whether an expired certificate fails the call depends on the software that verifies it. */
 export function explainSupplied(all: readonly Supplied[], nowMs: number): Finding[] {
   return all
     .filter((each) => isExpiring(each, nowMs))
@@ -108,7 +108,7 @@ export function explainLeaf({ leaves, roots, nowMs }: Facts, service: string, is
   return [certificates(renewal ? 'warning' : 'ok', `${name} is valid for ${roughly(leftMs)}${renewal}`)]
 }
 
-/** `theirs` are the roots of the target's datacenter, if that is another one. */
+/** `theirs` are the roots of the target's datacenter, if it is a remote one. */
 export function explainTrust(
   { roots, nowMs }: Facts,
   { datacenter }: Target,
@@ -132,7 +132,7 @@ export function explainTrust(
   return [certificates('unknown', `${datacenter} and this datacenter have different roots`, remedy)]
 }
 
-/** Names match in any case in the catalog, but not in certificates. */
+/** Service names are case-insensitive in the catalog, but case-sensitive in certificates. */
 export function explainIdentity(receiver: Instance, shown: string, { service }: Target): Finding[] {
   if (shown === service) return []
   const message = `${instanceLabel(receiver)} has the certificate of ${shown}, and the caller expects that of ${service}`

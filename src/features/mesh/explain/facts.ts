@@ -30,7 +30,7 @@ export interface Request {
 export interface Question {
   readonly source: string
   readonly destination: string
-  /** Without one, the question is about all calls. */
+  /** Without a request, the question is about all calls. */
   readonly request?: Request | undefined
 }
 
@@ -47,7 +47,7 @@ export interface Instance {
   readonly id: string
   /** Empty for a plain or a native instance. */
   readonly kind: string
-  /** The destination of a sidecar, else its own name, as it was registered. */
+  /** A sidecar's destination service, or else the instance's own name, as registered. */
   readonly service: string
   readonly port: number
   readonly proxy: ServiceProxy
@@ -58,9 +58,9 @@ export interface Instance {
   readonly isLocal: boolean
   /** Only set for another datacenter. */
   readonly datacenter?: string
-  /** What its agent says about it, if that is another one of this datacenter. */
+  /** What the instance's agent reports about it, if that is another agent in this datacenter. */
   readonly report?: HostReport | undefined
-  /** Whether that report has an Envoy that runs for its service without a registration. */
+  /** Whether that report lists an unregistered Envoy that runs for the instance's service. */
   readonly hasStray?: boolean
 }
 
@@ -69,7 +69,7 @@ export type Instances = Fact<readonly Instance[]>
 export interface CallerFacts {
   /** The proxies and native instances of the source. */
   readonly inMesh: Instances
-  /** The instances with its name, which may be gateways. */
+  /** The instances that have the source's name, which may be gateways. */
   readonly named: Instances
   /** Only set for an API gateway. */
   readonly bound?: Fact<BoundGateway> | undefined
@@ -78,7 +78,7 @@ export interface CallerFacts {
   readonly entry?: Fact<EntryOf<'ingress-gateway'> | undefined> | undefined
 }
 
-/** How terminating gateways stand in for a service. */
+/** How terminating gateways represent a service. */
 export interface GatewayFacts {
   /** Keyed by the name of the gateway. */
   readonly links: ReadonlyMap<string, Fact<readonly GatewayService[]>>
@@ -90,16 +90,16 @@ export interface TargetFacts {
   readonly selected: Instances
   /** The instances of the whole service, if a subset selects none. */
   readonly unfiltered?: Instances | undefined
-  /** The instances of the service itself, if nothing is selected or a gateway stands in for them. */
+  /** The service's own instances, if nothing is selected or a gateway represents them. */
   readonly plain?: Instances | undefined
-  /** All instances of the service itself, if a sidecar has no alias check that would tell their health. */
+  /** All of the service's own instances, if a sidecar has no alias check that reflects their health. */
   readonly applications?: Instances | undefined
   readonly gateways?: GatewayFacts | undefined
   /** Only set for another datacenter. */
   readonly roots?: Fact<Roots> | undefined
-  /** No server of its datacenter answers now, so the other facts are missing or come from a cache. */
+  /** No server in the target's datacenter is responding, so the other facts are missing or cached. */
   readonly isSilent?: boolean
-  /** Its default is undefined with Consul agents, which do not state it. */
+  /** The default policy is undefined with Consul agents, which do not report it. */
   readonly intentions: Fact<{
     readonly list: readonly Intention[]
     readonly policy: DefaultPolicy | undefined
@@ -119,7 +119,7 @@ export interface AgentFacts {
   readonly isServer: boolean
   /** The DNS domain. */
   readonly domain: string
-  /** The setting of this agent that decides about calls without an intention, if it has one. */
+  /** The agent setting that decides calls without an intention, if one is set. */
   readonly policySetting: string | undefined
 }
 
@@ -134,7 +134,7 @@ export interface Facts {
   readonly chains: ReadonlyMap<string, Fact<Chain>>
   /** Keyed by target ID. A missing key means that it was not read. */
   readonly targets: ReadonlyMap<string, TargetFacts>
-  /** Only if a mode concerns a target in another datacenter. */
+  /** Only set if a gateway mode applies to a target in another datacenter. */
   readonly meshGateways?: MeshGatewayFacts | undefined
   readonly roots: Fact<Roots>
   readonly leaves: Fact<readonly HeldLeaf[]>
@@ -142,7 +142,7 @@ export interface Facts {
   /** The other nodes on which an Envoy may run for the source without its registration. */
   readonly strayNodes: readonly string[]
   readonly mesh: Fact<EntryOf<'mesh'> | undefined>
-  /** The age of the oldest answer that no leader confirmed, or undefined if a leader confirmed all. */
+  /** The age of the oldest response that no leader confirmed, or undefined if all were confirmed. */
   readonly unconfirmedMs: number | undefined
 }
 
@@ -171,7 +171,7 @@ export interface Finding {
   readonly remedy?: string | undefined
 }
 
-/** Makes the findings about one topic. */
+/** Returns a factory for findings about one topic. */
 export const about =
   (topic: Finding['topic']) =>
   (status: Status, message: string, remedy?: string): Finding => ({ topic, status, message, remedy })

@@ -1,4 +1,4 @@
-/** The endpoint that says whether one service can reach another. */
+/** The endpoint that explains whether one service can reach another. */
 import { answeredHere, featureRoutes, type FeatureRoute } from '../../../api/routing/route.ts'
 import type { ApiHandler } from '../../../ports/request.ts'
 import type { AgentBasics, AgentPorts, Feature, FeatureOnAgent } from '../../feature.ts'

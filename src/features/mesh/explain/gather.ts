@@ -33,7 +33,7 @@ import { Reader, type ReaderParts, type ReadSpec } from './reader.ts'
 import { instancesOf, localInstancesOf, rowContextIn, type LocalJson, type RowContext } from './rows.ts'
 
 export interface GatherParts extends ReaderParts {
-  /** An agent that explains knows these three itself. */
+  /** When an agent runs the explanation, it provides these three facts itself. */
   readonly agent?: AgentFacts
   readonly reportOf?: RowContext['reportOf']
   readonly strayNodes?: Facts['strayNodes']
@@ -117,7 +117,7 @@ async function readAll(reader: Reader, parts: GatherParts, question: Question) {
   return { agent, caller, local, chains, targets, meshGateways, roots: authority, leaves, streams, mesh }
 }
 
-/** `modes` are those of the callers' upstreams. */
+/** `modes` are the gateway modes of the callers' upstreams. */
 async function readMeshGateways(
   { reader, rowContext }: Source,
   chains: Facts['chains'],

@@ -17,12 +17,12 @@ import { questionOf } from './question.ts'
 import { explain } from './verdict.ts'
 
 export interface ExplainContext {
-  /** The whole API of this agent. */
+  /** This agent's complete API. */
   readonly api: Promise<ApiHandler>
   readonly config: AgentConfig
   readonly clock: Clock
   readonly members: GossipPool['members']
-  /** The token of each explanation that is under way. */
+  /** The token of each explanation in progress. */
   readonly running: string[]
 }
 
@@ -57,7 +57,7 @@ export async function explainConnection(
     const alive = members().filter(({ status, tags }) => status === 'alive' && tags[reportTag])
     const reports = new Map(alive.map(({ name, tags }) => [name, tags[reportTag]]))
     const reportOf = (node: string): string | undefined => reports.get(node)
-    // The list of members needs the same permission.
+    // The member list requires the same permission.
     const strayNodes = [...reports]
       .filter(([node, tag = '']) => node !== config.nodeName && mayHaveStray(tag, question.source))
       .map(([node]) => ((rights.authorizer?.allows('node', 'read', node) ?? true) ? node : 'another node'))

@@ -7,7 +7,7 @@ import { oneLine, instanceLabel, shellWord } from './words.ts'
 export interface Fault {
   readonly message: string
   readonly remedy: string
-  /** The proxy does not run, so it cannot call others either. */
+  /** The proxy is not running, so it cannot make calls either. */
   readonly isDown: boolean
 }
 
@@ -49,14 +49,14 @@ export function sharesOf(all: readonly Instance[], onlyPassing: boolean): Shares
 export const lacksAlias = ({ kind, checks }: Instance): boolean =>
   kind === 'connect-proxy' && !checks.some(({ isAlias }) => isAlias)
 
-/** Maintenance says nothing about whether an instance answers. */
+/** Maintenance mode does not indicate whether an instance responds. */
 export const isFailing = ({ checks }: Instance): boolean =>
   checks.some(({ id, status }) => status === 'critical' && !isMaintenanceId(id))
 
 export const lacksAgent = ({ checks }: Instance): boolean =>
   checks.some(({ id, status }) => id === 'serfHealth' && status === 'critical')
 
-/** Undefined for a healthy instance. Of several failing checks, it names the one that explains the others. */
+/** Undefined for a healthy instance. If several checks fail, it names the check that explains the others. */
 export function faultOf(instance: Instance, onlyPassing = false): Fault | undefined {
   const failing = instance.checks.filter(
     ({ status }) => status !== 'passing' && (onlyPassing || status !== 'warning'),
@@ -84,7 +84,7 @@ export function faultOf(instance: Instance, onlyPassing = false): Fault | undefi
   return check && fault(`fails the check "${check.name}"`, 'fix the problem that the check reports', check)
 }
 
-/** The check of an override looks like that of the agent, and both may be set. */
+/** An override's maintenance check looks the same as the agent's, and both may be set. */
 function endOf({ id }: Check, { node, datacenter }: Instance): string {
   const service = reservedFor(id)
   const scope = datacenter ? `-datacenter=${shellWord(datacenter)} ` : ''

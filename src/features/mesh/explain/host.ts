@@ -20,13 +20,13 @@ const envoy = about('envoy')
 const elsewhere = about('elsewhere')
 const runThere = 'run this command there'
 
-/** What the call needs of the proxy. */
+/** What the call requires from the proxy. */
 export interface Use {
   /** The service whose certificate it presents. */
   readonly service: string
   /** The services whose data it needs. */
   readonly names: readonly string[]
-  /** How the name of a caller's listener begins. Empty for a receiver. */
+  /** The prefix of a caller's listener name. Empty for a receiver. */
   readonly listener: string
 }
 
@@ -39,12 +39,12 @@ export function atHost(facts: Facts, party: Party, use: Use, rest: Judgement): J
   return allOf([...explainListening(party), ...leaf, ...own, isOpen ? doubted(rest) : rest])
 }
 
-/** Other failing checks keep callers away from a service, but do not keep it from calling. */
+/** Other failing checks stop traffic to a service, but do not stop it from making calls. */
 function explainListening({ role, instance, instances, running }: Party): Finding[] {
   const fault = faultOf(instance)
   if (!fault) return []
   const say = about(role === 'caller' ? 'caller' : 'instances')
-  // The check may be some seconds behind a proxy that has just started.
+  // The check may lag a few seconds behind a proxy that has just started.
   if (!fault.isDown || ['following', 'lacking'].includes(running.state))
     return role === 'caller' ? [say('warning', fault.message)] : []
   const more = instances.length > 1 ? `, and ${instances.length - 1} more` : ''
@@ -60,7 +60,7 @@ function explainLocal({ streams, nowMs }: Facts, { instance }: Party, use: Use):
     ...missingIn(stream, use),
     ...filesOf(stream, nowMs),
   ])
-  // Of several programs with one ID, any may be the one that carries the call.
+  // If several processes share an ID, any of them may carry the call.
   return own.length > 1 ? [...doubted(allOf(findings)).findings] : findings
 }
 
@@ -126,7 +126,7 @@ function filesOf({ CertificateFiles = [] }: Stream, nowMs: number): Finding[] {
   return explainSupplied(dates, nowMs).map((finding) => ({ ...finding, status: 'warning' }))
 }
 
-/** The proxy's own token may read less than that of the question. */
+/** The proxy's own token may have fewer permissions than the token used for the explanation. */
 function missingIn({ ProxyID, Missing = [] }: Stream, { names }: Use): Finding[] {
   const isAboutOthers = (text: string): boolean =>
     text.includes('"') &&
@@ -174,7 +174,7 @@ function explainRemote({ unconfirmedMs }: Facts, { role, instance, instances, ru
   return [elsewhere('unchecked', message, runThere)]
 }
 
-/** Why a deny may not be in effect at this receiver. Empty if it is, or if another finding doubts the receiver already. */
+/** Why a deny may not be in effect at this receiver. Empty if it is, or if another finding already casts doubt on the receiver. */
 export function whyDenyIsUndetermined(
   facts: Facts,
   { instance, instances, running }: Party,
@@ -183,7 +183,7 @@ export function whyDenyIsUndetermined(
   const places = some(instances.map(instanceLabel))
   if (instance.kind === '' && running.client !== 'grpc-server') return `${places} must enforce that itself`
   if (running.state === 'unseen') return `it is unknown whether ${places} has that rule`
-  // It may share the port of its successor, and then gets some of the calls.
+  // A stray Envoy may share its successor's port, and then receives some of the calls.
   const beside = instances.find(({ hasStray }) => hasStray)
   // A terminating gateway runs under its own name.
   const [here] = [service, instance.service].flatMap((name) => straysOf(facts, name))

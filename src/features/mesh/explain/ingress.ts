@@ -13,7 +13,7 @@ export function linksTo({ links }: CallerFacts, destination: string): GatewaySer
   return (valueOf(links) ?? []).filter(({ service }) => foldCase(service) === foldCase(destination))
 }
 
-/** What the entry says about the service on this listener. */
+/** The entry's settings for the service on this listener. */
 export function settingsOf({ entry }: CallerFacts, link: GatewayService): IngressService | undefined {
   const listener = valueOf(entry)?.listeners.find(({ port }) => port === link.port)
   return listener?.services.find(({ name }) => name === (link.fromWildcard ? '*' : link.service))

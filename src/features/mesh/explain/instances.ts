@@ -66,7 +66,7 @@ function withoutInstances(target: Target, { unfiltered, plain }: TargetFacts): F
 
 const byNode = memoized((all: readonly Instance[]) => Map.groupBy(all, ({ node }) => node))
 
-/** For an instance that gets calls. If it or its service fails a check, only a call can tell whether it answers. */
+/** For an instance that receives calls. If it or its service fails a check, only a real call can show whether it responds. */
 export function explainAnswering(instance: Instance, { applications }: TargetFacts): Finding[] {
   if (isFailing(instance))
     return [
@@ -107,7 +107,7 @@ export function behindGateway(target: Target, { plain = { problem: 'not read' } 
   return say('failed', summary, faults[0]?.remedy ?? `register an instance of ${target.service}`)
 }
 
-/** A gateway calls in plain text and at the registered address, where such an instance may not listen. */
+/** A gateway connects in plaintext to the registered address, where an instance with a sidecar may not be listening. */
 export function bypassedSidecars(target: Target, { plain, selected }: TargetFacts): Finding[] {
   const key = (node: string, id: string): string => JSON.stringify([node, id])
   const inMesh = new Set(

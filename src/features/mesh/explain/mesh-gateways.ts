@@ -16,7 +16,7 @@ interface Caller {
   readonly upstream?: { readonly datacenter: string; readonly meshGateway: { readonly mode: string } }
 }
 
-/** The chain as this caller follows it, and what must be said if its modes may not hold. */
+/** The chain as this caller follows it, with findings if its gateway modes may not apply. */
 export function explainModes(
   { meshGateways }: Facts,
   chain: Chain,

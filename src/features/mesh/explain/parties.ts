@@ -24,7 +24,7 @@ export function runningAs({ streams }: Facts, instance: Instance): Running {
   return instance.report?.running ?? unseen
 }
 
-/** `settingsOf` returns what else matters about an instance. Those of this agent come first. */
+/** `settingsOf` returns an instance's other relevant settings. This agent's instances come first. */
 export function partiesOf(
   facts: Facts,
   role: Party['role'],

@@ -69,7 +69,7 @@ export function explainProtocol(caller: End, receiver: End, instance: Instance):
   return [protocol('unchecked', message)]
 }
 
-/** The built-in proxy takes 0 for no limit, and has none for requests. */
+/** The built-in proxy treats 0 as unlimited, and has no request limits. */
 export function explainLimits({ config }: Upstream, caller: End): Finding[] {
   const { maxConnections, maxPendingRequests, maxConcurrentRequests } = limitsOf(config)
   const isHttp = isHttpLike(caller.protocol)
@@ -110,7 +110,7 @@ export function isNormalizedFirst({ mesh }: Facts, { path: requested }: Request)
   )
 }
 
-/** Envoy may refuse or change a request before intentions see it. */
+/** Envoy may reject or rewrite a request before intentions are applied. */
 export function explainNormalization({ mesh }: Facts, request: Request | undefined): Finding[] {
   const rules = valueOf(mesh)?.http?.incoming?.requestNormalization
   if (!rules || !request) return []

@@ -1,4 +1,4 @@
-/** Reads a question from the parameters of the endpoint, or from the flags of the command. */
+/** Parses a question from the endpoint's parameters or the command's flags. */
 import { badRequest } from '../../../base/failure.ts'
 import { serviceNameProblem } from '../ca/records.ts'
 import type { Question, Request } from './facts.ts'
@@ -14,7 +14,7 @@ export interface ExplainArguments {
 /** The request's length is limited, because route and intention patterns are matched against all of it. */
 const requestLengthMax = 4_096
 
-/** Throws `api.bad-request`. Its message has `dash` before the name of each part of the request. */
+/** Throws `api.bad-request`. The message prefixes each parameter name with `dash`. */
 export function questionOf(asked: ExplainArguments, dash = ''): Question {
   const isRequest = [asked.method, asked.path, asked.header].some((each) => each !== undefined)
   return {

@@ -29,12 +29,12 @@ export interface ReadSpec<T> {
 }
 
 export class Reader {
-  /** The age of the oldest answer that no leader confirmed, or undefined if a leader confirmed all. */
+  /** The age of the oldest response that no leader confirmed, or undefined if all were confirmed. */
   unconfirmedMs: number | undefined
   readonly #parts: ReaderParts
   readonly #replies = new Map<string, Promise<ApiReply | undefined>>()
   readonly #lacksServers = Promise.withResolvers<void>()
-  /** Each ends the wait for one response. */
+  /** Each function aborts the wait for one response. */
   readonly #waiting = new Set<() => void>()
   readonly #stops: (() => void)[] = []
   #isClosed = false
@@ -69,7 +69,7 @@ export class Reader {
     }
   }
 
-  /** Agents do not tell callers without a token that they left something out. */
+  /** Agents do not report ACL filtering to callers without a token. */
   async #mayHide(): Promise<boolean> {
     if (this.#parts.learnsOmissions) return false
     return (await this.#reply({ target: '/v1/acl/token/self' }))?.status !== 401

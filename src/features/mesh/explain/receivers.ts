@@ -48,9 +48,9 @@ interface Candidate extends Shares {
   readonly known: TargetFacts | undefined
   readonly finding: Finding
   readonly parties: readonly Party[]
-  /** Proxies on this host report its datacenter as lost. */
+  /** Proxies on this host report the target's datacenter as lost. */
   readonly isLost?: boolean
-  /** The findings about the mesh gateways in front of it. */
+  /** The findings about the mesh gateways in front of the target. */
   readonly passage?: readonly Finding[]
 }
 
@@ -88,7 +88,7 @@ export class Receivers {
     return this.#memory.get(text) as T
   }
 
-  /** Calls go to the first target that has healthy instances, and its service decides about them. */
+  /** Calls go to the first target with healthy instances, and that target's service determines their outcome. */
   evaluate(caller: Caller, { targets, request, description }: Branch): Judgement {
     const all = targets.map((target) =>
       this.#withLoss(this.#behindGateways(caller, target), targets.length > 1),
@@ -189,7 +189,7 @@ export class Receivers {
     return { judged: allOf([others, judged.verdict === 'no' ? doubted(judged) : judged]), connects: 'yes' }
   }
 
-  /** The instances are the cause, or unknown. The intention and the proxies on this host are still of interest. */
+  /** The instances are either the cause or unknown. The intention and the proxies on this host are still worth reporting. */
   #withoutReceiver(callPath: CallPath): Judgement[] {
     const { target, known } = callPath
     const here = this.#facts.local.filter(({ service }) => foldCase(service) === foldCase(target.service))
@@ -243,7 +243,7 @@ export class Receivers {
         : []),
       cases,
     ])
-    // A native caller checks the certificate as it likes.
+    // A native caller decides for itself how to verify the certificate.
     const identity = callPath.caller.program === 'native' ? [] : explainIdentity(instance, service, target)
     return allOf([
       ...identity,
@@ -274,7 +274,7 @@ export class Receivers {
     ])
   }
 
-  /** Permissions may have many patterns. */
+  /** Cached, because permissions may have many patterns. */
   #access({ caller, request, target, known }: CallPath, guard: Guard): Finding {
     const call: Call = { source: caller.service, destination: target.service, request }
     const key = ['access', call, target.datacenter, guard]
@@ -283,8 +283,8 @@ export class Receivers {
 }
 
 /**
- * Envoy chooses by health alone. The built-in proxy passes over a receiver whose handshake fails, and gRPC also one that closes
- * the connection afterwards, as the built-in proxy does for a deny.
+ * Envoy chooses by health alone. The built-in proxy skips a receiver whose handshake fails. gRPC also skips a
+ * receiver that closes the connection after the handshake, as the built-in proxy does for a deny.
  */
 function connects({ mesh }: Facts, { program }: End, party: Party, judged: Judgement): Attempt['connects'] {
   if (program === 'envoy' || program === 'native' || judged.verdict !== 'no') return 'yes'
@@ -316,7 +316,7 @@ function settingsOf({ proxy: { config, localServicePort, localServiceSocketPath 
   return [protocolOf(config), hasService, numberSetting(config, 'max_inbound_connections')]
 }
 
-/** The called Envoy has a timeout of its own, which surprises those who have raised the caller's. */
+/** The receiving Envoy has its own timeout, which surprises users who have raised only the caller's. */
 function answerTimeout({ protocol }: End, [instance]: readonly Instance[]): string {
   if (instance?.kind !== 'connect-proxy' || !isHttpLike(protocol)) return ''
   const ms = numberSetting(instance.proxy.config, 'local_request_timeout_ms')

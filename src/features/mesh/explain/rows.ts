@@ -28,10 +28,10 @@ interface RowJson {
 }
 
 export interface RowContext {
-  /** Of the agent that was asked. Without it, an instance counts as local only if no other has its ID. */
+  /** The queried agent's node. If it is unknown, an instance counts as local only if no other instance has its ID. */
   readonly node: string | undefined
   readonly local: LocalJson
-  /** Returns the tag with the report of a node that is alive in this datacenter. */
+  /** Returns the report tag of a live node in this datacenter. */
   readonly reportOf: ((node: string) => string | undefined) | undefined
   /** Only set for another datacenter. */
   readonly datacenter?: string
@@ -85,7 +85,7 @@ export function instancesOf(json: unknown, { node, local, reportOf, datacenter }
   })
 }
 
-/** Without their checks. */
+/** Returns the local mesh instances, without their checks. */
 export function localInstancesOf({ node = 'this host', local }: RowContext): Instance[] {
   return Object.values(local)
     .filter(({ Kind, Connect }) => Kind || Connect?.Native)

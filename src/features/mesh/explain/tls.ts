@@ -1,4 +1,4 @@
-/** Whether two programs find a version of TLS and a cipher suite under the `mesh` entry. */
+/** Whether both ends can agree on a TLS version and cipher suite under the `mesh` config entry. */
 import type { MeshEntry } from '../entries/kinds/mesh.ts'
 import { builtInOffer, envoyOffer, fitsLeaves, type Offer } from '../entries/validation/tls.ts'
 import { about, type Facts, type Finding } from './facts.ts'
@@ -7,7 +7,7 @@ import type { Program } from '../xds/status/running.ts'
 const say = about('tls')
 const remedy = 'correct TLS in the mesh config entry'
 
-/** The entry does not apply to libraries, whose defaults are those of the built-in proxy. */
+/** The entry does not apply to libraries, which have the same defaults as the built-in proxy. */
 function offerOf(program: Program, direction: 'incoming' | 'outgoing', tls: MeshEntry['tls']): Offer {
   if (program === 'envoy') return envoyOffer(tls, direction)
   return builtInOffer(program === 'built-in' ? tls : undefined, direction)

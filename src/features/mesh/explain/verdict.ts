@@ -35,7 +35,7 @@ import { Receivers, tooMany } from './receivers.ts'
 import type { Program } from '../xds/status/running.ts'
 import { instanceLabel, roughly, some } from './words.ts'
 
-/** Its findings are in the order of their topics. */
+/** The findings are ordered by topic. */
 export type Explanation = Judgement
 
 export const findingsMax = 200
@@ -72,7 +72,7 @@ interface Start {
   readonly path: string
   readonly upstream?: Upstream
   readonly isIngress?: boolean
-  /** What an ingress gateway changes after the routes. */
+  /** The header changes that an ingress gateway applies after routing. */
   readonly headers?: HeaderModifiers | undefined
   /** The rule of an API gateway, which takes the place of the router. */
   readonly listenerRoute?: ListenerRoute
@@ -104,7 +104,7 @@ function evaluateCallers(facts: Facts): Judgement {
   const judged = known.length > 0 ? [sharedBy([...known, ...strays])] : strays
   const others = unknownCallers(facts.caller, facts.question, known.length === 0)
   if (!others) return sharedBy(judged)
-  // Callers that are not known cannot turn a working call into a failure.
+  // Unknown callers cannot turn a working call into a failure.
   if (known.length > 0 && judged[0]?.verdict !== 'no')
     return allOf([{ ...others, status: 'unchecked' }, ...judged])
   const cases = (['envoy', 'native'] as const).map((program) =>
@@ -118,7 +118,7 @@ function evaluateParty(facts: Facts, receivers: Receivers, party: Party): Judgem
   const { destination } = facts.question
   const { instance, instances } = party
   const path = chainPath(destination)
-  // Without entries, a program that follows the chain calls the same instances as one that does not.
+  // Without config entries, a client that follows the chain calls the same instances as a client that does not.
   const isPlain = party.programs[0] === 'native' && valueOf(facts.chains.get(path))?.default
   const programs = isPlain ? party.programs.slice(0, 1) : party.programs
   const { service } = instance
@@ -211,7 +211,7 @@ function evaluateChain(facts: Facts, receivers: Receivers, start: Start): Judgem
   return isOpen ? doubted(allOf([...doubts, judged])) : judged
 }
 
-/** Why calls may take another route than the chain says. */
+/** Why calls may take a different route than the chain specifies. */
 function doubtsAbout({ targets, question: { request } }: Facts, chain: Chain): Finding[] {
   const isUnreadable = (id: string): boolean => {
     const selected = targets.get(id)?.selected

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { EnvoyJson } from '../envoy/resource.ts'
 
-/** Keys in the metadata of the node. No other field of the file reaches the agent from every library. */
+/** Keys in the node metadata, which is the only field of the file that every library sends to the agent. */
 export const metadataKeys = { token: 'token', service: 'service' } as const
 
 export const certificateProvider = 'mesh'
@@ -25,7 +25,7 @@ export interface TlsFiles {
 }
 
 export interface GrpcBootstrap {
-  /** The gRPC port of the agent, as a target of gRPC. */
+  /** The agent's gRPC port, in gRPC target syntax. */
   readonly target: string
   readonly tls: TlsFiles | undefined
   readonly token: string | undefined
@@ -46,13 +46,13 @@ export function grpcBootstrapJson({ target, tls, token, identity }: GrpcBootstra
       {
         server_uri: target,
         channel_creds: [tls ? { type: 'tls', config: filesConfig(tls) } : { type: 'insecure' }],
-        // An agent that has just started answers for each name as soon as it can, and leaves out the others.
+        // An agent that has just started sends each resource as soon as it can, and omits those that are not ready.
         server_features: ['xds_v3', 'ignore_resource_deletion'],
       },
     ],
     node: {
       id: identity ? `${identity.service}-grpc` : 'grpc',
-      // Without a locality, the library for Node.js fails every call.
+      // Without a locality, the Node.js library fails every call.
       locality: {},
       metadata: { [metadataKeys.token]: token, [metadataKeys.service]: identity?.service },
     },

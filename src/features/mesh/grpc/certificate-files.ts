@@ -10,8 +10,8 @@ import { fileNames } from './bootstrap.ts'
 const versionPrefix = '.version-'
 
 /**
- * Fills a new directory and then points the link to it, so the files fit together at every moment, also after a crash. The
- * version before stays, for a reader that has just followed the link.
+ * Writes a new directory and then switches the symlink to it, so the files are always consistent, even after a
+ * crash. The previous version is retained for a reader that has just followed the link.
  */
 export async function writeCertificateFiles(folder: string, { leaf, roots }: Identity): Promise<void> {
   await mkdir(folder, { recursive: true, mode: 0o700 })

@@ -18,7 +18,7 @@ const int32Max = 2 ** 31 - 1
 /** The libraries reject a larger ring. */
 const ringSizeMax = 8_388_608
 
-/** `name` is that of the listener. It is part of all other names, so the channels of one stream share no resource. */
+/** `name` is the listener's name. All other names include it, so the channels on one stream share no resources. */
 export const channelResources: (
   upstream: UpstreamState,
   name: string,
@@ -48,13 +48,13 @@ export const channelResources: (
   ]
 })
 
-/** Fails every call at once. Some libraries show the name of the cluster in their error, so it has the reason. */
+/** Fails every call immediately. Some libraries show the cluster name in their error, so the name includes the reason. */
 export function failingChannel(name: string, reason: string): readonly Resource[] {
   const cluster = `${name}: ${reason}`
   return [...emptyCluster(cluster), ...listenerAndRoutes(name, [{ match: everyPath, route: { cluster } }])]
 }
 
-/** Java goes on calling the last instances of a cluster that becomes empty, but not of one that no route names. */
+/** Java keeps calling the last instances of a cluster that becomes empty, but not of a cluster that no route refers to. */
 const emptyCluster = (name: string): Resource[] => [
   edsCluster({ name, fields: {} }),
   resource('endpoints', name, {}),
@@ -71,7 +71,7 @@ function listenerAndRoutes(name: string, routes: readonly EnvoyJson[]): Resource
 const usesHash = (balancer: LoadBalancer | undefined): balancer is LoadBalancer =>
   balancer?.policy === 'ring_hash' || balancer?.policy === 'maglev'
 
-/** Round robin and the hash ring are the policies that all libraries have. */
+/** Round robin and ring hash are the only policies that all libraries support. */
 function clusterFields(
   { loadBalancer }: ResolverCluster,
   peers: readonly TargetState[] | undefined,
@@ -83,7 +83,7 @@ function clusterFields(
   }
   return {
     ...(usesHash(loadBalancer) && balancerFields({ ...loadBalancer, policy: 'ring_hash', ringHashConfig })),
-    // With xDS, the libraries would fail calls beyond 1,024 at a time.
+    // With xDS, the libraries would otherwise fail calls above 1,024 concurrent requests.
     ...limitFields({ maxConcurrentRequests: int32Max }),
     transport_socket:
       peers && tlsFromFiles('Upstream', [...new Set(peers.flatMap((each) => each.identities))]),
@@ -91,8 +91,8 @@ function clusterFields(
 }
 
 /**
- * The targets of a failover are priorities, so a client also moves on when it cannot connect. Round robin ignores the
- * weights of endpoints and follows those of localities, so each weight is a locality. The ring multiplies both.
+ * Failover targets become priorities, so a client also fails over when it cannot connect. Round robin ignores endpoint
+ * weights but honours locality weights, so each weight becomes a locality. Ring hash multiplies the two.
  */
 function localities(targets: readonly TargetState[], isRing: boolean): EnvoyJson[] {
   const all = targets.flatMap(({ id, endpoints }) =>

@@ -1,4 +1,4 @@
-/** The libraries take only IP addresses as endpoints, so the agent looks up the host names of instances. */
+/** gRPC libraries accept only IP addresses as endpoints, so the agent resolves instance hostnames. */
 import { isIP } from 'node:net'
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'

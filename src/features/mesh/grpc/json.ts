@@ -1,4 +1,4 @@
-/** What the resources of clients and of servers have in common. */
+/** Code shared by gRPC client and server resources. */
 import { isObject } from '../../../records/types.ts'
 import { extension } from '../envoy/json.ts'
 import type { EnvoyJson } from '../envoy/resource.ts'
@@ -13,7 +13,7 @@ export function connectionManager(routing: EnvoyJson, filters: readonly EnvoyJso
   )
 }
 
-/** Mutual TLS with the files that the bootstrap file names. The libraries take no certificates from xDS. */
+/** Mutual TLS with the files named in the bootstrap file. The libraries do not accept certificates over xDS. */
 export function tlsFromFiles(side: 'Upstream' | 'Downstream', peerUris?: readonly string[]): EnvoyJson {
   const files = { instance_name: certificateProvider }
   return extension('envoy.transport_sockets.tls', `transport_sockets.tls.v3.${side}TlsContext`, {
@@ -29,8 +29,8 @@ export function tlsFromFiles(side: 'Upstream' | 'Downstream', peerUris?: readonl
 }
 
 /**
- * Rewrites the matchers of routes or access rules so that the library for Node.js reads them like the others. It
- * anchors a pattern without grouping it, and lets a header that is missing pass an inverted condition.
+ * Rewrites route and access rule matchers so that the Node.js library interprets them like the other libraries. It
+ * anchors a pattern without grouping it, and lets a missing header satisfy an inverted condition.
  */
 export function portable(json: EnvoyJson): EnvoyJson {
   return rewrite(json) as EnvoyJson

@@ -1,4 +1,4 @@
-/** Envoy's routes of a chain, reduced to what gRPC libraries do. */
+/** A chain's Envoy routes, reduced to what gRPC libraries support. */
 import type { Chain, ChainRoute } from '../chain/chain.ts'
 import { chainRoutes } from '../envoy/routes.ts'
 import type { EnvoyJson } from '../envoy/resource.ts'
@@ -20,7 +20,7 @@ const retriableCodes = new Set([
   'unavailable',
 ])
 
-/** `clusterOf` replaces the name that Envoy has for a cluster. */
+/** `clusterOf` maps Envoy's name for a cluster to the name to use instead. */
 export function callRoutes(chain: Chain, clusterOf: (name: string) => string): EnvoyJson[] {
   return chainRoutes(forCalls(chain)).map(({ match, route }) => ({
     match: portable(match as EnvoyJson),
@@ -28,7 +28,7 @@ export function callRoutes(chain: Chain, clusterOf: (name: string) => string): E
   }))
 }
 
-/** Every call is a POST without a query, and the libraries match neither. They rewrite no path. */
+/** Every call is a POST without a query string, and the libraries match on neither. They do not rewrite paths. */
 function forCalls(chain: Chain): Chain {
   const start = chain.nodes[chain.startNode]
   if (start?.type !== 'router') return chain
@@ -66,7 +66,7 @@ function actionOf(action: EnvoyAction, clusterOf: (name: string) => string): Env
   }
 }
 
-/** The settings of the chain that change a request or a response, which no library does. */
+/** The chain's settings that modify a request or response, which no library supports. */
 export function ignoredSettings({ nodes }: Chain): string[] {
   const destinations = Object.values(nodes).flatMap(({ routes }) =>
     routes.flatMap((each) => each.definition.destination ?? []),

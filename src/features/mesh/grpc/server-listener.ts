@@ -18,8 +18,8 @@ export function listeningAddress(name: string): Address | undefined {
 }
 
 /**
- * These have no pattern that the user did not write, because the library for Node.js compiles each one at every update
- * and never frees it. A library finds a method by its exact path, so a deny needs no other spellings.
+ * These matchers add no patterns beyond the user's own, because the Node.js library compiles each pattern on every update and
+ * never frees it. A library looks up a method by its exact path, so a deny needs no alternative spellings.
  */
 const matchers: Matchers = {
   anyService: (trustDomain) => ({ prefix: `spiffe://${trustDomain}/ns/default/dc/` }),
@@ -28,7 +28,7 @@ const matchers: Matchers = {
     if (prefix !== '') return urlPath({ prefix })
     return pathRegex === '' ? undefined : urlPath(regex(pathRegex))
   },
-  // Some releases of grpc-go also find a method without the first slash.
+  // Some grpc-go releases also accept a method path without the leading slash.
   evasive: { not_rule: urlPath({ prefix: '/' }) },
 }
 
@@ -61,7 +61,7 @@ function listenerWith(name: string, { host, port }: Address, guard: Guard): Reso
   })
 }
 
-/** Every call is a POST. A permission for other methods gets a path that no call has, and stays one that counts. */
+/** Every call is a POST. A permission for other methods gets a path that never matches, so that it still counts as a permission. */
 function withoutMethods(permission: IntentionPermission): IntentionPermission {
   const { http } = permission
   if (!http || http.methods.length === 0) return permission
@@ -69,7 +69,7 @@ function withoutMethods(permission: IntentionPermission): IntentionPermission {
   return { ...permission, http: { ...http, ...never, methods: [] } }
 }
 
-/** A permission that cannot be checked denies all the calls that it might be about. */
+/** A permission that cannot be evaluated denies all calls that it might apply to. */
 function enforceable(permission: IntentionPermission): IntentionPermission {
   const { http } = permission
   if (!http?.header.some(({ name }) => isHiddenByGrpc(name))) return permission

@@ -1,4 +1,4 @@
-/** What the name of a listener stands for, a channel or a server, and how to follow it. */
+/** Resolves a listener name to a channel or a server, and watches it. */
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
@@ -21,7 +21,7 @@ export interface SubjectParts {
 
 export interface Caller {
   readonly token: string | undefined
-  /** Whose certificate the application has. Undefined outside the mesh. */
+  /** The service whose certificate the application holds. Undefined outside the mesh. */
   readonly service: string | undefined
 }
 
@@ -32,16 +32,16 @@ export interface Update {
 }
 
 interface Subject {
-  /** Throws `WatchEnded` if the token is refused. */
+  /** Throws `WatchEnded` if the token is rejected. */
   follow(cancellation: Cancellation): AsyncIterable<Update>
   /** The resources that the application gets if its token is rejected. */
   readonly denied: readonly Resource[]
 }
 
-/** As in DNS, this finds the instances themselves, also for an application in the mesh. */
+/** As in DNS, this suffix selects the plain instances, even for an application in the mesh. */
 const plainSuffix = '.service.consul'
 
-/** An `Update` for a name that can never be served. */
+/** Returns an `Update` instead if the name can never be served. */
 export function subjectOf(name: string, caller: Caller, parts: SubjectParts): Subject | Update {
   return name.startsWith(serverListenerPrefix) ? server(name, caller, parts) : channel(name, caller, parts)
 }
@@ -107,7 +107,7 @@ function server(name: string, { token, service }: Caller, { watch }: SubjectPart
   }
 }
 
-/** A server needs the same data and the same rights as a sidecar without upstreams. */
+/** A server needs the same data and permissions as a sidecar without upstreams. */
 const asSidecar = (service: string): Registration => ({
   kind: 'connect-proxy',
   id: service,

@@ -1,4 +1,4 @@
-/** Tells a proxy or a native service whether it may accept a connection. */
+/** Authorizes an inbound connection for a proxy or native service. */
 import { anonymousSecret } from '../../../access/built-in.ts'
 import type { Call } from '../../../api/call.ts'
 import { jsonReply } from '../../../api/replies.ts'
@@ -20,7 +20,7 @@ import {
 import { trustDomainHeader } from './routes.ts'
 
 export interface AuthorizeContext {
-  /** Sends a request to the registry. A client agent answers stale reads from its copy, also without servers. */
+  /** Sends a request to the registry. A client agent serves stale reads from its cache, even without servers. */
   readonly ask: ApiHandler
   readonly ownPolicy: DefaultPolicy | undefined
   readonly isEnabled: boolean
@@ -40,12 +40,12 @@ export async function authorize(context: AuthorizeContext, { request, rights }: 
   const caller = identityIn(uri)
   rights.require('service', 'write', destination)
   if (!context.isEnabled) throw failure('api.failed', { reason: meshDisabled })
-  // Without a token, the request would get that of the agent.
+  // Without a token, the request would use the agent's token.
   const headers = rights.authorizer ? { [tokenHeader]: tokenOf(request) || anonymousSecret } : {}
   const question = apiRequest('GET', `${matchPath(destination)}&stale`)
   const matches = await context.ask({ ...question, headers, cancellation: request.cancellation })
   if (matches.status !== 200) return matches
-  // A stale read comes from the state or the cache of this agent, as with `?cached`.
+  // A stale read comes from this agent's state or cache, as with `?cached`.
   const age = Math.floor(Number(matches.headers['X-Consul-LastContact'] ?? 0) / 1_000)
   const cache = { 'X-Cache': 'HIT', Age: String(age) }
   const trustDomain = headerOf(matches, trustDomainHeader)
@@ -81,7 +81,7 @@ function headerOf({ headers }: ApiReply, name: string): string {
   throw failure('api.failed', { reason })
 }
 
-/** An unchanged answer comes as the same bytes, so a long list is not parsed for each connection. */
+/** An unchanged response arrives as the same buffer, so a long list is not parsed again for each connection. */
 const known = new WeakMap<Buffer, readonly Intention[]>()
 
 function intentionsIn(reply: ApiReply, destination: string): readonly Intention[] {

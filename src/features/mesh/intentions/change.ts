@@ -10,7 +10,7 @@ import {
 import { entriesOf } from '../entries/table.ts'
 import { recordBytes } from '../../../state/usage/footprint.ts'
 
-/** `create`, `update` and `delete-id` belong to the old API, which finds a source by its `legacyId`. */
+/** `create`, `update` and `delete-id` belong to the legacy API, which finds a source by its `legacyId`. */
 export type SourceChange =
   | { readonly operation: 'put' | 'create' | 'update'; readonly source: IntentionSource }
   | { readonly operation: 'delete'; readonly name: string }
@@ -20,9 +20,9 @@ export interface ChangeIntentionCommand {
   readonly type: 'change-intention'
   /** The service for which the caller may write intentions. */
   readonly destination: string
-  /** Its source is normalized and valid by itself. */
+  /** The source is already normalized and validated on its own. */
   readonly change: SourceChange
-  /** The command is refused if it makes the JSON of the entry, or the number of entries, grow beyond these. */
+  /** The command is rejected if it grows the entry's JSON or the number of entries beyond these limits. */
   readonly bytesMax: number
   readonly countMax: number
 }
@@ -66,7 +66,7 @@ function entryChangeOf(
   { destination, change, bytesMax }: ChangeIntentionCommand,
   stored: ServiceIntentions | undefined,
 ): EntryChange | string {
-  // Names of entries match in any case, but permissions do not.
+  // Entry names are case-insensitive, but permissions are case-sensitive.
   if (stored && stored.name !== destination) {
     return `service-intentions/${stored.name} has the intentions of "${destination}"; give the destination as "${stored.name}"`
   }

@@ -19,7 +19,7 @@ const root = '/v1/connect/intentions'
 const intentions = list(intention)
 const packed = (json: unknown): Value => intentions.write(intentions.fromJson(json))
 
-/** With its peer, partition and namespace, so that the endpoint can refuse those. */
+/** Includes the peer, partition and namespace, so that the endpoint can reject them. */
 function fullName(fields: Fields, end: '' | 'Source' | 'Destination'): string {
   const [peer, partition, name] = ['Peer', 'Partition', 'Name'].map((part) => textOf(fields[end + part])) as [
     string,

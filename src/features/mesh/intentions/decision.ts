@@ -1,4 +1,4 @@
-/** Whether one service may call another. Pure. Every proxy must decide like this. */
+/** Decides whether one service may call another. Every proxy must reach the same decision. Pure. */
 import { compilePattern, wholeMatcher } from '../../../base/pattern.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type {
@@ -32,8 +32,8 @@ export interface Decision {
 }
 
 /**
- * Only the matching intention of the highest precedence counts. The list may have any order. A source is an identity and must
- * match exactly. A destination is the name of an entry, which matches in any case.
+ * Only the matching intention with the highest precedence counts. The list may be in any order. A source is an
+ * identity and must match exactly. A destination is an entry name, which is case-insensitive.
  */
 export function decidingIntention(
   { source, destination }: Connection,
@@ -61,7 +61,7 @@ export function decideConnection(
   return { isAllowed: intention.action === 'allow' && intention.permissions.length === 0, intention }
 }
 
-/** If no permission matches, the default decides, and not the next intention. */
+/** If no permission matches, the default policy applies, not the next intention. */
 export function decideRequest(
   request: HttpRequest,
   intentions: readonly Intention[],
@@ -80,7 +80,7 @@ export function decideRequest(
 
 const hasHiddenParent = (path: string): boolean => compilePattern(`^(?:${hiddenParent})$`).foundIn(path)
 
-/** An allow matches its path as written. A deny also matches what an application might take for its path. */
+/** An allow matches its path literally. A deny also matches paths that an application might treat as equivalent. */
 function applies({ action, http }: IntentionPermission, request: HttpRequest): boolean {
   if (!http || matchesRequest(http, request)) return true
   const anyPath = { ...http, pathExact: '', pathPrefix: '', pathRegex: '' }

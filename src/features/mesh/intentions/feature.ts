@@ -46,7 +46,7 @@ function openOnAgent({ config }: AgentBasics): FeatureOnAgent {
   }
 }
 
-/** Makes the responses of servers agree with `authorize` on this agent. */
+/** Makes server responses consistent with this agent's `authorize` endpoint. */
 function withDefaultPolicy(policy: DefaultPolicy): Layer {
   return (next) => (request) => {
     const { pattern } = request.route

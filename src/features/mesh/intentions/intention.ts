@@ -10,7 +10,7 @@ const omitted = { empty: 'omitted' } as const
 export const intentionFields = {
   createdAt: field('CreatedAt', time, omitted),
   updatedAt: field('UpdatedAt', time, omitted),
-  /** Only intentions of the old API have an ID, times and a hash. */
+  /** Only legacy intentions have an ID, timestamps and a hash. */
   id: field('ID', text, omitted),
   description: field('Description', text, omitted),
   sourceNs: field('SourceNS', text),
@@ -43,22 +43,22 @@ export type DefaultPolicy = 'allow' | 'deny'
 
 export { defaultPolicyHeader } from './routes.ts'
 
-/** The path and query with which `GET` reads the intentions that guard a service. */
+/** Returns the path and query string for reading the intentions that protect a service. */
 export function matchPath(destination: string): string {
   return `/v1/connect/intentions/match?by=destination&name=${encodeURIComponent(queryName(destination))}`
 }
 
-/** Reads the reply of that request. */
+/** Parses the response to a `matchPath` request. */
 export function readMatches(json: unknown, destination: string): readonly Intention[] {
   return list(intention).fromJson(membersOf(json)[queryName(destination)])
 }
 
-/** A service as a query names it, where what precedes a slash would count as a namespace. */
+/** Formats a service name for a query parameter, where anything before a slash would be read as a namespace. */
 export function queryName(service: string): string {
   return (/\/|^peer:/.test(service) ? `default/default/${service}` : service).toWellFormed()
 }
 
-/** The order in which intentions count, and in which lists have them. */
+/** The order in which intentions are evaluated and listed. */
 export function byPrecedence(a: Intention, b: Intention): number {
   return (
     b.precedence - a.precedence ||

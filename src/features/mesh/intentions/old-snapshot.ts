@@ -34,7 +34,7 @@ export function entriesOfOldIntentions(
   )
 }
 
-/** Undefined unless only the old API has written the entry. Later releases of Consul make an entry of them again. */
+/** Undefined unless the entry was written only through the legacy API. Later Consul releases convert the result back to an entry. */
 export function oldIntentionsOf(entry: ConfigEntry): readonly Fields[] | undefined {
   if (entry.kind !== 'service-intentions' || Object.keys(entry.meta).length > 0) return undefined
   if (entry.sources.some(({ legacyId }) => legacyId === '')) return undefined

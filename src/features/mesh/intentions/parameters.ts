@@ -1,4 +1,4 @@
-/** Reads the names of services in a query: `web`, `default/web`, `default/default/web` or `peer:other/web`. */
+/** Parses service names in query parameters: `web`, `default/web`, `default/default/web` or `peer:other/web`. */
 import type { QueryString } from '../../../api/query-string.ts'
 import { failure, type RegistryError } from '../../../base/failure.ts'
 import type { Connection } from './decision.ts'

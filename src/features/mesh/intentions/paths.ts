@@ -9,14 +9,14 @@ const dot = String.raw`(?:\.|%2[Ee])`
 const parameters = '(?:;[^/]*)?'
 const separator = `${parameters}${slash}(?:${dot}?${parameters}${slash})*`
 
-/** Has a segment `..` that Envoy did not see as one, so it may lead anywhere. */
+/** Matches a `..` segment that Envoy did not recognize, so the path may lead anywhere. */
 export const hiddenParent: string = `.*${slash}${dot}${dot}(?:(?:${slash}|;).*)?`
 
 /** Matches a path that can be interpreted in more than one way. */
 export const ambiguousPath: string = String.raw`.*(?://|\\|%2[Ff]|%5[Cc]|;).*`
 
 export function spellingsOf(path: string, kind: 'exact' | 'prefix'): string {
-  // Many applications take a path with and without a final slash for the same.
+  // Many applications treat a path with and without a trailing slash as the same.
   const stem = kind === 'exact' ? path.replace(/(?<=.)\/$/s, '') : path
   const pattern = stem.replace(/%[\dA-F]{2}|./gisu, (part) => {
     if (part === '/') return separator
@@ -35,7 +35,7 @@ const hex = (byte: number): string => byte.toString(16).padStart(2, '0')
 const anyCase = (digits: string): string =>
   digits.replace(/[a-f]/gi, (digit) => `[${digit.toUpperCase()}${digit.toLowerCase()}]`)
 
-/** Only printable ASCII can also stand in a path unescaped. */
+/** Only printable ASCII can also appear unescaped in a path. */
 function decoded(escape: string): string {
   const code = Number.parseInt(escape.slice(1), 16)
   return code > 0x20 && code < 0x7f ? String.fromCodePoint(code) : escape

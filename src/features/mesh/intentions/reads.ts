@@ -49,7 +49,7 @@ const selectors: Fields = {
 
 const readOf = (name: string): Permission => ({ resource: 'intention', access: 'read', name })
 
-/** Both ends of an intention may see it. */
+/** An intention is visible to both its source and its destination. */
 function isShownToSource({ name, peer }: IntentionSource, authorizer: Authorizer | undefined): boolean {
   return !peer && (authorizer?.allows('intention', 'read', name) ?? true)
 }
@@ -115,7 +115,7 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
     throw refusal(`${given.length} names are given; request at most ${namesMax} at a time`)
   const names = given.map((name) => localName('name', name))
   const { state } = context.registry
-  // The responses of release 0.3.0 stay while a server may still run it.
+  // Responses keep the 0.3.0 format as long as a server may still run that release.
   const none = state.formatLevel < gates.configEntries ? [] : null
   const find = by === 'source' ? entriesNaming : entriesGuarding
   const listOf = (entries: readonly ServiceIntentions[], name: string): unknown => {
@@ -145,7 +145,7 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
   })
 }
 
-/** `?default-policy` is the setting of the agent that was asked. */
+/** `?default-policy` carries the setting of the agent that received the request. */
 export function checkIntention(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { query } = call
   const connection = connectionIn(query)

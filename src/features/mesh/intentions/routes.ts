@@ -11,7 +11,7 @@ const { get, put, post, del } = featureRoutes<IntentionApi, MeshContext>()
 export const matchPattern = '/v1/connect/intentions/match'
 export const checkPattern = '/v1/connect/intentions/check'
 
-/** On replies of `/match`, so that a proxy learns the default together with the intentions, and to writes of entries. */
+/** Set on `/match` responses, so that a proxy gets the default together with the intentions, and on responses to entry writes. */
 export const defaultPolicyHeader = 'X-Proconsul-Default-Intention-Policy'
 
 /** Likewise for the trust domain. Intentions apply only to the services in that trust domain. */

@@ -8,7 +8,7 @@ export const intentionSettings = featureSettings({
   title: 'Intentions',
   fields: {
     defaultPolicy: setting('default_intention_policy', {
-      // Release 0.3.0 started with any value.
+      // Release 0.3.0 accepted any value here.
       kind: 'any',
       defaultMeans: "deny if acl.default_policy is deny, otherwise the servers' default",
       help: 'Whether a call that no intention covers is allowed: `allow` or `deny`',

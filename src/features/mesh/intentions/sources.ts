@@ -45,14 +45,14 @@ export function intentionsOf(
     .toSorted(byPrecedence)
 }
 
-/** The entries that decide about calls to a service. */
+/** The entries that apply to calls to a service. */
 export function entriesGuarding(entries: Entries, destination: string): readonly ServiceIntentions[] {
   return [...new Set([destination, wildcard])].flatMap(
     (name) => entries.get('service-intentions', name) ?? [],
   )
 }
 
-/** The entries that decide about calls from a service. */
+/** The entries that apply to calls from a service. */
 export function entriesNaming(entries: Entries, source: string): readonly ServiceIntentions[] {
   const found = [source, wildcard].flatMap((name) => entries.referring(fromSource(name)))
   return [...new Set(found)].filter((entry) => entry.kind === 'service-intentions')

@@ -1,4 +1,4 @@
-/** Changes one intention, by the names of its ends or, in the old API, by its ID. */
+/** Changes one intention, identified by its source and destination or, in the legacy API, by its ID. */
 import type { Call } from '../../../api/call.ts'
 import { countMaxFor } from '../../../api/count-limit.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
@@ -57,7 +57,7 @@ export async function putByNames(context: MeshContext, call: Call): Promise<ApiR
   const source = await sourceOf(given)
   if (Object.keys(given.meta).length > 0) {
     await context.registry.readBarrier('default')
-    // Clients send back what they have read, and that is the metadata of the entry.
+    // Clients send back the metadata that they read, which is the entry's metadata.
     if (
       !sameContent(entriesOf(context.registry.state).get('service-intentions', destination)?.meta, given.meta)
     ) {
@@ -100,7 +100,7 @@ export async function deleteById(context: MeshContext, call: Call): Promise<ApiR
   return change(context, call, entry.name, { operation: 'delete-id', id: source.legacyId })
 }
 
-/** The destination of an ID never changes, so the command need not check the permission again. */
+/** An ID's destination never changes, so the command need not check the permission again. */
 async function storedFor({ registry }: MeshContext, call: Call, verb: 'modify' | 'delete'): Promise<Stored> {
   await registry.readBarrier('default')
   const stored = findById(entriesOf(registry.state), call.rest)
@@ -133,7 +133,7 @@ function withId(reply: ApiReply, { legacyId }: IntentionSource): ApiReply {
   return { ...reply, body: jsonReply({ ID: legacyId }).body }
 }
 
-/** Checks it as the only source of its entry. */
+/** Validates the intention as if it were the only source in its entry. */
 async function sourceOf({
   sourceName,
   destinationName,

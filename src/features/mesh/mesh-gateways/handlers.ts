@@ -1,4 +1,4 @@
-/** Answers where the mesh gateways are, which services they lead to, and whether callers use them. */
+/** Endpoints for the mesh gateway instances, the services behind them, and whether gateway modes are enabled. */
 import type { Call } from '../../../api/call.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
 import { read, write, type RegistryContext } from '../../../api/reading/registry-context.ts'
@@ -53,7 +53,7 @@ export const listServices: Handler = (context, call) => {
 
 export const readModes: Handler = (context, call) => {
   const { state } = context.registry
-  // The format level has no index, so it must not share a response with the level before.
+  // The format level has no index, so it is part of the key, or a response from the previous level would be reused.
   const query = state.table(pauseTable).select(`modes ${state.formatLevel}`, () => areModesOn(state))
   return read(context, call, {
     cacheable: true,

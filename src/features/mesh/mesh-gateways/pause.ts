@@ -1,4 +1,4 @@
-/** Enables mesh gateway modes if that affects no call, and otherwise tells operators how to enable them. */
+/** Enables mesh gateway modes if that affects no traffic, and otherwise shows operators how to enable them. */
 import { gates } from '../../../base/format-level.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { forEachInSteps, runSteps } from '../../../base/steps.ts'
@@ -16,7 +16,7 @@ export const endPause: Command = changeTable(pauseTable, [{ delete: pauseKey }])
 
 const isPaused = (state: StateReader): boolean => state.table(pauseTable).rows().size > 0
 
-/** `bootstrap` are the entries in the configuration of this server. */
+/** `bootstrap` holds the entries from this server's configuration. */
 export function endUnneededPause(
   registry: Pick<Registry, 'state' | 'write'>,
   bootstrap: readonly ConfigEntry[],

@@ -1,4 +1,4 @@
-/** Keeps the modes off for what release 0.4.0 has stored, in an upgraded cluster and in a restored backup. Pure. */
+/** Keeps gateway modes disabled for entries that release 0.4.0 stored, after an upgrade or a restore. Pure. */
 import { gates } from '../../../base/format-level.ts'
 import { field, record, stamps } from '../../../records/record.ts'
 import { text } from '../../../records/types.ts'

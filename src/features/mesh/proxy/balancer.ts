@@ -10,7 +10,7 @@ const attemptsPerTargetMax = 3
 const avoidedMs = 10_000
 
 interface Score {
-  /** Grows by the weight at every choice, and falls when it is chosen: smooth weighted round robin. */
+  /** Smooth weighted round robin: grows by the weight at every choice, and drops when this endpoint is chosen. */
   credit: number
   avoidedUntilMs: number
 }
@@ -24,7 +24,7 @@ export class Balancer {
     this.#random = random
   }
 
-  /** Healthy instances, target by target. Those that failed lately come last, after the failover. */
+  /** Yields healthy instances, target by target. Instances that failed recently come last, after the failover targets. */
   *choices(targets: readonly TargetState[], nowMs: number): Iterable<Choice> {
     const tried = new Set<Endpoint>()
     for (const takesAvoided of [false, true]) {

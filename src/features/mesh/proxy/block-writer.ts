@@ -1,8 +1,8 @@
-/** Collects bytes in blocks that are used again. Buffers outside the heap make V8 mark the whole heap when they become garbage. */
+/** Collects bytes in reusable blocks, because discarded off-heap buffers trigger full V8 garbage collections. */
 import type { Writable } from 'node:stream'
 
 export const blockBytes = 65_536
-/** Fewer bytes start no block, because they would keep all of it for as long as their reader stalls. */
+/** A smaller write does not start a block, because it would pin the whole block for as long as its reader stalls. */
 export const largeBytesMin = 8_192
 
 export class BlockPool {
@@ -13,21 +13,21 @@ export class BlockPool {
     this.#unmade = blocksMax
   }
 
-  /** Undefined while all are in use. */
+  /** Returns undefined while all blocks are in use. */
   take(): Buffer | undefined {
     if (this.#free.length > 0 || this.#unmade === 0) return this.#free.pop()
     this.#unmade--
     return Buffer.allocUnsafeSlow(blockBytes)
   }
 
-  /** After a failed write, the system may still refer to the block, so another one takes its place. */
+  /** After a failed write, the OS may still refer to the block, so it is replaced instead of reused. */
   giveBack(block: Buffer, hasFailed: boolean): void {
     if (hasFailed) this.#unmade++
     else this.#free.push(block)
   }
 }
 
-/** Writes a block when it is full, and at the end of each turn. So the four TLS records of one read cost one write. */
+/** Flushes a block when it is full and at the end of each event loop turn, so the four TLS records of one read cost one write. */
 export class BlockWriter {
   readonly #to: Writable
   readonly #pool: BlockPool

@@ -1,4 +1,4 @@
-/** Opens mutual TLS connections to instances, and checks who answers. */
+/** Opens mutual TLS connections to instances, and verifies the peer's identity. */
 import { dial } from '../../../base/dial/connect.ts'
 import type { SecureContext } from 'node:tls'
 import { connectTls, createTlsContext } from '../../../base/tls/sockets.ts'
@@ -8,14 +8,14 @@ import type { UpstreamPlan } from './plan.ts'
 import { ignore, socketOptions, type Ends } from './relay.ts'
 import { contextOptions, isIdentity, peerOf, type Credentials, type Peer } from './tls.ts'
 
-/** A resumed session shows no certificate, so it is kept with the peer that was verified. */
+/** A resumed session presents no certificate, so it is stored together with the verified peer. */
 interface Session {
   readonly ticket: Buffer
   readonly peer: Peer
   readonly sni: string
 }
 
-/** Other credentials need another dialer, so no session outlives the roots that verified it. */
+/** New credentials need a new dialer, so no session outlives the roots that verified it. */
 export class Dialer {
   readonly credentials: Credentials
   readonly #context: SecureContext
@@ -26,7 +26,7 @@ export class Dialer {
     this.#context = createTlsContext(contextOptions(credentials, 'outgoing'))
   }
 
-  /** Resolves when the peer has proved its identity. No byte of the application has been sent by then. */
+  /** Resolves once the peer has proved its identity. No application data has been sent by then. */
   async dial(
     { target, endpoint }: Choice,
     { connectTimeoutMs: timeoutMs, isGrpc }: UpstreamPlan,

@@ -17,7 +17,7 @@ export interface FollowOptions {
 
 const retryMs = 1_000
 const expiryCheckMs = 60_000
-/** Agents renew a certificate before 90 % of its lifetime have passed. */
+/** Agents renew a certificate before 90% of its lifetime has passed. */
 const overdueShare = 0.92
 
 /** Resolves after the cancellation. Throws `WatchEnded` if the proxy cannot start, or has become another kind of service. */

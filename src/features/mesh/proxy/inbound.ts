@@ -13,15 +13,15 @@ import { contextOptions, peerOf, reasonOf, sameCredentials } from './tls.ts'
 interface Setup {
   readonly state: SidecarState
   readonly plan: InboundPlan
-  /** It never listens. A new one has new keys for tickets, so no session outlives the roots that verified it. */
+  /** This server never listens. A new server has new ticket keys, so no session outlives the roots that verified it. */
   readonly server: Server
 }
 
-/** It tells apart the connections of one process, and is the same for a TLS socket and the socket below it. */
+/** Identifies a connection within this process. A TLS socket and its underlying socket have the same name. */
 const nameOf = ({ remoteAddress, remotePort, localAddress, localPort }: Socket): string =>
   `${remoteAddress}:${remotePort} ${localAddress}:${localPort}`
 
-/** Node.js crashes if the socket below is closed first while OpenSSL is still in its handshake callback. */
+/** Node.js crashes if the underlying socket is closed first while OpenSSL is still in its handshake callback. */
 const turnAway = (ends: Omit<Ends, 'plain'>): void => void setImmediate(resetSecure, ends)
 
 export class Inbound {
@@ -53,7 +53,7 @@ export class Inbound {
     const name = nameOf(socket)
     this.#transports.set(name, socket)
     socket.on('close', () => this.#transports.get(name) === socket && this.#transports.delete(name))
-    // Otherwise a caller that leaves before its handshake would stay until the timeout.
+    // Otherwise a connection that the caller closes before the handshake would linger until the timeout.
     socket.allowHalfOpen = false
     this.#setup.server.emit('connection', socket)
   }
@@ -64,10 +64,10 @@ export class Inbound {
     return createTlsServer({ ...contextOptions(state, 'incoming'), ...options }, (secure) =>
       this.#authorize(secure),
     ).on('tlsClientError', (error: NodeJS.ErrnoException, secure) => {
-      // Node.js stores the code of OpenSSL here, or null.
+      // Node.js stores the OpenSSL error code here, or null.
       const distrust = secure.authorizationError as unknown as string | null
       const from = secure.remoteAddress
-      // A TCP check connects and leaves.
+      // A TCP health check connects and disconnects without a handshake.
       const hasLeft = error.code === 'ECONNRESET' && !distrust
       if (!hasLeft)
         this.tally.fail('handshake', { reason: distrust ?? reasonOf(error) }, from ? { from } : {})

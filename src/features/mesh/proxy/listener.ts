@@ -59,7 +59,7 @@ function modeOf(text: string | undefined): number | undefined {
   throw new Error(`LocalBindSocketMode is ${JSON.stringify(text)}; expected an octal mode such as 0600`)
 }
 
-/** A proxy that was killed has left its socket behind. Other files, and sockets in use, stay. */
+/** Removes a socket left behind by a killed proxy. Other files, and sockets in use, are not touched. */
 async function removeStale(path: string): Promise<void> {
   if (!lstatSync(path, { throwIfNoEntry: false })?.isSocket()) return
   const isStale = await new Promise<boolean>((resolve) => {

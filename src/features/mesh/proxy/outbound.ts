@@ -62,7 +62,7 @@ export class Outbound {
     const { plain, secure } = ends
     if (plain.destroyed) return void secure.destroy()
     this.tally.log.debug('connected to an instance', { instance })
-    // With TLS 1.3, the peer decides about us only after our handshake has ended.
+    // With TLS 1.3, the peer only accepts or rejects us after our side of the handshake has completed.
     const startMs = performance.now()
     const onEnd = (error?: Error): void => {
       secure.off('end', onEnd).off('error', onEnd)

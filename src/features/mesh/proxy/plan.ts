@@ -17,7 +17,7 @@ export const formatSocket = (address: SocketAddress): string =>
 interface ListenerPlan {
   readonly listen: SocketAddress
   readonly connectionsMax: number
-  /** Why no connection may pass. */
+  /** If set, the reason why all connections are rejected. */
   readonly refusal: string | undefined
 }
 
@@ -31,9 +31,9 @@ export interface InboundPlan extends ListenerPlan {
 
 export interface UpstreamPlan extends ListenerPlan {
   readonly name: string
-  /** For a connection and its handshake, to one instance. */
+  /** The timeout for connecting to one instance, including the handshake. */
   readonly connectTimeoutMs: number
-  /** A native gRPC server takes only a caller that offers HTTP/2 in the handshake. */
+  /** A native gRPC server only accepts callers that offer HTTP/2 in the handshake. */
   readonly isGrpc: boolean
   /** The primary target, followed by the failover targets. */
   readonly targets: readonly TargetState[]
@@ -160,7 +160,7 @@ function listenOf(upstream: Upstream): SocketAddress {
     : { host: upstream.localBindAddress || '127.0.0.1', port: upstream.localBindPort }
 }
 
-/** With a Consul agent, or before the modes are switched on, such an upstream would go around its gateway. */
+/** With a Consul agent, or before gateway modes are enabled, such an upstream would bypass its gateway. */
 function gatewayRefusal(
   { meshGateway: { mode }, datacenter }: Upstream,
   target: ChainTarget | undefined,

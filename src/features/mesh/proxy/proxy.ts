@@ -1,4 +1,4 @@
-/** The built-in proxy: it takes over each state, opens and closes listeners, and drains. */
+/** The built-in proxy: applies each new state, opens and closes listeners, and drains connections. */
 import { Listeners } from '../../../base/listeners.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Stop } from '../../../base/stop.ts'
@@ -14,7 +14,7 @@ import { Tally } from './tally.ts'
 import { sameCredentials } from './tls.ts'
 
 interface Port {
-  /** It may change while the address stays open. */
+  /** The handler may change while the address stays open. */
   handler: Inbound | Outbound
   readonly stop: Stop
 }
@@ -28,7 +28,7 @@ export class Proxy {
   #warnings: ReadonlySet<string> = new Set()
   #dialer: Dialer | undefined
   #inbound: Inbound | undefined
-  /** By address and name. A removed one stays until its last connection has closed. */
+  /** Keyed by address and name. A removed upstream remains until its last connection has closed. */
   readonly #outbounds = new Map<string, { readonly plan: UpstreamPlan; readonly handler: Outbound }>()
   readonly #ports = new Map<string, Port>()
   readonly #closings = new Listeners()
@@ -71,8 +71,8 @@ export class Proxy {
   }
 
   /**
-   * Takes no new callers, and resolves when all connections have ended. Upstreams stay open as long as callers remain, because
-   * the service may need them for its responses.
+   * Stops accepting callers, and resolves when all connections have closed. Upstreams stay open as long
+   * as callers remain, because the service may need them for its responses.
    */
   async drain(): Promise<void> {
     this.#accepts = 'outbound'

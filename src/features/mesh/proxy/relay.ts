@@ -5,7 +5,7 @@ import { processLocal } from '../../../base/system/process-local.ts'
 import { BlockPool, BlockWriter, largeBytesMin } from './block-writer.ts'
 import { readShared } from '../../../base/node-internals/shared-reads.ts'
 
-/** Keep-alive finds peers whose host has gone. */
+/** Keep-alive detects peers whose host has disappeared. */
 export const socketOptions = {
   allowHalfOpen: true,
   noDelay: true,
@@ -16,7 +16,7 @@ export const socketOptions = {
 export interface Ends {
   readonly plain: Socket
   readonly secure: TLSSocket
-  /** The TCP connection below `secure`. */
+  /** The TCP connection underlying `secure`. */
   readonly transport: Socket
 }
 
@@ -26,7 +26,7 @@ export interface Traffic {
   receivedBytes: number
 }
 
-/** A direction stops reading while so much waits to be written. */
+/** Each direction stops reading while this many bytes are waiting to be written. */
 const bufferedBytesMax = 262_144
 /** A pool of 16 MiB, shared by all connections. */
 const pool = processLocal(() => new BlockPool(256))
@@ -69,7 +69,7 @@ function copy(from: Socket, to: Socket, count: (bytes: number) => void): void {
   from.resume()
 }
 
-/** Resets both sides, so that no application takes a part of a stream for the whole. */
+/** Resets both sides, so that no application mistakes a truncated stream for a complete one. */
 export function abort(ends: Ends): void {
   reset(ends.plain)
   resetSecure(ends)
@@ -86,7 +86,7 @@ export function reset(socket: Socket): void {
   else socket.destroy()
 }
 
-/** libuv refuses a reset while it waits to send the end of a stream, and the descriptor would stay open. */
+/** libuv rejects a reset while a shutdown is pending, which would leak the descriptor. */
 const isEnding = (socket: Socket): boolean => socket.writableEnded && !socket.writableFinished
 
 export function ignore(): void {}

@@ -1,4 +1,4 @@
-/** What a built-in proxy tells its agent. The agent holds each report for a while, so it notices immediately when the proxy ends. */
+/** A built-in proxy's report to its agent. The agent holds each request open, so it notices immediately when the proxy exits. */
 import { field, record } from '../../../records/record.ts'
 import { count, list, text, texts, type TypeOf } from '../../../records/types.ts'
 
@@ -12,7 +12,7 @@ export const proxyReport = record({
   version: field('Version', text),
   /** When the proxy's certificate expires. */
   validUntilMs: field('ValidUntilMs', count),
-  /** Why the agent refuses its token, or empty. */
+  /** Why the agent rejects the proxy's token, or empty. */
   refusal: field('Refusal', text),
   missing: field('Missing', texts),
   heldBack: field(

@@ -44,7 +44,7 @@ export class Reporter {
     void this.#repeat(report)
   }
 
-  /** The agent answers a report after a while, or when the next one arrives. */
+  /** The agent responds to a report after a delay, or when the next report arrives. */
   async #repeat(report: unknown): Promise<void> {
     const cancellation = this.#cancellation
     while (!cancellation.cancelled && this.#newest === report) {

@@ -61,7 +61,7 @@ export class Tally implements Traffic {
     return true
   }
 
-  /** The other side of an admitted connection. It may still have bytes to write when that one has closed. */
+  /** Tracks the other side of an admitted connection, which may still have bytes to write after the first side has closed. */
   hold(socket: Socket): void {
     this.#track(this.held, socket)
   }
@@ -74,7 +74,7 @@ export class Tally implements Traffic {
     })
   }
 
-  /** Equal failures are logged once in ten seconds. `details` may differ between equal ones. */
+  /** Identical failures are logged once every ten seconds. `details` is not part of the comparison. */
   fail(kind: FailureKind, fields: Fields, details?: Fields): void {
     this.failures.set(kind, (this.failures.get(kind) ?? 0) + 1)
     const key = `${kind} ${JSON.stringify(fields)}`

@@ -29,7 +29,7 @@ export function contextOptions(
     minVersion: versionOf(offer.min),
     maxVersion: versionOf(offer.max),
     ciphers: [tls13Suites, ...allowed].join(':'),
-    // The default begins with a post-quantum exchange, which makes every handshake much slower.
+    // The default list starts with a post-quantum key exchange, which makes every handshake much slower.
     ecdhCurve: 'X25519:P-256:P-384',
   }
 }
@@ -37,7 +37,7 @@ export function contextOptions(
 export interface Peer {
   /** The peer's names, for messages. */
   readonly names: string
-  /** Undefined unless the certificate has exactly one URI, which is that of a service. */
+  /** Undefined unless the certificate has exactly one URI, and that URI is a service identity. */
   readonly identity: ServiceIdentity | undefined
   readonly expiresAtMs: number
 }
@@ -66,7 +66,7 @@ export function isIdentity({ identity }: Peer, uri: string): boolean {
   )
 }
 
-/** OpenSSL's messages begin with addresses and end with the names of its files. */
+/** OpenSSL's messages start with addresses and end with its source file names. */
 export function reasonOf(error: Error & { readonly reason?: string }): string {
   return error.reason ?? (error.message || String((error as NodeJS.ErrnoException).code))
 }

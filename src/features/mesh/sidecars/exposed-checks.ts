@@ -1,4 +1,4 @@
-/** `Expose.Checks`: gives each HTTP and gRPC check of a service a port of its proxy, and sends the check there. */
+/** `Expose.Checks`: assigns each of a service's HTTP and gRPC checks a port on its proxy, and redirects the check there. */
 import type { HeldCheck } from '../../../agent/local/checks/held-check.ts'
 import type { Redirect } from '../../../agent/local/service-table.ts'
 import { formatAddress, parseAddress } from '../../../base/net/address.ts'
@@ -36,7 +36,7 @@ export class ExposedChecks {
     return this.#exposed.get(checkId)
   }
 
-  /** Replaces what the proxy exposed before. A check keeps its port and its proxy. `taken`: the ports of all services. */
+  /** Replaces the proxy's exposed checks. A check keeps its port and its proxy. `taken` holds the ports of all services. */
   expose(
     { id: proxyId, address }: ServiceData,
     checks: readonly HeldCheck[],
@@ -66,7 +66,7 @@ export class ExposedChecks {
     return { paths, unexposed }
   }
 
-  /** Returns the ports that the checks had, by their IDs. */
+  /** Returns the released ports, keyed by check ID. */
   release(proxyId: string): ReadonlyMap<string, number> {
     const own = [...this.#exposed].filter(([, exposed]) => exposed.proxyId === proxyId)
     for (const [id] of own) this.#exposed.delete(id)
@@ -80,7 +80,7 @@ export class ExposedChecks {
   }
 }
 
-/** Undefined for other kinds, and for checks with TLS: the proxy serves exposed paths in plain text. */
+/** Undefined for other check types and for TLS checks, because the proxy serves exposed paths in plaintext. */
 function targetOf(action: CheckAction): Target | undefined {
   if (action.kind === 'http') {
     const url = URL.parse(action.url)

@@ -1,4 +1,4 @@
-/** Completes the proxies of this agent with their defaults, and with the paths of the checks that they expose. */
+/** Merges defaults and exposed check paths into this agent's proxy registrations. */
 import type { LocalServices } from '../../../agent/local/local-services.ts'
 import type { Completer, Redirect } from '../../../agent/local/service-table.ts'
 import { portsOf } from '../../../agent/local/sidecars.ts'
@@ -49,7 +49,7 @@ interface Parts {
 
 interface Followed extends Subscription<ResolvedDefaults> {
   readonly path: string
-  /** Empty for the token of the agent. */
+  /** Empty to use the agent's token. */
   readonly token: string
 }
 
@@ -60,7 +60,7 @@ export class Proxies implements Completer {
   readonly #parts: Parts
   /** The following maps are keyed by proxy ID. */
   readonly #followed = new Map<string, Followed>()
-  /** The ID of the service whose checks it exposes. */
+  /** The ID of the service whose checks each proxy exposes. */
   readonly #exposing = new Map<string, string>()
   readonly #warnings = new Map<string, string>()
   #isStopped = false
@@ -77,15 +77,15 @@ export class Proxies implements Completer {
     if (typeof defaults === 'string') return defaults
     const { proxy, ...others } = mergeDefaults(service, defaults)
     const { shown, warning } = this.#withExposedChecks(service, proxy)
-    // The catalog would refuse it. A definition in a file of release 0.3.0 may have a fault of its own.
+    // The catalog would reject an invalid result. A definition file written for 0.3.0 may already be invalid by itself.
     const fault = meshFault({ ...others, proxy: shown })
     this.#warn(id, fault ?? unsupportedSetting(proxy) ?? warning ?? proxyWarnings({ ...others, proxy })[0])
     if (fault && !meshFault(service)) return `its defaults are invalid: ${fault}`
-    // The catalog has no `proxy` for one without values either.
+    // The catalog also omits a `proxy` that has no values.
     return isZero(shown) ? others : { ...others, proxy: shown }
   }
 
-  /** Returns the defaults, or why there are none. Saved ones also serve while the token is refused. */
+  /** Returns the defaults, or why there are none. Saved defaults are also used while the token is rejected. */
   #defaultsOf(id: string, path: string): ResolvedDefaults | string {
     const { saved } = this.#parts
     const { outcome, isOverdue } = this.#follow(id, path).replica
@@ -123,7 +123,7 @@ export class Proxies implements Completer {
       return { shown: proxy }
     }
     this.#exposing.set(service.id, destination)
-    // The token of the proxy was checked for the name of its destination, and not for the ID.
+    // The proxy's token was authorized for the destination's name, not for its ID.
     const owner = local.services().get(destination)?.name ?? proxy.destinationServiceName
     if (owner !== proxy.destinationServiceName) {
       exposed.release(service.id)
@@ -146,7 +146,7 @@ export class Proxies implements Completer {
     if (this.#exposing.delete(id)) this.#parts.exposed.release(id)
   }
 
-  /** Registrations with such a setting are refused, but Consul's files and snapshots may bring one. */
+  /** Registrations with such a setting are rejected, but Consul's files and snapshots may contain one. */
   #warn(id: string, reason: string | undefined): void {
     if (reason === this.#warnings.get(id)) return
     if (reason === undefined) return void this.#warnings.delete(id)

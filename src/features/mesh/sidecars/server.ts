@@ -1,4 +1,4 @@
-/** Gives `proxy` and `connect` to the services that Consul's agents registered below format level 4. */
+/** Backfills `proxy` and `connect` for the services that Consul agents registered below format level 4. */
 import { gates } from '../../../base/format-level.ts'
 import { TimeSlice } from '../../../base/steps.ts'
 import type { Registry } from '../../../ports/registry.ts'
@@ -6,7 +6,7 @@ import { withSentProxy } from '../../../records/service.ts'
 import { type Command, type ServiceRecord } from '../../../state/index.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 
-/** Those agents find their services unchanged, so they would never register them again. */
+/** Consul agents see no change in their services, so they would never register them again. */
 export const open = async ({ registry }: ServerPorts): Promise<FeatureOnServer> => ({
   whileLeader: (repeat) =>
     repeat({
@@ -31,7 +31,7 @@ export async function upgradeProxies(
   }
 }
 
-/** It fails if the service has changed in the meantime, and then needs no upgrade. */
+/** The command fails if the service has changed in the meantime, in which case it needs no upgrade. */
 function upgradeOf(record: ServiceRecord): Command | undefined {
   const upgraded = withSentProxy(record)
   if (upgraded === record) return undefined

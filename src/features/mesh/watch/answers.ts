@@ -8,9 +8,9 @@ import { keepUnchanged } from './unchanged.ts'
 type Options = 'subject' | 'target' | 'variant' | 'checksToken' | 'mayBeAbsent' | 'isPolled'
 
 export interface Query<T> extends Pick<SharedQuery<T>, Options> {
-  /** It may answer `ACL not found` although the token exists: another datacenter may lag, and a prepared query has its own. */
+  /** The query may return `ACL not found` for a valid token: another datacenter may lag, and a prepared query has its own token. */
   readonly mayMissToken?: boolean
-  /** `ask` sends a further request with the same token. */
+  /** `ask` sends an additional request with the same token. */
   decode(reply: ApiReply, ask: ApiHandler): T | Promise<T>
 }
 
@@ -18,10 +18,10 @@ export type Answer<T> =
   /** The last good value, even while the query fails. */
   | { readonly is: 'known'; readonly value: T }
   | { readonly is: 'pending' }
-  /** `late`: there was no answer in time. The query goes on in all three cases. */
+  /** `late`: no response arrived in time. The query keeps running in all three cases. */
   | { readonly is: 'late' | 'denied' | 'absent'; readonly problem: string }
 
-/** How long a proxy waits for an upstream before it goes on without it. */
+/** How long a proxy waits for an upstream before continuing without it. */
 export const timeoutMs = 5_000
 /** Also the longest time until a revoked token is noticed. */
 const waitMs = 60_000
@@ -36,7 +36,7 @@ export function replicaQueryOf<T>(query: Query<T>, token: string | undefined): S
     timeoutMs: timeoutMs,
     // Without a failover target, the last known instances in a lost datacenter are better than none.
     needsDatacenter: true,
-    // What a proxy has never had, or may not read, is among its problems.
+    // Data that a proxy never had, or may not read, is reported among the proxy's problems instead.
     isReported: isOutdated,
     retryMs: (failures, { is }) =>
       Math.min(defaultRetryMs(failures), is === 'absent' ? absentRetryMsMax : Infinity),

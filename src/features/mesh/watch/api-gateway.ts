@@ -10,7 +10,7 @@ import { chainQuery, leafQuery } from './queries.ts'
 import { keepIfSame } from './unchanged.ts'
 import { readUpstream, type Reading } from './upstream.ts'
 
-/** Listeners, routes and keys come in one answer, so they always fit together. */
+/** Listeners, routes and keys arrive in one response, so they are always consistent. */
 function boundQuery(gateway: string): Query<BoundGateway> {
   return {
     subject: `the routes of the gateway ${JSON.stringify(gateway)}`,
@@ -54,6 +54,6 @@ export function readApiGateway(
   }
   const next = stateOf(wanted.value)
   const isWaiting = reading.isPending && next.upstreams.size < serviceNamesOn(wanted.value.ports).length
-  // A route that gets another service keeps the one before until the new one has its endpoints.
+  // A route that switches to another service keeps the previous service until the new one has endpoints.
   return isWaiting ? previous && stateOf(previous.bound) : next
 }

@@ -3,11 +3,11 @@
 /** A datacenter is lost after this time without a response, and is back after responding steadily for this time. */
 export const lossMs = 30_000
 
-/** Any server there answers it, also without a leader. */
+/** Any server in that datacenter can respond, even without a leader. */
 export const probePath = (datacenter: string): string =>
   `/v1/status/leader?dc=${encodeURIComponent(datacenter.toWellFormed())}`
 
-/** Only a local server gives these errors, so they also prove that it answers. */
+/** Only a local server returns these errors, so they also prove that it is responding. */
 export const isSilence = (code: string | undefined): boolean =>
   code === 'dc.unreachable' || code === 'dc.unknown'
 

@@ -1,4 +1,4 @@
-/** Computes a value from replicas, and again whenever one of them changes. */
+/** Computes a value from replicas, and recomputes it whenever one of them changes. */
 import { TurnQueue } from '../../../base/steps.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { processLocal } from '../../../base/system/process-local.ts'
@@ -18,14 +18,14 @@ export interface Sources {
   readonly lost: LostDatacenters
 }
 
-/** Returns undefined while something is missing, and `previous` if nothing has changed. After a promise, it runs again. */
+/** Returns undefined while data is missing, and `previous` if nothing changed. If it returns a promise, it is rerun afterwards. */
 export type Compute<T> = (read: Read, previous: T | undefined) => T | undefined | Promise<void>
 
 /** Under full load, the computations still get this share of the time that other work takes. */
 const shareOfWait = 0.25
 const queue = processLocal(() => new TurnQueue(shareOfWait))
 
-/** One change can concern every proxy. All watches wait in one queue, which lets other work run between its slices. */
+/** One change can affect every proxy, so all watches share one queue, which lets other work run between time slices. */
 export const untilTurn = (): Promise<void> => queue.wait()
 
 export async function* derive<T>(
@@ -49,7 +49,7 @@ export async function* derive<T>(
     const { outcome } = subscription.replica
     const answer = answerOf(query, subscription.replica)
     const isTokenGone = outcome.is === 'denied' && outcome.error.isUnknownToken && !query.mayMissToken
-    // Any query may learn of it first, and none may take an upstream away for that.
+    // Any query may be the first to notice a deleted token, which must end the watch instead of removing an upstream.
     if (answer.is === 'denied' && isTokenGone) throw new WatchEnded('denied', answer.problem, true)
     return answer
   }
@@ -80,7 +80,7 @@ export async function* derive<T>(
         await next
         continue
       }
-      // An incomplete computation may have ended before it came to queries that it still needs.
+      // An incomplete computation may have stopped before reaching queries that it still needs.
       if (next !== undefined) leaveUnused()
       if (next !== undefined && next !== previous) yield (previous = next)
       await changed.promise

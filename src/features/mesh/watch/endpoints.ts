@@ -29,13 +29,13 @@ export interface HealthRow {
 }
 
 export interface EndpointRules {
-  /** Undefined for the rows of a prepared query, which has judged their checks already. */
+  /** Undefined for the rows of a prepared query, which has already evaluated their checks. */
   readonly onlyPassing: boolean | undefined
-  /** The rows are of another datacenter. */
+  /** Whether the rows come from another datacenter. */
   readonly isRemote: boolean
 }
 
-/** The rows are those of one target. Instances without a port cannot be reached, and are left out. */
+/** The rows belong to one target. Instances without a port are unreachable, and are omitted. */
 export function endpointsOf(
   rows: readonly HealthRow[] | null,
   { onlyPassing, isRemote }: EndpointRules,

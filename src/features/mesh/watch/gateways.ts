@@ -49,7 +49,7 @@ export function readIngress(
   if (!certificate) return undefined
   const services = links.value.filter(({ service }) => upstreams.has(service))
   if (previous && reading.isPending && services.length < links.value.length) {
-    // A listener that gets another service stays open in between.
+    // A listener that switches to another service stays open during the switch.
     const { entry: last, services: served } = previous
     const kept = [...previous.upstreams].map(([name, state]) => [name, upstreams.get(name) ?? state] as const)
     return {
@@ -69,7 +69,7 @@ export function readIngress(
   }
 }
 
-/** A certificate for new hosts must not hold up the endpoints. Until it is there, the one before is still renewed. */
+/** A certificate for new hosts must not delay endpoint updates. Until it arrives, the previous certificate is still renewed. */
 function readGatewayLeaf(
   reading: Reading,
   gateway: string,

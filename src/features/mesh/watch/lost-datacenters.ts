@@ -1,4 +1,4 @@
-/** Finds out which other datacenters are lost as a whole. Their last instances look healthy, but nobody confirms that. */
+/** Detects other datacenters that are lost entirely. Their last known instances look healthy, but nothing confirms that. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import { Listeners } from '../../../base/listeners.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -10,7 +10,7 @@ import { apiRequest } from '../../../ports/request.ts'
 import { isSilence, lossMs, probePath } from './datacenter-loss.ts'
 
 const probeIntervalMs = 5_000
-/** A proxy that connects again within this time does not go back to a lost datacenter. */
+/** A proxy that reconnects within this time does not return to a lost datacenter. */
 const rememberedMs = 60_000
 
 interface Probed {
@@ -20,7 +20,7 @@ interface Probed {
   isLost: boolean
 }
 
-/** All watches of a process share one probe for each datacenter. It needs no token, and no cache answers it. */
+/** All watches in a process share one probe per datacenter. The probe needs no token, and is never served from a cache. */
 export class LostDatacenters {
   readonly #follow: Follow
   readonly #log: Logger
@@ -83,7 +83,7 @@ export class LostDatacenters {
     }
   }
 
-  /** Undefined if the probe says nothing about that datacenter, as when the agent or the local servers fail. */
+  /** Undefined if the probe reveals nothing about that datacenter, such as when the agent or the local servers fail. */
   async #isSilent(datacenter: string, probing: Cancellation): Promise<boolean | undefined> {
     const reply = await this.#follow
       .ask(apiRequest('GET', probePath(datacenter)), probing)

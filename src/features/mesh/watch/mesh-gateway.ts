@@ -32,7 +32,7 @@ const resolversQuery: Query<ReadonlyMap<string, ServiceResolver>> = {
   },
 }
 
-/** It cannot block, so it is polled. Its order follows the round trip times. */
+/** This endpoint cannot block, so it is polled. The response is ordered by round trip time, so it is sorted here. */
 const datacentersQuery: Query<readonly string[]> = {
   subject: 'the list of datacenters',
   target: '/v1/catalog/datacenters',
@@ -67,7 +67,7 @@ export function readMeshGateway(
 
 type Datacenters = MeshGatewayState['datacenters']
 
-/** A server that has just started lists no other datacenter. So one stays until it is known to have no gateways. */
+/** A server that has just started lists no other datacenters, so a datacenter stays until it is known to have no gateways. */
 function readDatacenters(reading: Reading, own: string, previous: Datacenters = new Map()): Datacenters {
   const listed = reading.optional(reading.read(datacentersQuery))?.value ?? []
   const kept = [...previous].flatMap(([name, gateways]) => (gateways.length > 0 ? [name] : []))
@@ -79,7 +79,7 @@ function readDatacenters(reading: Reading, own: string, previous: Datacenters = 
       if (gateways?.problem) reading.problems.add(gateways.problem)
       return [name, gateways?.endpoints ?? none] as const
     })
-  // An Envoy from before the watch may know some.
+  // An Envoy that predates the watch may still know other datacenters.
   if (others.length === 0) reading.isLate = true
   return new Map(others)
 }

@@ -1,4 +1,4 @@
-/** Follows all that proxies need, over the HTTP API. */
+/** Watches everything that proxies need, over the HTTP API. */
 import type { Logger } from '../../../base/logger.ts'
 import { processLocal } from '../../../base/system/process-local.ts'
 import { createFollow, type FollowParts } from '../../../follow/follow.ts'
@@ -34,7 +34,7 @@ export async function loadGatewayReader(kind: keyof typeof loaded): Promise<void
   else loaded[kind] = (await import('./mesh-gateway.ts')).readMeshGateway
 }
 
-/** The handler must also answer `/v1/agent/`. */
+/** The handler must also serve `/v1/agent/`. */
 export interface WatchParts extends FollowParts {
   readonly log: Logger
   /** For the names in the certificates of ingress gateways. `consul` by default. */
@@ -138,7 +138,7 @@ function readRegistration(
     throw new WatchEnded('deregistered', `the proxy ${JSON.stringify(proxy)} is no longer registered`)
   }
   if (proxy.datacenter) return proxy
-  // Unlike the agent's description of itself, the certificate needs no further permission.
+  // Takes the datacenter from the certificate, because the agent's self-description needs an extra permission.
   const leaf = required(read(leafQuery(proxy.proxy.destinationServiceName)))
   const datacenter = leaf && parseServiceUri(leaf.value.serviceUri)?.datacenter
   return datacenter ? keepIfSame(previous?.registration, { ...proxy, datacenter }) : undefined

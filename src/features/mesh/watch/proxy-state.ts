@@ -24,9 +24,9 @@ export interface CommonState {
   readonly proxyDefaults: EntryOf<'proxy-defaults'> | undefined
   /** One sentence for each upstream or service that is left out or lacks endpoints, because it could not be read. */
   readonly problems: readonly string[]
-  /** What keeps an older route or certificate, because the newer one cannot be read. */
+  /** The services that keep an older route or certificate, because the newer one cannot be read. */
   readonly heldBack?: readonly HeldBack[]
-  /** True until every answer has arrived once. Until then, a proxy from before the watch may know more. */
+  /** True until every query has responded once. Until then, a proxy that predates the watch may know more. */
   readonly isPartial?: boolean
   /** A partial state may lack whole upstreams or linked services, and not only endpoints. */
   readonly lacksServices?: boolean
@@ -42,7 +42,7 @@ export interface SidecarState extends CommonState {
   /** The leaf certificate of `registration.proxy.destinationServiceName`, which the intentions also refer to. */
   readonly leaf: Leaf
   readonly intentions: Intentions
-  /** In the order of the registration. */
+  /** In registration order. */
   readonly upstreams: readonly SidecarUpstream[]
 }
 
@@ -54,7 +54,7 @@ export interface SidecarUpstream {
 
 export interface IngressState extends CommonState {
   readonly kind: 'ingress-gateway'
-  /** If a listener has TLS, it also has the DNS names of the listeners' hosts. */
+  /** If a listener uses TLS, the certificate also has the listeners' hosts as DNS names. */
   readonly leaf: Leaf
   /** The DNS names that `leaf` was requested with. */
   readonly leafNames?: readonly string[]
@@ -69,7 +69,7 @@ export interface ApiGatewayState extends CommonState {
   readonly kind: 'api-gateway'
   readonly leaf: Leaf
   readonly bound: BoundGateway
-  /** By the name of the service, with chains that lack their router. One that cannot be read is missing. */
+  /** Keyed by service name. The chains have no router. An upstream that cannot be read is omitted. */
   readonly upstreams: ReadonlyMap<string, UpstreamState>
 }
 
@@ -79,7 +79,7 @@ export interface TerminatingState extends CommonState {
   readonly services: readonly LinkedService[]
 }
 
-/** A service outside the mesh that a terminating gateway stands in for. */
+/** A service outside the mesh that a terminating gateway represents. */
 export interface LinkedService {
   readonly name: string
   readonly link: GatewayService
@@ -87,7 +87,7 @@ export interface LinkedService {
   readonly intentions: Intentions
   readonly defaults: EntryOf<'service-defaults'> | undefined
   readonly resolver: EntryOf<'service-resolver'> | undefined
-  /** From `/health/service`, by the resolver's subsets. The empty name has all instances. */
+  /** From `/health/service`, keyed by resolver subset. The empty name holds all instances. */
   readonly endpoints: ReadonlyMap<string, readonly Endpoint[]>
 }
 
@@ -102,7 +102,7 @@ export interface MeshGatewayState extends CommonState {
 export interface OfferedService {
   readonly name: string
   readonly resolver: EntryOf<'service-resolver'> | undefined
-  /** From `/health/connect`, by the resolver's subsets. The empty name has all instances. */
+  /** From `/health/connect`, keyed by resolver subset. The empty name holds all instances. */
   readonly endpoints: ReadonlyMap<string, readonly Endpoint[]>
 }
 
@@ -123,7 +123,7 @@ export interface Registration {
 }
 
 export interface Intentions {
-  /** Those that match the service as destination, by precedence. */
+  /** The intentions with this service as their destination, sorted by precedence. */
   readonly list: readonly Intention[]
   readonly defaultAllow: boolean
 }
@@ -135,7 +135,7 @@ export interface UpstreamState {
   readonly chain: Chain | undefined
   /** Every target of the chain, by its ID. */
   readonly targets: ReadonlyMap<string, TargetState>
-  /** Only from `watchUpstream`, while `chain` is not the newest. */
+  /** Only set by `watchUpstream`, while `chain` is not the latest version. */
   readonly heldBack?: readonly HeldBack[]
 }
 
@@ -145,15 +145,15 @@ export interface TargetState {
   readonly sni: string
   /** The URIs that an endpoint may present. For a prepared query, they follow its result. */
   readonly identities: readonly string[]
-  /** Healthy or not, sorted by node and ID. */
+  /** Healthy and unhealthy endpoints, sorted by node and ID. */
   readonly endpoints: readonly Endpoint[]
-  /** If set, the endpoints are mesh gateways. Each is healthy only if the rest of the way is. */
+  /** If set, the endpoints are mesh gateways. Each is healthy only if the rest of the path is. */
   readonly gatewayMode?: GatewayMode
   /** There are instances, but the token may read none of them. */
   readonly isHidden?: true
-  /** It has no endpoints only because they could not be read in time. */
+  /** The target has no endpoints only because they could not be read in time. */
   readonly isUnknown?: boolean
-  /** No server of its datacenter confirms the endpoints, so a failover to healthy instances goes first. */
+  /** No server in the target's datacenter confirms the endpoints, so a failover to healthy instances takes priority. */
   readonly isLost?: boolean
 }
 
@@ -161,14 +161,14 @@ export interface Endpoint {
   readonly node: string
   /** The instance's ID on its node. */
   readonly id: string
-  /** An IP address or a host name: that of the service, else of its node. Across datacenters, the WAN address. */
+  /** The service's IP address or hostname, or else the node's. Across datacenters, the WAN address. */
   readonly address: string
   readonly port: number
-  /** It gets calls when its target does. See `base/rules/traffic.ts`. */
+  /** The endpoint receives traffic when its target does. See `base/rules/traffic.ts`. */
   readonly isHealthy: boolean
-  /** It gets calls only because of protection, so a failover to healthy instances takes priority. */
+  /** The endpoint receives traffic only because of protection, so a failover to healthy instances takes priority. */
   readonly isKept?: true
-  /** Its share of the target's calls. At least 1. */
+  /** The endpoint's share of the target's traffic. At least 1. */
   readonly weight: number
 }
 
@@ -185,7 +185,7 @@ export interface WatchRequest {
 }
 
 export interface ProxyRequest extends WatchRequest {
-  /** The ID of a service of the agent, whose registration is awaited; or a proxy that is not registered. */
+  /** Either the ID of a local service, whose registration is awaited, or the definition of an unregistered proxy. */
   readonly proxy: string | Registration
 }
 
@@ -199,9 +199,9 @@ export interface UpstreamRequest extends WatchRequest {
 }
 
 /**
- * Create one for each process, with `createMeshWatch` of `mesh-watch.ts`. Each loop yields a first complete value and
- * then each different one; a slow consumer gets only the newest. While the agent or the servers fail, the last value
- * stays. A loop throws `WatchEnded` if it cannot go on.
+ * Create one per process with `createMeshWatch` from `mesh-watch.ts`. Each loop yields a complete first value
+ * and then every change. A slow consumer gets only the latest value. While the agent or servers fail, the last
+ * value stays in effect. A loop throws `WatchEnded` if it cannot continue.
  */
 export interface MeshWatch {
   watchProxy(request: ProxyRequest): AsyncIterable<ProxyState>
@@ -210,9 +210,9 @@ export interface MeshWatch {
 }
 
 export class WatchEnded extends Error {
-  /** `denied`: the token is unknown or lacks a right. `unsupported`: the service is no proxy that we can configure. */
+  /** `denied`: the token is unknown or lacks a permission. `unsupported`: the service is not a proxy that we can configure. */
   readonly reason: 'denied' | 'deregistered' | 'unsupported'
-  /** The token does not exist, so the refusal says nothing about its permissions. */
+  /** The token does not exist, so the denial implies nothing about its permissions. */
   readonly isTokenGone: boolean
 
   constructor(reason: WatchEnded['reason'], message: string, isTokenGone = false) {

@@ -1,4 +1,4 @@
-/** What a proxy asks its agent. Reads of the registry are `?stale`, so a client agent answers from its copy. */
+/** A proxy's queries to its agent. Registry reads use `?stale`, so a client agent serves them from its cache. */
 import { decodeJson } from '../../../follow/follow.ts'
 import { apiRequest, isPartial, type ApiHandler } from '../../../ports/request.ts'
 import { serviceProxy } from '../../../records/proxy.ts'
@@ -17,7 +17,7 @@ import type { Endpoint, Intentions, Registration, TargetState, UpstreamState } f
 const escaped = (text: string): string => encodeURIComponent(text.toWellFormed())
 const quoted = JSON.stringify
 
-/** Its `kind` may be one that is no proxy. */
+/** The result's `kind` may not be a proxy kind. */
 export function registrationQuery(id: string, agentAddress?: string): Query<Registration> {
   return {
     subject: `the registration of ${quoted(id)}`,
@@ -79,14 +79,14 @@ export function intentionsQuery(service: string): Query<Intentions> {
       const list = readMatches(decodeJson(reply), service)
       const policy = reply.headers[defaultPolicyHeader]
       if (policy !== undefined) return { list, defaultAllow: policy === 'allow' }
-      // Behind a wildcard, the default never decides about a connection.
+      // With a wildcard intention, the default policy never decides a connection.
       const isHidden = list.some(({ sourceName, sourcePeer }) => sourceName === wildcard && !sourcePeer)
       return { list, defaultAllow: !isHidden && (await allowsUnknownSource(service, ask)) }
     },
   }
 }
 
-/** Consul's agents do not state their default, so we ask about a caller that no intention names. */
+/** Consul agents do not report their default policy, so test a caller that no intention names. */
 async function allowsUnknownSource(Target: string, ask: ApiHandler): Promise<boolean> {
   const ClientCertURI = serviceUri({
     trustDomain: 'any.consul',
@@ -116,16 +116,16 @@ export function chainQuery(service: string, overrides: ChainOverrides): Query<Ch
       const chain = readChain(decodeJson(reply))
       const { protocol } = overrides
       if (!protocol || chain.protocol === protocol.toLowerCase()) return chain
-      // Consul takes overrides only in a body.
+      // Consul accepts overrides only in a request body.
       return readChain(decodeJson(await ask(apiRequest('POST', path, { OverrideProtocol: protocol }))))
     },
   }
 }
 
-/** Who looks for instances. */
+/** The caller that is discovering instances. */
 export interface DiscoveryContext extends Origin {
   readonly instances: 'connect' | 'service'
-  /** It does not name the target in its handshake, so it cannot pass a mesh gateway. */
+  /** The caller sends no SNI in its handshake, so it cannot pass a mesh gateway. */
   readonly sendsNoSni?: true
 }
 

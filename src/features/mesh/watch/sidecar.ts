@@ -27,7 +27,7 @@ export function readSidecar(
     const last = before.get(destinationOf(definition))
     const state = readDestination(reading, definition, { own, previous: last?.state })
     if (state) return [keepIfSame(last, { definition, state })]
-    // An address that gets another destination stays open in between.
+    // An address that switches to another destination stays open during the switch.
     const isReplaced = (each: SidecarUpstream): boolean =>
       each !== last && bindingOf(each.definition) === bindingOf(definition)
     return reading.isPending ? (previous?.upstreams.filter(isReplaced) ?? []) : []

@@ -22,11 +22,11 @@ const modesQuery: Query<boolean> = {
 
 export interface Gateways {
   readonly endpoints: readonly Endpoint[]
-  /** Why there may be some although none is listed. */
+  /** Why gateways may exist although none is listed. */
   readonly problem?: string
 }
 
-/** Those of another datacenter than `own` have their WAN addresses. */
+/** Gateways in a datacenter other than `own` are listed with their WAN addresses. */
 export function gatewaysQuery(datacenter: string, own: string): Query<Gateways> {
   const isRemote = datacenter !== own
   const name = `the mesh gateways in ${datacenter}`
@@ -95,7 +95,7 @@ interface Joined {
 
 const joined = new WeakMap<TargetState, WeakMap<Gateways, Joined>>()
 
-/** Each target gets its own copy of the endpoints, because the built-in proxy remembers failures and sessions by them. */
+/** Each target gets its own copy of the endpoints, because the built-in proxy tracks failures and sessions per endpoint object. */
 function behind(
   gateways: Gateways,
   target: TargetState,

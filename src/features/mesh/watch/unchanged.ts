@@ -1,4 +1,4 @@
-/** Keeps the identity of what did not change, so that consumers can memoise. */
+/** Preserves the identity of unchanged objects, so that consumers can memoise. */
 import { isObject } from '../../../records/types.ts'
 
 /** Returns `next`, with each part of plain data replaced by its equal in `previous`. Items of lists may have moved. */

@@ -14,11 +14,11 @@ export class Reading {
   readonly read: Read
   readonly problems = new Set<string>()
   readonly heldBack: HeldBack[] = []
-  /** An answer is missing that may still come in time. */
+  /** A response is missing but may still arrive in time. */
   isPending = false
-  /** An answer did not come in time. */
+  /** A response did not arrive in time. */
   isLate = false
-  /** More than the endpoints of a target is pending or late. */
+  /** Something other than a target's endpoints is pending or late. */
   lacksServices = false
 
   constructor(read: Read) {
@@ -34,7 +34,7 @@ export class Reading {
     return this.endpoints(answer)
   }
 
-  /** If these are late, their upstream goes on without them. */
+  /** If the endpoints are late, their upstream continues without them. */
   endpoints<T>(answer: Answer<T>): { readonly value: T } | undefined {
     if (answer.is === 'known') return answer
     if (answer.is === 'pending') this.lacksServices = true
@@ -108,7 +108,7 @@ function withTargets(reading: Reading, chain: Chain, wanted: UpstreamContext): U
   return state
 }
 
-/** The IDs of the targets in other datacenters whose loss would change an order. Only those cost probes. */
+/** The IDs of the remote targets whose loss would change the failover order. Only these are probed. */
 function contestedTargets(
   chain: Chain,
   targets: UpstreamState['targets'],
@@ -120,13 +120,13 @@ function contestedTargets(
   const ids = Object.values(chain.nodes).flatMap(({ resolver }) => {
     if (!resolver?.failover?.targets.length) return []
     const all = [resolver.target, ...resolver.failover.targets]
-    // The last one comes after a healthy local target in any case.
+    // The last target comes after a healthy local target anyway.
     return all.some(servesHere) ? all.slice(0, -1) : all
   })
   return new Set(ids.filter(isRemote))
 }
 
-/** Each state of a target and its lost form, in both directions, so that both keep their identity. */
+/** Maps each target state to its lost form and back, so that both keep their identity. */
 const counterparts = new WeakMap<TargetState, TargetState>()
 
 function withLoss(state: TargetState, isLost: boolean): TargetState {

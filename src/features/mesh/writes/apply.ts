@@ -1,4 +1,4 @@
-/** Changes several entries in one step: all of them or none. Pure. */
+/** Changes several config entries atomically. Pure. */
 import { gates } from '../../../base/format-level.ts'
 import type { CommandResult } from '../../../state/commands/command.ts'
 import type { StateView, StateWriter } from '../../../state/schema/table.ts'
@@ -20,7 +20,7 @@ export interface ChangeEntriesCommand {
   readonly type: 'change-entries' | 'change-gateway-entries'
   /** At most one for each entry. Each entry is normalized and valid by itself. */
   readonly changes: readonly EntryChange[]
-  /** The command is refused if it adds entries beyond this number. */
+  /** The command is rejected if it adds entries beyond this number. */
   readonly countMax: number
   /** The primary datacenter has accepted the changes, so they are not checked again. */
   readonly isReplicated?: true
@@ -107,7 +107,7 @@ function malformedIn(changes: readonly EntryChange[]): string | undefined {
   return undefined
 }
 
-/** Entries refer to each other, so the check sees all changes done. Afterwards the rows are as before. */
+/** Entries refer to each other, so validation runs with all changes applied. The rows are restored afterwards. */
 function trial(changed: readonly ChangedEntry[], state: StateWriter): string | undefined {
   const rows = state.rows(entryTable)
   const show = (pick: (change: ChangedEntry) => ConfigEntry | undefined): void => {

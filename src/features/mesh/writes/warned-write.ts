@@ -1,4 +1,4 @@
-/** Gives a successful write of entries its warnings: in a header, and in the log for the clients that ignore it. */
+/** Reports the warnings for a successful entry write: in a header, and in the log for clients that ignore the header. */
 import type { Rights } from '../../../api/rights.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { runSteps, type Steps } from '../../../base/steps.ts'
@@ -64,7 +64,7 @@ export async function warnedWrite(
     const { gatewayWarnings } = await import('../api-gateway/warnings.ts')
     for (const warning of gatewayWarnings(changed, entriesOf(state), Date.now())) warnings.push(warning)
   }
-  // Controllers write the same entries again and again.
+  // Log only real changes, because controllers write the same entries repeatedly.
   if (hasChanged) logWarnings(log, warnings)
   return { ...reply, headers: { ...reply.headers, ...warningsHeaders(warnings) } }
 }

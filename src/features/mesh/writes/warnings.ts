@@ -24,9 +24,9 @@ export interface WarningContext {
   /** The DNS domain. */
   readonly domain: string
   readonly defaultPolicy: 'allow' | 'deny'
-  /** A warning tells nothing about a service that the author may not read. */
+  /** A warning must not reveal anything about a service that the author may not read. */
   readonly mayRead: (service: string) => boolean
-  /** Whether the name constraints of the root permit a host. Absent if it has none. */
+  /** Whether the root's name constraints permit a host. Absent if it has none. */
   readonly rootPermits?: ((host: string) => boolean) | undefined
 }
 
@@ -80,7 +80,7 @@ function* meshGatewayWarnings(entry: EntryData, { state, datacenters }: WarningC
     yield "this datacenter has no mesh gateway, so calls that need one here FAIL; start one with 'proconsul connect envoy -gateway=mesh -register'"
 }
 
-/** Not refused, because only Envoy applies all of these. */
+/** Only a warning, because Envoy is the only proxy that applies all of these limits. */
 function* limitWarnings(upstream: UpstreamConfig | undefined): Problems {
   const { maxConnections, maxPendingRequests, maxConcurrentRequests } = upstream?.limits ?? {}
   const limits = {
@@ -155,7 +155,7 @@ function* intentionWarnings(
   }
 }
 
-/** Undefined if the name is registered as it is written, or not at all. */
+/** Undefined if the name is registered with exactly this spelling, or not registered at all. */
 function otherSpelling(name: string, { state, mayRead }: WarningContext): string | undefined {
   const registered = [
     ...state

@@ -1,4 +1,4 @@
-/** Lists each client as a consumer of what it calls. The queries behind them are shared, and cannot say whom they serve. */
+/** Records each xDS client as a consumer of what it calls. The underlying queries are shared, and cannot identify their clients. */
 import type { Stop } from '../../../base/stop.ts'
 import type { ApiHandler } from '../../../ports/request.ts'
 import { observerHeader } from '../../../ports/route.ts'
@@ -19,7 +19,7 @@ export const unrecorded =
   (request) =>
     api({ ...request, headers: { ...request.headers, [observerHeader]: 'true' } })
 
-/** gRPC gives `HOST:PORT`, also for IPv6, or `unknown`. */
+/** gRPC reports a peer as `HOST:PORT`, even for IPv6, or as `unknown`. */
 export const addressOfPeer = (peer: string): string => /^\[?(.+?)\]?:\d+$/.exec(peer)?.[1] ?? ''
 
 /** Returns the function that gives each client its own view of the watch. */
@@ -60,7 +60,7 @@ async function* recording<State>(
     for (const [key, stop] of stops) if (!byKey.has(key) && stops.delete(key)) stop()
     for (const [key, each] of byKey) if (!stops.has(key)) stops.set(key, open(each))
   }
-  // A reader that is cancelled may never ask for the next state.
+  // A cancelled reader may never request the next state.
   const forget = cancellation.onCancel(() => keepOnly([]))
   try {
     for await (const state of states) {
@@ -76,7 +76,7 @@ async function* recording<State>(
 function ofProxy(state: ProxyState): readonly ReadKey[] {
   const { name: gateway, proxy, datacenter } = state.registration
   const own = { caller: proxy.destinationServiceName || gateway, datacenter }
-  // It reads every service, whether anyone calls it or not.
+  // A mesh gateway reads every service, whether or not anyone calls it.
   if (state.kind === 'mesh-gateway') return []
   if (state.kind === 'terminating-gateway')
     return state.services.map(({ name }) => ({ kind: 'service', name, caller: gateway }))

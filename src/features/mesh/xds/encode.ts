@@ -10,7 +10,7 @@ import { messageNames, typeUrl, type Resource, type ResourceType } from '../envo
 export interface EncodedResource {
   readonly type: ResourceType
   readonly name: string
-  /** A hash of the bytes and one of its rules, so it is the same on every agent and after a restart. */
+  /** A hash of the bytes plus a hash of the rules, so the version is the same on every agent and after a restart. */
   readonly version: string
   readonly bytes: Uint8Array
 }
@@ -26,7 +26,7 @@ export function messageType(name: string): protobuf.Type {
   return found
 }
 
-/** A client that returns tells its versions, and so whether it has the current rules of a resource that it rejects. */
+/** A reconnecting client sends its versions, so the suffix shows whether it has the current rules of a resource that it rejects. */
 export function versionSuffixOf({ fallback }: Resource): string {
   const rules = fallback?.kind === 'withdraw' ? fallback.rules : ''
   return rules && `-${hash('sha256', rules, 'hex').slice(0, 16)}`
@@ -39,7 +39,7 @@ export function encodeResource(resource: Resource): EncodedResource {
   const { '@type': declared = typeUrl(messageNames[type]), ...fields } = json
   const path = `${type} ${JSON.stringify(name)}`
   if (declared !== typeUrl(messageNames[type])) throw invalid(path, declared, messageNames[type])
-  // The writer's buffer is a part of a pool, which a resource would keep alive.
+  // Copies the bytes, because the writer's buffer is part of a pool that the resource would keep alive.
   const bytes = new Uint8Array(encodeMessage(messageNames[type], fields, path))
   return { type, name, version: hash('sha256', bytes, 'hex').slice(0, 24) + versionSuffixOf(resource), bytes }
 }

@@ -103,7 +103,7 @@ function lazyLoadingIn(state: ProxyState): Configuration['isLoading'] {
   return (type, name) => (isLoading ??= loadingIn(state))(type, name)
 }
 
-/** An Envoy that ran under Consul connects without our command, which would have warned. */
+/** An Envoy that was started under Consul connects without our CLI, which would have warned. */
 function warnIfOld({ node }: Client, { log }: Parts): void {
   if (!isOlderThanTested(node.version)) return
   log.warn('this Envoy is older than any that was tested with Proconsul; upgrade it', {

@@ -66,7 +66,7 @@ export function openXds(
   }
 }
 
-/** Proxies that cannot connect have no row, so nothing else would miss them. */
+/** Proxies that cannot connect have no status row, so nothing else would report them. */
 function portConditions(listeners: XdsListeners | undefined, { local }: AgentPorts): Condition[] {
   if (!listeners || Math.max(listeners.ports.Plaintext, listeners.ports.TLS) > 0) return []
   if (![...local.services().values()].some(({ kind, connect }) => kind || connect?.native)) return []

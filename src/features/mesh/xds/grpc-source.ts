@@ -1,4 +1,4 @@
-/** The resources of an application that uses one of gRPC libraries. Each listener that it asks for is followed on its own. */
+/** The resources for an application that uses a gRPC library. Each requested listener is watched separately. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { pause } from '../../../base/pause.ts'
@@ -12,14 +12,14 @@ import { subjectOf, type Caller, type SubjectParts, type Update } from '../grpc/
 
 interface Parts extends SubjectParts {
   readonly log: Logger
-  /** False while no server can tell what the token may do. The API then refuses it, which is no reason to fail calls. */
+  /** False while no server can resolve the token. The API then rejects the token, which is no reason to fail calls. */
   knowsRights(this: void, token: string | undefined): Promise<boolean>
 }
 
 export const listenersMax = 1_000
 /** The memory needed to follow one listener. */
 const listenerBytes = 8_192
-/** How soon a token that was refused is retried. */
+/** The delay before a rejected token is retried. */
 export const retryMs = 2_000
 
 export function grpcSource(parts: Parts): ResourceSource {
@@ -38,7 +38,7 @@ interface Listener {
   readonly cancellation: Cancellation
   /** Undefined while it is loading. */
   update: Update | undefined
-  /** Why the token is refused for it, after it was accepted. */
+  /** Why the token is now denied for this listener, after it was accepted earlier. */
   refusal: string | undefined
 }
 
@@ -147,11 +147,11 @@ class GrpcFeed implements Feed {
           }
       } catch (error) {
         if (!(error instanceof WatchEnded)) throw error
-        // The other channels of the application go on, and this one recovers when the token gets the right.
+        // The application's other channels keep working, and this one recovers when the token gets the permission.
         if (await isKnown()) {
           if (wasAccepted) listener.refusal = error.message
-          // The agent may still remember a token that was deleted. The application keeps what it has, as after the end of its
-          // stream.
+          // The agent may still have a deleted token cached. The application keeps its current resources, as it
+          // does when its stream ends.
           if (error.isTokenGone) this.#changed.resolve()
           else take({ resources: subject.denied, problems: [error.message] })
         }

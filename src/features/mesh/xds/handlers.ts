@@ -29,7 +29,7 @@ export interface StreamJson {
   readonly Configured: boolean
   /** Why the agent could not build the newest configuration, or empty. */
   readonly Problem: string
-  /** Why upstreams or linked services are left out or lack endpoints. Absent if none is. */
+  /** Why upstreams or linked services are omitted or lack endpoints. Absent if there are no such problems. */
   readonly Missing?: readonly string[]
   readonly LastRejection: {
     readonly Type: string
@@ -40,17 +40,17 @@ export interface StreamJson {
     readonly Current: boolean
   } | null
   readonly State: ProxyStateName
-  /** Why it is out of sync, and since when. Both are empty otherwise. */
+  /** Why and since when the proxy is out of sync. Both are empty if it is in sync. */
   readonly Reason: string
   readonly Since: string
   readonly Connected: boolean
-  /** The services whose calls it refuses, because it rejected a rule for access or TLS. */
+  /** The services whose calls the proxy refuses, because it rejected an access or TLS rule. */
   readonly Closed: readonly string[]
-  /** The services for which it keeps an older route or certificate. */
+  /** The services for which the proxy keeps an older route or certificate. */
   readonly HeldBack: readonly { readonly Service: string; readonly Reason: string }[]
   /** Only set for a gRPC application that is an xDS server. */
   readonly Serves?: true
-  /** The certificates in files of a gateway that the agent can read. Absent if there are none. */
+  /** The gateway's certificate files that the agent can read. Absent if there are none. */
   readonly CertificateFiles?: readonly Readonly<
     Record<'Subject' | 'NotBefore' | 'NotAfter' | 'Remedy', string>
   >[]

@@ -15,7 +15,7 @@ import type { ProxyStatus } from './status/proxy-status.ts'
 import { openTlsPort } from './tls-port.ts'
 
 export interface XdsListeners {
-  /** -1 for a port that is not open, so that no proxy is sent to another program. */
+  /** -1 for a port that is not open, so that no proxy is pointed at another process. */
   readonly ports: { readonly Plaintext: number; readonly TLS: number }
   streams(): readonly ProxyStatus[]
   reconfigure(config: AgentConfig): void

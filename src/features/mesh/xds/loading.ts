@@ -5,7 +5,7 @@ import { envoyResources } from '../envoy/resources.ts'
 import { upstreamLabel } from '../envoy/sidecar.ts'
 import { lostClusters } from '../envoy/upstream.ts'
 
-/** Whether a cluster has the gateways of another datacenter, and not the instances of a service. */
+/** Whether a cluster holds another datacenter's gateways instead of a service's instances. */
 const isOfDatacenter = (cluster: string): boolean => /^[^.]+\.internal\.[^.]+\.consul$/.test(cluster)
 
 function upstreamsOf(state: ProxyState): readonly UpstreamState[] {
@@ -13,7 +13,7 @@ function upstreamsOf(state: ProxyState): readonly UpstreamState[] {
   return 'upstreams' in state ? [...state.upstreams.values()] : []
 }
 
-/** Tells whether a resource of a partial state may be absent or incomplete only because its data cannot be read. */
+/** Returns a test for whether a resource in a partial state may be absent or incomplete only because its data is unreadable. */
 export function loadingIn(state: ProxyState): (type: ResourceType, name: string) => boolean {
   const resources = envoyResources(state)
   const present = new Set(resources.map(({ type, name }) => `${type} ${name}`))

@@ -1,4 +1,4 @@
-/** The requests and responses of ADS on the wire. */
+/** The ADS wire format for requests and responses. */
 import { hasMoreValues } from '../../../rpc/incoming/values.ts'
 import { messageType } from './encode.ts'
 import { namesMax, TooManyNames, type Dialect, type Request, type Response } from './protocol.ts'
@@ -11,7 +11,7 @@ export interface ClientNode {
   /** Such as `envoy` or `gRPC Go`. */
   readonly userAgent: string
   readonly version: string
-  /** Only the fields that hold a text. */
+  /** Only the string-valued fields. */
   readonly metadata: Readonly<Record<string, string>>
 }
 
@@ -55,10 +55,10 @@ const wireType = (dialect: Dialect, kind: 'Request' | 'Response') =>
 export const methodPath = (dialect: Dialect): string =>
   `/envoy.service.discovery.v3.AggregatedDiscoveryService/${dialect === 'delta' ? 'Delta' : 'Stream'}AggregatedResources`
 
-/** Each name may come with a version, which is an entry, a key and a value. The rest is for the node. */
+/** Each name may come with a version, which adds a map entry, a key and a value. The remainder is for the node. */
 const valuesMax = 4 * namesMax + 20_000
 
-/** Throws if the bytes are no such message, or `TooManyNames`. */
+/** Throws if the bytes are not a valid request, or `TooManyNames` if it has too many values. */
 export function decodeRequest(dialect: Dialect, bytes: Uint8Array): Received {
   if (hasMoreValues(valuesMax, wireType(dialect, 'Request'), bytes))
     throw new TooManyNames(

@@ -1,6 +1,6 @@
 /**
- * The state machine of one ADS stream, for both dialects: delta and state of the world. It remembers what the client
- * wants and has, and computes the next response from the newest snapshot. So nothing queues up for a slow client.
+ * The state machine of one ADS stream, for both the delta and state-of-the-world protocols. It tracks what the client wants
+ * and has, and computes each response from the latest snapshot, so nothing queues up for a slow client.
  */
 import type { EncodedResource } from './encode.ts'
 import type { ResourceType } from '../envoy/resource.ts'
@@ -22,10 +22,10 @@ export interface Request {
   readonly nonce: string
   /** Why the client rejected that response. */
   readonly error?: string | undefined
-  /** Delta: further names. State of the world: all names. */
+  /** Delta: the names to add. State of the world: all names. */
   readonly subscribe: readonly string[]
   readonly unsubscribe: readonly string[]
-  /** What a client of delta has from an earlier stream. */
+  /** The versions that a delta client holds from an earlier stream. */
   readonly initialVersions: Readonly<Record<string, string>>
 }
 
@@ -33,7 +33,7 @@ export interface Response {
   readonly type: ResourceType
   readonly nonce: string
   readonly resources: readonly EncodedResource[]
-  /** Only delta sends them. */
+  /** Only sent in the delta protocol. */
   readonly removed: readonly string[]
 }
 
@@ -56,18 +56,18 @@ interface Subscription {
   readonly names: Set<string>
   /** What was sent, accepted or not: a rejected version is not sent again. */
   readonly sent: Map<string, Versioned | EncodedResource>
-  /** What the client has acknowledged, or began with. */
+  /** The versions that the client has acknowledged or started with. */
   readonly held: Map<string, Versioned>
   /** The client waits for these names, even if they are unchanged or do not exist. */
   readonly awaited: Set<string>
   readonly rejected: Set<string>
   unanswered: Response | undefined
-  /** Those of its resources that were due. In the state of the world, it may have more. */
+  /** The response's resources that were due. A state-of-the-world response may contain more. */
   changed: readonly EncodedResource[]
   /** Limits responses while we search for the resource that the client rejects. */
   resourcesMax: number
   hasResponse: boolean
-  /** The memory of `names`, and of the versions that the client began with. */
+  /** The memory used by `names` and by the client's initial versions. */
   bytes: number
 }
 
@@ -78,7 +78,7 @@ export const bytesOfText = (text: string): number => 100 + text.length
 
 export class TooManyNames extends Error {}
 
-/** Only these types have a wildcard, and in the state of the world each response lists all of their resources. */
+/** Only these types support a wildcard, and each state-of-the-world response lists all of their resources. */
 const isListed = (type: ResourceType): boolean => type === 'listener' || type === 'cluster'
 
 export class Protocol {
@@ -115,11 +115,11 @@ export class Protocol {
   }
 
   /**
-   * Call it until it returns undefined, after each request and each new snapshot. What is referred to goes before what
-   * refers to it, and is removed after it.
+   * Call until it returns undefined, after each request and each new snapshot. A resource is sent before
+   * the resources that refer to it, and removed after them.
    */
   next(snapshot: Snapshot): Response | undefined {
-    // Envoy acknowledges a cluster only when it has its secrets and endpoints, so those never wait. Nor does a deny.
+    // Envoy acknowledges a cluster only once it has its secrets and endpoints, so those are never delayed. Neither is a deny.
     for (const type of ['secret', 'extension', 'cluster', 'endpoints'] as const) {
       const response = this.#respond(type, snapshot, { removes: false })
       if (response) return response
@@ -141,13 +141,13 @@ export class Protocol {
     return this.#subscriptions.get(type)?.held.get(name)
   }
 
-  /** Sends a resource again that the client has rejected. */
+  /** Resends a resource that the client has rejected. */
   offerAgain(type: ResourceType, name: string): void {
     const subscription = this.#subscriptions.get(type)
     if (subscription?.rejected.has(name)) subscription.awaited.add(name)
   }
 
-  /** Removes a resource that the snapshot lacks at once, even if others still refer to it. */
+  /** Immediately removes a resource that is not in the snapshot, even if other resources still refer to it. */
   withdraw(type: ResourceType, name: string): void {
     const subscription = this.#subscriptions.get(type)
     if (subscription?.sent.delete(name)) subscription.awaited.add(name)
@@ -191,7 +191,7 @@ export class Protocol {
       const sent = this.#subscriptions.get(type)?.sent
       return [...snapshot.resources[type].keys()].every((name) => sent?.has(name))
     })
-    // Access rules that no longer get updates must not stay.
+    // Access rules that no longer receive updates must be removed.
     const types: readonly ResourceType[] = isRejecting
       ? ['extension']
       : isComplete
@@ -222,7 +222,7 @@ export class Protocol {
     )
     // A changed cluster may aggregate new ones. It is in use immediately, and would fail while they are incomplete.
     const added = type === 'cluster' ? due.filter(({ name }) => !sent.has(name)) : []
-    // Envoy acknowledges a secret that it has rejected before, so halving would tell nothing.
+    // Envoy acknowledges a secret that it rejected before, so bisecting would reveal nothing.
     const countMax = type === 'secret' ? 1 : subscription.resourcesMax
     const changed = (added.length > 0 ? added : due).slice(0, countMax)
     if (changed.length === due.length) subscription.resourcesMax = Infinity
@@ -248,7 +248,7 @@ export class Protocol {
     return subscription.unanswered
   }
 
-  /** A changed cluster waits for its endpoints and a changed listener for its routes, and neither asks for them. */
+  /** A changed cluster waits for its endpoints and a changed listener for its routes, but Envoy does not request them again. */
   #resendDependents(type: ResourceType, changed: readonly EncodedResource[], { resources }: Snapshot): void {
     if (!isListed(type) || changed.length === 0) return
     const dependent = type === 'cluster' ? 'endpoints' : 'route'
@@ -265,7 +265,7 @@ function refuseMoreNames(count: number, type: ResourceType): void {
     throw new TooManyNames(`a stream can subscribe to at most ${namesMax} resources of type ${type}`)
 }
 
-/** True for most types after most requests, so it copies nothing. */
+/** The fast path: true for most types after most requests, so it avoids copying. */
 function isUpToDate(
   { isWildcard, names, sent, awaited, hasResponse }: Subscription,
   current: ReadonlyMap<string, EncodedResource>,
@@ -287,7 +287,7 @@ function settle(
   if (unanswered?.nonce !== nonce) return undefined
   subscription.unanswered = undefined
   if (error !== undefined && dialect === 'delta' && changed.length > 0) {
-    // Envoy may have dropped any part of the response. It gets them again in halves, until the culprit is alone.
+    // Envoy may have dropped any part of the response. Resend the resources in halves until the rejected one is isolated.
     const again = changed.length > 1 ? changed.map(({ name }) => name) : []
     for (const name of again) if (sent.has(name)) awaited.add(name)
     for (const name of unanswered.removed) if (held.has(name)) awaited.add(name)
@@ -302,7 +302,7 @@ function settle(
   return error === undefined ? undefined : { resources: [...blamed], message: error }
 }
 
-/** gRPC libraries apply the valid resources of a response, and name the others. */
+/** gRPC libraries apply the valid resources in a response, and name the invalid ones in their error. */
 function blamedFor(
   error: string,
   response: Response,
@@ -313,7 +313,7 @@ function blamedFor(
   return named.size > 0 ? changed.filter((each) => named.has(each)) : changed
 }
 
-/** As a whole word, because the name of one listener may begin with that of another. */
+/** Matches whole words only, because one listener's name may be a prefix of another's. */
 function mentions(text: string, name: string): boolean {
   const isInWord = (at: number): boolean => /[\w-]/.test(text.charAt(at))
   for (let at = text.indexOf(name); at >= 0 && name !== ''; at = text.indexOf(name, at + 1))
@@ -336,7 +336,7 @@ function replaceNames(subscription: Subscription, { type, subscribe, nonce }: Re
   const wanted = new Set(subscribe)
   for (const name of [...subscription.names, '*']) if (!wanted.has(name)) drop(subscription, name)
   for (const name of wanted) if (!subscription.names.has(name)) add(subscription, name, type)
-  // A client that has dropped all names forgets the nonce, and ignores a response that is under way.
+  // A client that has dropped all names forgets the nonce, and ignores any response in flight.
   if (wanted.size === 0 || nonce === '') subscription.unanswered = undefined
 }
 

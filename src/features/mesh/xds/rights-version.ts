@@ -1,4 +1,4 @@
-/** Tells whether the permissions of a token have changed between two moments. */
+/** Detects whether a token's permissions have changed between two points in time. */
 import { hash } from 'node:crypto'
 import { tokenHeader } from '../../../api/rights.ts'
 import type { Clock } from '../../../base/clock.ts'
@@ -16,8 +16,8 @@ interface Parts {
 }
 
 /**
- * Differs after every change of the token, its roles or its policies, also one that was undone. Undefined if the token is refused, or if
- * no current server tells in time.
+ * Changes with every change to the token, its roles or its policies, even one that was later undone.
+ * Undefined if the token is rejected, or if no up-to-date server responds in time.
  */
 export async function rightsVersion(
   secret: string,
@@ -30,7 +30,7 @@ export async function rightsVersion(
   return promise.finally(stopTimer)
 }
 
-/** Servers decide on the catalog, and this agent on certificates. What it remembers of the token may be older, so both count. */
+/** Servers authorize catalog reads, and this agent authorizes certificates. Its cached token may be older, so both versions count. */
 async function readVersion(
   secret: string,
   api: ApiHandler,

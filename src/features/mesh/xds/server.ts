@@ -59,7 +59,7 @@ export function startXds({ config, tools }: AgentBasics, ports: ServingPorts, ro
     try {
       return !(await callers?.of(token ?? defaultToken()))?.isUnresolved
     } catch {
-      // The stream ends itself if the token does not exist.
+      // The stream closes itself if the token does not exist.
       return false
     }
   }

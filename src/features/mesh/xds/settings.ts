@@ -1,4 +1,4 @@
-/** The gRPC ports. Release 0.3.0 started with any value in these settings, so a bad one is a warning and opens nothing. */
+/** The gRPC ports. Release 0.3.0 accepted any value in these settings, so an invalid value logs a warning and opens no port. */
 import { formatAddress } from '../../../base/net/address.ts'
 import { isLoopback, isSocket, readAddresses } from '../../../config/addresses.ts'
 import type { AgentConfig } from '../../../config/config.ts'

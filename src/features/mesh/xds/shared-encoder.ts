@@ -1,4 +1,4 @@
-/** Encodes each distinct resource once, however many streams need it, and forgets it when none does. */
+/** Encodes each distinct resource once, however many streams need it, and frees it when no stream does. */
 import { hash } from 'node:crypto'
 import { encodeResource, versionSuffixOf, type EncodedResource } from './encode.ts'
 import type { Snapshot } from './protocol.ts'

@@ -17,39 +17,42 @@ export interface Client {
   readonly cancellation: Cancellation
 }
 
-/** Returns undefined for a kind of client that it does not serve. The server asks its sources in order. */
+/** Returns undefined for a kind of client that it does not serve. The server tries its sources in order. */
 export type ResourceSource = (client: Client) => Feed | undefined
 
 export interface Feed {
   /** Replaces the token of the stream, for clients that cannot send the header. */
   readonly token?: string | undefined
-  /** A client that reconnects drops what a value lacks, unless `isLoading` names it. Throws `StreamError` to end the stream. */
+  /**
+   * A reconnecting client drops resources that a value lacks, unless `isLoading` covers them. Throws
+   * `StreamError` to end the stream.
+   */
   readonly configurations: AsyncIterable<Configuration>
-  /** The memory that following the client's names takes. */
+  /** The memory used to watch the names that the client subscribed to. */
   readonly heldBytes?: number
-  /** Set while the client asks for the listener of a gRPC server. `service` is only its claim. */
+  /** Set while the client subscribes to a gRPC server listener. `service` is the client's unverified claim. */
   readonly server?: { readonly service: string; readonly isLoading: boolean } | undefined
   /** Called after each request with all names of its type that the client wants. They may be unchanged. */
   subscribe?(type: ResourceType, names: ReadonlySet<string>): void
 }
 
 export interface Configuration extends Pick<Snapshot, 'isLoading'> {
-  /** The service that the client acts for, or empty. Those who may read it see the stream. */
+  /** The service that the client acts for, or empty. Callers who may read that service can see the stream. */
   readonly service: string
   /** What the token needs for as long as the stream lasts, beyond what the source checks itself. */
   readonly permission?: Permission
-  /** The source has found that the token may read something of what the client asks for. */
+  /** The source has confirmed that the token may read at least part of what the client requests. */
   readonly isAuthorized?: boolean
   /** One sentence for each part that is left out or lacks endpoints. */
   readonly missing?: readonly string[]
   readonly heldBack?: readonly HeldBack[] | undefined
-  /** Why the token no longer gets something that it got before. */
+  /** Why the token is now denied something that it was allowed before. */
   readonly refusal?: string | undefined
-  /** What a gateway reads from its host. */
+  /** The files that a gateway reads from its host. */
   readonly files?: readonly CertificateFile[]
   /** When the certificate of the client expires. */
   readonly validUntilMs?: number | undefined
-  /** If it throws, the client keeps what it has, but closes its services. A resource that is the same object as before costs nothing. */
+  /** If this throws, the client keeps its resources but closes its services. Returning the same resource object again costs nothing. */
   resources(): readonly Resource[]
 }
 

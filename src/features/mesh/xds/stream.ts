@@ -33,7 +33,7 @@ export interface StreamParts {
   readonly defaultToken: () => string
   readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics'>
   readonly wallNowMs: () => number
-  /** Learns of each stream that ends. */
+  /** Notified of each stream that ends. */
   readonly roster?: Pick<Roster, 'noteEnd' | 'noteAttempt'>
 }
 
@@ -42,7 +42,7 @@ export interface Transport {
   readonly dialect: Dialect
   readonly token: string | undefined
   readonly address?: string
-  /** While this is true, nothing is written. The transport calls `flush` when it ends. */
+  /** Nothing is written while this is true. The transport calls `flush` when it has room again. */
   isFull(): boolean
   write(response: Response): void
   /** Moves the stream from the unauthenticated budget to this token's budget. */
@@ -50,13 +50,13 @@ export interface Transport {
   end(error: StreamError): void
 }
 
-/** A check only reads the agent's cache of tokens, unless the entry has expired. */
+/** A token check only reads the agent's token cache, unless the entry has expired. */
 export const tokenCheckEveryMs = 5_000
-/** Until then, a stream must have sent a request, and have a token's budget. */
+/** Within this time, a stream must have sent a request and been assigned to a token's budget. */
 export const deadlineMs = 30_000
-/** How often a client gets a listener or cluster again that it has rejected. */
+/** How often a rejected listener or cluster is resent to the client. */
 export const retryEveryMs = 5_000
-/** How long a stream with an unknown token may take to say who it is. */
+/** How long a stream with an unknown token has to identify itself. */
 export const namingMsMax = 1_000
 const messageLengthMax = 4_096
 
@@ -84,7 +84,7 @@ export class Stream {
   #admitted: Configuration | undefined
   #snapshot: Snapshot | undefined
   #refused: ProxyProblem | undefined
-  /** Ends the stream at its first request. */
+  /** If set, the stream is closed with this error at its first request. */
   #tokenError: Error | undefined
 
   constructor(transport: Transport, parts: StreamParts) {
@@ -111,7 +111,7 @@ export class Stream {
     return this.#nodeBytes + this.#protocol.heldBytes + (this.#feed?.heldBytes ?? 0)
   }
 
-  /** Before the first request: gives the stream the budget of the token in its header, or ends it soon if that is unknown. */
+  /** Runs before the first request: assigns the stream to its header token's budget, or closes it soon if the token is unknown. */
   async identify(): Promise<void> {
     if (!this.#parts.callers) this.#assign('')
     else if (this.#transport.token)
@@ -135,7 +135,7 @@ export class Stream {
         isAuthorized: Boolean(admitted?.permission ?? admitted?.isAuthorized),
         service: admitted?.service ?? server?.service ?? '',
         isServer: server !== undefined,
-        // A server that lacks its own listener learns of no deny, whatever its channels have.
+        // A gRPC server without its own listener receives no denies, regardless of the state of its channels.
         isConfigured: this.#snapshot !== undefined && !server?.isLoading,
         isResumed: this.#isResumed,
         validUntilMs: admitted?.validUntilMs,
@@ -258,7 +258,7 @@ export class Stream {
     }
   }
 
-  /** False if no server can tell. Throws if the token is unknown or lacks the permission. */
+  /** False if no server can resolve the token. Throws if the token is unknown or lacks the permission. */
   async #isAllowed(configuration: Configuration | undefined): Promise<boolean> {
     const { callers, defaultToken } = this.#parts
     if (!callers) return true
@@ -272,7 +272,7 @@ export class Stream {
     }
     if (caller.isUnresolved) return false
     if (configuration?.permission) requirePermission(caller, configuration.permission)
-    // Anyone can use the anonymous and the default token, so such a stream must first prove to be a proxy.
+    // Anyone can use the anonymous or default token, so such a stream must first prove that it is a proxy.
     const isOwn = Boolean(ownToken) && caller.accessorId !== anonymousAccessorId
     if (isOwn || configuration?.permission || configuration?.isAuthorized) this.#assign(caller.accessorId)
     return !this.#cancellation.cancelled
@@ -305,7 +305,7 @@ export class Stream {
     })
   }
 
-  /** Ends the stream, and tells the client why. */
+  /** Closes the stream, and sends the reason to the client. */
   fail(error: unknown): void {
     if (this.#cancellation.cancelled) return
     const { message } = error as Error

@@ -1,4 +1,4 @@
-/** The handshakes of `ports.grpc_tls`, with the current certificate. */
+/** Performs the TLS handshakes on `ports.grpc_tls`, using the current certificate. */
 import type { Socket } from 'node:net'
 import type { Server } from 'node:tls'
 import type { Logger } from '../../../base/logger.ts'
@@ -22,7 +22,7 @@ interface Parts {
 
 export interface TlsPort {
   readonly take: (socket: Socket) => void
-  /** Reads the files again. If they are unusable, the last certificate stays. */
+  /** Reloads the files. If they are unusable, the previous certificate stays in use. */
   reconfigure(config: AgentConfig): void
 }
 

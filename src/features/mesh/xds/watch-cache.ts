@@ -1,4 +1,4 @@
-/** Goes on following a proxy for a while after its stream has ended, so that a restart of Envoy reads and builds nothing again. */
+/** Keeps a proxy's watch running briefly after its stream ends, so that an Envoy restart needs no new reads or rebuilds. */
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Stop } from '../../../base/stop.ts'
@@ -9,11 +9,11 @@ export const retentionMs = 60_000
 interface Parts {
   readonly watch: Pick<MeshWatch, 'watchProxy'>
   readonly clock: Pick<Clock, 'after'>
-  /** Equal for as long as the permissions of the token do not change. Undefined if it is refused, or its permissions are unknown. */
+  /** Returns a value that is stable while the token's permissions are. Undefined if the token is rejected or cannot be resolved. */
   readonly rightsOf: (token: string | undefined) => Promise<string | undefined>
 }
 
-/** A watch that runs without a reader too. */
+/** A watch that keeps running without a reader. */
 class RunningWatch {
   readonly token: string | undefined
   /** The version of the token's permissions before the watch read anything. */
@@ -29,7 +29,7 @@ class RunningWatch {
     void this.#run(watch.watchProxy({ proxy, token, cancellation: this.cancellation }))
   }
 
-  /** A new watch may get further than one that lacks something or holds something back, and users restart Envoy for that. */
+  /** A new watch may get further than an incomplete one, and users restart Envoy for exactly that reason. */
   get isComplete(): boolean {
     const { state, error } = this
     return !error && !!state && !state.isPartial && state.problems.length === 0 && !state.heldBack?.length
@@ -50,7 +50,7 @@ class RunningWatch {
 
 export class WatchCache {
   readonly #parts: Parts
-  /** One for each proxy. Only a registered one has a state, so the registrations of the agent limit their number. */
+  /** One entry per proxy. Only registered proxies have a state, so the agent's registrations bound this map. */
   readonly #cached = new Map<string, { readonly running: RunningWatch; readonly stopTimer: Stop }>()
   #isStopped = false
 
@@ -64,14 +64,14 @@ export class WatchCache {
    */
   async *watchProxy(request: ProxyRequest): AsyncGenerator<ProxyState> {
     const { proxy, token, cancellation } = request
-    // Servers of gRPC describe themselves, so nothing would limit their number.
+    // gRPC servers define their own registration, so nothing would bound their number in the cache.
     if (typeof proxy !== 'string') return yield* this.#parts.watch.watchProxy(request)
     const rights = await this.#parts.rightsOf(token)
     if (cancellation.cancelled) return
     const running = this.#resume(proxy, token, rights) ?? new RunningWatch(this.#parts.watch, request, rights)
     let changed = Promise.withResolvers<void>()
     running.onChange = () => changed.resolve()
-    // A reader that is cancelled may never ask for the next state.
+    // A cancelled reader may never request the next state.
     const reading = new Cancellation()
     reading.onCancel(() => {
       changed.resolve()
@@ -98,7 +98,7 @@ export class WatchCache {
   }
 
   #resume(proxy: string, token: string | undefined, rights: string | undefined): RunningWatch | undefined {
-    // Watches of one token share queries, so a new one would also get what those of other proxies have read.
+    // Watches with the same token share queries, so a new watch would also get what other proxies' watches have read.
     for (const [other, { running }] of this.#cached)
       if (running.token === token && running.rights !== rights) this.#drop(other)
     const running = this.#cached.get(proxy)?.running

@@ -1,4 +1,4 @@
-/** The leader removes the silences that have ended. */
+/** The leader removes expired silences. */
 import type { Clock } from '../../../base/clock.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { Lifetimes, type WallClock } from '../../../server/leader/lifetimes.ts'
@@ -23,7 +23,7 @@ export function expireSilences(
     pauseMs: 500,
     async run() {
       const ended = all.run().value.filter((row) => !row.expiresAt || lifetimes.leftMs(row) <= 0)
-      // With `cas`, a silence that was renewed in between stays.
+      // With `cas`, a silence that was renewed in the meantime is not deleted.
       const changes = ended
         .slice(0, changesMax)
         .map((row) => ({ delete: silenceKey(row), cas: row.modifyIndex }))

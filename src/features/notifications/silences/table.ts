@@ -7,7 +7,7 @@ import { table, type Table } from '../../../state/schema/table.ts'
 import { foldCase } from '../../../state/topics.ts'
 
 export const silence = record({
-  /** One of the two names is empty. */
+  /** Exactly one of `service` and `node` is set. */
   service: field('Service', text),
   node: field('Node', text),
   reason: field('Reason', text),
@@ -43,7 +43,7 @@ export const silenceTable: Table<Silence, never, never> = table<Silence>({
     (service === '') === (node === '') ? 'a silence needs either a Service or a Node' : undefined,
 })
 
-/** A silence ends on time, even if the leader has not removed it yet. */
+/** A silence expires on time, even if the leader has not removed it yet. */
 export function isSilenced(state: StateReader, target: Target, nowMs: number): boolean {
   const rows = state.table(silenceTable).rows()
   return rows.size > 0 && (rows.get(silenceKey(target))?.expiresAt ?? 0) > nowMs

@@ -23,7 +23,7 @@ export class Callbacks {
   /** The waiting callbacks with their callers' addresses, oldest first. */
   readonly #waiting = new Map<AbortController, string>()
 
-  /** Runs `ask` once for each login. Its signal is aborted if the caller leaves, or newer callbacks need the room. */
+  /** Runs `ask` once per login. Its signal is aborted if the caller disconnects or newer callbacks evict this one. */
   async once<T>(
     id: string,
     { address, cancellation }: Sender,

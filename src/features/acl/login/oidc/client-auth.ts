@@ -22,7 +22,7 @@ export function clientAuthsOf(settings: OidcSettings): ReadonlyMap<string, Clien
   ])
 }
 
-/** The library also escapes `-`, `.`, `_` and `~`, which spoils most credentials for providers that decode nothing. */
+/** The library also escapes `-`, `.`, `_` and `~`, which breaks most credentials at providers that do not decode them. */
 function headerAuth(secret: string): ClientAuth {
   return (_server, { client_id: id }, _body, headers) => {
     const login = [id, secret].map((text) => encodeURIComponent(text.toWellFormed())).join(':')
@@ -47,7 +47,7 @@ function assertionAuth(assertion: NonNullable<OidcSettings['OIDCClientAssertion'
   })
 }
 
-/** Entra ID and AD FS find the client's key only by one of these. */
+/** Entra ID and AD FS look up the client's key only by certificate thumbprint. */
 function thumbprintsOf(pem: string, key: KeyObject): object {
   const errorPrefix = `'OIDCClientAssertion.PrivateKey.PemCert' must be the PEM-encoded certificate of PemKey`
   let certificate: X509Certificate

@@ -16,12 +16,12 @@ export function withholdingOf(requested: readonly string[], granted: unknown): I
   return names.length === 0 ? (value) => value === undefined || value === null : isBlank
 }
 
-/** The user info adds claims, and values to lists. It replaces and removes nothing, because some providers garble it. */
+/** User info only adds claims and list values. It never replaces or removes any, because some providers garble it. */
 export function withUserInfo(token: Claims, info: Claims, singles: Mappings = {}): Claims {
   const differs = (name: string): boolean =>
     !isBlank(token[name]) && token[name] !== (info[name] ?? token[name])
   const isUsable = (name: string): boolean => {
-    // `email_verified` is about the address beside it, and a single value must not become a list.
+    // `email_verified` refers to the address in the same response, and a single value must not become a list.
     if (name.endsWith('_verified')) return !differs(name.slice(0, -'_verified'.length))
     return !(Object.hasOwn(singles, name) && differs(name))
   }

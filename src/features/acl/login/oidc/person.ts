@@ -14,7 +14,7 @@ const shortened = (text: string, lengthMax: number): string =>
 /** Names end up in logs and terminals, where control characters could fake a line or reverse it. */
 const printable = (text: string): string => text.replaceAll(/[\p{Cc}\p{Bidi_Control}\s]+/gu, ' ').trim()
 
-/** The claim that is mapped to `person`, or else the first of the usual ones. */
+/** Returns the claim that is mapped to `person`, or else the first of the standard name claims. */
 export function nameOf(claims: Claims, { variables }: VerifiedIdentity): string {
   const email = String(claims['email_verified']) === 'false' ? undefined : claims['email']
   const names = [variables.get('value.person'), email, claims['preferred_username'], claims['sub']]

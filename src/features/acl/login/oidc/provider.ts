@@ -22,7 +22,7 @@ export interface Authorization extends Proofs {
   readonly redirectUri: string
 }
 
-/** What the provider gave the browser, and when to stop asking about it. */
+/** The authorization code that the provider gave the browser, and the means to cancel its exchange. */
 export interface Grant extends Authorization {
   readonly code: string
   /** Empty if the caller did not pass it on. */
@@ -73,7 +73,7 @@ export class Provider {
     }
   }
 
-  /** `verify` checks the signature of the ID token, which the library leaves out. */
+  /** `verify` checks the ID token's signature, which the library does not do. */
   async claimsFor(grant: Grant, verify: (idToken: string) => Promise<Claims>): Promise<Disclosure> {
     const metadata = await this.#metadata.current()
     const tokens = await this.#exchange(metadata, grant)
@@ -82,7 +82,7 @@ export class Provider {
     if (metadata.userinfo_endpoint === undefined || this.#settings.OIDCDisableUserInfo)
       return { claims, isWithheld }
     const config = this.#configuration(metadata, grant)
-    // Without these claims, a rule such as `"guests" not in list.groups` would admit too many.
+    // Without these claims, a rule such as `"guests" not in list.groups` would admit too many users.
     const info = await openid
       .fetchUserInfo(config, tokens.access_token, String(claims['sub']))
       .catch((error: unknown) =>
@@ -125,7 +125,7 @@ export class Provider {
     // `verify` checks the expiry without any tolerance.
     const client = { [openid.clockTolerance]: oidcNotBeforeSkewMs / 1_000 }
     const config = new openid.Configuration(metadata, OIDCClientID, client, auth)
-    // An issuer with HTTPS must have it for all its endpoints.
+    // An HTTPS issuer must use HTTPS for all of its endpoints.
     if (new URL(OIDCDiscoveryURL).protocol === 'http:') openid.allowInsecureRequests(config)
     if (grant) config[openid.customFetch] = this.#fetchFor(grant)
     return config
@@ -147,7 +147,7 @@ export class Provider {
   }
 }
 
-/** The library would refuse the response for a flaw in a field that it need not read, such as `"refresh_token": null`. */
+/** The library would reject the response because of a malformed field that it does not need, such as `"refresh_token": null`. */
 async function onlyTokensOf(response: Response): Promise<Response> {
   const json = (await response
     .clone()
@@ -188,7 +188,7 @@ function reasonOf(error: unknown): string {
   }
   const { cause, message } = error as Error
   if (cause instanceof Response) return `${message}, with status ${cause.status}`
-  // The messages of the library name what is wrong, and quote no values.
+  // The library's error messages describe the problem without quoting any values.
   const isDetail =
     cause instanceof RegistryError || (cause as Error | undefined)?.name === 'OperationProcessingError'
   return isDetail ? (cause as Error).message : message

@@ -2,7 +2,7 @@
 import { badRequest } from '../../../../base/failure.ts'
 import { authFailure } from '../auth-method.ts'
 
-/** A command listens on any free port of its own host (RFC 8252). */
+/** The CLI listens on any free loopback port (RFC 8252). */
 const withoutLocalPort = (address: string): string =>
   address.replace(/^(https?:\/\/(?:localhost|127\.0\.0\.1|\[::1\])):\d{1,5}(?=[/?]|$)/, '$1')
 

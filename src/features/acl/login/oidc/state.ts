@@ -1,6 +1,6 @@
 /**
- * A pending login is stored nowhere: it travels through the browser as the encrypted parameter `state`. So any server can
- * begin it and any later leader can finish it, and no number of pending logins takes memory.
+ * A pending login is not stored: it travels through the browser in the encrypted `state` parameter. Any server
+ * can therefore start it, any later leader can finish it, and pending logins use no memory.
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from 'node:crypto'
 import { failure } from '../../../../base/failure.ts'

@@ -31,9 +31,9 @@ interface Settings {
   readonly datacenter: string
 }
 
-/** How long a caller with an index from another cluster waits. It may never accept a lower one, and then asks again. */
+/** How long to block a caller whose index is from another cluster. It may never accept a lower index, and then keeps polling. */
 const aheadMsMax = 5_000
-/** How long the first request for a leaf tries again while the leader signs too many. */
+/** How long the first request for a leaf certificate retries while the leader is rate limiting. */
 const timeoutMs = 30_000
 
 export class AgentCertificates {
@@ -80,10 +80,10 @@ export class AgentCertificates {
     this.#requireMesh()
     const name = this.#nameIn(call)
     const isChecked = call.rights.authorizer !== undefined
-    // Without a token, the request to the servers would get the agent's own.
+    // Without a token, the request to the servers would use the agent's own token.
     const token = tokenOf(call.request) || (isChecked ? anonymousSecret : '')
     const [index, waitMs] = [indexOf(call.query), waitOf(call.query)]
-    // Servers may have access control although this agent has none, so each token must pass there once.
+    // Servers may have ACLs enabled although this agent does not, so the servers must accept each token once.
     return this.leaves.with(name, isChecked ? '' : token, async (held) => {
       held.use(token)
       const known = held.usable
@@ -146,7 +146,7 @@ export class AgentCertificates {
     } while (!held.usable && clock.nowMs() < untilMs && !cancellation.cancelled)
   }
 
-  /** Also ends when an attempt fails after the leaf has expired, so that its reader learns why. */
+  /** Also returns when a renewal fails after the leaf has expired, so that the caller learns the reason. */
   async #untilRenewed(held: RenewedLeaf, waitMs: number, call: Call): Promise<void> {
     const { clock } = this.#parts
     const [before, untilMs] = [held.usable, clock.nowMs() + waitMs]

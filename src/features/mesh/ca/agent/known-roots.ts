@@ -1,4 +1,4 @@
-/** The agent's copy of the roots. It follows the servers from the first request on, and answers without them. */
+/** The agent's cache of the CA roots. It watches the servers after the first request, and keeps working without them. */
 import type { Clock } from '../../../../base/clock.ts'
 import { Listeners } from '../../../../base/listeners.ts'
 import type { Stop } from '../../../../base/stop.ts'
@@ -29,7 +29,7 @@ const query: ReplicaQuery<RootsCopy> = {
 /** Timers do not run while a machine sleeps, and the wall clock may jump. */
 const recheckMs = 60_000
 
-/** Each root that has expired raises the index, as on servers, so blocking readers learn of it without them. */
+/** Each expired root raises the index, as on servers, so blocking queries notice the expiry even without a server. */
 function withCurrentRoots(given: RootsCopy, nowMs: number): RootsCopy {
   const all = given.roots.roots
   const current = { ...given.roots, roots: currentRoots(all, nowMs) }
@@ -43,11 +43,11 @@ type Parts = FollowParts & { readonly clock: Clock; readonly wallNowMs: () => nu
 
 export class KnownRoots {
   readonly changes = new Listeners()
-  /** Roots are public, so they also stay in use while the agent's token is refused. */
+  /** Roots are public, so they stay in use even while the agent's token is rejected. */
   copy: RootsCopy | undefined
   readonly #parts: Parts
   readonly #replica: Replica<RootsCopy>
-  /** As the servers sent it. */
+  /** The roots as the servers sent them. */
   #given: RootsCopy | undefined
   #fetching: Promise<ApiReply> | undefined
   #cancelTimer: Stop | undefined
@@ -57,7 +57,7 @@ export class KnownRoots {
     this.#replica = new Replica(createFollow(parts), query, () => this.#update())
   }
 
-  /** Asks the servers now. Resolves with their reply, which may be an error. */
+  /** Queries the servers now. Resolves with their response, which may be an error. */
   fetch(): Promise<ApiReply> {
     return (this.#fetching ??= this.#replica.refresh().finally(() => (this.#fetching = undefined)))
   }

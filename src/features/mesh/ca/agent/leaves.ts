@@ -6,11 +6,11 @@ import type { Stop } from '../../../../base/stop.ts'
 import type { HeldLeaf } from '../records.ts'
 import { RenewedLeaf, type LeafName, type LeafParts } from './renewed-leaf.ts'
 
-/** Beyond this number, the agent keeps only leaves that a request is waiting for. */
+/** Above this limit, the agent retains only the leaves that a request is waiting for. */
 export const leavesMax = 4_096
-/** A leaf that nobody has asked for in this time is no longer renewed. */
+/** A leaf that has not been requested for this long is no longer renewed. */
 export const unusedMs = 72 * 3_600_000
-/** The same for a leaf that the leader refuses to renew. Its program has usually gone, together with its token. */
+/** The idle limit for a leaf that the leader refuses to renew. Usually its application and token are gone. */
 const abandonedMs = 15 * 60_000
 const sweepMs = 60_000
 
@@ -31,7 +31,7 @@ export class Leaves {
     })
   }
 
-  /** Runs `read` with the leaf of this name, which is kept meanwhile. Callers of different `scope` share none. */
+  /** Runs `read` with the named leaf, which is not evicted meanwhile. Callers with different `scope` never share a leaf. */
   async with<T>(name: LeafName, scope: string, read: (held: RenewedLeaf) => Promise<T>): Promise<T> {
     const key = JSON.stringify([scope, name.service, name.dnsNames])
     const held = this.#all.get(key) ?? new RenewedLeaf(name, this.#parts)
@@ -39,7 +39,7 @@ export class Leaves {
     this.#all.set(key, held)
     held.readers++
     try {
-      // Only a leaf that was signed displaces another, so that refused names cannot.
+      // Only a signed leaf can evict another, so that rejected names cannot flush the cache.
       if (!held.last && this.#all.size > 2 * leavesMax) throw tooMany()
       return await read(held)
     } finally {
@@ -49,7 +49,7 @@ export class Leaves {
     }
   }
 
-  /** Does not count as a use, so it keeps no leaf alive. */
+  /** Listing does not count as a use, so it keeps no leaf alive. */
   list(): HeldLeaf[] {
     return [...this.#all.values()].flatMap((held) => {
       const { name, last, refusal } = held
@@ -85,7 +85,7 @@ export class Leaves {
 
   stop(): void {
     this.#cancelSweep?.()
-    // Requests that end later then start no timer.
+    // Prevents requests that finish later from starting a timer.
     this.#cancelSweep = () => {}
     for (const [key, held] of this.#all) this.#drop(key, held)
   }

@@ -44,9 +44,9 @@ export class RenewedLeaf {
   /** Notified after each attempt to obtain a leaf certificate. */
   readonly changes = new Listeners()
   readonly name: LeafName
-  /** The reply to the last attempt, if that failed. */
+  /** The response to the last attempt, if it failed. */
   refusal: ApiReply | undefined
-  /** The requests that are waiting for it. */
+  /** The number of requests that are waiting for this leaf. */
   readers = 0
   askedAtMs = 0
   readonly #parts: LeafParts & { readonly failed: Meter }
@@ -55,7 +55,7 @@ export class RenewedLeaf {
   #tokens: readonly string[] = []
   /** In wall-clock time, like the certificate's dates. */
   #renewAtMs = 0
-  /** By the monotonic clock: the renewal after a new root, and the earliest next attempt. */
+  /** In monotonic time: when to renew after a root rotation, and the earliest next attempt. */
   #rotateAtMs = Infinity
   #notBeforeMs = 0
   #failures = 0
@@ -76,7 +76,7 @@ export class RenewedLeaf {
     return this.#signed?.leaf
   }
 
-  /** Undefined if there is none, or if it has expired and a new one would help. The wrong clock may be ours. */
+  /** Undefined if there is no leaf, or if it has expired and renewal would help. Our own clock may be the wrong one. */
   get usable(): Leaf | undefined {
     return this.isExpired && !this.isLate ? undefined : this.last
   }
@@ -95,7 +95,7 @@ export class RenewedLeaf {
     return (this.last?.validAfterMs ?? -Infinity) > this.#parts.wallNowMs()
   }
 
-  /** True if the last attempts failed, and not only because the leader was busy for a moment. */
+  /** True if the last attempts failed, and not just because the leader was briefly busy. */
   get isOverdue(): boolean {
     return this.#signed !== undefined && this.#failures >= 3
   }
@@ -108,7 +108,7 @@ export class RenewedLeaf {
     if (isNew && this.refusal?.status === 403) void this.sign()
   }
 
-  /** Gets a new leaf now. Afterwards, `refusal` says whether that failed. */
+  /** Requests a new leaf now. Afterwards, `refusal` is set if that failed. */
   sign(): Promise<void> {
     return (this.#signing ??= this.#attempt().finally(() => {
       this.#signing = undefined
@@ -164,7 +164,7 @@ export class RenewedLeaf {
     const isKnown = (): boolean =>
       roots.copy?.roots.roots.some((root) => root.active && root.signingKeyId === signed.signingKeyId) ??
       false
-    // Whoever reads the roots after this leaf must find its root there.
+    // A client that reads the roots after receiving this leaf must find the leaf's root among them.
     if (!isKnown()) await roots.fetch()
     if (this.isOverdue) log.info('renewed a service certificate', { service: this.name.service })
     this.#take(signed, { isKnown: isKnown() })
@@ -174,7 +174,7 @@ export class RenewedLeaf {
     const { clock, random, wallNowMs } = this.#parts
     const held = this.#signed
     this.#lateEndMs = fresh.leaf.validBeforeMs <= wallNowMs() ? fresh.leaf.validBeforeMs : Infinity
-    // If our clock is behind, every new leaf is early, and only one that is kept ever becomes valid.
+    // If our clock is behind, every new leaf is not valid yet, so only keeping the old leaf lets one become valid.
     const isNoBetter =
       held?.signingKeyId === fresh.signingKeyId &&
       held.rootId === fresh.rootId &&

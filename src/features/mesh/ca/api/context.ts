@@ -10,14 +10,14 @@ import type { Vaults } from '../vaults.ts'
 export interface CaSettings {
   readonly isEnabled: boolean
   readonly primaryDatacenter: string
-  /** The DNS domain, below which servers have their names. */
+  /** The DNS domain under which servers are named. */
   readonly domain: string
   /** Why the leader cannot create or renew the CA; undefined if it can, and on other servers. */
   readonly problem: () => string | undefined
   /** See `Keeper.ableToSign`. */
   readonly ableToSign: (before: Authority | undefined, next: Authority) => Promise<Authority>
   readonly vaults: Vaults
-  /** The running agents that announce a format level below that of Vault, as `format_level` makes them do. */
+  /** The running agents that advertise a format level too low for Vault, which the `format_level` setting can cause. */
   readonly agentsWithoutProof: () => readonly string[]
 }
 

@@ -1,16 +1,16 @@
 /**
- * Which DNS names a leaf may have. Browsers and Consul's agents trust the roots for host names, so the permission to write a
- * service is not enough: only an ingress gateway gets names, and only those that its entry gives it. Pure.
+ * Which DNS names a leaf may have. Browsers and Consul agents trust the roots for hostnames, so `service:write` is
+ * not enough: only an ingress gateway gets DNS names, and only those in its config entry. Pure.
  */
 import { whyNotForClients } from '../../../../config/tls-names.ts'
 import type { Entries } from '../../entries/entry.ts'
 
-/** A host of an entry may have a port, and a name in DNS a final dot. Certificates have neither. */
+/** An entry's host may include a port, and a DNS name a trailing dot. Names in certificates have neither. */
 export const hostOf = (name: string): string => name.toLowerCase().replace(/:\d+$/, '').replace(/\.$/, '')
 
 /** Why no leaf may have this name, although an entry may list it as a host. */
 export function whyNotInLeaf(name: string, domain: string): string | undefined {
-  // That wildcard stands for services, and not for the servers of a datacenter.
+  // This wildcard covers services, not the servers of a datacenter.
   return whyNotForClients(name.replace(/^\*(?=\.ingress\.)/, 'service'), domain)
 }
 
@@ -19,7 +19,7 @@ interface Rules {
   readonly domain: string
 }
 
-/** Returns the reason for the first name that is not one of the service. */
+/** Returns the rejection reason for the first name that does not belong to the service. */
 export function refusalOfNames(
   service: string,
   names: readonly string[],
@@ -30,7 +30,7 @@ export function refusalOfNames(
   const hosts = new Set(services.flatMap(({ hosts }) => hosts.map(hostOf)))
   const whyNot = (name: string): string | undefined => {
     if (!gateway) return 'only ingress gateways have such names; write an ingress-gateway entry for it'
-    // A host that `whyNotInLeaf` refuses is left out, so that the gateway keeps a leaf for its other hosts.
+    // A host that `whyNotInLeaf` rejects is omitted, so that the gateway still gets a leaf for its other hosts.
     if (hosts.has(name)) return undefined
     return name.startsWith('*.ingress.')
       ? whyNotInLeaf(name, domain)

@@ -25,7 +25,7 @@ export function readConfiguration(context: CaContext, call: Call): Promise<ApiRe
   requireMesh(context)
   const encode = ([stored]: readonly StoredConfiguration[]): Buffer => {
     if (!stored) throw noAuthority(context)
-    // An application that changes this response and sends it back must not force its rotation too.
+    // Hide the flag, so that a client that edits this response and sends it back does not force its own rotation.
     return encodeJson(configurationJson({ ...stored, forceWithoutCrossSigning: false }))
   }
   const query = context.registry.state.table(configurationTable).all()

@@ -67,7 +67,7 @@ function rootsIn(state: StateReader, extent: Extent, nowMs: number): Answer<Root
       : []
   const current = currentRoots(authority.roots, nowMs)
   return {
-    // Metadata has no index, and the CA of clients is written only once. An expiry needs no write either.
+    // Metadata has no index, but the `auto_encrypt` CA is written only once. A root's expiry involves no write either.
     index: index + others.length + authority.roots.length - current.length,
     value: {
       activeRootId: active.id,
@@ -77,14 +77,14 @@ function rootsIn(state: StateReader, extent: Extent, nowMs: number): Answer<Root
   }
 }
 
-/** Release 0.4.0 and Consul stored certificates as they were typed. */
+/** Release 0.4.0 and Consul stored certificates exactly as they were entered. */
 const inNormalForm = (root: Root): Root => ({
   ...root,
   rootCert: normalPem(root.rootCert),
   intermediateCerts: root.intermediateCerts.map(normalPem),
 })
 
-/** Until there is a CA, tools that wait for a root get one that signs no leaves. */
+/** Until there is a CA, tools that wait for a root get a placeholder that signs no leaves. */
 function placeholderIn(state: StateReader, clients: string | undefined): Answer<Roots | undefined> {
   const pem = clients ?? state.metadata('mesh-root')
   const clusterId = state.metadata('cluster-id') ?? ''

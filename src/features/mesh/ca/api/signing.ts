@@ -1,4 +1,4 @@
-/** The leader signs leaves, and in the primary datacenter also the intermediates of the others. */
+/** The leader signs leaf certificates. In the primary datacenter, it also signs the intermediates of secondary datacenters. */
 import { X509Certificate, createPublicKey } from 'node:crypto'
 import type { Call } from '../../../../api/call.ts'
 import { jsonReply } from '../../../../api/replies.ts'
@@ -28,7 +28,7 @@ import { dnsNamesMax, joinPem, leaf, serviceNameProblem } from '../records.ts'
 import { rootTable, type Authority } from '../tables.ts'
 import type { Vault } from '../vault/vault.ts'
 
-/** Consul's agents send `CSR`. Ours send the other fields, and so need no library for ASN.1. */
+/** Consul agents send `CSR`. Our agents send the other fields, and so need no ASN.1 library. */
 const readBody = decode.object({
   CSR: decode.text,
   PublicKey: decode.text,
@@ -41,7 +41,7 @@ const readBody = decode.object({
 type Body = ReturnType<typeof readBody>
 
 const bodyBytesMax = 512 * 1024
-/** A new cluster creates its authority within this time. */
+/** A new cluster creates its CA within this time. */
 const foundingMs = 5_000
 
 export async function signLeaf(context: CaContext, call: Call): Promise<ApiReply> {
@@ -71,9 +71,9 @@ export async function signLeaf(context: CaContext, call: Call): Promise<ApiReply
   }
   const certificates = await import('../certificates.ts')
   const { hostFilterOf } = await import('../constraints.ts')
-  // The entry also proves that this server still leads, and so knows the current root and the current permissions.
+  // Committing this entry also proves that this server is still the leader, so its root and permissions are current.
   const { index: position } = await registry.write({ type: 'count-leaf' })
-  // After a restore, indexes are ahead of the log, and so are those of the leaves that agents have.
+  // After a restore, state indexes are ahead of the log, and so are the indexes of the leaves that agents hold.
   const index = position + registry.state.indexOffset
   await call.rights.renew()
   call.rights.require('service', 'write', service)
@@ -163,7 +163,7 @@ async function requestIn({ CSR, PublicKey, Proof, DNSNames: dnsNames }: Body): P
     )
   }
   if (bitsOf(request.publicKey) === undefined) throw badRequest(`the key must be ${supportedKeys}`)
-  // If Vault refused it, the leader would doubt Vault.
+  // Validate the proof here, because a rejection by Vault would make the leader suspect a Vault failure.
   const isProven = (): boolean => {
     try {
       return readSigningRequest(Proof).publicKey.equals(request.publicKey)
@@ -193,7 +193,7 @@ function permittedNames(
 ): readonly string[] {
   if (ipAddresses.length > 0)
     throw badRequest(`a service's leaf certificate cannot have IP addresses; remove ${ipAddresses[0]}`)
-  // A gateway that serves any host has no name for that.
+  // The catch-all host `*` has no equivalent in a certificate.
   const names = [...new Set(dnsNames.map(hostOf))].filter((name) => name !== '*')
   if (names.length === 0) return names
   if (names.length > dnsNamesMax)

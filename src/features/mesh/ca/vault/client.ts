@@ -1,4 +1,4 @@
-/** Sends requests to the HTTP API of Vault, and turns its refusals into errors. */
+/** Sends requests to Vault's HTTP API, and turns error responses into exceptions. */
 import type { Clock } from '../../../../base/clock.ts'
 import { failure } from '../../../../base/failure.ts'
 import { HttpClient, type HttpResponse } from '../../../../base/http/client.ts'
@@ -25,7 +25,7 @@ export interface VaultRequest {
 export interface VaultReply {
   readonly status: number
   readonly text: string
-  /** Members of the JSON. They are empty if it lacks them. */
+  /** Fields of the JSON response. Missing fields are empty. */
   readonly data: Block
   readonly auth: Block
   readonly errors: string
@@ -34,7 +34,7 @@ export interface VaultReply {
 /** Vault may need many seconds for an RSA key. */
 const timeoutMs = 20_000
 const bodyBytesMax = 4 * 1_048_576
-/** The files for TLS are read again after this time, because they are renewed. */
+/** The TLS files are reloaded after this time, because they may have been rotated. */
 const fileRetentionMs = 60_000
 /** A performance standby returns this status, and does nothing, until it has learned of a new token. */
 const behind = 412
@@ -70,7 +70,7 @@ export class VaultClient {
     const secrets = [token ?? '', ...(request.secrets ?? [])].filter(Boolean)
     try {
       const response = await this.#sendTo(url, request, token)
-      // A standby may name the active node, which needs the token too.
+      // A standby may redirect to the active node, which needs the token too.
       const active = response.status === 307 ? URL.parse(response.headers.location ?? '', url.href) : null
       if (!active || (url.protocol === 'https:' && active.protocol !== 'https:'))
         return replyOf(response, secrets)
@@ -95,7 +95,7 @@ export class VaultClient {
     const headers = {
       'x-vault-token': token,
       'x-vault-namespace': request.namespace || this.#settings.Namespace || undefined,
-      // Vault's agent and proxy can be set to require it.
+      // Vault Agent and Vault Proxy can be configured to require this header.
       'x-vault-request': 'true',
     }
     const method = methodOf(request)
@@ -121,7 +121,7 @@ export class VaultClient {
 
 const methodOf = ({ method, body }: VaultRequest): string => method ?? (body ? 'POST' : 'GET')
 
-/** A refusal may quote a credential, and ends up in logs, in conditions, and with whoever asks for a leaf. */
+/** Redacts secrets, because an error may quote a credential, and ends up in logs, conditions and responses to leaf requests. */
 function replyOf({ status, body }: HttpResponse, secrets: readonly string[]): VaultReply {
   const text = body.toString()
   const { data, auth, errors } = objectIn(text)
@@ -136,7 +136,7 @@ function replyOf({ status, body }: HttpResponse, secrets: readonly string[]): Va
   }
 }
 
-/** Some responses are PEM, or the page of a load balancer. */
+/** Some responses are PEM, or a load balancer's error page. */
 function objectIn(text: string): Block {
   try {
     const json: unknown = JSON.parse(text)

@@ -1,4 +1,4 @@
-/** One PKI engine of Vault. It may hold several CAs, its issuers, of which one is the default. */
+/** One Vault PKI engine. It may hold several CAs (issuers), one of which is the default. */
 import type { X509Certificate } from 'node:crypto'
 import { isSameAuthority } from '../authority.ts'
 import { certificatesIn } from '../pem.ts'

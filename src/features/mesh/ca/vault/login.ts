@@ -1,4 +1,4 @@
-/** The request that logs in with an auth method. Its files are read each time, because they are renewed. */
+/** Builds the login request for a Vault auth method. Credential files are read each time, because they are rotated. */
 import { readFile, stat } from 'node:fs/promises'
 import { resolve, sep } from 'node:path'
 import { failure } from '../../../../base/failure.ts'
@@ -47,7 +47,7 @@ async function credentialIn(file: string, permitted: Permitted): Promise<string>
   }
 }
 
-/** A request names the file and the address, so it could otherwise have any file of the server sent anywhere. */
+/** An API request chooses both the file and the address, so without this check it could exfiltrate any file on the server. */
 function mayRead(absolute: string, { credentialDirs, initialConfig }: Permitted): boolean {
   const named = credentialFilesOf(vaultSettingsIn(isObject(initialConfig) ? initialConfig : {}).AuthMethod)
   const prefixOf = (folder: string): string => (folder.endsWith(sep) ? folder : folder + sep)

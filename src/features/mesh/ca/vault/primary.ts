@@ -28,7 +28,7 @@ function problemOf(root: X509Certificate, nowMs: number): string | undefined {
   return encodingProblem(root)
 }
 
-/** Gives the active root an intermediate that can sign. Returns the same object if it has one that is not due. */
+/** Ensures that the active root has a working intermediate. Returns the same object if no renewal is due. */
 export async function ensureVaultIntermediate(vault: Vault, authority: Authority): Promise<Authority> {
   const [root, trustDomain] = [activeRootOf(authority), trustDomainOf(authority)]
   if (!root) return authority

@@ -58,7 +58,7 @@ export class VaultSession {
     return client.accepted(request, isCurrent() ? reply : await client.send(request, this.#lease?.token))
   }
 
-  /** A token that is renewed in time never has less than half of its life left. */
+  /** A token that is renewed on time always has at least half of its lifetime left. */
   conditions(): Condition[] {
     const lease = this.#lease
     if (!lease || this.#settings.AuthMethod) return []
@@ -74,7 +74,7 @@ export class VaultSession {
     return fromMs + grantedMs - this.#parts.clock.nowMs()
   }
 
-  /** Status 403 also stands for a path that the policy lacks, and no login helps then. */
+  /** Status 403 may also mean that the policy does not cover the path, which a new login would not fix. */
   async #isRevoked({ token }: Lease): Promise<boolean> {
     if (!this.#settings.AuthMethod || this.#parts.clock.nowMs() - this.#loginAtMs < loginBackoffMs)
       return false
@@ -93,7 +93,7 @@ export class VaultSession {
       const found = await this.#lookUp(Token)
       return (await this.#renewed(found)) ?? found
     }
-    // A renewal comes first, because the secret of the login may have been used up.
+    // Try a renewal first, because the login credential may have been used up.
     const renewed = this.#lease && (await this.#renewed(this.#lease))
     if (renewed && renewed.grantedMs > renewed.fullMs / 2) return renewed
     const lease = await this.#granted(await loginWith(AuthMethod, this.#parts))
@@ -105,7 +105,7 @@ export class VaultSession {
     const fromMs = this.#parts.clock.nowMs()
     const { data } = this.client.accepted(lookup, await this.client.send(lookup, token))
     const fullMs = lifetimeOf(data['period'] || data['creation_ttl'])
-    // In its last second, a token has the TTL 0 too.
+    // A token also reports a TTL of 0 during its last second.
     const grantedMs = data['expire_time'] ? 1_000 * Number(data['ttl']) : lifetimeOf(data['ttl'])
     return { token, isRenewable: data['renewable'] === true, fullMs, fromMs, grantedMs }
   }

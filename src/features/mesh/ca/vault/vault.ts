@@ -29,11 +29,11 @@ interface LeafRequest extends ProvenKey {
 const role = 'proconsul-leaf'
 /** Other clocks may be behind or ahead by this much. */
 const toleranceMs = 60_000
-/** Vault's default, and so that of the intermediate. It refuses a leaf that would start before its issuer. */
+/** Vault's default backdating, which also applies to the intermediate. Vault rejects a leaf that starts before its issuer. */
 const backdatedMs = 30_000
 const trialMs = 60_000
 const signingMax = 64
-/** Each attempt leaves a certificate in the storage of the root. */
+/** Each attempt leaves a certificate in the root engine's storage. */
 const unusableBackoffMs = 60_000
 
 const authorityName = (kind: string): string => `Proconsul Vault ${kind} ${randomBytes(6).toString('hex')}`
@@ -46,7 +46,7 @@ export class Vault {
   readonly #settings: Settings
   readonly #clock: Clock
   readonly #failures: Listeners
-  /** The intermediate that signed last. Any failure but Vault's rate limit drops it, so that it is looked up and tried again. */
+  /** The intermediate that signed last. Any failure except rate limiting clears it, so that it is looked up and tested again. */
   #issuer: { readonly fingerprint: string; readonly id: Promise<string | undefined> } | undefined
   #isTried = false
   #signing = 0
@@ -98,15 +98,15 @@ export class Vault {
     throw this.session.client.failure('signed an intermediate for another key')
   }
 
-  /** Vault takes only a certificate that names itself as its issuer, and keeps its dates. */
+  /** Vault accepts only a self-issued certificate, and preserves its dates. */
   async crossSign(old: X509Certificate, root: X509Certificate): Promise<string> {
     const certificate = root.issuer === root.subject ? root.toString() : asSelfIssued(root)
     return (await this.#signAs(old, 'sign-self-issued', { certificate })).toString()
   }
 
   /**
-   * Has Vault make a key, and `sign` certify it below `root`. The default issuer stays, so the intermediate that the state
-   * names goes on signing, whatever becomes of this one.
+   * Has Vault generate a key, and has `sign` certify it under `root`. The default issuer is not changed, so the
+   * intermediate in the state keeps signing regardless of what happens to the new one.
    */
   async newIntermediate(
     { root, trustDomain }: { readonly root: string; readonly trustDomain: string },
@@ -160,7 +160,7 @@ export class Vault {
     try {
       return await this.#leaf(intermediate, request)
     } catch (error) {
-      // Agents back off at this error, and those of Consul know no other.
+      // Agents back off on this error, and it is the only such error that Consul agents recognize.
       if (isFailure(error, 'api.busy')) throw failure('mesh.sign-rate')
       this.#issuer = undefined
       this.#failures.notify()
@@ -185,7 +185,7 @@ export class Vault {
     return { key_type: this.#settings.PrivateKeyType, key_bits: this.#settings.PrivateKeyBits }
   }
 
-  /** Vault refuses a certificate that would outlive its issuer. */
+  /** Vault rejects a certificate that would outlive its issuer. */
   #end(lifetimeMs: number, issuer: X509Certificate): object {
     const [endMs, lastMs] = [this.wallNowMs() + lifetimeMs, issuer.validToDate.getTime()]
     if (endMs + toleranceMs < lastMs) return { ttl: secondsOf(lifetimeMs) }
@@ -265,7 +265,7 @@ export class Vault {
     return { leaf: await this.#leaf(intermediate, request), key: pemOf(privateKey) }
   }
 
-  /** Vault deletes a key only after its issuers. */
+  /** Vault deletes a key only after its issuers have been deleted. */
   async #discard(keyId: string, certificate: X509Certificate | undefined): Promise<void> {
     const engine = this.#intermediates
     this.#issuer = undefined

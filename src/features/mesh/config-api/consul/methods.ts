@@ -1,4 +1,4 @@
-/** The methods of Consul's agents for entries. They expect encoded values in a byte string. */
+/** The config entry RPC methods that Consul agents call. The agents expect encoded values in a byte string. */
 import { encodeValues, numberOf, textOf, type Fields, type Value } from '../../../../base/msgpack/value.ts'
 import {
   freshnessOf,

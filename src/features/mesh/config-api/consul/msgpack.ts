@@ -10,7 +10,7 @@ import {
 } from '../../../../base/msgpack/value.ts'
 import { configEntry, type ConfigEntry } from '../../entries/entry.ts'
 
-/** Consul encodes proxy-defaults once more, as bytes. */
+/** Consul double-encodes proxy-defaults as a byte string. */
 export function packedEntry(entry: ConfigEntry): Value {
   const fields = configEntry.write(entry)
   if (entry.kind !== 'proxy-defaults') return withNil(fields)
@@ -18,7 +18,7 @@ export function packedEntry(entry: ConfigEntry): Value {
   return encodeValues({ ...fields, Protocol: typeof protocol === 'string' ? protocol : '' })
 }
 
-/** Consul has nil for an empty list, and shows the difference in JSON. */
+/** Consul uses nil for an empty list, and the difference is visible in its JSON. */
 function withNil(value: Value): Value {
   if (Array.isArray(value)) return value.length > 0 ? value.map(withNil) : undefined
   return fieldsOf(value) === value ? mapFields(value, withNil) : value

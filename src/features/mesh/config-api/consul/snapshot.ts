@@ -46,7 +46,7 @@ export const consulForm: ConsulForm<ConfigEntry> = {
   older: { type: 12, convert: entriesOfOldIntentions, revert: oldIntentionsOf },
 }
 
-/** What would mean something else here is changed or left out, and reported with the entry as Consul has it. */
+/** Anything that would have a different meaning here is changed or dropped, and reported together with the original entry. */
 function convert(fields: Fields, { omit }: ConversionTools): ConfigEntry | undefined {
   const kind = textOf(fields['Kind'])
   // Consul's leader derives this entry again after a migration back.

@@ -71,7 +71,7 @@ export const apiListener = entryRecord({
 })
 export type ApiListener = TypeOf<typeof apiListener>
 
-/** The versions and suites of a listener. Undefined for plain text. */
+/** A listener's TLS versions and cipher suites. Undefined for plaintext. */
 export function tlsOf({ tls }: ApiListener): MeshTls | undefined {
   const { certificates, minVersion, maxVersion, cipherSuites } = tls
   const isPlain = certificates.length + cipherSuites.length === 0 && minVersion + maxVersion === ''
@@ -89,7 +89,7 @@ export const apiGateway = entryRecord({
 })
 export type ApiGateway = TypeOf<typeof apiGateway>
 
-/** Both are PEM. `entries/keys.ts` says who may see the key. */
+/** The certificate and key are PEM. `entries/keys.ts` decides who may see the key. */
 export const inlineCertificate = entryRecord({
   ...kindAndName('inline-certificate'),
   certificate: field('Certificate', text),
@@ -98,7 +98,7 @@ export const inlineCertificate = entryRecord({
 })
 export type InlineCertificate = TypeOf<typeof inlineCertificate>
 
-/** Both are paths on the host of the gateway. */
+/** The certificate and key are file paths on the gateway's host. */
 export const fileCertificate = entryRecord({
   ...kindAndName('file-system-certificate'),
   certificate: omitEmpty('Certificate', text),

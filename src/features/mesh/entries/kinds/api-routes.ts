@@ -13,7 +13,7 @@ import {
 } from './fields.ts'
 import { nanoseconds, type HeaderModifiers } from './shared.ts'
 
-/** `match` says how to compare, such as `exact` or `regex`. */
+/** `match` is the type of comparison, such as `exact` or `regex`. */
 const comparison = { match: field('Match', text), name: field('Name', text), value: field('Value', text) }
 
 const ruleMatch = entryRecord({
@@ -108,7 +108,7 @@ export function routedServices(route: ApiRoute): readonly RoutedService[] {
   return route.kind === 'tcp-route' ? route.services : route.rules.flatMap(({ services }) => services)
 }
 
-/** All header filters of a rule, and of one of its services. A later value for a name replaces an earlier one. */
+/** Combines the header filters of a rule and one of its services. A later value for a header replaces an earlier one. */
 export function headersOf(
   ...all: readonly Filtering[]
 ): Readonly<Record<'requestHeaders' | 'responseHeaders', HeaderModifiers>> {

@@ -4,7 +4,7 @@ import { field, optional, record, stamps } from '../../../../records/record.ts'
 import type { Field, Fields, ObjectOf, RecordType } from '../../../../records/record.ts'
 import { anything, choice, dictionary, orNil, text, type Type } from '../../../../records/types.ts'
 
-/** An entry, or an object in it. Consul's msgpack has some fields that it derives from the others. */
+/** A record type for an entry or a nested object. It ignores the derived fields in Consul's msgpack. */
 export function entryRecord<F extends Fields>(fields: F): RecordType<ObjectOf<F>, F> {
   return record(fields, { snakeCase: true, ignored: ['Hash', 'Protocol'] })
 }
@@ -29,7 +29,7 @@ export function optionalNumber(name: string, type: Type<number>): Field<number |
   })
 }
 
-/** Belongs to a feature that we lack. It is read only so that `unsupportedIn` can name it. */
+/** A field of an unsupported feature. It is read only so that `unsupportedIn` can report it. */
 export function unsupported<T>(name: string, type: Type<T>): Optional<T> {
   return optional(field(name, type))
 }
@@ -38,7 +38,7 @@ type FreeForm = Readonly<Record<string, unknown>>
 
 const unlessEmpty = (value: FreeForm): FreeForm => (hasValue(valueOf(value)) ? value : {})
 
-/** An unsupported object. One with only zero values, as clients send it, counts as absent. */
+/** An unsupported object. If it has only zero values, as clients send it, it counts as absent. */
 export function unsupportedObject(name: string): Optional<FreeForm> {
   return unsupported(name, {
     ...anything,
@@ -48,7 +48,7 @@ export function unsupportedObject(name: string): Optional<FreeForm> {
   })
 }
 
-/** Consul keeps these in references to other services, even if they are `default`. */
+/** Consul stores these fields in references to other services, even if they are `default`. */
 export const scope = { namespace: unsupported('Namespace', text), partition: unsupported('Partition', text) }
 
 export const textMap = dictionary(text)

@@ -1,4 +1,4 @@
-/** Settings of the whole mesh. Its name is `mesh`, and JSON does not show it. */
+/** Mesh-wide settings. The entry's name is always `mesh`, and is omitted from JSON. */
 import { field } from '../../../../records/record.ts'
 import { flag, text, type TypeOf } from '../../../../records/types.ts'
 import { entryRecord, kindAndName, metaAndIndexes, omitEmpty, optionalObject } from './fields.ts'

@@ -1,4 +1,4 @@
-/** Which instances answer for a service: subsets, redirects, failover and load balancing. */
+/** Selects the instances that serve a service: subsets, redirects, failover and load balancing. */
 import {
   count,
   dictionary,

@@ -1,4 +1,4 @@
-/** Sends the requests for a service to others, by path, header, query and method. */
+/** Routes a service's requests to other services by path, header, query and method. */
 import { field } from '../../../../records/record.ts'
 import { count, flag, list, milliseconds, text, texts, type TypeOf } from '../../../../records/types.ts'
 import { entryRecord, kindAndName, metaAndIndexes, omitEmpty, optionalObject, scope } from './fields.ts'

@@ -5,7 +5,7 @@ import { entryRecord, kindAndName, metaAndIndexes, omitEmpty, optionalObject, sc
 import { headerModifiers } from './shared.ts'
 
 export const serviceSplit = entryRecord({
-  /** In percent, with two decimals. Consul's msgpack has fewer digits than a number here. */
+  /** In percent, rounded to two decimals, because Consul's msgpack has less precision than a JavaScript number. */
   weight: field<number>('Weight', { ...real, read: (value) => Math.round(real.read(value) * 100) / 100 }),
   service: omitEmpty('Service', text),
   serviceSubset: omitEmpty('ServiceSubset', text),

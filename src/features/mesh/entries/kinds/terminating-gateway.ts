@@ -1,4 +1,4 @@
-/** The services outside the mesh for which a gateway stands in. */
+/** The services outside the mesh that a terminating gateway represents. */
 import { field } from '../../../../records/record.ts'
 import { flag, list, text, type TypeOf } from '../../../../records/types.ts'
 import { entryRecord, kindAndName, metaAndIndexes, omitEmpty } from './fields.ts'

@@ -76,7 +76,7 @@ function* listenerProblems(listener: ApiListener): Problems {
   yield* between('MaxRequestHeadersKB', maxRequestHeadersKb, 1, headersKbMax)
   if (protocol === 'tcp' && (hostname !== '' || maxRequestHeadersKb !== undefined))
     yield `${hostname ? 'Hostname' : 'MaxRequestHeadersKB'} has no meaning with the Protocol "tcp"; remove it`
-  // The rules of other entries call the versions TLSMinVersion and TLSMaxVersion.
+  // The shared rules name the fields TLSMinVersion and TLSMaxVersion, but here they have no TLS prefix.
   for (const problem of listenerTlsProblems(listener)) yield problem.replaceAll(/TLS(?=M..Version)/g, '')
 }
 

@@ -26,10 +26,10 @@ import {
   type Problems,
 } from './rules.ts'
 
-/** Envoy gets each service once for every match of its rule, and every host. */
+/** Envoy's configuration repeats each service for every match in its rule and for every host. */
 const combinationsMax = 20_000
 
-/** Consul passes those of a route to Envoy unchecked, so these work there too. */
+/** Consul passes a route's retry conditions to Envoy unchecked, so these also work in Consul. */
 const allRetryConditions = [
   ...retryConditions,
   'reset-before-request',
@@ -90,7 +90,7 @@ function* ruleProblems(rule: HttpRule): Problems {
   yield* inEach('Services', rule.services, function* (service) {
     yield* serviceProblems(service)
     yield* within('Filters', filterProblems(service.filters))
-    // Envoy limits the headers that both add together.
+    // Envoy's limit applies to the headers added by the rule and the service combined.
     if (service.filters.headers.length + service.responseFilters.headers.length > 0)
       yield* headerFilterProblems(rule, service)
   })

@@ -1,6 +1,6 @@
 /**
- * Where Envoy's regular expressions differ from those of Go, which we can compile. Envoy reads a pattern and its text as
- * bytes, and knows fewer classes of Unicode. Pure.
+ * The differences between Envoy's regular expressions and Go's, which we can compile. Envoy treats the
+ * pattern and the text as bytes, and supports fewer Unicode classes. Pure.
  */
 import { checkPattern } from '../../../../base/pattern.ts'
 
@@ -27,7 +27,7 @@ function isScript(name: string): boolean {
 
 const encodedRemedy = String.raw`match the percent-encoded form that clients send, such as (%[0-9A-F]{2})+`
 
-/** Undefined if Envoy takes the pattern. It takes a few milliseconds at most. */
+/** Returns undefined if Envoy accepts the pattern. The check takes at most a few milliseconds. */
 export function whyEnvoyRejects(pattern: string): string | undefined {
   const bytes = asBytes(pattern)
   const syntax = syntaxFault(pattern)
@@ -51,7 +51,7 @@ function syntaxFault(pattern: string): string | undefined {
   }
 }
 
-/** For a pattern that Envoy takes: why a part of it does not match the characters that it names. */
+/** For a pattern that Envoy accepts: why part of it would not match the intended characters. */
 export function whyEnvoyMisreads(pattern: string): string | undefined {
   const isWide = (name: string | undefined): boolean =>
     name !== undefined && !category.test(name) && name !== 'Latin' && name !== 'Common'

@@ -1,4 +1,4 @@
-/** The filters of subsets, as `/v1/health/` will compile them. */
+/** Validates subset filters by compiling them as `/v1/health/` will. */
 import { compile, FieldMismatch } from '../../../../api/filter/compile.ts'
 import { instanceFields } from '../../../../api/filter/fields.ts'
 import { parse, SyntaxFault } from '../../../../api/filter/parse.ts'

@@ -27,7 +27,7 @@ function firstCertificate(pem: string): X509Certificate | undefined {
   return all.includes(undefined) ? undefined : all[0]
 }
 
-/** Envoy also reads the blocks that are no certificates. */
+/** Envoy also parses PEM blocks that are not certificates. */
 function hasOpenBlock(pem: string): boolean {
   const [, ...blocks] = pem.split(/^-----BEGIN /m)
   return blocks.some((block) => !block.includes(`\n-----END ${block.split('-----', 1)[0]}-----`))
@@ -59,7 +59,7 @@ export function* inlineCertificateProblems({ certificate, privateKey }: InlineCe
 
 /** `id-pe-tlsfeature`, with which a certificate demands OCSP stapling. */
 const tlsFeatureId = '1.3.6.1.5.5.7.1.24'
-/** The tag in DER. A named curve is an object identifier instead. */
+/** The DER tag of a sequence. A named curve is an object identifier instead. */
 const sequenceTag = 0x30
 
 function hasExplicitCurve({ subjectPublicKeyInfo: { algorithm } }: TBSCertificate): boolean {
@@ -72,7 +72,7 @@ function maySign({ extensions }: TBSCertificate): boolean {
   return usage?.toJSON().includes('digitalSignature') ?? true
 }
 
-/** OpenSSL reads these, and Envoy rejects them. It would keep the certificate before, and have none after its restart. */
+/** Problems that OpenSSL tolerates but Envoy rejects. Envoy would keep its previous certificate, and have none after a restart. */
 function* unloadable(certificate: X509Certificate, privateKey: string): Problems {
   const { subject, subjectAltName, publicKey } = certificate
   const isEc = publicKey.asymmetricKeyType === 'ec'

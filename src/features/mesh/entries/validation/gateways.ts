@@ -37,7 +37,7 @@ type Gateway = Pick<IngressGateway, 'tls'>
 
 const hasOwnCertificate = ({ tls }: IngressService): boolean => Boolean(tls?.sds?.certResource)
 
-/** Whether some callers of the listener get the gateway's certificate from the mesh. */
+/** Whether the listener presents the gateway's mesh leaf certificate to some callers. */
 export function showsLeaf({ tls, services }: IngressListener, gateway: Gateway): boolean {
   const sides = [tls, gateway.tls]
   return (
@@ -97,7 +97,7 @@ function* tcpProblems({ name, hosts, requestHeaders, responseHeaders }: IngressS
   if (!isZero(responseHeaders)) yield `ResponseHeaders ${needsHttp}`
 }
 
-/** With a port if the Host header has one. */
+/** The name may include a port, as the Host header can. */
 export const hostName = /^(?:\*\.)?(?:[^\s\p{Cc}.*]{1,63}\.)*[^\s\p{Cc}.*]{1,63}\.?$/u
 
 function* serviceProblems(

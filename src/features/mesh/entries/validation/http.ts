@@ -1,4 +1,4 @@
-/** Rules for what matches and changes HTTP requests. Envoy would reject a bad rule, and keep the old ones in force. */
+/** Validation of HTTP request matchers and modifiers. Envoy would reject an invalid rule, and keep the old rules in force. */
 import type { HttpPermission } from '../kinds/service-intentions.ts'
 import type { QueryParam, RouteHeader } from '../kinds/service-router.ts'
 import type { HeaderModifiers } from '../kinds/shared.ts'
@@ -6,7 +6,7 @@ import { atMostBytes, distinct, inEach, oneOf, quoted, required, type Problems }
 
 export const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'CONNECT', 'OPTIONS', 'TRACE']
 export const headerName = /^[\w!#$%&'*+.^`|~-]+$/
-/** Envoy's limits, for a name or a value, and for the headers that one route adds. */
+/** Envoy's limits on the size of a header name or value, and on the number of headers that one route adds. */
 const headerBytesMax = 16_384
 const addedHeadersMax = 1_000
 
@@ -44,7 +44,7 @@ function* exactlyOne(name: string, conditions: Readonly<Record<string, string | 
     yield `Name ${quoted(name)} has ${given} conditions; give exactly one of ${Object.keys(conditions).join(', ')}`
 }
 
-/** Header values and paths end at these. */
+/** These characters terminate a header value or path. */
 export const hasLineBreak = (text: string): boolean => /[\r\n]/.test(text) || text.includes('\0')
 
 interface Modifying {

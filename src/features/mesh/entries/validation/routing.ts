@@ -105,7 +105,7 @@ function* failoverProblems(failover: Failover, entry: ServiceResolver): Problems
   yield* inEach('Targets', targets, (target) => targetProblems(target, entry))
 }
 
-/** The limit of Envoy. */
+/** Envoy's limit. */
 const ringSizeMax = 8_388_608
 
 function* balancerProblems({

@@ -8,7 +8,7 @@ export const protocols: readonly string[] = ['tcp', 'http', 'http2', 'grpc']
 
 export const quoted = (value: unknown): string => JSON.stringify(value).slice(0, 200)
 
-/** The problems of an object, with its path before them. */
+/** Prefixes each of an object's problems with the object's path. */
 export function* within(path: string, problems: Problems): Problems {
   for (const problem of problems) yield `${path}.${problem}`
 }
@@ -37,7 +37,7 @@ export function* notNegative(numbers: Readonly<Record<string, number | undefined
     if (value < 0) yield `${field} ${value} cannot be negative`
 }
 
-/** A hundred years. Go's durations end at about three times that. */
+/** A hundred years. Go durations overflow at about three times that. */
 const durationMsMax = 876_000 * 3_600_000
 
 export function* durations(all: Readonly<Record<string, number | undefined>>): Problems {

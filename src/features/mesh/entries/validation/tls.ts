@@ -1,4 +1,4 @@
-/** Rules for versions of TLS and cipher suites. Envoy accepts settings with which no handshake can succeed. */
+/** Validation of TLS versions and cipher suites. Envoy accepts settings with which no handshake can succeed. */
 import type { GatewayTls } from '../kinds/ingress-gateway.ts'
 import type { MeshEntry, MeshTls } from '../kinds/mesh.ts'
 import { oneOf, type Problems } from './rules.ts'
@@ -15,7 +15,7 @@ const cipherSuites = [
 ]
 
 const isCbc = (suite: string): boolean => suite.includes('_CBC_')
-/** The keys of leaves are always ECDSA. */
+/** Leaf certificate keys are always ECDSA. */
 export const fitsLeaves = (suite: string): boolean => suite.includes('_ECDSA_')
 const envoySuites = cipherSuites.filter((suite) => suite.includes('_ECDHE_') && !isCbc(suite))
 
@@ -31,7 +31,7 @@ export function* tlsProblems(tls: MeshTls | undefined): Problems {
   for (const suite of tls.cipherSuites) yield* oneOf('CipherSuites', suite || ' ', cipherSuites)
 }
 
-/** What one end of a connection offers, with Envoy's defaults. Versions are positions in their list. */
+/** What one side of a connection offers, including Envoy's defaults. Versions are indexes into the version list. */
 export interface Offer {
   readonly min: number
   readonly max: number
@@ -50,7 +50,7 @@ function offerOf(tls: MeshTls | undefined, defaultMax = tls13): Offer {
 
 const rangeOf = ({ min, max }: Offer): string => `from ${versions[min]} to ${versions[max]}`
 
-/** The ends take their highest common version. Only below TLS 1.3 do the suites count. */
+/** Both sides use their highest common version. Cipher suites only matter below TLS 1.3. */
 function suiteFault(version: number, suites: readonly string[], hasLeaf: boolean): string | undefined {
   if (version === tls13) return undefined
   const isUsable = (suite: string): boolean =>
@@ -60,7 +60,7 @@ function suiteFault(version: number, suites: readonly string[], hasLeaf: boolean
   return `CipherSuites leave no suite for ${versions[version]}${hasLeaf ? ' and the ECDSA keys of the mesh' : ''}; add ${example}`
 }
 
-/** Cipher suites can be chosen only up to TLS 1.2, so an Envoy that calls offers no more, unless a side demands it. */
+/** Cipher suites are only configurable up to TLS 1.2, so a calling Envoy then stays at 1.2 unless either side requires 1.3. */
 export function staysBelow13(tls: MeshEntry['tls']): boolean {
   const sides = [tls?.incoming, tls?.outgoing]
   return (
@@ -73,13 +73,13 @@ export function envoyOffer(tls: MeshEntry['tls'], direction: 'incoming' | 'outgo
   return offerOf(tls?.[direction], direction === 'outgoing' && staysBelow13(tls) ? tls12 : tls13)
 }
 
-/** The built-in proxy has nothing below TLS 1.2. */
+/** The built-in proxy supports nothing below TLS 1.2. */
 export function builtInOffer(tls: MeshEntry['tls'], direction: 'incoming' | 'outgoing'): Offer {
   const { min, max, suites } = offerOf(tls?.[direction])
   return { min: Math.max(min, tls12), max: Math.max(max, tls12), suites }
 }
 
-/** Why no Envoy could call another. */
+/** Why no handshake between two Envoys could succeed. */
 export function meshHandshakeFault(tls: MeshEntry['tls']): string | undefined {
   const [server, client] = [envoyOffer(tls, 'incoming'), envoyOffer(tls, 'outgoing')]
   const version = Math.min(server.max, client.max)
@@ -90,7 +90,7 @@ export function meshHandshakeFault(tls: MeshEntry['tls']): string | undefined {
   return fault && `${fault} to Incoming and Outgoing`
 }
 
-/** Each setting of a listener replaces that of its gateway. */
+/** Each listener setting overrides the gateway's setting. */
 export function listenerTls(gateway: GatewayTls, own: GatewayTls = gateway): MeshTls {
   return {
     tlsMinVersion: own.tlsMinVersion || gateway.tlsMinVersion,
@@ -99,7 +99,7 @@ export function listenerTls(gateway: GatewayTls, own: GatewayTls = gateway): Mes
   }
 }
 
-/** Why no caller could connect to a listener. `hasLeaf`: it shows only its certificate from the mesh. */
+/** Why no caller could connect to a listener. `hasLeaf` means that it presents only its mesh leaf certificate. */
 export function listenerHandshakeFault(tls: MeshTls, hasLeaf: boolean): string | undefined {
   const offer = offerOf(tls)
   if (offer.max < offer.min)

@@ -20,7 +20,7 @@ import { atMostBytes, metaProblems, required, type Problems } from './rules.ts'
 export const entryBytesMax = 512 * 1024
 const nameBytesMax = 512
 
-/** The entry to store for one that a user wrote as a whole. Throws `api.failed`, status 500 as in Consul. */
+/** Validates an entry that a user wrote, and returns its stored form. Throws `api.failed` (status 500, as in Consul). */
 export function acceptedEntry(given: ConfigEntry): ConfigEntry {
   const entry = asStored(given)
   return unlessRefused(entry, unsupportedIn(entry)[0] ?? problemIn(entry))
@@ -32,7 +32,7 @@ export function* acceptInSteps(given: ConfigEntry, budget: Budget): Steps<Config
   return unlessRefused(entry, yield* findProblem(entry, budget))
 }
 
-/** The first reason to refuse a normalized entry. */
+/** Returns the first reason to reject a normalized entry. */
 export function* findProblem(entry: ConfigEntry, budget: Budget): Steps<string | undefined> {
   yield
   return unsupportedIn(entry)[0] ?? (yield* findInvalid(entry, budget))

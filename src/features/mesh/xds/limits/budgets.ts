@@ -1,4 +1,4 @@
-/** Divides the memory for streams among their tokens, so that nobody crowds out others. Pure. */
+/** Divides the stream memory among tokens, so that no token crowds out the others. Pure. */
 import { StreamError } from '../source.ts'
 
 export interface StreamLimits {
@@ -12,7 +12,7 @@ export interface StreamLimits {
 
 const mebibyte = 1_048_576
 
-/** Without ACLs, all streams count as those of one token. */
+/** Without ACLs, all streams count towards a single token. */
 export function streamLimits(memoryBytes: number, hasTokens: boolean): StreamLimits {
   const bytesMax = Math.floor(memoryBytes / 4)
   return {
@@ -23,11 +23,11 @@ export function streamLimits(memoryBytes: number, hasTokens: boolean): StreamLim
   }
 }
 
-/** What one stream uses. After each call, it or another stream may have been ended. */
+/** One stream's share of the budget. Any method call may close this stream or another one. */
 export interface Share {
   readonly isUnauthenticated: boolean
   resize(bytes: number): void
-  /** From now on, the stream counts for this token. */
+  /** From now on, the stream counts towards this token's budget. */
   assign(accessorId: string): void
   release(): void
 }
@@ -40,7 +40,7 @@ interface Account {
 }
 
 interface Holder {
-  /** Undefined after its release. */
+  /** Undefined once the holder is released. */
   account: Account | undefined
   bytes: number
   readonly end: (error: StreamError) => void
@@ -54,7 +54,7 @@ export class StreamBudgets {
   /** The usage of all tokens combined. */
   readonly #total = { bytes: 0, streams: 0 }
 
-  /** `onChange` learns by how many bytes the streams have grown or shrunk. */
+  /** `onChange` is called with the change in the streams' total bytes. */
   constructor(limits: StreamLimits, onChange?: (bytes: number) => void) {
     this.#onChange = onChange
     this.#limits = limits
@@ -90,7 +90,7 @@ export class StreamBudgets {
     const { streamsMax, bytesMax, tokenBytesMax, unauthenticatedBytesMax } = this.#limits
     const { account } = grown
     if (account === this.#unauthenticated) {
-      // A proxy is authorized within moments, so the oldest are the least likely ever to be.
+      // A real proxy is authorized quickly, so the oldest streams are the least likely ever to be authorized.
       const reason = `streams that are not authorized may use ${unauthenticatedBytesMax} bytes in total; give the proxy a token`
       if (grown.bytes > unauthenticatedBytesMax) return this.#end(grown, reason)
       for (const oldest of account.holders) {

@@ -24,7 +24,7 @@ interface Parts {
   readonly nowMs: () => number
 }
 
-/** Nothing is read before the token is known, because its budget decides how much may arrive. */
+/** Nothing is read until the token is known, because the token's budget limits how much may arrive. */
 export async function readRequests({ call, intake, share, stream, nowMs }: Parts): Promise<void> {
   let unreadBytes = 0
   let busyMs = 0
@@ -47,7 +47,7 @@ export async function readRequests({ call, intake, share, stream, nowMs }: Parts
     stream.receive(bytes)
     unreadBytes -= waitingBytes + bytes.length
     weigh()
-    // A short request can take long, if the stream has many names.
+    // Even a short request can be slow if the stream has many names.
     busyMs += nowMs() - startMs
     if (busyMs < busyMsMax) return
     busyMs = 0

@@ -1,6 +1,6 @@
 /**
- * Stands between the configuration and the protocol of one stream, and puts the `fallback` of a resource in its place for as
- * long as the client rejects it. Pure.
+ * Sits between a stream's configuration and its protocol, and substitutes a resource's `fallback` for
+ * as long as the client rejects the resource. Pure.
  */
 import type { HeldBack } from '../../watch/proxy-state.ts'
 import { rulesVersionOf, versionSuffixOf, type EncodedResource } from '../encode.ts'
@@ -13,7 +13,7 @@ type Client = Pick<Protocol, 'heldVersionOf' | 'offerAgain' | 'withdraw'>
 
 interface Refused extends Versioned {
   readonly type: ResourceType
-  /** False if the agent itself could not encode it. */
+  /** False if the agent itself could not encode the resource. */
   readonly isEncoded: boolean
   isWithdrawn: boolean
 }
@@ -119,7 +119,7 @@ export class Fallbacks {
     return this.#refused.get(keyOf({ type, name }))?.isEncoded ?? false
   }
 
-  /** The services whose calls the client has agreed to refuse. */
+  /** The services whose calls the client has acknowledged that it refuses. */
   get closed(): string[] {
     if (this.#refused.size === 0 && !this.#isBroken) return []
     const denied = this.#denials()
@@ -161,7 +161,7 @@ export class Fallbacks {
     })
   }
 
-  /** Returns what the client must not keep, because its version of it has other rules for TLS. */
+  /** Returns the resources that the client must drop, because its versions have different TLS rules. */
   #withdrawOutdatedRules(): Map<string, Refused> {
     const withdrawn = new Map<string, Refused>()
     for (const [key, refused] of this.#refused) {

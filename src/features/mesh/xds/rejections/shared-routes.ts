@@ -1,4 +1,4 @@
-/** One resource with the routes of several services, as one Envoy gets it. Pure. */
+/** A route resource that several services share, as sent to one Envoy. Pure. */
 import type { HeldBack } from '../../watch/proxy-state.ts'
 import { encodeResource, type EncodedResource } from '../encode.ts'
 import type { Versioned } from '../protocol.ts'
@@ -10,10 +10,10 @@ const hostsOf = ({ json }: Resource): readonly VirtualHost[] => json['virtual_ho
 export class SharedRoutes {
   #resource: Resource
   #whole: EncodedResource
-  /** The virtual hosts of what we have offered. */
+  /** The virtual hosts of each version that was offered. */
   readonly #contents = new WeakMap<Versioned, readonly VirtualHost[]>()
   #held: Versioned | undefined
-  /** Undefined if `held` is from an earlier stream, and unlike anything that we have offered. */
+  /** Undefined if `held` is from an earlier stream and matches no version that was offered. */
   #heldHosts: readonly VirtualHost[] | undefined = []
   /** Undefined while nothing is rejected. */
   #search: HostSearch | undefined
@@ -62,7 +62,7 @@ export class SharedRoutes {
     return (this.#offer ??= this.#search && !this.#isSettled() ? this.#mix(this.#search) : this.#whole)
   }
 
-  /** An earlier stream has found the best mixture for these routes. Only Envoy still knows its last good ones. */
+  /** An earlier stream already found the best mixture for these routes. Only Envoy still has the last good routes. */
   #isSettled(): boolean {
     return !this.#heldHosts && this.#held?.version.startsWith(`${this.#whole.version}+`) === true
   }

@@ -1,6 +1,6 @@
 /**
- * Envoy notes the hash of access rules and secrets before it applies them. If it has rejected one, it acknowledges the same
- * bytes later, and keeps its older rules. So where that may have happened, it gets other bytes with the same meaning. Pure.
+ * Envoy records the hash of access rules and secrets before applying them. After rejecting one, it later acknowledges the same
+ * bytes but keeps its old rules. Where that may have happened, it is sent different bytes with the same meaning. Pure.
  */
 import { encodeResource, type EncodedResource } from '../encode.ts'
 import type { Protocol, Request, Response } from '../protocol.ts'
@@ -26,7 +26,7 @@ export class Variants {
     this.#hasRejectedRules ||= type === 'extension' && error !== undefined
   }
 
-  /** `mark` differs from that of any earlier response to this client. */
+  /** `mark` must differ from the mark of every earlier response to this client. */
   varied(response: Response, mark: string): Response {
     const { type, resources } = response
     if (type !== 'extension' && type !== 'secret') return response

@@ -1,6 +1,6 @@
 /**
- * The services of an ingress listener share one resource, which Envoy takes or rejects as a whole, and its error does not
- * say which service caused that. So we offer it mixtures of new and accepted virtual hosts until we know. Pure.
+ * The services of an ingress listener share one resource, which Envoy accepts or rejects as a whole, without naming the faulty
+ * service. We therefore offer mixtures of new and accepted virtual hosts until the fault is isolated. Pure.
  */
 import { hash } from 'node:crypto'
 import { memoized } from '../../envoy/memo.ts'
@@ -8,34 +8,34 @@ import type { HeldBack } from '../../watch/proxy-state.ts'
 import type { EnvoyJson } from '../../envoy/resource.ts'
 
 export interface VirtualHost extends EnvoyJson {
-  /** The name of its service. */
+  /** The name of the virtual host's service. */
   readonly name: string
   readonly domains: readonly string[]
 }
 
 export interface MergedHosts {
   readonly hosts: readonly VirtualHost[]
-  /** It holds back only what Envoy has rejected. */
+  /** The mixture holds back only what Envoy has rejected. */
   readonly isFinal: boolean
 }
 
 const digestOf = memoized((host: VirtualHost) => hash('sha256', JSON.stringify(host), 'base64'))
 
-/** It returns 404, and keeps the calls for its domains from a service with a wildcard. */
+/** A virtual host without routes returns 404, and stops requests for its domains from reaching a wildcard service. */
 const withoutRoutes = memoized(({ name, domains }: VirtualHost): VirtualHost => ({ name, domains }))
 
 const byName = (hosts: readonly VirtualHost[]): ReadonlyMap<string, VirtualHost> =>
   new Map(hosts.map((host) => [host.name, host]))
 
 const endDomain = 'end-of-trial.invalid'
-/** Envoy checks virtual hosts in their order. It rejects this last one for its repeated domain, if it has passed all others. */
+/** Envoy validates virtual hosts in order. It rejects this last one for its duplicate domain only if all others passed. */
 const endOfTrial: VirtualHost = { name: endDomain, domains: [endDomain, endDomain] }
 
 export class HostSearch {
   #accepted: ReadonlyMap<string, VirtualHost> = new Map()
   /**
-   * Envoy holds routes from an earlier stream that we do not know. A mixture that it accepts would take working ones away,
-   * so all but the last are trials that it must reject.
+   * True while Envoy holds unknown routes from an earlier stream. An accepted mixture would remove
+   * working routes, so every mixture except the last is a trial that Envoy must reject.
    */
   #isTrial = true
   /** Envoy's errors, by the digest of the virtual host. */

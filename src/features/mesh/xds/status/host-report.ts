@@ -1,23 +1,23 @@
 /**
- * What an agent tells the others about its proxies, as a tag in gossip: its own default of intentions, the most common state, and
- * the instances with another one, and the services of Envoys that run without a registration. An example is `d.ef.4kq9bf.~Zp3a`.
- * It has no names, and stays the same while alike proxies come and go.
+ * The gossip tag in which an agent reports on its proxies: its own default intention policy, the most common state,
+ * the instances in another state, and the services of unregistered Envoys. An example is `d.ef.4kq9bf.~Zp3a`. The
+ * tag contains no names, and does not change while similar proxies come and go.
  */
 import { hash } from 'node:crypto'
 import { compareText } from '../../../../base/order.ts'
 import type { DefaultPolicy } from '../../intentions/intention.ts'
 import { unseen, type Running } from './running.ts'
 
-/** The tag in gossip with which an agent reports on its proxies. */
+/** The name of the gossip tag in which an agent reports on its proxies. */
 export const reportTag = 'proxies'
 
 export interface HostReport {
   readonly running: Running
-  /** Undefined if that agent takes the default of the servers. */
+  /** Undefined if the reporting agent uses the servers' default. */
   readonly ownPolicy: DefaultPolicy | undefined
 }
 
-/** All tags of an agent together may have 512 bytes. */
+/** An agent's tags are limited to 512 bytes in total. */
 export const exceptionsMax = 16
 export const straysMax = 4
 
@@ -32,7 +32,7 @@ const valueIn = <T>(letters: Readonly<Record<string, T>>, letter = ''): T | unde
 const codeOf = ({ client, state }: Running): string => letterOf(clients, client) + letterOf(states, state)
 const keyOf = (id: string): string => hash('sha256', id, 'base64url').slice(0, 4)
 
-/** By the IDs of the instances. Undefined without any. */
+/** `instances` is keyed by instance ID. Returns undefined if there are no instances. */
 export function encodeReport(
   instances: ReadonlyMap<string, Running>,
   ownPolicy: DefaultPolicy | undefined,
@@ -58,7 +58,7 @@ export function encodeReport(
   return isVague ? report(codeOf(unseen), []) : encodeReport(vague, ownPolicy)
 }
 
-/** What it cannot read counts as unseen. */
+/** Anything that cannot be parsed counts as unseen. */
 export function decodeReport(tag: string, id: string): HostReport {
   const [policy, usual = '', ...exceptions] = tag.split('.')
   const key = keyOf(id)

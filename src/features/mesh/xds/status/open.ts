@@ -76,7 +76,7 @@ export function openProxies(
   return { roster, reports, files, counts, stop }
 }
 
-/** Other hosts do not see the leaves of this one. */
+/** Other hosts cannot see this host's leaf certificates. */
 function unlessExpired(row: ProxyRow, nowMs: number): ProxyRow {
   const hasExpired = nowMs >= (row.status.validUntilMs ?? Infinity)
   return hasExpired && row.state === 'following' ? { ...row, state: 'outdated' } : row

@@ -4,7 +4,7 @@ import type { Protocol, Rejection, Response } from '../protocol.ts'
 import type { Fallbacks } from '../rejections/fallbacks.ts'
 import { continued, whyHeldBack, type ProxyStatus, type ProxyProblem } from './proxy-status.ts'
 
-/** Envoy acknowledges a cluster only when it has its endpoints, for which it waits up to 15 s. */
+/** Envoy acknowledges a cluster only once it has its endpoints, and waits up to 15 s for them. */
 export const answerMsMax = 30_000
 
 type TimedRejection = Rejection & { readonly atMs: number }
@@ -14,7 +14,7 @@ export class Progress {
   readonly #fallbacks: Pick<Fallbacks, 'isRejected' | 'closed' | 'heldBack'>
   readonly #wallNowMs: () => number
   readonly #sentAtMs = new WeakMap<Response, number>()
-  /** The last one, and all before it that still count. */
+  /** The latest rejection, and all earlier ones that still apply. */
   #rejections: readonly TimedRejection[] = []
   #problem: string | undefined
   #isWithheld = false

@@ -1,4 +1,4 @@
-/** What an agent knows about one of its proxies: a stream of Envoy or gRPC, or the reports of a built-in proxy. */
+/** What an agent knows about one of its proxies, from an Envoy or gRPC stream or from a built-in proxy's reports. */
 import type { CertificateFile } from '../../ca/certificate-files.ts'
 import type { HeldBack } from '../../watch/proxy-state.ts'
 import type { ClientNode } from '../messages.ts'
@@ -14,32 +14,32 @@ export interface ProxyStatus {
   readonly node: Pick<ClientNode, 'id' | 'userAgent' | 'version'> & Partial<Pick<ClientNode, 'cluster'>>
   readonly dialect: Dialect | 'http'
   readonly startMs: number
-  /** Tells tokens apart without keeping them. */
+  /** Distinguishes tokens without storing them. */
   readonly tokenHash: string
-  /** It has a valid token of its own, or needs none. Anyone can open the other streams. */
+  /** The proxy has its own valid token, or needs none. Anyone can open a stream that is not identified. */
   readonly isIdentified: boolean
-  /** Its token has had the permissions for its configuration. */
+  /** The proxy's token has at some point had the permissions for its configuration. */
   readonly isAuthorized: boolean
   /** Empty until the first configuration. */
   readonly service: string
   /** A gRPC application that is an xDS server. */
   readonly isServer: boolean
   readonly isConfigured: boolean
-  /** It came with resources from an earlier stream. */
+  /** The proxy connected with resources from an earlier stream. */
   readonly isResumed: boolean
-  /** When its certificate expires, and it can carry no more calls. */
+  /** When the proxy's certificate expires, after which it cannot carry calls. */
   readonly validUntilMs: number | undefined
   readonly files?: readonly CertificateFile[]
   /** Why the newest configuration could not be built. */
   readonly problem: string | undefined
   readonly missing: readonly string[]
   readonly heldBack: readonly HeldBack[]
-  /** The services whose calls it refuses because of a rejection. */
+  /** The services whose calls the proxy refuses because it rejected a resource. */
   readonly closed: readonly string[]
   readonly rejection: (Rejection & { readonly atMs: number; readonly isCurrent: boolean }) | undefined
-  /** It holds an older version than the agent. */
+  /** The proxy holds an older configuration than the agent. */
   readonly outdated: ProxyProblem | undefined
-  /** Its token has lost a permission, although it is still connected. */
+  /** The proxy is still connected, but its token has lost a permission. */
   readonly refused: ProxyProblem | undefined
 }
 
@@ -58,7 +58,7 @@ export interface ProxyRow {
   readonly status: ProxyStatus
   readonly isConnected: boolean
   readonly state: ProxyStateName
-  /** Undefined while it is in sync, or has only just begun to wait. */
+  /** Undefined while the proxy is in sync, or has only just started waiting. */
   readonly problem: ProxyProblem | undefined
   /** The problem has lasted long enough, and does not belong to an unauthenticated client. */
   readonly raisesCondition: boolean

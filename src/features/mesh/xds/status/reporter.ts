@@ -15,14 +15,14 @@ export interface ReporterParts {
   /** The proxies and native instances of this agent. */
   registered(this: void): readonly Registered[]
   streams(this: void): readonly Stream[]
-  /** Whether this agent lacks a server that others may have. */
+  /** Whether this agent cannot reach a server although other agents may. */
   isCutOff(this: void): boolean
 }
 
-/** Each change goes to every agent, so one is followed by a longer pause. */
+/** Each change is gossiped to every agent, so it is followed by a longer pause. */
 export const reportEveryMs = { check: 1_000, change: 5_000 } as const
 
-/** An agent may have thousands of both. */
+/** An agent may have thousands of instances and streams. */
 function runningByInstance(
   { registered, isCutOff }: ReporterParts,
   streams: readonly Stream[],

@@ -1,4 +1,4 @@
-/** The built-in proxies that report to this agent. They read over HTTP like any program, so nothing else shows them. */
+/** The built-in proxies that report to this agent. They read over HTTP like any other client, so only their reports reveal them. */
 import { hash } from 'node:crypto'
 import type { Cancellation } from '../../../../base/cancellation.ts'
 import type { Clock } from '../../../../base/clock.ts'
@@ -18,13 +18,13 @@ interface Parts {
 
 interface Reporter {
   readonly status: ProxyStatus
-  /** Answers its last report, and stops its timers. */
+  /** Responds to the proxy's last report, and stops its timers. */
   readonly release: () => void
 }
 
 /** How long a report is held. Its token is checked again with the next one. */
 export const holdMs = 20_000
-/** How long the next report may take. */
+/** How long to wait for the next report. */
 export const gapMsMax = 10_000
 export const reportersMax = 4_096
 export const tokenReportersMax = 1_024

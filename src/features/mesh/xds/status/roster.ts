@@ -20,7 +20,7 @@ export interface Ending {
 interface Lost extends ProxyProblem {
   readonly status: ProxyStatus
   readonly cause: Ending['cause']
-  /** When it last tried to connect. */
+  /** When the proxy last tried to connect. */
   seenMs: number
 }
 
@@ -28,7 +28,7 @@ interface Lost extends ProxyProblem {
 export const graceMs = 60_000
 /** How long a proxy may wait for its first configuration, or be refused it. */
 export const waitingMsMax = 30_000
-/** A proxy that runs tries again within this time: Envoy pauses for at most 30 s, and gRPC for about two minutes. */
+/** A running proxy retries within this time: Envoy backs off for at most 30 s, and gRPC for about two minutes. */
 export const silenceMsMax = { envoy: 60_000, grpc: 180_000 } as const
 export const lostMax = 4_096
 const defaultValidMs = 72 * 3_600_000
@@ -42,7 +42,7 @@ export class Roster {
     this.#parts = parts
   }
 
-  /** A token was refused before its stream said who it is. Those that lost this token are the likely senders. */
+  /** A token was rejected before its stream identified itself. Lost proxies with this token are the likely senders. */
   noteAttempt(tokenHash: string): void {
     const nowMs = this.#parts.wallNowMs()
     for (const lost of this.#lost.values()) if (lost.status.tokenHash === tokenHash) lost.seenMs = nowMs
@@ -52,9 +52,9 @@ export class Roster {
     const [key, nowMs] = [keyOf(status), this.#parts.wallNowMs()]
     const known = this.#lost.get(key)
     if (status.isAuthorized) {
-      // Clients of gRPC come and go.
+      // gRPC clients come and go, so they are not tracked.
       if (isGrpc(status) && cause !== 'refused' && !status.isServer) return
-      // One that ran beside it has lost its token, which matters more.
+      // Another proxy with this ID ran at the same time and lost its token, which is more important to report.
       const isBeside = known && mayOutlive(known, status) && known.seenMs > status.startMs
       if (isBeside && (cause === 'closed' || cause === 'failed')) return
       return this.#add(key, { status: remembered(status), cause, reason, sinceMs: nowMs, seenMs: nowMs })
@@ -114,7 +114,7 @@ export class Roster {
     return this.#parts.serviceOf(status.node.id) !== undefined
   }
 
-  /** Undefined if there is nothing more to tell. */
+  /** Returns undefined if there is nothing left to report. */
   #lostRow(lost: Lost, nowMs: number): ProxyRow | undefined {
     const { status, cause, reason, sinceMs, seenMs } = lost
     const base = { status, isConnected: false }
@@ -152,10 +152,10 @@ export class Roster {
         ? waiting
         : { ...waiting, problem: { reason, sinceMs: startMs }, raisesCondition: true }
     }
-    // After a restart of the agent, only the resources that it holds show that it was registered once.
+    // After an agent restart, only the resources that the proxy holds show that it was once registered.
     if (isGrpc(status) || !status.isResumed) return waiting
     const problem = { reason: notRegistered, sinceMs: startMs }
-    // The bootstrap of Envoy has its service as the name of its cluster.
+    // Envoy's bootstrap uses the service name as the node's cluster.
     const named = { ...status, service: status.service || (status.node.cluster ?? '').slice(0, 1_024) }
     return { ...base, status: named, state: 'deregistered', problem, raisesCondition: waitedMs >= graceMs }
   }
@@ -163,7 +163,7 @@ export class Roster {
 
 const notRegistered = 'it is no longer registered, and keeps its last configuration'
 
-/** Programs with gRPC share their ID, so only the token tells them apart. */
+/** gRPC applications share their node ID, so only the token distinguishes them. */
 const keyOf = (status: ProxyStatus): string =>
   isGrpc(status)
     ? `grpc ${status.tokenHash} ${status.node.id.slice(0, 256)}`
@@ -178,7 +178,7 @@ function replaces(successor: ProxyStatus, { status, cause }: Lost): boolean {
 const mayOutlive = ({ status, cause }: Lost, successor: ProxyStatus): boolean =>
   cause === 'refused' && status.isAuthorized && status.tokenHash !== successor.tokenHash
 
-/** Envoys share their ports, so a refused one that was not stopped still gets some calls. Its next attempt proves that it runs. */
+/** Envoys share ports, so a refused Envoy that was not stopped still gets some calls. Its next attempt proves that it is running. */
 function besideSuccessor(row: ProxyRow, lost: Lost, successor: ProxyStatus): ProxyRow | undefined {
   if (row.state !== 'refused' || !mayOutlive(lost, successor)) return undefined
   const raisesCondition = row.raisesCondition && lost.seenMs > successor.startMs
@@ -188,7 +188,7 @@ function besideSuccessor(row: ProxyRow, lost: Lost, successor: ProxyStatus): Pro
   return { ...row, raisesCondition, problem: { reason: `${lost.reason}; ${advice}`, sinceMs: lost.sinceMs } }
 }
 
-/** Without the lists and texts whose size the client or its configuration decides. */
+/** Drops or truncates the lists and strings whose size the client or its configuration controls. */
 function remembered(status: ProxyStatus): ProxyStatus {
   const short = (text: string, length = 256): string => ownText(text.slice(0, length))
   const { id, userAgent, version } = status.node

@@ -6,13 +6,13 @@ import type { StreamJson } from '../handlers.ts'
 /** A row of `/v1/agent/connect/xds?all`. */
 export type Stream = StreamJson
 
-/** `native`: a program that speaks mutual TLS with the help of the HTTP API. */
+/** `native`: an application that implements mutual TLS itself, using the HTTP API. */
 export type Program = 'envoy' | 'built-in' | 'grpc' | 'native'
 
 export interface Running {
   /** `lacking`: in sync, but an upstream or a linked service is omitted or held back. `unseen`: its agent knows nothing about it. */
   readonly state: 'following' | 'lacking' | 'behind' | 'unseen'
-  /** `grpc-client` is no server, and `any` is unknown or mixed. */
+  /** `grpc-client` is a gRPC application that is not a server. `any` means unknown or mixed. */
   readonly client: 'envoy' | 'built-in' | 'grpc-server' | 'grpc-client' | 'any'
 }
 
@@ -38,13 +38,13 @@ export function streamsOf({ id, kind, service }: Registered, all: readonly Strea
   )
 }
 
-/** Whoever explains a call cannot read these instances either, or sees the same gateways, and judges what follows from that. */
+/** `explain` evaluates these cases itself, because it cannot read these instances either, or sees the same gateways. */
 export const isUnreachableTarget = (missing: string): boolean =>
   (missing.startsWith('cannot read the instances of') && !codeOfText(missing)?.startsWith('access.')) ||
   isLossProblem(missing) ||
   missing.includes(' is behind mesh gateways, ')
 
-/** The services for which it keeps an older route, if that is all that it lacks. */
+/** The services for which the proxy keeps an older route, if that is its only problem. */
 export function onlyHeldBack(stream: Stream): readonly string[] | undefined {
   const { State, HeldBack, Reason, Problem, LastRejection } = stream
   const isCause = HeldBack.some((each) => Reason.includes(each.Reason))
@@ -66,7 +66,7 @@ export function runningOf(streams: readonly Stream[]): Running {
   return { state: isComplete ? 'following' : 'lacking', client }
 }
 
-/** All that may run there. The one that can do most comes first. */
+/** All proxy or application types that may be running there, most capable first. */
 export function programsOf(kind: string, { client }: Running, role: 'caller' | 'receiver'): Program[] {
   if (kind === '') {
     if (client === 'grpc-server' || (client === 'grpc-client' && role === 'caller')) return ['grpc']
