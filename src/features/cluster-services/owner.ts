@@ -171,7 +171,7 @@ export class ClusterOwner implements ServiceOwner {
     return checksAskedAs(this.#view, id).filter((check) => this.#isOnHost(check))
   }
 
-  /** `settled` reports whether a new status was written. */
+  /** The write is asynchronous. `settled` waits for it, and rejects if it fails. */
   updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome {
     const checks = this.checksForUpdate(id).filter((check) => only?.includes(check.id) ?? true)
     const reporting = checks.filter(({ type }) => type === 'ttl')

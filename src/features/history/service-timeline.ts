@@ -28,7 +28,7 @@ export function serviceAfter(
   if (!moment.hasStates)
     return counted === old.status ? old : continued(old, { ...old, status: counted }, moment)
   const loss = change ? lossAfter(old, counted, change, moment) : old.loss
-  // Draining the other instances was not meant to cause an outage. But a sidecar may be lost even if its service exits cleanly.
+  // A loss while all other instances are in maintenance is an outage, except for a sidecar, whose service may have exited cleanly.
   const status = counted === 'maintenance' && loss?.sidecarOf === '' ? 'critical' : counted
   const isLost = isGone({ status, ...(loss && { loss }) })
   const next = continued(old, { ...absentService(old.serviceName), status, isLost }, moment)

@@ -14,7 +14,7 @@ export interface ExplainArguments {
 /** The request's length is limited, because route and intention patterns are matched against all of it. */
 const requestLengthMax = 4_096
 
-/** Throws `api.bad-request`. The message prefixes each parameter name with `dash`. */
+/** Throws `api.bad-request`. The message prefixes `method`, `path` and `header` with `dash`. */
 export function questionOf(asked: ExplainArguments, dash = ''): Question {
   const isRequest = [asked.method, asked.path, asked.header].some((each) => each !== undefined)
   return {
