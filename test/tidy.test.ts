@@ -246,6 +246,21 @@ test('format levels come from the table of gates, and every gate is used', () =>
   expect(new Set(used)).toEqual(new Set(Object.keys(gates)))
 })
 
+test('nothing that an agent loads at startup imports the ASN.1 library', () => {
+  const isRoot = /^src\/(?:boot[^/]*|features\/.*\/(?:feature|server|tables))\.ts$/
+  const loaded = new Set(sources.filter((file) => isRoot.test(file)))
+  const importers: string[] = []
+  for (const file of loaded) {
+    for (const [, target = ''] of read(file).matchAll(
+      /^(?:import|export) (?!type )[^'=(]*from '([^']+)'/gm,
+    )) {
+      if (target.startsWith('.')) loaded.add(normalize(join(dirname(file), target)))
+      else if (target.startsWith('@peculiar/')) importers.push(file)
+    }
+  }
+  expect(importers).toEqual([])
+})
+
 test('only one folder uses private parts of Node.js', () => {
   const isPrivate =
     /\b(?:_handle|_parent|_sharedCreds|httpAllowHalfOpen|getOwnPropertySymbols|kOn[A-Z]\w+:|process\.binding)/

@@ -1,8 +1,5 @@
 /** Rules for the certificates of API gateways. No message shows a value that may be a key. */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto'
-import { AsnConvert } from '@peculiar/asn1-schema'
-import { id_ce_keyUsage, KeyUsage, type TBSCertificate } from '@peculiar/asn1-x509'
-import { contentOf } from '../../../../rpc/certificate.ts'
 import { hiddenKey } from '../keys.ts'
 import type { FileCertificate, InlineCertificate } from '../kinds/api-gateway.ts'
 import { hasLineBreak } from './http.ts'
@@ -57,36 +54,32 @@ export function* inlineCertificateProblems({ certificate, privateKey }: InlineCe
   else yield* unloadable(first, privateKey)
 }
 
-/** `id-pe-tlsfeature`, with which a certificate demands OCSP stapling. */
-const tlsFeatureId = '1.3.6.1.5.5.7.1.24'
-/** The DER tag of a sequence. A named curve is an object identifier instead. */
-const sequenceTag = 0x30
+// These match bytes of DER, because every server loads this file at startup, and the ASN.1 library takes 70 ms and 16 MiB.
 
-function hasExplicitCurve({ subjectPublicKeyInfo: { algorithm } }: TBSCertificate): boolean {
-  return new Uint8Array(algorithm.parameters ?? new ArrayBuffer(0))[0] === sequenceTag
-}
+/** The object identifiers `prime-field` and `id-pe-tlsfeature`. */
+const explicitCurve = Buffer.from('06072a8648ce3d0101', 'hex')
+const mustStaple = Buffer.from('06082b06010505070118', 'hex')
 
-function maySign({ extensions }: TBSCertificate): boolean {
-  const found = extensions?.find(({ extnID }) => extnID === id_ce_keyUsage)
-  const usage = found && parsed(() => AsnConvert.parse(found.extnValue.buffer, KeyUsage))
-  return usage?.toJSON().includes('digitalSignature') ?? true
+/** The `keyUsage` extension, up to the byte whose highest bit is `digitalSignature`. */
+const keyUsage = /^(?:..)*?0603551d0f(?:0101ff)?040[45]030[23]0[0-7](..)/
+
+function maySign(raw: Buffer): boolean {
+  const [, bits = '80'] = keyUsage.exec(raw.toString('hex')) ?? []
+  return Number.parseInt(bits, 16) >= 0x80
 }
 
 /** Problems that OpenSSL tolerates but Envoy rejects. Envoy would keep its previous certificate, and have none after a restart. */
 function* unloadable(certificate: X509Certificate, privateKey: string): Problems {
-  const { subject, subjectAltName, publicKey } = certificate
-  const isEc = publicKey.asymmetricKeyType === 'ec'
+  const { subject, subjectAltName, raw, publicKey } = certificate
   if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/m.test(privateKey))
     yield 'PrivateKey has a byte order mark or other text before -----BEGIN; remove it'
   if (!subjectAltName && !/(?:^| \+ )CN=/m.test(subject))
     yield 'Certificate has neither a common name nor alternative names, and Envoy needs one of them'
-  const content = parsed(() => contentOf(certificate))
-  if (!content) return
-  if (isEc && hasExplicitCurve(content))
+  if (raw.includes(explicitCurve))
     yield 'Certificate has explicit curve parameters, which Envoy cannot read; have it issued for a key with a named curve'
-  if (isEc && !maySign(content))
+  if (publicKey.asymmetricKeyType === 'ec' && !maySign(raw))
     yield 'Certificate has an ECDSA key that may not sign; have it issued with the key usage digitalSignature'
-  if (content.extensions?.some(({ extnID }) => extnID === tlsFeatureId))
+  if (raw.includes(mustStaple))
     yield 'Certificate requires OCSP stapling, which the gateway does not support; have it issued without must-staple'
 }
 
