@@ -1,7 +1,7 @@
 import type { Clock } from './clock.ts'
 
 /** Debounces a state. The returned function returns its argument once that has been unchanged for `delayMs`. */
-export function lasting<T>(
+export function debounce<T>(
   clock: Pick<Clock, 'nowMs'>,
   delayMs: number,
 ): (value: T | undefined) => T | undefined {

@@ -40,7 +40,7 @@ export function encodeRows<Row>(rows: readonly Row[], rowText: RowText<Row>): En
 }
 
 /** Encodes the rows whose JSON the filter keeps. `toJson` returns undefined to omit a row. */
-export function encodeKept<Row>(
+export function encodeCached<Row>(
   rows: readonly Row[],
   toJson: (row: Row) => object | undefined,
   { keep }: { keep(json: object): boolean },

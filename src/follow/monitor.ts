@@ -35,8 +35,10 @@ export class AgentFollowMonitor implements FollowMonitor {
 
   conditions(): readonly Condition[] {
     const nowMs = this.#clock.nowMs()
-    const lasting = [...this.#failures.values()].filter(({ sinceMs }) => nowMs - sinceMs >= graceMs)
-    const byCode = Map.groupBy(lasting, ({ error }) => (isDenial(error) ? 'token-refused' : 'copy-outdated'))
+    const persistent = [...this.#failures.values()].filter(({ sinceMs }) => nowMs - sinceMs >= graceMs)
+    const byCode = Map.groupBy(persistent, ({ error }) =>
+      isDenial(error) ? 'token-refused' : 'copy-outdated',
+    )
     return [...byCode].map(([code, [first, ...others]]) => {
       const { subject, error, sinceMs } = first as OngoingFailure
       const more = others.length > 0 ? ` and ${others.length} more` : ''

@@ -5,7 +5,7 @@ import { Choice } from '../../sdk/src/discovery/choice.ts'
 import { instanceOf, isUsable } from '../../sdk/src/discovery/instance.ts'
 import type { HealthEntry } from '../../sdk/src/records/catalog.ts'
 import { instanceJson } from '../../src/consul-json/instance.ts'
-import { judgeOf, listedOf } from '../../src/dns/answer/candidates.ts'
+import { evaluatorOf, listedOf } from '../../src/dns/answer/candidates.ts'
 import { addressWeights } from '../../src/dns/answer/service-rows.ts'
 import { readInstances } from '../../src/dns/directory/remote-records.ts'
 import { sharesOf as explained } from '../../src/features/mesh/explain/health.ts'
@@ -54,7 +54,7 @@ const readers: Readonly<
 > = {
   DNS(rows, onlyPassing) {
     const config = { ...usualConfig, weighted: true, onlyPassing }
-    const [all, judge] = [readInstances(rows), judgeOf(config, () => true)]
+    const [all, judge] = [readInstances(rows), evaluatorOf(config, () => true)]
     const weights = addressWeights(all.filter(listedOf(all, judge, config)), 1, judge)
     return rows.map(({ Node }) => weights.get(Node.Address) ?? 0)
   },

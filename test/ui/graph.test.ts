@@ -27,7 +27,7 @@ const { around, grouped, opened, overview } = (await load('graph/selection.js'))
   around: (calls: Calls, id: string) => Part
   grouped: (calls: Calls) => Part
   opened: (calls: Calls, group: object | undefined) => Part
-  overview: (calls: Calls, wanted: { words: string; onlyTrouble: boolean }) => Part
+  overview: (calls: Calls, wanted: { words: string; onlyUnhealthy: boolean }) => Part
 }
 const { groupsOf } = (await load('graph/groups.js')) as {
   groupsOf: (calls: Calls) => readonly { key: string }[]
@@ -105,8 +105,8 @@ test('many callers are folded, and those in trouble stay', () => {
 
 test('the filter keeps what is in trouble with its callers, and a search the neighbours', () => {
   const calls = graph(['web db', 'web cart', 'db disk', 'mail queue'], { db: 'down' })
-  const shown = (words: string, onlyTrouble: boolean) =>
-    overview(calls, { words, onlyTrouble }).vertices.map(({ ID }) => ID)
+  const shown = (words: string, onlyUnhealthy: boolean) =>
+    overview(calls, { words, onlyUnhealthy }).vertices.map(({ ID }) => ID)
   expect(shown('', true)).toEqual(['db', 'web'])
   expect(shown('MAI cart', false)).toEqual(['cart', 'mail', 'queue', 'web'])
 })
@@ -117,7 +117,7 @@ test('the picture of the trouble folds healthy callers, and none that is in trou
   )
   const sick = ['auth', 'db', 'queue', 'db5', 'db6', 'db7', 'db8', 'db9']
   const calls = graph(lines, Object.fromEntries(sick.map((name) => [name, 'down'])))
-  const { edges } = overview(calls, { words: '', onlyTrouble: true })
+  const { edges } = overview(calls, { words: '', onlyUnhealthy: true })
   const callersOf = (id: string) => edges.filter(({ To }) => To === id).map(({ From }) => From)
   expect(callersOf('auth')).toEqual(['auth0', 'auth1', 'auth10', 'more auth'])
   expect(callersOf('db')).toEqual([...sick.slice(3), 'more db'])

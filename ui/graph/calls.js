@@ -114,7 +114,7 @@ export class Calls {
   }
 
   /** @param {Vertex} vertex */
-  isInTrouble = (vertex) => looks.indexOf(this.lookOf(vertex)) < 2
+  isUnhealthy = (vertex) => looks.indexOf(this.lookOf(vertex)) < 2
 
   /** Failures first, then by the name of this end. @param {readonly Edge[]} edges @param {'From' | 'To'} end */
   sorted(edges, end) {

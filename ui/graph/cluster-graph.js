@@ -45,7 +45,7 @@ class ClusterGraph {
   #lists
   #rows
   /** The filter that the view opened with. It is fixed, so that the picture does not change by itself. @type {string | undefined} */
-  #usualFilter
+  #defaultFilter
   /** @type {{ calls: Calls, subject: string, part: Part } | undefined} */
   #last
 
@@ -116,14 +116,15 @@ class ClusterGraph {
     const find = (/** @type {string} */ name) =>
       calls.named(name) ?? (calls.has(name) ? calls.vertex(name) : undefined)
     const [selected, focus] = [find(parameter('service')), find(parameter('focus'))]
-    const hasTrouble = calls.vertices.some(calls.isInTrouble) || calls.causes.length > 0
-    this.#usualFilter ??=
-      hasTrouble && calls.vertices.length > verticesAtOnceMax && !selected ? 'trouble' : 'all'
+    const hasUnhealthy = calls.vertices.some(calls.isUnhealthy) || calls.causes.length > 0
+    this.#defaultFilter ??=
+      hasUnhealthy && calls.vertices.length > verticesAtOnceMax && !selected ? 'trouble' : 'all'
     const wanted = {
       words: parameter('search'),
-      onlyTrouble: (parameter('show') || this.#usualFilter) === 'trouble',
+      onlyUnhealthy: (parameter('show') || this.#defaultFilter) === 'trouble',
     }
-    const isWhole = !focus && !wanted.onlyTrouble && wanted.words.trim() === '' && parameter('as') !== 'list'
+    const isWhole =
+      !focus && !wanted.onlyUnhealthy && wanted.words.trim() === '' && parameter('as') !== 'list'
     const isLarge = isWhole && hasGroups(calls)
     const group = isLarge ? openGroup(calls, selected) : undefined
     const subject = focus ? focus.ID : isLarge ? `group ${group?.key}` : JSON.stringify(wanted)
@@ -136,7 +137,7 @@ class ClusterGraph {
       heading(
         say('whoCallsWhom'),
         this.#searchField(),
-        this.#choices(calls, wanted.onlyTrouble, { focus, group }),
+        this.#choices(calls, wanted.onlyUnhealthy, { focus, group }),
       ),
       h(
         'div.calls.whole.stage',
@@ -146,8 +147,8 @@ class ClusterGraph {
     ]
   }
 
-  /** @param {Calls} calls @param {boolean} onlyTrouble @param {{ focus: Vertex | undefined, group: Group | undefined }} shown */
-  #choices(calls, onlyTrouble, { focus, group }) {
+  /** @param {Calls} calls @param {boolean} onlyUnhealthy @param {{ focus: Vertex | undefined, group: Group | undefined }} shown */
+  #choices(calls, onlyUnhealthy, { focus, group }) {
     // A selected service would open its group.
     const whole = { show: 'all', focus: '', group: '', ...(hasGroups(calls) && { service: '' }) }
     const isList = parameter('as') === 'list'
@@ -164,15 +165,15 @@ class ClusterGraph {
       { role: 'group', 'aria-label': say('filter') },
       choice(
         say('allWithCalls'),
-        !focus && !group && !onlyTrouble,
+        !focus && !group && !onlyUnhealthy,
         whole,
         calls.vertices.filter(({ Name }) => Name),
       ),
       choice(
-        say('onlyTrouble'),
-        !focus && onlyTrouble,
+        say('onlyUnhealthy'),
+        !focus && onlyUnhealthy,
         { show: 'trouble', focus: '' },
-        calls.vertices.filter(calls.isInTrouble),
+        calls.vertices.filter(calls.isUnhealthy),
       ),
       focus && choice(say('aroundService', { name: nameOf(focus) }), true, { focus: '' }),
       group && choice(say('groupNamed', { name: group.label || say('unknownReaders') }), true, whole),

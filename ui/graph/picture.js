@@ -81,7 +81,7 @@ export class Picture {
     const first =
       selected ??
       calls.causes.find(({ vertex }) => layout.places.has(vertex.ID))?.vertex.ID ??
-      part.vertices.find(calls.isInTrouble)?.ID
+      part.vertices.find(calls.isUnhealthy)?.ID
     if (this.#shown?.subject !== subject) this.#viewport.reset(centreOf(layout, calls, first))
     if (!layout.places.has(this.#current))
       this.#current = first && layout.places.has(first) ? first : (leftmost(layout)?.[0] ?? '')

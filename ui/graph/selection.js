@@ -33,19 +33,19 @@ export function around(calls, id) {
   )
 }
 
-/** @param {Calls} calls @param {{ words: string, onlyTrouble: boolean }} wanted @returns {Part} */
-export function overview(calls, { words, onlyTrouble }) {
+/** @param {Calls} calls @param {{ words: string, onlyUnhealthy: boolean }} wanted @returns {Part} */
+export function overview(calls, { words, onlyUnhealthy }) {
   const isFound = finder(words)
   const isTroubled = (/** @type {Edge} */ edge) => calls.lookOfEdge(edge) !== 'passing'
   const edges = calls.edges.filter(
     (edge) =>
-      (!onlyTrouble || isTroubled(edge)) &&
+      (!onlyUnhealthy || isTroubled(edge)) &&
       (isFound(calls.vertex(edge.From)) || isFound(calls.vertex(edge.To))),
   )
   const kept = calls.vertices.filter(
-    (vertex) => isFound(vertex) && (!onlyTrouble || calls.isInTrouble(vertex)),
+    (vertex) => isFound(vertex) && (!onlyUnhealthy || calls.isUnhealthy(vertex)),
   )
-  if (onlyTrouble) return partOf(calls, foldedToFit(calls, edges), kept)
+  if (onlyUnhealthy) return partOf(calls, foldedToFit(calls, edges), kept)
   const limit = edges.length > edgesUnfoldedMax ? callersMax.overview : Infinity
   return partOf(
     calls,
@@ -85,7 +85,7 @@ function boxesAt(calls, open, edges, end) {
     .filter((group) => group !== open)
     .map((group) => ({
       group,
-      members: group.members.filter((each) => ends.has(each.ID) && !calls.isInTrouble(each)),
+      members: group.members.filter((each) => ends.has(each.ID) && !calls.isUnhealthy(each)),
     }))
     .filter(({ members }) => members.length > 0)
   const boxes = sides.map(({ group, members }) => boxOf(group, end, members))
@@ -130,7 +130,7 @@ export function finder(words) {
 /** Callers with problems are always shown, and the others share the remaining rows. @param {Calls} calls @param {readonly Edge[]} edges */
 function foldedToFit(calls, edges) {
   const callers = new Set(edges.map(({ From }) => From))
-  const isTroubled = (/** @type {Edge} */ { From }) => calls.isInTrouble(calls.vertex(From))
+  const isTroubled = (/** @type {Edge} */ { From }) => calls.isUnhealthy(calls.vertex(From))
   const share = Math.floor(rowsMax / new Set(edges.map(({ To }) => To)).size) - 1
   return folded(calls, edges, (into) =>
     callers.size <= rowsMax ? Infinity : Math.max(share, into.filter(isTroubled).length),

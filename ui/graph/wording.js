@@ -68,7 +68,7 @@ export function healthText(vertex) {
 
 /** Names the members of a group that are in trouble, or else counts all. @param {Calls} calls @param {Vertex} group */
 export function groupText(calls, { Members: members = [], Group: group }) {
-  const troubled = members.map(calls.vertex).filter(calls.isInTrouble)
+  const troubled = members.map(calls.vertex).filter(calls.isUnhealthy)
   const [first, second] = troubled
   if (!first) return say(group?.label ? 'countServices' : 'countReaders', { count: members.length })
   if (second) return say('troubledOf', { troubled: troubled.length, count: members.length })

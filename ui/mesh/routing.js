@@ -8,7 +8,7 @@ import { arrow, conditionsOf, linkTo } from './wording.js'
  * @import { Child } from '../parts/dom.js'
  */
 
-const usualConnectTimeout = '5s'
+const defaultConnectTimeout = '5s'
 
 /** @param {Chain} chain */
 export function routingOf(chain) {
@@ -62,12 +62,12 @@ function destination(chain, node) {
     )
   }
   const others = (resolver.Failover?.Targets ?? []).map((id) => target(chain, id))
-  const { ConnectTimeout: connect = usualConnectTimeout, RequestTimeout: request } = resolver
+  const { ConnectTimeout: connect = defaultConnectTimeout, RequestTimeout: request } = resolver
   // The resolver's timeout is in nanoseconds.
   const timeout = typeof request === 'number' ? `${request / 1e9}s` : request
   return list([
     target(chain, resolver.Target),
-    connect !== usualConnectTimeout && say('connectTimeout', { time: duration(connect) }),
+    connect !== defaultConnectTimeout && say('connectTimeout', { time: duration(connect) }),
     timeout && say('requestTimeout', { time: duration(timeout) }),
     others.length > 0 && sentence('failsOver', { targets: list(others) }),
   ])

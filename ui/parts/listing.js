@@ -16,7 +16,7 @@ import { countStates, rankOf, states } from './vocabulary.js'
 const rowsAtOnce = 100
 
 /** These filters are always shown; the others only while they match something. */
-const usualStates = {
+const defaultStates = {
   checks: ['critical', 'warning', 'passing'],
   services: ['down', 'degraded', 'passing'],
 }
@@ -42,7 +42,7 @@ export class Listing {
   #words = parameter('search')
   /** The selected statuses. If none is selected, all rows are shown. */
   #statuses
-  #usual
+  #defaultStates
   #isByName = parameter('sort') === 'name'
   #rowsMax = rowsAtOnce
   /** @type {{ items: readonly unknown[], isByName: boolean, sorted: readonly unknown[] } | undefined} */
@@ -51,12 +51,12 @@ export class Listing {
   #redraw
   #steady
 
-  /** @param {string} label @param {() => void} redraw @param {keyof typeof usualStates} [kind] whose states the rows have */
+  /** @param {string} label @param {() => void} redraw @param {keyof typeof defaultStates} [kind] whose states the rows have */
   constructor(label, redraw, kind = 'checks') {
     const requested = parameter('status').split(',')
     const meant = kind === 'services' ? requested.flatMap((status) => ofStatus[status] ?? status) : requested
     this.#statuses = new Set(states.filter((state) => meant.includes(state)))
-    this.#usual = usualStates[kind]
+    this.#defaultStates = defaultStates[kind]
     this.#label = label
     this.#redraw = redraw
     this.#steady = new SteadyRows(redraw)
@@ -163,7 +163,7 @@ export class Listing {
       'div.choices',
       { role: 'group', 'aria-label': say('filter') },
       states
-        .filter((state) => counts[state] || this.#usual.includes(state) || this.#statuses.has(state))
+        .filter((state) => counts[state] || this.#defaultStates.includes(state) || this.#statuses.has(state))
         .map((status) =>
           h(
             'button',

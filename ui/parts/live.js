@@ -16,7 +16,7 @@ const turnlessMs = 2_000
 const retryMs = 500
 const optionalRetryMs = 3_000
 /** The agent counts as unreachable after this time. It may itself take 7 s to find a server. */
-const patienceMs = 10_000
+const requestTimeoutMs = 10_000
 /** Extra time for responses from the leader, in case of an election. */
 const electionMs = 10_000
 /** Average time between two responses to the same request, so that long bursts of changes are rendered together. */
@@ -112,7 +112,7 @@ export class Live {
       let pauseMs = isOptional ? Math.max(everyMs, optionalRetryMs) : retryMs
       try {
         const response = await ask(this.#question + news, {
-          signal: AbortSignal.any([ending, AbortSignal.timeout(patienceMs + waitMs)]),
+          signal: AbortSignal.any([ending, AbortSignal.timeout(requestTimeoutMs + waitMs)]),
         })
         if (!isOptional) requireAgent(response)
         if (await this.#take(response)) redraw()

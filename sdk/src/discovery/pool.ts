@@ -20,14 +20,14 @@ export class ServicePool {
   readonly #listeners = new Set<() => void>()
   /** Settles once the instances are known, or the lookup has failed. */
   readonly #known: Promise<void>
-  readonly #patienceMs: number
+  readonly #timeoutMs: number
   #isKnown = false
   #exists = false
   #failure: unknown
 
   constructor(client: Client, name: string, options: PoolOptions = {}) {
     this.name = name
-    this.#patienceMs = client.http.settings.timeoutMs ?? 30_000
+    this.#timeoutMs = client.http.settings.timeoutMs ?? 30_000
     this.#known = new Promise((resolve) => void this.#follow(client, options, resolve))
   }
 
@@ -66,9 +66,9 @@ export class ServicePool {
   /** The pool keeps trying to reach the agent, but its callers cannot wait forever. */
   async #untilKnown(signal?: AbortSignal): Promise<void> {
     const limit = new AbortController()
-    const reason = `no agent returned the instances of service ${this.name} within ${this.#patienceMs} ms`
+    const reason = `no agent returned the instances of service ${this.name} within ${this.#timeoutMs} ms`
     const error = Object.assign(new Error(reason), { code: 'ETIMEDOUT' })
-    const timer = setTimeout(() => limit.abort(error), this.#patienceMs)
+    const timer = setTimeout(() => limit.abort(error), this.#timeoutMs)
     const signals = signal ? [signal, limit.signal] : [limit.signal]
     await unlessAborted(this.#known, AbortSignal.any(signals)).finally(() => clearTimeout(timer))
   }

@@ -40,7 +40,7 @@ export interface ServiceOptions {
 }
 
 /** How long a stopping service waits for its agent, which may be gone. */
-const patienceMs = 5_000
+const requestTimeoutMs = 5_000
 const leaving = 'the service is shutting down'
 
 export class Registration {
@@ -110,7 +110,7 @@ export class Registration {
     this.#end.abort()
     // The background loop may be re-registering the service.
     await this.#kept
-    const signal = AbortSignal.timeout(patienceMs)
+    const signal = AbortSignal.timeout(requestTimeoutMs)
     await this.#client.agent.deregisterService(this.id, { signal }).catch(this.#client.problem)
     this.#forget()
   }
@@ -125,7 +125,7 @@ export class Registration {
     this.#end.abort()
     if (server) sendClientsAway(server)
     const { agent } = this.#client
-    const options = { reason: leaving, signal: AbortSignal.timeout(patienceMs) }
+    const options = { reason: leaving, signal: AbortSignal.timeout(requestTimeoutMs) }
     await agent.setServiceMaintenance(this.id, true, options).catch(this.#client.problem)
     await pause(drainMs)
   }

@@ -22,7 +22,7 @@ export interface CloudReply {
 }
 
 /** The environment that cloud providers may use. Tests replace it, so that no real request is sent. */
-export interface CloudWorld {
+export interface CloudContext {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly home: string
   /** The directory that Kubernetes adds to every pod. */
@@ -33,7 +33,7 @@ export interface CloudWorld {
 /** A page of a thousand instances has a few megabytes. */
 const bodyBytesMax = 64 * 1_048_576
 
-export function realEnvironment(environment: CloudWorld['environment'] = process.env): CloudWorld {
+export function realEnvironment(environment: CloudContext['environment'] = process.env): CloudContext {
   return {
     environment,
     home: environment['HOME'] || homedir(),
@@ -45,7 +45,7 @@ export function realEnvironment(environment: CloudWorld['environment'] = process
 /** Does not follow redirects, so credentials only reach the configured server. */
 export async function askCloud(
   { tls, proxy, isDirect, timeoutMs = 10_000, ...request }: CloudRequest,
-  environment: CloudWorld['environment'],
+  environment: CloudContext['environment'],
 ): Promise<CloudReply> {
   const client = new HttpClient({ tls, proxy, environment: isDirect ? {} : environment })
   try {
@@ -73,14 +73,14 @@ export class StatusError extends Error {
 }
 
 /** Returns the text of a successful response. Otherwise throws an error with the provider's explanation. */
-export async function textFrom(world: CloudWorld, request: CloudRequest): Promise<string> {
-  const reply = await world.ask(request)
+export async function textFrom(cloud: CloudContext, request: CloudRequest): Promise<string> {
+  const reply = await cloud.ask(request)
   if (reply.status >= 200 && reply.status < 300) return reply.text
   throw new StatusError(request.url, reply)
 }
 
-export async function jsonFrom<T>(world: CloudWorld, request: CloudRequest): Promise<T> {
-  const text = await textFrom(world, request)
+export async function jsonFrom<T>(cloud: CloudContext, request: CloudRequest): Promise<T> {
+  const text = await textFrom(cloud, request)
   try {
     return JSON.parse(text) as T
   } catch {

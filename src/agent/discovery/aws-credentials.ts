@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises'
 import { XMLParser } from 'fast-xml-parser'
 import type { CloudSearch } from '../../config/clouds.ts'
-import { textFrom, type CloudWorld } from './ask.ts'
+import { textFrom, type CloudContext } from './ask.ts'
 import { fromContainer, fromInstance } from './aws-host.ts'
 import { readProfiles, type Profile, type Profiles } from './aws-profiles.ts'
 import { complete, endpointOf, signed, type AwsCredentials } from './aws-request.ts'
@@ -14,34 +14,34 @@ import { system } from '../../base/system/system.ts'
 
 interface Context {
   readonly region: string
-  readonly world: CloudWorld
+  readonly cloud: CloudContext
 }
 
 /** Temporary credentials are requested each time, so expired ones are never used again. */
 export async function credentialsFor(
   options: CloudSearch['options'],
   region: string,
-  world: CloudWorld,
+  cloud: CloudContext,
 ): Promise<AwsCredentials> {
-  const context = { region, world }
+  const context = { region, cloud }
   return (
     complete(options['access_key_id'], options['secret_access_key'], options['session_token']) ??
-    fromEnvironment(world) ??
+    fromEnvironment(cloud) ??
     (await fromWebIdentity(context)) ??
     (await fromChosenProfile(context)) ??
-    (await fromContainer(world)) ??
-    (await fromInstance(world))
+    (await fromContainer(cloud)) ??
+    (await fromInstance(cloud))
   )
 }
 
-function fromEnvironment({ environment }: CloudWorld): AwsCredentials | undefined {
+function fromEnvironment({ environment }: CloudContext): AwsCredentials | undefined {
   const { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN } = environment
   return complete(AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN)
 }
 
 /** For Kubernetes service accounts that have an IAM role. */
 async function fromWebIdentity(context: Context): Promise<AwsCredentials | undefined> {
-  const { AWS_WEB_IDENTITY_TOKEN_FILE: file, AWS_ROLE_ARN, AWS_ROLE_SESSION_NAME } = context.world.environment
+  const { AWS_WEB_IDENTITY_TOKEN_FILE: file, AWS_ROLE_ARN, AWS_ROLE_SESSION_NAME } = context.cloud.environment
   if (!file) return undefined
   if (!AWS_ROLE_ARN) throw new Error('AWS_WEB_IDENTITY_TOKEN_FILE is set; set AWS_ROLE_ARN too')
   return assumeRole({ role_arn: AWS_ROLE_ARN, role_session_name: AWS_ROLE_SESSION_NAME }, file, context)
@@ -49,9 +49,9 @@ async function fromWebIdentity(context: Context): Promise<AwsCredentials | undef
 
 /** Undefined if the profile defines no credentials, or if no profile was selected and there is no default profile. */
 async function fromChosenProfile(context: Context): Promise<AwsCredentials | undefined> {
-  const { AWS_PROFILE, AWS_DEFAULT_PROFILE } = context.world.environment
+  const { AWS_PROFILE, AWS_DEFAULT_PROFILE } = context.cloud.environment
   const name = AWS_PROFILE || AWS_DEFAULT_PROFILE || 'default'
-  const profiles = await readProfiles(context.world)
+  const profiles = await readProfiles(context.cloud)
   if (name === 'default' && !profiles.byName.has(name)) return undefined
   return fromProfile(name, [], { ...context, profiles })
 }
@@ -86,7 +86,7 @@ async function fromProfile(
       fail('has role_arn, but no credentials from source_profile or credential_source')
     return assumeRole(profile, source, context)
   }
-  if (credential_process) return fromProcess(name, credential_process, context.world)
+  if (credential_process) return fromProcess(name, credential_process, context.cloud)
   if (profile['sso_session'] || profile['sso_start_url'] || profile['login_session']) {
     fail(
       'needs a login, which is not supported; use credential_process with "aws configure export-credentials"',
@@ -104,9 +104,9 @@ async function sourceOf(
   context: ProfileContext,
 ): Promise<AwsCredentials | undefined> {
   if (name) return fromProfile(name, dependents, context)
-  if (source === 'Environment') return fromEnvironment(context.world)
-  if (source === 'EcsContainer') return fromContainer(context.world)
-  return source === 'Ec2InstanceMetadata' ? fromInstance(context.world) : undefined
+  if (source === 'Environment') return fromEnvironment(context.cloud)
+  if (source === 'EcsContainer') return fromContainer(context.cloud)
+  return source === 'Ec2InstanceMetadata' ? fromInstance(context.cloud) : undefined
 }
 
 type Issued = Readonly<Record<string, string | undefined>>
@@ -123,7 +123,7 @@ function credentialsIn(
 async function fromProcess(
   profile: string,
   line: string,
-  { environment }: CloudWorld,
+  { environment }: CloudContext,
 ): Promise<AwsCredentials> {
   const name = `credential_process of the AWS profile "${profile}"`
   // AWS ignores $SHELL.
@@ -137,12 +137,12 @@ type StsResponse = Readonly<Record<string, Readonly<Record<string, { readonly Cr
 async function assumeRole(
   { role_arn = '', role_session_name, external_id, duration_seconds }: Profile,
   source: AwsCredentials | string,
-  { region, world }: Context,
+  { region, cloud }: Context,
 ): Promise<AwsCredentials> {
   const isWeb = typeof source === 'string'
   const action = isWeb ? 'AssumeRoleWithWebIdentity' : 'AssumeRole'
   const request = {
-    url: endpointOf('sts', region, world),
+    url: endpointOf('sts', region, cloud),
     method: 'POST',
     headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
     body: new URLSearchParams({
@@ -157,7 +157,7 @@ async function assumeRole(
     }).toString(),
   }
   const sent = isWeb ? request : await signed(request, { service: 'sts', region, credentials: source })
-  const response = new XMLParser({ parseTagValue: false }).parse(await textFrom(world, sent)) as StsResponse
+  const response = new XMLParser({ parseTagValue: false }).parse(await textFrom(cloud, sent)) as StsResponse
   const issued = response[`${action}Response`]?.[`${action}Result`]?.Credentials
   return credentialsIn(issued ?? {}, `STS (role ${role_arn})`)
 }

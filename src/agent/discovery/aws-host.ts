@@ -1,6 +1,6 @@
 /** The role and the region of this instance or container. */
 import { readFile } from 'node:fs/promises'
-import { jsonFrom, StatusError, textFrom, type CloudWorld } from './ask.ts'
+import { jsonFrom, StatusError, textFrom, type CloudContext } from './ask.ts'
 import { complete, type AwsCredentials } from './aws-request.ts'
 
 interface Temporary {
@@ -9,21 +9,21 @@ interface Temporary {
   readonly Token?: string
 }
 
-export async function fromContainer(world: CloudWorld): Promise<AwsCredentials | undefined> {
+export async function fromContainer(cloud: CloudContext): Promise<AwsCredentials | undefined> {
   const {
     AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: path,
     AWS_CONTAINER_CREDENTIALS_FULL_URI: url = path && `http://169.254.170.2${path}`,
     AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file,
     AWS_CONTAINER_AUTHORIZATION_TOKEN: fixed,
-  } = world.environment
+  } = cloud.environment
   if (!url) return undefined
   const token = file ? (await readFile(file, 'utf8')).trim() : fixed
   const headers = token ? { Authorization: token } : {}
-  return ofRole(await jsonFrom<Temporary>(world, { url, headers, isDirect: true }))
+  return ofRole(await jsonFrom<Temporary>(cloud, { url, headers, isDirect: true }))
 }
 
-export async function fromInstance(world: CloudWorld): Promise<AwsCredentials> {
-  const read = await openMetadata(world, 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE')
+export async function fromInstance(cloud: CloudContext): Promise<AwsCredentials> {
+  const read = await openMetadata(cloud, 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE')
   const path = '/latest/meta-data/iam/security-credentials/'
   const [role = ''] = (await read(path)).split('\n')
   return ofRole(JSON.parse(await read(path + role.trim())) as Temporary)
@@ -35,14 +35,14 @@ function ofRole({ AccessKeyId, SecretAccessKey, Token }: Temporary): AwsCredenti
   return found
 }
 
-export async function regionFor(world: CloudWorld): Promise<string> {
-  const { ECS_CONTAINER_METADATA_URI_V4: task } = world.environment
+export async function regionFor(cloud: CloudContext): Promise<string> {
+  const { ECS_CONTAINER_METADATA_URI_V4: task } = cloud.environment
   if (task) {
-    const { TaskARN } = await jsonFrom<{ TaskARN?: string }>(world, { url: `${task}/task`, isDirect: true })
+    const { TaskARN } = await jsonFrom<{ TaskARN?: string }>(cloud, { url: `${task}/task`, isDirect: true })
     const region = TaskARN?.split(':')[3]
     if (region) return region
   }
-  const read = await openMetadata(world, 'set the region option')
+  const read = await openMetadata(cloud, 'set the region option')
   const identity = await read('/latest/dynamic/instance-identity/document')
   const { region } = JSON.parse(identity) as { readonly region?: string }
   if (!region) throw new Error('the region of this host is unknown; set the region option')
@@ -53,14 +53,14 @@ export async function regionFor(world: CloudWorld): Promise<string> {
 const tokenTimeoutMs = 2_000
 
 /** Returns a function that reads a path of the metadata service. `remedy`: how to do without that service. */
-async function openMetadata(world: CloudWorld, remedy: string): Promise<(path: string) => Promise<string>> {
-  const { AWS_EC2_METADATA_DISABLED: disabled, AWS_EC2_METADATA_SERVICE_ENDPOINT: own } = world.environment
+async function openMetadata(cloud: CloudContext, remedy: string): Promise<(path: string) => Promise<string>> {
+  const { AWS_EC2_METADATA_DISABLED: disabled, AWS_EC2_METADATA_SERVICE_ENDPOINT: own } = cloud.environment
   if (disabled?.toLowerCase() === 'true') throw new Error(`${remedy}: AWS_EC2_METADATA_DISABLED is set`)
   const endpoint = (own ?? 'http://169.254.169.254').replace(/\/$/, '')
-  const token = await tokenFrom(endpoint, world)
+  const token = await tokenFrom(endpoint, cloud)
   const headers = token === undefined ? {} : { 'X-aws-ec2-metadata-token': token }
   return (path) =>
-    textFrom(world, { url: endpoint + path, headers, isDirect: true }).catch((error: Error) => {
+    textFrom(cloud, { url: endpoint + path, headers, isDirect: true }).catch((error: Error) => {
       const needsToken = token === undefined && error instanceof StatusError && error.status === 401
       const advice = needsToken ? "for a container, raise the instance's hop limit to 2" : remedy
       error.message = `the AWS metadata service: ${error.message}; ${advice}`
@@ -69,9 +69,9 @@ async function openMetadata(world: CloudWorld, remedy: string): Promise<(path: s
 }
 
 /** Returns undefined to fall back to IMDSv1. With a hop limit of 1, the token never reaches a container on a bridge network. */
-async function tokenFrom(endpoint: string, world: CloudWorld): Promise<string | undefined> {
+async function tokenFrom(endpoint: string, cloud: CloudContext): Promise<string | undefined> {
   try {
-    return await textFrom(world, {
+    return await textFrom(cloud, {
       url: `${endpoint}/latest/api/token`,
       method: 'PUT',
       headers: { 'X-aws-ec2-metadata-token-ttl-seconds': '60' },
@@ -79,7 +79,7 @@ async function tokenFrom(endpoint: string, world: CloudWorld): Promise<string | 
       timeoutMs: tokenTimeoutMs,
     })
   } catch (error) {
-    const isForbidden = world.environment['AWS_EC2_METADATA_V1_DISABLED']?.toLowerCase() === 'true'
+    const isForbidden = cloud.environment['AWS_EC2_METADATA_V1_DISABLED']?.toLowerCase() === 'true'
     if (isForbidden || (error instanceof StatusError && ![403, 404, 405].includes(error.status))) throw error
     return undefined
   }

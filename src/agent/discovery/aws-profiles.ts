@@ -1,7 +1,7 @@
 /** The profiles in `~/.aws/config` and `~/.aws/credentials`. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { CloudWorld } from './ask.ts'
+import type { CloudContext } from './ask.ts'
 
 export type Profile = Readonly<Record<string, string | undefined>>
 
@@ -12,7 +12,7 @@ export interface Profiles {
 }
 
 /** If both files have a setting, the credentials file wins. */
-export async function readProfiles({ environment, home }: CloudWorld): Promise<Profiles> {
+export async function readProfiles({ environment, home }: CloudContext): Promise<Profiles> {
   const config = await read(environment['AWS_CONFIG_FILE'], join(home, '.aws/config'))
   const credentials = await read(environment['AWS_SHARED_CREDENTIALS_FILE'], join(home, '.aws/credentials'))
   const byName = new Map<string, Profile>()

@@ -1,6 +1,6 @@
 /** Builds the URLs and signatures of AWS requests. */
 import { AwsV4Signer } from 'aws4fetch'
-import type { CloudRequest, CloudWorld } from './ask.ts'
+import type { CloudRequest, CloudContext } from './ask.ts'
 
 export interface AwsCredentials {
   readonly accessKeyId: string
@@ -18,7 +18,7 @@ export function publicEndpointOf(service: string, region: string): string {
   return `https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`
 }
 
-export function endpointOf(service: string, region: string, { environment }: CloudWorld): string {
+export function endpointOf(service: string, region: string, { environment }: CloudContext): string {
   const { AWS_ENDPOINT_URL: general, [`AWS_ENDPOINT_URL_${service.toUpperCase()}`]: own } = environment
   return own || general || publicEndpointOf(service, region)
 }

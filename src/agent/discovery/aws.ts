@@ -1,7 +1,7 @@
 /** Discovers Amazon EC2 instances by tag, or Amazon ECS tasks. */
 import { XMLParser } from 'fast-xml-parser'
 import type { CloudSearch } from '../../config/clouds.ts'
-import { jsonFrom, textFrom, type CloudRequest, type CloudWorld } from './ask.ts'
+import { jsonFrom, textFrom, type CloudRequest, type CloudContext } from './ask.ts'
 import { credentialsFor } from './aws-credentials.ts'
 import { regionFor } from './aws-host.ts'
 import { endpointOf, signed, type AwsCredentials } from './aws-request.ts'
@@ -10,25 +10,25 @@ import type { FindAddresses } from './discover.ts'
 type Options = CloudSearch['options']
 
 interface Caller {
-  readonly world: CloudWorld
+  readonly cloud: CloudContext
   readonly region: string
   readonly credentials: AwsCredentials
   readonly options: Options
 }
 
-export const findAddresses: FindAddresses = async (options, world) => {
-  const region = options['region'] ?? (await regionFor(world))
-  const credentials = await credentialsFor(options, region, world)
-  const caller = { world, region, credentials, options }
+export const findAddresses: FindAddresses = async (options, cloud) => {
+  const region = options['region'] ?? (await regionFor(cloud))
+  const credentials = await credentialsFor(options, region, cloud)
+  const caller = { cloud, region, credentials, options }
   return options['service'] === 'ecs' ? addressesOfTasks(caller) : addressesOfInstances(caller)
 }
 
 function requestTo(
-  { world, region, credentials, options }: Caller,
+  { cloud, region, credentials, options }: Caller,
   service: 'ec2' | 'ecs',
   request: { readonly headers: Readonly<Record<string, string>>; readonly body: string },
 ): Promise<CloudRequest> {
-  const url = options['endpoint'] ?? endpointOf(service, region, world)
+  const url = options['endpoint'] ?? endpointOf(service, region, cloud)
   return signed({ ...request, url, method: 'POST' }, { service, region, credentials })
 }
 
@@ -71,7 +71,7 @@ async function addressesOfInstances(caller: Caller): Promise<readonly string[]> 
       ...(nextToken && { NextToken: nextToken }),
     }).toString()
     const headers = { 'Content-Type': 'application/x-www-form-urlencoded; charset=utf-8' }
-    const text = await textFrom(caller.world, await requestTo(caller, 'ec2', { headers, body }))
+    const text = await textFrom(caller.cloud, await requestTo(caller, 'ec2', { headers, body }))
     const { DescribeInstancesResponse: page } = parser.parse(text) as Instances
     if (!page) throw new Error('EC2 did not return a list of instances')
     const instances = itemsOf(page.reservationSet).flatMap(({ instancesSet }) => itemsOf(instancesSet))
@@ -152,5 +152,5 @@ async function askEcs<T>(caller: Caller, action: string, input: object): Promise
     'Content-Type': 'application/x-amz-json-1.1',
     'X-Amz-Target': `AmazonEC2ContainerServiceV20141113.${action}`,
   }
-  return jsonFrom(caller.world, await requestTo(caller, 'ecs', { headers, body: JSON.stringify(input) }))
+  return jsonFrom(caller.cloud, await requestTo(caller, 'ecs', { headers, body: JSON.stringify(input) }))
 }

@@ -3,7 +3,7 @@ import { createHash, createPrivateKey, randomUUID, X509Certificate } from 'node:
 import { readFile } from 'node:fs/promises'
 import { SignJWT } from 'jose'
 import type { CloudSearch } from '../../config/clouds.ts'
-import { jsonFrom, type CloudWorld } from './ask.ts'
+import { jsonFrom, type CloudContext } from './ask.ts'
 import type { FindAddresses } from './discover.ts'
 
 /** Azure omits an empty field, or sends null. */
@@ -23,17 +23,17 @@ interface IpConfiguration {
 
 type Options = CloudSearch['options']
 
-export const findAddresses: FindAddresses = async (options, world) => {
+export const findAddresses: FindAddresses = async (options, cloud) => {
   const { endpoint = 'https://management.azure.com', tag_name, tag_value } = options
-  const subscription = options['subscription_id'] ?? world.environment['ARM_SUBSCRIPTION_ID']
+  const subscription = options['subscription_id'] ?? cloud.environment['ARM_SUBSCRIPTION_ID']
   if (!subscription) throw new Error('set the subscription_id option or ARM_SUBSCRIPTION_ID')
-  const headers = { Authorization: `Bearer ${await accessToken(options, endpoint, world)}` }
+  const headers = { Authorization: `Bearer ${await accessToken(options, endpoint, cloud)}` }
   const found: string[] = []
   let url = `${endpoint}/subscriptions/${encodeURIComponent(subscription)}${pathOf(options)}`
   while (url !== '') {
     // The token must not reach another server.
     if (new URL(url).origin !== new URL(endpoint).origin) throw new Error(`the next page is at ${url}`)
-    const { value, nextLink } = await jsonFrom<Page>(world, { url, headers })
+    const { value, nextLink } = await jsonFrom<Page>(cloud, { url, headers })
     for (const { tags, properties } of value ?? []) {
       if (tag_name && tags?.[tag_name] !== tag_value) continue
       const configurations = properties?.ipConfigurations ?? []
@@ -51,16 +51,16 @@ function pathOf({ resource_group: group, vm_scale_set: set }: Options): string {
 }
 
 /** Returns the access token of the configured application, or else that of the host. */
-async function accessToken(options: Options, endpoint: string, world: CloudWorld): Promise<string> {
-  const { environment } = world
+async function accessToken(options: Options, endpoint: string, cloud: CloudContext): Promise<string> {
+  const { environment } = cloud
   const tenant = options['tenant_id'] ?? environment['ARM_TENANT_ID'] ?? environment['AZURE_TENANT_ID']
   const client = options['client_id'] ?? environment['ARM_CLIENT_ID'] ?? environment['AZURE_CLIENT_ID']
   const authority = environment['AZURE_AUTHORITY_HOST'] ?? 'https://login.microsoftonline.com'
   const url = `${authority.replace(/\/$/, '')}/${encodeURIComponent(tenant ?? '')}/oauth2/v2.0/token`
-  const proof = tenant && client ? await proofOf(options, { client, url }, world) : undefined
+  const proof = tenant && client ? await proofOf(options, { client, url }, cloud) : undefined
   const { access_token: token } =
     client && proof
-      ? await jsonFrom<Grant>(world, {
+      ? await jsonFrom<Grant>(cloud, {
           url,
           method: 'POST',
           headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
@@ -71,7 +71,7 @@ async function accessToken(options: Options, endpoint: string, world: CloudWorld
             ...proof,
           }).toString(),
         })
-      : await ofHost(client, endpoint, world)
+      : await ofHost(client, endpoint, cloud)
   if (!token) throw new Error('Azure returned no access token')
   return token
 }
@@ -89,7 +89,7 @@ interface Application {
 async function proofOf(
   options: Options,
   application: Application,
-  { environment }: CloudWorld,
+  { environment }: CloudContext,
 ): Promise<Readonly<Record<string, string>> | undefined> {
   const secret =
     options['secret_access_key'] ?? environment['ARM_CLIENT_SECRET'] ?? environment['AZURE_CLIENT_SECRET']
@@ -124,16 +124,16 @@ async function assertionOf({ client, url }: Application, file: string): Promise<
     .sign(key)
 }
 
-function ofHost(client: string | undefined, endpoint: string, world: CloudWorld): Promise<Grant> {
+function ofHost(client: string | undefined, endpoint: string, cloud: CloudContext): Promise<Grant> {
   const wanted = { resource: `${endpoint}/`, ...(client && { client_id: client }) }
   // Container Apps and App Service have no metadata service.
-  const { IDENTITY_ENDPOINT: own, IDENTITY_HEADER: secret } = world.environment
+  const { IDENTITY_ENDPOINT: own, IDENTITY_HEADER: secret } = cloud.environment
   if (own && secret) {
     const url = `${own}?${new URLSearchParams({ 'api-version': '2019-08-01', ...wanted })}`
-    return jsonFrom<Grant>(world, { url, headers: { 'X-IDENTITY-HEADER': secret }, isDirect: true })
+    return jsonFrom<Grant>(cloud, { url, headers: { 'X-IDENTITY-HEADER': secret }, isDirect: true })
   }
-  const host = world.environment['AZURE_POD_IDENTITY_AUTHORITY_HOST'] ?? 'http://169.254.169.254'
+  const host = cloud.environment['AZURE_POD_IDENTITY_AUTHORITY_HOST'] ?? 'http://169.254.169.254'
   const query = new URLSearchParams({ 'api-version': '2018-02-01', ...wanted })
   const url = `${host.replace(/\/$/, '')}/metadata/identity/oauth2/token?${query}`
-  return jsonFrom<Grant>(world, { url, headers: { Metadata: 'true' }, isDirect: true })
+  return jsonFrom<Grant>(cloud, { url, headers: { Metadata: 'true' }, isDirect: true })
 }

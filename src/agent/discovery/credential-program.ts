@@ -1,14 +1,14 @@
 /** Runs programs that print credentials as JSON. AWS profiles and kubeconfig files can name such a program. */
 import { execFile } from 'node:child_process'
 import { forPrograms } from '../../base/application-variables.ts'
-import type { CloudWorld } from './ask.ts'
+import type { CloudContext } from './ask.ts'
 
 interface CredentialProgram {
   /** The name to use in error messages, since arguments and output may contain secrets. */
   readonly name: string
   readonly command: string
   readonly args: readonly string[]
-  readonly environment: CloudWorld['environment']
+  readonly environment: CloudContext['environment']
 }
 
 const timeoutMs = 60_000

@@ -1,10 +1,13 @@
 /** Finds agents to join through a cloud provider. Each provider's code is loaded when it is first needed. */
 import { isIPv6 } from 'node:net'
 import { isCloudSearch, readCloudSearch, type CloudName, type CloudSearch } from '../../config/clouds.ts'
-import { realEnvironment, type CloudWorld } from './ask.ts'
+import { realEnvironment, type CloudContext } from './ask.ts'
 
 /** Returns `HOST` or `HOST:PORT` of each agent. Throws an error with the reason if the provider rejects the request. */
-export type FindAddresses = (options: CloudSearch['options'], world: CloudWorld) => Promise<readonly string[]>
+export type FindAddresses = (
+  options: CloudSearch['options'],
+  cloud: CloudContext,
+) => Promise<readonly string[]>
 
 const providers: Readonly<Record<CloudName, () => Promise<{ readonly findAddresses: FindAddresses }>>> = {
   aws: () => import('./aws.ts'),
@@ -17,10 +20,10 @@ const providers: Readonly<Record<CloudName, () => Promise<{ readonly findAddress
 export type FindAll = (
   retryJoin: readonly string[],
   failed: (reason: string) => void,
-  world?: CloudWorld,
+  cloud?: CloudContext,
 ) => Promise<readonly string[]>
 
-export const findAll: FindAll = async (retryJoin, failed, world = realEnvironment()) => {
+export const findAll: FindAll = async (retryJoin, failed, cloud = realEnvironment()) => {
   const found = await Promise.all(
     retryJoin.map(async (text) => {
       if (!isCloudSearch(text)) return [text]
@@ -29,7 +32,7 @@ export const findAll: FindAll = async (retryJoin, failed, world = realEnvironmen
       const { provider, options } = search
       try {
         const { findAddresses } = await providers[provider]()
-        const addresses = await findAddresses(options, world)
+        const addresses = await findAddresses(options, cloud)
         if (addresses.length === 0) failed(`${provider} has no matching running agent`)
         return addresses.map((address) => (isIPv6(address) ? `[${address}]` : address))
       } catch (error) {

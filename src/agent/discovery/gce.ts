@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { importPKCS8, SignJWT } from 'jose'
 import { compilePattern } from '../../base/pattern.ts'
 import type { CloudSearch } from '../../config/clouds.ts'
-import { jsonFrom, textFrom, type CloudWorld } from './ask.ts'
+import { jsonFrom, textFrom, type CloudContext } from './ask.ts'
 import type { FindAddresses } from './discover.ts'
 import { system } from '../../base/system/system.ts'
 
@@ -19,10 +19,10 @@ interface Interface {
   readonly networkIP?: string
 }
 
-export const findAddresses: FindAddresses = async (options, world) => {
+export const findAddresses: FindAddresses = async (options, cloud) => {
   const { endpoint = 'https://compute.googleapis.com', zone_pattern: zones = '.*' } = options
-  const project = options['project_name'] ?? (await metadata(world, 'project/project-id'))
-  const headers = { Authorization: `Bearer ${await accessToken(options['credentials_file'], world)}` }
+  const project = options['project_name'] ?? (await metadata(cloud, 'project/project-id'))
+  const headers = { Authorization: `Bearer ${await accessToken(options['credentials_file'], cloud)}` }
   const isWanted = compilePattern(`^zones/(?:${zones})$`)
   const found: string[] = []
   let pageToken = ''
@@ -34,7 +34,7 @@ export const findAddresses: FindAddresses = async (options, world) => {
       ...(pageToken && { pageToken }),
     })
     const path = `/compute/v1/projects/${encodeURIComponent(project)}/aggregated/instances`
-    const page = await jsonFrom<Page>(world, { url: `${endpoint}${path}?${query}`, headers })
+    const page = await jsonFrom<Page>(cloud, { url: `${endpoint}${path}?${query}`, headers })
     for (const [zone, { instances = [] }] of Object.entries(page.items ?? {})) {
       if (!isWanted.foundIn(zone)) continue
       found.push(...instances.flatMap(({ networkInterfaces: [first] = [] }) => first?.networkIP || []))
@@ -50,10 +50,10 @@ function filterOf({ tag_value, label_key, label_value }: CloudSearch['options'])
   return [...tag, ...label].join(' AND ')
 }
 
-function metadata(world: CloudWorld, path: string): Promise<string> {
-  const host = world.environment['GCE_METADATA_HOST'] ?? 'metadata.google.internal'
+function metadata(cloud: CloudContext, path: string): Promise<string> {
+  const host = cloud.environment['GCE_METADATA_HOST'] ?? 'metadata.google.internal'
   const url = `http://${host}/computeMetadata/v1/${path}`
-  return textFrom(world, { url, headers: { 'Metadata-Flavor': 'Google' }, isDirect: true })
+  return textFrom(cloud, { url, headers: { 'Metadata-Flavor': 'Google' }, isDirect: true })
 }
 
 /** The JSON file of a service account, or of a user who has logged in with `gcloud`. */
@@ -73,18 +73,18 @@ interface Grant {
 
 const scope = 'https://www.googleapis.com/auth/compute.readonly'
 
-async function accessToken(chosen: string | undefined, world: CloudWorld): Promise<string> {
-  const account = await readAccount(chosen, world)
+async function accessToken(chosen: string | undefined, cloud: CloudContext): Promise<string> {
+  const account = await readAccount(chosen, cloud)
   const { access_token: token } = account
-    ? await exchange(account, world)
-    : (JSON.parse(await metadata(world, 'instance/service-accounts/default/token')) as Grant)
+    ? await exchange(account, cloud)
+    : (JSON.parse(await metadata(cloud, 'instance/service-accounts/default/token')) as Grant)
   if (!token) throw new Error('Google returned no access token')
   return token
 }
 
 async function readAccount(
   chosen: string | undefined,
-  { environment, home }: CloudWorld,
+  { environment, home }: CloudContext,
 ): Promise<Account | undefined> {
   const file = chosen ?? environment['GOOGLE_APPLICATION_CREDENTIALS']
   if (file) return JSON.parse(await readFile(file, 'utf8')) as Account
@@ -97,11 +97,11 @@ async function readAccount(
   return defaultCredentials === '' ? undefined : (JSON.parse(defaultCredentials) as Account)
 }
 
-async function exchange(account: Account, world: CloudWorld): Promise<Grant> {
+async function exchange(account: Account, cloud: CloudContext): Promise<Grant> {
   const { token_uri: url = 'https://oauth2.googleapis.com/token' } = account
   const body = new URLSearchParams(await grantOf(account, url)).toString()
   const headers = { 'Content-Type': 'application/x-www-form-urlencoded' }
-  return jsonFrom<Grant>(world, { url, method: 'POST', headers, body })
+  return jsonFrom<Grant>(cloud, { url, method: 'POST', headers, body })
 }
 
 async function grantOf(account: Account, url: string): Promise<Record<string, string>> {

@@ -28,9 +28,9 @@ interface Page {
 /** The name or number of the port to join, if it is not the usual one. */
 const portAnnotation = 'consul.hashicorp.com/auto-join-port'
 
-export const findAddresses: FindAddresses = async (options, world) => {
+export const findAddresses: FindAddresses = async (options, cloud) => {
   const { namespace = 'default', host_network = 'false' } = options
-  const { server, ...access } = await readCluster(options['kubeconfig'], world)
+  const { server, ...access } = await readCluster(options['kubeconfig'], cloud)
   const onHost = /^(?:true|1)$/i.test(host_network)
   const pods: Pod[] = []
   let next: string | undefined
@@ -42,7 +42,7 @@ export const findAddresses: FindAddresses = async (options, world) => {
       ...(next && { continue: next }),
     })
     const url = `${server}/api/v1/namespaces/${encodeURIComponent(namespace)}/pods?${query}`
-    const page: Page = await jsonFrom<Page>(world, { url, ...access })
+    const page: Page = await jsonFrom<Page>(cloud, { url, ...access })
     pods.push(...(page.items ?? []))
     next = page.metadata?.continue
   } while (next)

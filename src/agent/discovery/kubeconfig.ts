@@ -5,7 +5,7 @@ import { parse, type YAMLError } from 'yaml'
 import { proxyAt } from '../../base/net/proxy.ts'
 import { trusting } from '../../base/net/trust.ts'
 import { looksLikeUtf16 } from '../../base/text.ts'
-import type { CloudRequest, CloudWorld } from './ask.ts'
+import type { CloudRequest, CloudContext } from './ask.ts'
 import { jsonFromProgram } from './credential-program.ts'
 import { readPodAccount } from './pod-account.ts'
 
@@ -38,14 +38,14 @@ interface Entry {
   readonly fields: Fields
 }
 
-export async function readCluster(chosen: string | undefined, world: CloudWorld): Promise<Cluster> {
-  const { environment, home } = world
-  if (chosen) return fromFiles([sourceOf(chosen, await readFile(chosen))], world)
+export async function readCluster(chosen: string | undefined, cloud: CloudContext): Promise<Cluster> {
+  const { environment, home } = cloud
+  if (chosen) return fromFiles([sourceOf(chosen, await readFile(chosen))], cloud)
   const list = environment['KUBECONFIG']
-  if (list) return fromFiles(await readList(list), world)
+  if (list) return fromFiles(await readList(list), cloud)
   const defaultPath = join(home, '.kube/config')
   const bytes = await readFile(defaultPath).catch(() => undefined)
-  return bytes?.length ? fromFiles([sourceOf(defaultPath, bytes)], world) : fromPod(world)
+  return bytes?.length ? fromFiles([sourceOf(defaultPath, bytes)], cloud) : fromPod(cloud)
 }
 
 /** As lenient as `kubectl`. Parser errors would quote the line, which may hold a secret. */
@@ -86,7 +86,7 @@ async function readList(list: string): Promise<readonly Source[]> {
 }
 
 /** The first file that defines a name wins. */
-async function fromFiles(sources: readonly Source[], world: CloudWorld): Promise<Cluster> {
+async function fromFiles(sources: readonly Source[], cloud: CloudContext): Promise<Cluster> {
   const first = (pick: (config: Kubeconfig) => Fields | undefined): Entry | undefined =>
     sources.flatMap(({ file, config }) => {
       const fields = pick(config)
@@ -112,7 +112,7 @@ async function fromFiles(sources: readonly Source[], world: CloudWorld): Promise
   for (const entry of [cluster, user]) if (entry) requireSecrets(entry)
   const ca = await contentOf(cluster, 'certificate-authority')
   const known = { ...cluster.fields, 'certificate-authority-data': ca?.toString('base64') }
-  const { token, cert, key, expiresInMs } = user ? await loginOf(user, known, world) : {}
+  const { token, cert, key, expiresInMs } = user ? await loginOf(user, known, cloud) : {}
   return {
     server: server.replace(/\/$/, ''),
     expiresInMs,
@@ -172,7 +172,7 @@ interface Login {
   readonly expiresInMs?: number | undefined
 }
 
-async function loginOf(user: Entry, cluster: Fields, world: CloudWorld): Promise<Login> {
+async function loginOf(user: Entry, cluster: Fields, cloud: CloudContext): Promise<Login> {
   const { token, exec, 'auth-provider': provider } = user.fields
   if (provider && !exec) throw new Error(`${user.file}: auth-provider is not supported; use exec or a token`)
   const fixed = isFilled(token) ? token : undefined
@@ -186,7 +186,7 @@ async function loginOf(user: Entry, cluster: Fields, world: CloudWorld): Promise
     key: await contentOf(user, 'client-key'),
   }
   // As in `kubectl`, a plugin runs only for a user without other credentials.
-  return exec && !own.token && !(own.cert && own.key) ? fromPlugin(user, cluster, world) : own
+  return exec && !own.token && !(own.cert && own.key) ? fromPlugin(user, cluster, cloud) : own
 }
 
 interface Plugin {
@@ -207,7 +207,7 @@ interface ExecCredential {
 }
 
 /** Runs a credential plugin, such as those of EKS and GKE. */
-async function fromPlugin({ file, fields }: Entry, cluster: Fields, world: CloudWorld): Promise<Login> {
+async function fromPlugin({ file, fields }: Entry, cluster: Fields, cloud: CloudContext): Promise<Login> {
   const { apiVersion, command, args, env, provideClusterInfo } = fields['exec'] as Plugin
   if (!command) throw new Error(`${file}: exec needs a command`)
   const spec = { interactive: false, ...(provideClusterInfo && { cluster }) }
@@ -216,7 +216,7 @@ async function fromPlugin({ file, fields }: Entry, cluster: Fields, world: Cloud
     command: command.includes('/') ? resolve(dirname(file), command) : command,
     args: args ?? [],
     environment: {
-      ...world.environment,
+      ...cloud.environment,
       ...Object.fromEntries((env ?? []).map(({ name, value }) => [name, value])),
       KUBERNETES_EXEC_INFO: JSON.stringify({ apiVersion, kind: 'ExecCredential', spec }),
     },
@@ -227,8 +227,8 @@ async function fromPlugin({ file, fields }: Entry, cluster: Fields, world: Cloud
   throw new Error(`the credential plugin ${command} returned neither a token nor a certificate`)
 }
 
-async function fromPod(world: CloudWorld): Promise<Cluster> {
-  const account = await readPodAccount(world)
+async function fromPod(cloud: CloudContext): Promise<Cluster> {
+  const account = await readPodAccount(cloud)
   if (!account) throw new Error('set the kubeconfig option: this agent does not run in a pod')
   const { server, ca, token } = account
   return { server, headers: { Authorization: `Bearer ${token}` }, tls: trusting(ca) }

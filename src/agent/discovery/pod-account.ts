@@ -1,7 +1,7 @@
 /** The service account that Kubernetes gives a pod. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { CloudWorld } from './ask.ts'
+import type { CloudContext } from './ask.ts'
 
 export interface Account {
   /** The URL of the API server. */
@@ -11,7 +11,7 @@ export interface Account {
   readonly token: string
 }
 
-export type Pod = Pick<CloudWorld, 'environment' | 'podFolder'>
+export type Pod = Pick<CloudContext, 'environment' | 'podFolder'>
 
 /** Undefined outside a pod. Do not keep the result: Kubernetes replaces the token while the pod runs. */
 export async function readPodAccount({ environment, podFolder }: Pod): Promise<Account | undefined> {

@@ -48,12 +48,12 @@ export function announceOutdatedHealth(parts: Parts): Stop {
     cancel = clock.after(pollMs, poll)
     const reason = reasonNow(parts)
     sinceMs = reason && (sinceMs ?? clock.nowMs())
-    const lasting = sinceMs !== undefined && clock.nowMs() >= sinceMs + graceMs ? reason : undefined
-    if (lasting === published) return
-    published = lasting
+    const persistent = sinceMs !== undefined && clock.nowMs() >= sinceMs + graceMs ? reason : undefined
+    if (persistent === published) return
+    published = persistent
     const { [tag]: _, ...others } = pool.self().tags
     try {
-      pool.setTags(lasting ? { ...others, [tag]: lasting } : others)
+      pool.setTags(persistent ? { ...others, [tag]: persistent } : others)
     } catch (error) {
       log.warn("cannot notify the servers that this node's health status is stale", { error })
     }

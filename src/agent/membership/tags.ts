@@ -224,9 +224,9 @@ export function refuseUnion(theirs: Members, ours: Members): string | undefined 
 function refuseOtherCluster(theirs: Members, ours: Members): string | undefined {
   const known = ours.flatMap(({ tags }) => tags[clusterTag] ?? [])
   const servers = theirs.flatMap(({ name, tags: { [clusterTag]: id } }) => (id ? [{ name, id }] : []))
-  const [[here], [stranger]] = [known, servers]
-  if (here === undefined || !stranger || servers.some(({ id }) => known.includes(id))) return undefined
-  return `Member '${stranger.name}' ${otherData(stranger.id, here)}`
+  const [[here], [foreign]] = [known, servers]
+  if (here === undefined || !foreign || servers.some(({ id }) => known.includes(id))) return undefined
+  return `Member '${foreign.name}' ${otherData(foreign.id, here)}`
 }
 
 /**

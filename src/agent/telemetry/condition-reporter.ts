@@ -38,10 +38,10 @@ export class ConditionReporter {
     const codes = new Set(current.map(({ code }) => code))
     for (const code of this.#sinceMs.keys()) if (!codes.has(code)) this.#sinceMs.delete(code)
     for (const code of codes) if (!this.#sinceMs.has(code)) this.#sinceMs.set(code, nowMs)
-    const lasting = current.filter(({ code }) => nowMs >= this.#countsFromMs(code) + graceMs)
-    const hasChanged = lasting.map(({ code }) => code).join() !== this.#sent.join()
+    const persistent = current.filter(({ code }) => nowMs >= this.#countsFromMs(code) + graceMs)
+    const hasChanged = persistent.map(({ code }) => code).join() !== this.#sent.join()
     const isDue = current.length > 0 && nowMs >= this.#sentAtMs + reportEveryMs
-    if ((hasChanged || isDue) && !this.#isInFlight) void this.#send(lasting)
+    if ((hasChanged || isDue) && !this.#isInFlight) void this.#send(persistent)
   }
 
   /**

@@ -14,7 +14,7 @@ import { Http1Exchange } from './http1.ts'
 import { Http2Connections } from './http2.ts'
 import { cannotListen, type ListenAddress } from './listen-address.ts'
 import { Responder, type ListenerParts } from './responder.ts'
-import { clearSocketFile, giveRights } from './socket-file.ts'
+import { clearSocketFile, setSocketPermissions } from './socket-file.ts'
 import { stalledMsMax } from './stalled.ts'
 import { TlsFront, type TlsFrontParts } from './tls-front.ts'
 
@@ -147,7 +147,7 @@ class HttpListener implements Listener {
       if ('file' in place) clearSocketFile(place.file)
       this.#server.listen('file' in place ? { path: place.file } : { host: place.host, port: place.port })
       await once(this.#server, 'listening')
-      if ('file' in place) giveRights(place.file, place.rights)
+      if ('file' in place) setSocketPermissions(place.file, place.rights)
     } catch (error) {
       await this.stop()
       throw failure('agent.cannot-start', {

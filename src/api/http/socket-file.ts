@@ -14,7 +14,7 @@ export function clearSocketFile(path: string): void {
 }
 
 /** Throws an error if the user does not exist, or this process lacks the permission. */
-export function giveRights(path: string, { user, group, mode }: SocketRights): void {
+export function setSocketPermissions(path: string, { user, group, mode }: SocketRights): void {
   if (user !== undefined || group !== undefined) {
     chownSync(path, numberOf(user, '/etc/passwd'), numberOf(group, '/etc/group'))
   }

@@ -8,7 +8,7 @@ import { cachedRead } from '../reading/cached-read.ts'
 import { ownerOf, type Call } from '../call.ts'
 import { nodeFields, serviceFields, serviceNodeFields } from '../filter/fields.ts'
 import { filterOf, type Filter } from '../filter/filter.ts'
-import { encodeJson, encodeKept } from '../../consul-json/encode.ts'
+import { encodeJson, encodeCached } from '../../consul-json/encode.ts'
 import { serviceNodeJson } from '../../consul-json/instance.ts'
 import { nodeJson } from '../../consul-json/node.ts'
 import { nodeServiceJson } from '../../consul-json/service.ts'
@@ -54,7 +54,7 @@ export function answerNodes(
     visible: visibleNodes,
     nodeOf: ({ name }) => name,
     encode: (nodes) =>
-      encodeKept(nodes, (node) => (keep(node) ? nodeJson(node, datacenter) : undefined), filter),
+      encodeCached(nodes, (node) => (keep(node) ? nodeJson(node, datacenter) : undefined), filter),
   })
 }
 
@@ -116,7 +116,7 @@ export function readInstances(
     visible,
     nodeOf: ({ node }) => node.name,
     encode: (instances) =>
-      encodeKept(
+      encodeCached(
         instances,
         (found) => (keep(found) ? serviceNodeJson(found, datacenter) : undefined),
         filter,

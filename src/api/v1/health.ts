@@ -6,7 +6,7 @@ import type { Call } from '../call.ts'
 import { checkFields, instanceFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
 import { parseStatus } from '../../consul-json/check.ts'
-import { encodeKept } from '../../consul-json/encode.ts'
+import { encodeCached } from '../../consul-json/encode.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
 import { checksWanted, healthyInstancesWanted, type NarrowedChecks } from '../reading/narrowing.ts'
 import { recordJson } from '../reading/exact-records.ts'
@@ -38,7 +38,7 @@ export function readInstances(
     headers: protectionHeaders,
     nodeOf: ({ node }) => node.name,
     encode: (instances) =>
-      encodeKept(
+      encodeCached(
         instances,
         (found) => (keep(found) ? instanceJson(found, datacenter, protectedAs) : undefined),
         filter,
@@ -88,6 +88,7 @@ export function readChecks(
     form: json.form + filter.form,
     visible: visibleChecks,
     nodeOf: ({ node }) => node,
-    encode: (checks) => encodeKept(checks, (check) => (keep(check) ? json.check(check) : undefined), filter),
+    encode: (checks) =>
+      encodeCached(checks, (check) => (keep(check) ? json.check(check) : undefined), filter),
   })
 }

@@ -6,7 +6,7 @@ import { foldCase } from '../../state/topics.ts'
 import { ownerOf, type Call } from '../call.ts'
 import { instanceFields, nodeInfoFields } from '../filter/fields.ts'
 import { filterOf } from '../filter/filter.ts'
-import { encodeJson, encodeKept, encodeRows, type Encoded } from '../../consul-json/encode.ts'
+import { encodeJson, encodeCached, encodeRows, type Encoded } from '../../consul-json/encode.ts'
 import { fairSemaphore, runSteps, type Steps } from '../../base/steps.ts'
 import { checkJson } from '../../consul-json/check.ts'
 import { instanceJson } from '../../consul-json/instance.ts'
@@ -269,7 +269,7 @@ export function listNodes(context: RegistryContext, call: Call): Promise<ApiRepl
     query: state.nodesWithChecks(),
     form: filter.form,
     visible: visibleOnNodes<NodeWithChecks>(),
-    encode: (places) => encodeKept(places, (place) => placeJson(place, datacenter), filter),
+    encode: (places) => encodeCached(places, (place) => placeJson(place, datacenter), filter),
   })
 }
 

@@ -40,11 +40,11 @@ export function chosenCandidateOf(health: Health): Candidate {
 }
 
 /** False if all eligible instances get equal shares. For long lists, it usually inspects only the first few. */
-export function followsWeights<T>(target: readonly T[], judge: (instance: T) => Candidate): boolean {
+export function followsWeights<T>(target: readonly T[], evaluate: (instance: T) => Candidate): boolean {
   let hasHealthy = false
   let hasKeptWeight = false
   for (const instance of target) {
-    const { standing, weight } = judge(instance)
+    const { standing, weight } = evaluate(instance)
     if (standing === 'healthy' && weight > 0) return true
     hasHealthy ||= standing === 'healthy'
     hasKeptWeight ||= standing === 'kept' && weight > 0
@@ -55,11 +55,11 @@ export function followsWeights<T>(target: readonly T[], judge: (instance: T) => 
 /** Returns the weight with which each instance of this target gets traffic, or 0 for none. */
 export function trafficWeights<T>(
   target: readonly T[],
-  judge: (instance: T) => Candidate,
+  evaluate: (instance: T) => Candidate,
 ): (instance: T) => number {
-  const isByWeight = followsWeights(target, judge)
+  const isByWeight = followsWeights(target, evaluate)
   return (instance) => {
-    const { standing, weight } = judge(instance)
+    const { standing, weight } = evaluate(instance)
     if (standing === 'out') return 0
     return isByWeight ? weight : 1
   }

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { noAnswer, StatusError, type CloudWorld } from '../../agent/discovery/ask.ts'
+import { noAnswer, StatusError, type CloudContext } from '../../agent/discovery/ask.ts'
 import { credentialsFor } from '../../agent/discovery/aws-credentials.ts'
 import { publicEndpointOf, signed, type AwsCredentials } from '../../agent/discovery/aws-request.ts'
 import { HttpClient, readBody } from '../../base/http/client.ts'
@@ -79,11 +79,11 @@ export function bucketUrl({ bucket, region, endpoint, pathStyle }: Omit<BucketSe
 
 export class S3Client {
   readonly #settings: BucketSettings
-  readonly #cli: CloudWorld
+  readonly #cli: CloudContext
   readonly #url: string
   #cached: { readonly credentials: AwsCredentials; readonly sinceMs: number } | undefined
 
-  constructor(settings: BucketSettings, cli: CloudWorld) {
+  constructor(settings: BucketSettings, cli: CloudContext) {
     this.#settings = settings
     this.#cli = cli
     this.#url = bucketUrl(settings)

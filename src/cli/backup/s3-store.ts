@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream'
 import { XMLBuilder, XMLParser } from 'fast-xml-parser'
-import type { CloudWorld } from '../../agent/discovery/ask.ts'
+import type { CloudContext } from '../../agent/discovery/ask.ts'
 import type { Bytes } from '../../archive/encryption.ts'
 import { S3Client, type BucketSettings } from './s3-client.ts'
 import type { BackupStore } from './store.ts'
@@ -34,11 +34,11 @@ const parser = new XMLParser({
 const parse = (text: string): Documents => parser.parse(text) as Documents
 
 /** Keeps backups in a bucket of an S3-compatible store. */
-export function s3Store(settings: S3Settings, cli: CloudWorld): BackupStore {
+export function s3Store(settings: S3Settings, cloud: CloudContext): BackupStore {
   const { bucket, keyPrefix, objectHeaders: headers } = settings
   const prefix = keyPrefix === '' ? '' : `${keyPrefix.replace(/\/+$/, '')}/`
   const place = `s3://${bucket}/${prefix}`
-  const client = new S3Client(settings, cli)
+  const client = new S3Client(settings, cloud)
   const explain = (error: Error): never => {
     throw new Error(`${place}: ${error.message}`, { cause: error })
   }

@@ -23,7 +23,7 @@ export function canTakeTraffic(instance: Instance, onlyPassing: boolean): boolea
 }
 
 /** Returns the evaluator for a service's instances, from which a DNS name selects a subset. */
-export function judgeOf(
+export function evaluatorOf(
   { onlyPassing }: DnsConfig,
   isSelected: (instance: Instance) => boolean,
 ): ToCandidate {

@@ -14,7 +14,7 @@ import {
 } from './answer.ts'
 import { pending, type Directory, type Instance, type Node, type Pending } from '../directory/directory.ts'
 import { parseIp } from '../../base/net/ip.ts'
-import { canTakeTraffic, evaluateChosen, judgeOf, listedOf, type ToCandidate } from './candidates.ts'
+import { canTakeTraffic, evaluateChosen, evaluatorOf, listedOf, type ToCandidate } from './candidates.ts'
 import { rcode, recordType } from './message.ts'
 import { encodeLabels, encodeName, isHostName, questionAt, splitName } from './name.ts'
 import { atPort, findPort, portInTag } from './named-ports.ts'
@@ -163,7 +163,7 @@ export class Lookup {
       return isTold
         ? this.#service(
             usable,
-            judgeOf(this.#settings, () => true),
+            evaluatorOf(this.#settings, () => true),
             asked,
           )
         : this.#nothing(asked, rcode.none)
@@ -189,7 +189,7 @@ export class Lookup {
       return this.#declared(declaration, name.slice(dot + 1), asked, name.slice(0, dot))
     }
     const isSelected = (each: Instance): boolean => tag === '' || hasTag(each, (own) => own === tag)
-    const evaluate = found?.isLikeService ? judgeOf(this.#settings, isSelected) : evaluateChosen
+    const evaluate = found?.isLikeService ? evaluatorOf(this.#settings, isSelected) : evaluateChosen
     const usable = all.filter(listedOf(all, evaluate, this.#settings))
     this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0 })
     if (!found || usable.length === 0) return this.#nothing(asked, rcode.noSuchName)
@@ -228,7 +228,7 @@ export class Lookup {
           (tag === '' || hasTag(each, (own) => own === wanted) || findPort(each, tagPort) !== undefined) &&
           (port === undefined || findPort(each, port) !== undefined)
         const most = type === recordType.srv ? srvMax : addressesMax
-        const isListed = listedOf(instances, judgeOf(this.#settings, isWanted), this.#settings)
+        const isListed = listedOf(instances, evaluatorOf(this.#settings, isWanted), this.#settings)
         const usable = this.#some(instances, most, isListed)
         const isWell = (each: Instance): boolean => canTakeTraffic(each, this.#settings.onlyPassing)
         const isAbove =

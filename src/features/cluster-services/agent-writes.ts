@@ -15,7 +15,7 @@ import type { ApiHandler, ApiReply, ApiRequest } from '../../ports/request.ts'
 import { decodeBody } from '../../records/decode.ts'
 import { hostHeader, ownerHeader } from './leader-handlers.ts'
 import { chooseHost, resolveHost } from './placement.ts'
-import { agentFolder, ownerFolder, ownerRoutes } from './routes.ts'
+import { agentPrefix, ownerPrefix, ownerRoutes } from './routes.ts'
 import { instanceOf, instanceTable, isClusterNode, nodeNamesOf, type View } from './tables.ts'
 import { callerOf, isClustersCaller, targetOf } from './targets.ts'
 
@@ -33,7 +33,7 @@ type Destination = string | undefined
 const checkRegistration = agentRoutes.find(({ handler }) => handler === registerCheck)
 
 export function agentWrites(parts: WriteParts, core: AgentContext): readonly BoundRoute[] {
-  const passedOn = new Set(ownerRoutes.map(({ pattern }) => pattern.replace(ownerFolder, agentFolder)))
+  const passedOn = new Set(ownerRoutes.map(({ pattern }) => pattern.replace(ownerPrefix, agentPrefix)))
   return agentRoutes
     .filter(
       ({ isWrite, pattern, handler }) => handler === setNodeMaintenance || (isWrite && passedOn.has(pattern)),
@@ -128,7 +128,7 @@ async function askLeader(
   host: string,
 ): Promise<ApiReply | undefined> {
   const { method, query, body, cancellation } = request
-  const path = ownerFolder + request.path.slice(agentFolder.length)
+  const path = ownerPrefix + request.path.slice(agentPrefix.length)
   const headers = { ...tokenHeaders(request), [hostHeader]: host, 'x-forwarded-for': callerOf(request) }
   const reply = await ask({ method, path, query, headers, body, cancellation })
   const { [ownerHeader]: owner, ...others } = reply.headers

@@ -5,9 +5,9 @@ import type { OwnerApi } from './leader-handlers.ts'
 import type { Coordinator } from './checks/coordinator.ts'
 import type * as proberApi from './checks/prober-handlers.ts'
 
-export const agentFolder = '/v1/agent/'
+export const agentPrefix = '/v1/agent/'
 /** Each route under this prefix mirrors the agent route with the same suffix. */
-export const ownerFolder = '/v1/internal/cluster-services/agent/'
+export const ownerPrefix = '/v1/internal/cluster-services/agent/'
 
 export const presencePath = '/v1/internal/cluster-services/presence'
 export const resultsPath = '/v1/internal/cluster-services/results'
@@ -22,17 +22,17 @@ export const ownerRoutes: readonly FeatureRoute<OwnerApi, OwnerContext>[] = shar
     exposes: ['/v1/agent/services', '/v1/agent/checks'],
   },
   [
-    owner.put(`${ownerFolder}service/deregister/`, (api) => api.services.deregister),
-    owner.put(`${ownerFolder}check/deregister/`, (api) => api.checks.deregister),
+    owner.put(`${ownerPrefix}service/deregister/`, (api) => api.services.deregister),
+    owner.put(`${ownerPrefix}check/deregister/`, (api) => api.checks.deregister),
     ...sharing({ isRepeatable: true }, [
-      owner.put(`${ownerFolder}service/register`, (api) => api.services.register),
-      owner.put(`${ownerFolder}service/maintenance/`, (api) => api.services.setMaintenance),
-      owner.put(`${ownerFolder}check/register`, (api) => api.checks.register),
-      owner.put(`${ownerFolder}check/pass/`, (api) => api.checks.pass),
-      owner.put(`${ownerFolder}check/warn/`, (api) => api.checks.warn),
-      owner.put(`${ownerFolder}check/fail/`, (api) => api.checks.fail),
-      owner.put(`${ownerFolder}check/update/`, (api) => api.checks.update),
-      owner.put(`${ownerFolder}check/run/`, (api) => api.checks.run),
+      owner.put(`${ownerPrefix}service/register`, (api) => api.services.register),
+      owner.put(`${ownerPrefix}service/maintenance/`, (api) => api.services.setMaintenance),
+      owner.put(`${ownerPrefix}check/register`, (api) => api.checks.register),
+      owner.put(`${ownerPrefix}check/pass/`, (api) => api.checks.pass),
+      owner.put(`${ownerPrefix}check/warn/`, (api) => api.checks.warn),
+      owner.put(`${ownerPrefix}check/fail/`, (api) => api.checks.fail),
+      owner.put(`${ownerPrefix}check/update/`, (api) => api.checks.update),
+      owner.put(`${ownerPrefix}check/run/`, (api) => api.checks.run),
     ]),
   ],
 )

@@ -8,7 +8,7 @@ import type { ApiRequest } from '../../ports/request.ts'
 import { decodeBody } from '../../records/decode.ts'
 import { callersClaims, claimsOn, type Target } from './claims.ts'
 import { normalIp } from './placement.ts'
-import { agentFolder, ownerFolder } from './routes.ts'
+import { agentPrefix, ownerPrefix } from './routes.ts'
 import type { Subject, View } from './tables.ts'
 
 /** Returns the caller's IP address. Empty for a Unix socket. */
@@ -30,7 +30,7 @@ export function isClustersCaller(
 
 /** Returns the ID that a write request refers to. Undefined for a service registration. */
 export function targetOf({ request, rest: id }: Call): Target | undefined {
-  const [kind, verb] = request.route.pattern.replace(ownerFolder, '').replace(agentFolder, '').split('/')
+  const [kind, verb] = request.route.pattern.replace(ownerPrefix, '').replace(agentPrefix, '').split('/')
   if (kind === 'service') return verb === 'register' ? undefined : { kind, id, use: 'change' }
   if (verb === 'register')
     return { kind: 'service', id: decodeBody(request.body, readCheckBody).ServiceID, use: 'change' }

@@ -13,7 +13,7 @@ import {
 } from '../../api/reading/visibility.ts'
 import { failure, isFailure } from '../../base/failure.ts'
 import { filterInSteps, runSteps, type Steps } from '../../base/steps.ts'
-import { encodeKept } from '../../consul-json/encode.ts'
+import { encodeCached } from '../../consul-json/encode.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { sidecarSuffix } from '../../records/proxy.ts'
@@ -77,7 +77,7 @@ export async function readHistory(context: RegistryContext, call: Call): Promise
       const ordered = after === undefined ? entries.toReversed() : entries
       const found = first(limit, ordered, (entry) => isWanted(entry) && matches(entry))
       const page = await runSteps(found, entries.length)
-      return encodeKept(after === undefined ? page : page.reverse(), entryJson, { keep: () => true })
+      return encodeCached(after === undefined ? page : page.reverse(), entryJson, { keep: () => true })
     },
   })
   return requireHistory(reply, state)
@@ -126,7 +126,7 @@ export async function readTimelines(context: RegistryContext, call: Call): Promi
       const counts = new Map(
         of === 'services' ? timelines.map((each) => [each, store.counts(each.serviceName)]) : [],
       )
-      return encodeKept(
+      return encodeCached(
         timelines,
         (each) => (isWanted(each) ? timelineJson(each, period, counts.get(each)) : undefined),
         filter,

@@ -1,5 +1,5 @@
 /** Requests to the API server of Kubernetes. */
-import type { CloudWorld } from '../../agent/discovery/ask.ts'
+import type { CloudContext } from '../../agent/discovery/ask.ts'
 import { readCluster } from '../../agent/discovery/kubeconfig.ts'
 import type { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -54,14 +54,14 @@ export class ApiServer {
   /** Empty until the credentials were read. */
   address = ''
   readonly #kubeconfig: string | undefined
-  readonly #world: CloudWorld
+  readonly #world: CloudContext
   readonly #clock: Clock
   #connection: Promise<Connection> | undefined
   #readAtMs = 0
   #usableForMs = credentialsMs
   #hasFailed = false
 
-  constructor(kubeconfig: string | undefined, world: CloudWorld, clock: Clock) {
+  constructor(kubeconfig: string | undefined, world: CloudContext, clock: Clock) {
     this.#kubeconfig = kubeconfig
     this.#world = world
     this.#clock = clock

@@ -1,5 +1,5 @@
 /** Connects the parts of the sync to each other and to the agent. */
-import { realEnvironment, type CloudWorld } from '../../agent/discovery/ask.ts'
+import { realEnvironment, type CloudContext } from '../../agent/discovery/ask.ts'
 import { onNewLeader } from '../../agent/membership/user-events.ts'
 import { withToken } from '../../api/with-token.ts'
 import { Cancellation } from '../../base/cancellation.ts'
@@ -60,7 +60,7 @@ export interface SyncParts extends Omit<AgentBasics, 'config'> {
   readonly agent: string
   readonly datacenter: string
   readonly isAway: (agent: string) => boolean
-  readonly world: CloudWorld
+  readonly world: CloudContext
 }
 
 export interface Sync {

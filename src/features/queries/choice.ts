@@ -10,7 +10,7 @@ import type { Labels, ServiceInstance } from '../../state/records.ts'
 type Test = (instance: ServiceInstance) => boolean
 
 /** Evaluates an instance using only the checks that the search does not ignore. */
-function judgeOf({ onlyPassing, ignoreCheckIds }: Search): (instance: ServiceInstance) => Candidate {
+function evaluatorOf({ onlyPassing, ignoreCheckIds }: Search): (instance: ServiceInstance) => Candidate {
   const ignored = new Set(ignoreCheckIds)
   return (instance) => {
     const { checks, service } = instance
@@ -21,20 +21,20 @@ function judgeOf({ onlyPassing, ignoreCheckIds }: Search): (instance: ServiceIns
 
 /** Tests whether an instance is healthy without protection. */
 export function healthy(search: Search): Test {
-  const judge = judgeOf(search)
-  return (instance) => judge(instance).standing === 'healthy'
+  const evaluate = evaluatorOf(search)
+  return (instance) => evaluate(instance).standing === 'healthy'
 }
 
 /** Includes protected instances. */
 export function wanted(search: Search): Test {
   const { nodeMeta = {}, serviceMeta = {} } = search
-  const judge = judgeOf(search)
+  const evaluate = evaluatorOf(search)
   const tags = (search.tags ?? []).map((tag) => tag.toLowerCase())
   const forbidden = new Set(tags.filter((tag) => tag.startsWith('!')).map((tag) => tag.slice(1)))
   const required = [...new Set(tags.filter((tag) => !tag.startsWith('!')))]
   return (instance) => {
     const { node, service } = instance
-    const isWell = judge(instance).standing !== 'out'
+    const isWell = evaluate(instance).standing !== 'out'
     if (!isWell || !hasAll(node.meta, nodeMeta) || !hasAll(service.meta, serviceMeta)) return false
     if (tags.length === 0) return true
     const own = new Set(service.tags.map((tag) => tag.toLowerCase()))
@@ -81,7 +81,7 @@ function limited(
   search: Search,
   limit: number,
 ): readonly ServiceInstance[] {
-  const weightOf = trafficWeights(rows, judgeOf(search))
+  const weightOf = trafficWeights(rows, evaluatorOf(search))
   const takers = rows.filter((each) => weightOf(each) > 0)
   if (takers.length >= limit) return takers.slice(0, limit)
   let room = limit - takers.length

@@ -308,9 +308,9 @@ function parts(rest: string): { readonly name: string; readonly verb: string | u
   return { name, verb }
 }
 
-function idOf(rest: string, trouble = ''): string {
+function idOf(rest: string, errorPrefix = ''): string {
   const fault = lookupFault(rest)
-  if (fault) throw refusal(`${trouble}failed prepared query lookup: index error: ${fault}`)
+  if (fault) throw refusal(`${errorPrefix}failed prepared query lookup: index error: ${fault}`)
   return rest.toLowerCase()
 }
 

@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
 import { newestLevel } from '../../base/format-level.ts'
-import { lasting } from '../../base/debounce.ts'
+import { debounce } from '../../base/debounce.ts'
 import type { Logger } from '../../base/logger.ts'
 import { pause } from '../../base/pause.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
@@ -105,14 +105,14 @@ export class BootstrapSnapshot {
       const { tags } = pool.self()
       if (tags[snapshotTag] !== file.tag) pool.setTags({ ...tags, [snapshotTag]: file.tag })
     }
-    const ifLasting = lasting<string>(clock, warningDelayMs)
+    const debounced = debounce<string>(clock, warningDelayMs)
     let logged: string | undefined
     for (publish(); isNeeded(); await pause(clock, lookEveryMs, running)) {
       await file.verify(state.adoption(0, { formatLevel: newestLevel }), isNeeded)
       if (!isNeeded()) break
       publish()
       const found = this.#isFormed() ? undefined : this.#problem()
-      const problem = file.problem === undefined ? ifLasting(found) : found
+      const problem = file.problem === undefined ? debounced(found) : found
       if (problem !== undefined && problem !== logged) log.warn(problem, { condition: 'awaiting-snapshot' })
       logged = problem
     }

@@ -6,7 +6,7 @@
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import { newestLevel } from '../../base/format-level.ts'
-import { lasting } from '../../base/debounce.ts'
+import { debounce } from '../../base/debounce.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { RaftServer } from '../../raft/index.ts'
 import { encodeCommand, formatLevelTopic, type StateReader } from '../../state/index.ts'
@@ -28,12 +28,12 @@ const warningDelayMs = 5_000
 
 export class FormatLevels {
   readonly #parts: FormatLevelParts
-  readonly #lasting: (blocker: string | undefined) => string | undefined
+  readonly #debounced: (blocker: string | undefined) => string | undefined
   #logged: string | undefined
 
   constructor(parts: FormatLevelParts) {
     this.#parts = parts
-    this.#lasting = lasting(parts.clock, warningDelayMs)
+    this.#debounced = debounce(parts.clock, warningDelayMs)
   }
 
   /** Logs each increase. The returned function stops this. */
@@ -120,7 +120,7 @@ export class FormatLevels {
   }
 
   #report(blocker: string | undefined): void {
-    const text = this.#lasting(blocker)
+    const text = this.#debounced(blocker)
     if (text !== undefined && text !== this.#logged) this.#parts.log.warn(text)
     this.#logged = text
   }

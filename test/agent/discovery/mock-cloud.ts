@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
-import { askCloud, type CloudWorld } from '../../../src/agent/discovery/ask.ts'
+import { askCloud, type CloudContext } from '../../../src/agent/discovery/ask.ts'
 import { findAll } from '../../../src/agent/discovery/discover.ts'
 import type { Pair } from '../../support/openssl.ts'
 
@@ -73,9 +73,9 @@ export class MockCloud {
   }
 
   /** What an agent with this `retry_join` finds. The environment of the test process has no influence. */
-  async find(retryJoin: string, environment: CloudWorld['environment'] = {}): Promise<Found> {
+  async find(retryJoin: string, environment: CloudContext['environment'] = {}): Promise<Found> {
     const escaped: string[] = []
-    const world: CloudWorld = {
+    const world: CloudContext = {
       environment,
       home: this.folder,
       podFolder: this.folder,

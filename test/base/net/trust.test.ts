@@ -12,7 +12,7 @@ import { promisify } from 'node:util'
 import { build } from 'rolldown'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { secureServiceAgent } from '../../../sdk/src/http/agent.ts'
-import { askCloud, type CloudWorld } from '../../../src/agent/discovery/ask.ts'
+import { askCloud, type CloudContext } from '../../../src/agent/discovery/ask.ts'
 import { readCluster } from '../../../src/agent/discovery/kubeconfig.ts'
 import { askEngine, engineAddress } from '../../../src/agent/local/docker-engine.ts'
 import { probeOf } from '../../../src/agent/local/probes/index.ts'
@@ -142,7 +142,7 @@ test('a kubeconfig, which may name the server', () =>
       file,
       JSON.stringify({ 'current-context': 'a', contexts, clusters: [{ name: 'c', cluster }] }),
     )
-    const { tls } = await readCluster(file, { environment: {} } as CloudWorld)
+    const { tls } = await readCluster(file, { environment: {} } as CloudContext)
     expect(tls).toMatchObject({ servername: 'agent' })
     await askCloud({ url: server, tls: { ...tls } }, {})
   }))

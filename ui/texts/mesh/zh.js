@@ -84,7 +84,7 @@ export const texts = {
   graphKeys: '左右方向键沿调用移动，上下方向键在同一列中移动。',
   searchGraph: '搜索服务',
   allWithCalls: '全部有调用的服务',
-  onlyTrouble: '只看异常',
+  onlyUnhealthy: '只看异常',
   aroundService: '{name} 的周边',
   asList: '以列表显示',
   focusOnIt: '只看它的调用',

@@ -4,7 +4,7 @@ import type { CheckAction } from '../../../ports/local-services.ts'
 import type { ChecksConfig } from '../../../config/checks.ts'
 import type { HeldCheck } from './held-check.ts'
 import { probeOf, type OwnTls } from '../probes/index.ts'
-import { type Probe, foregone } from '../probes/probe.ts'
+import { type Probe, fixedProbe } from '../probes/probe.ts'
 
 /** The error message for API clients. Configuration files may still be allowed to define script checks. */
 export const scriptsDisabled =
@@ -49,6 +49,6 @@ export function probeFor(
   const probeWith = (action: CheckAction | undefined): Probe | undefined =>
     action && probeOf(action, outputLimit(settings, check), ownTls)
   const probe = probeWith(check.action)
-  const refused = foregone('critical', scriptsDisabled)
+  const refused = fixedProbe('critical', scriptsDisabled)
   return probe && ((done) => (isAllowed() ? (probeWith(redirected?.()) ?? probe) : refused)(done))
 }

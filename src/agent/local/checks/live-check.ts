@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.ts'
 import type { Random } from '../../../base/random.ts'
 import type { CheckStatus } from '../../../state/records.ts'
 import { type HeldCheck, intervalMsMin } from './held-check.ts'
-import { type Probe, type ProbeResult, foregone } from '../probes/probe.ts'
+import { type Probe, type ProbeResult, fixedProbe } from '../probes/probe.ts'
 import { ResultCounter } from './result-counter.ts'
 
 export interface LiveCheckParts {
@@ -232,11 +232,11 @@ export class LiveCheck {
 
   /** Rejects values that no request can carry, such as a line break in a header, before anything is sent. */
   #probe(done: (result: ProbeResult) => void): ReturnType<Probe> {
-    const { probe = foregone('critical', '') } = this.#parts
+    const { probe = fixedProbe('critical', '') } = this.#parts
     try {
       return probe(done)
     } catch (error) {
-      return foregone('critical', (error as Error).message)(done)
+      return fixedProbe('critical', (error as Error).message)(done)
     }
   }
 }

@@ -44,8 +44,8 @@ export function grpcProbe({ address, tls, guard }: Extract<CheckAction, { kind: 
     },
     failed: (reason) =>
       reason === timedOut
-        ? trouble('DeadlineExceeded', 'context deadline exceeded')
-        : trouble('Unavailable', reason),
+        ? rpcError('DeadlineExceeded', 'context deadline exceeded')
+        : rpcError('Unavailable', reason),
   })
 }
 
@@ -59,7 +59,7 @@ function resultOf({ headers, body }: Answer, address: string): ProbeResult {
   if (code !== '0') {
     const name = codes[Number(code ?? 2)] ?? 'Unknown'
     const why = code === undefined ? `the server returned HTTP status ${httpStatus}` : String(message)
-    return { status: 'critical', output: trouble(name, unescape(why)) }
+    return { status: 'critical', output: rpcError(name, unescape(why)) }
   }
   // After the 5-byte frame header follows a HealthCheckResponse: field 1 is the status, and 1 is `SERVING`.
   const [field, health] = Buffer.concat(body).subarray(5)
@@ -78,6 +78,6 @@ function framed(service: string): Buffer {
   return Buffer.concat([head, message])
 }
 
-function trouble(code: string, why: string): string {
+function rpcError(code: string, why: string): string {
   return `rpc error: code = ${code} desc = ${why}`
 }

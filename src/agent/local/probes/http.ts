@@ -6,7 +6,7 @@ import { cutBytes } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { BodySearch } from './body-search.ts'
 import { dialErrorText, lookupFor, tlsOptions } from './dial.ts'
-import { failedWith, foregone, type Probe, type ProbeResult } from './probe.ts'
+import { failedWith, fixedProbe, type Probe, type ProbeResult } from './probe.ts'
 import { normalizeHead } from './normalize-head.ts'
 
 type HttpAction = Extract<CheckAction, { kind: 'http' }>
@@ -19,7 +19,7 @@ export function httpProbe(action: HttpAction, bodyBytesMax: number): Probe {
     // In an invalid URL, the password may contain any character.
     const shown = action.url.replace(/^((?:[^:/]*:\/\/)?[^:/]*:).*@/s, '$1***@')
     const scheme = JSON.stringify(url?.protocol.slice(0, -1) ?? '')
-    return foregone('critical', `Get ${JSON.stringify(shown)}: unsupported protocol scheme ${scheme}`)
+    return fixedProbe('critical', `Get ${JSON.stringify(shown)}: unsupported protocol scheme ${scheme}`)
   }
   // Opens a new connection for each run, because a check must find out whether new clients can connect.
   const client = new HttpClient({

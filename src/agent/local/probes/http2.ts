@@ -4,7 +4,7 @@ import { formatAddress } from '../../../base/net/address.ts'
 import { http2Over } from '../../../base/tls/http2.ts'
 import type { AddressGuard, TlsTerms } from '../../../ports/local-services.ts'
 import { dialErrorText, dialTarget, targetOf } from './dial.ts'
-import { failedWith, type Probe, type ProbeResult, foregone } from './probe.ts'
+import { failedWith, type Probe, type ProbeResult, fixedProbe } from './probe.ts'
 
 export const timedOut = 'i/o timeout'
 
@@ -21,11 +21,11 @@ export interface Http2Request {
 /** A check that uses HTTP/2 over its own connection. */
 export function http2Probe({ address, tls, guard, talk, failed }: Http2Request): Probe {
   const target = targetOf(address)
-  if (typeof target === 'string') return foregone('critical', failed(target, false))
+  if (typeof target === 'string') return fixedProbe('critical', failed(target, false))
   // The zone of a link-local address only matters on this host, and URLs cannot contain it.
   const place = formatAddress({ ...target, host: target.host.replace(/%.*/, '') })
   const authority = URL.parse(`${tls ? 'https' : 'http'}://${place}`)
-  if (!authority) return foregone('critical', failed(`${place} is not a valid address`, false))
+  if (!authority) return fixedProbe('critical', failed(`${place} is not a valid address`, false))
   return (done) => {
     const run = new AbortController()
     let connection: Socket | undefined

@@ -20,7 +20,7 @@ export function failedWith(error: unknown, output: string): ProbeResult {
 export type Probe = (done: (result: ProbeResult) => void) => (cause: 'timeout' | 'stop') => void
 
 /** For checks whose result is known without probing. */
-export function foregone(status: CheckStatus, output: string): Probe {
+export function fixedProbe(status: CheckStatus, output: string): Probe {
   return (done) => {
     const answer = setImmediate(done, { status, output })
     return (cause) => {

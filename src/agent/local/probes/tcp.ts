@@ -1,11 +1,11 @@
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { dialErrorText, dialTarget, targetOf } from './dial.ts'
-import { failedWith, foregone, type Probe } from './probe.ts'
+import { failedWith, fixedProbe, type Probe } from './probe.ts'
 
 /** Passing if the port accepts a connection; nothing is sent. */
 export function tcpProbe({ address, tls, guard }: Extract<CheckAction, { kind: 'tcp' }>): Probe {
   const target = targetOf(address)
-  if (typeof target === 'string') return foregone('critical', target)
+  if (typeof target === 'string') return fixedProbe('critical', target)
   const output = `${tls ? 'TCP+TLS' : 'TCP'} connect ${address}: Success`
   return (done) => {
     const run = new AbortController()

@@ -3,12 +3,12 @@ import { isIPv6 } from 'node:net'
 import { lookupOne } from '../../../base/dial/lookup.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { dialErrorText, lookupFor, targetOf } from './dial.ts'
-import { failedWith, foregone, type Probe, type ProbeResult } from './probe.ts'
+import { failedWith, fixedProbe, type Probe, type ProbeResult } from './probe.ts'
 
 /** Sends an empty datagram. The check passes if there is no response; it fails only if the host reports a closed port. */
 export function udpProbe({ address, guard }: Extract<CheckAction, { kind: 'udp' }>): Probe {
   const target = targetOf(address)
-  if (typeof target === 'string') return foregone('critical', target.replace('tcp', 'udp'))
+  if (typeof target === 'string') return fixedProbe('critical', target.replace('tcp', 'udp'))
   const passing: ProbeResult = { status: 'passing', output: `UDP connect ${address}: Success` }
   return (done) => {
     let socket: Socket | undefined

@@ -35,7 +35,7 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
 
   const use = (subject: Subject): EntryRef | undefined => {
     const held = cache.use(parts.secret(), subject)
-    return held && held.view.standingOf(held.entry) !== 'refused' ? held : undefined
+    return held && held.view.statusOf(held.entry) !== 'refused' ? held : undefined
   }
   /** The name's entry or, during a flood, the list that lacks the name. Undefined if servers must be queried. */
   const find = (
@@ -83,7 +83,7 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
 }
 
 function valueOf<T>({ view, entry }: EntryRef, { clock, settings }: DirectoryParts, missing: T): T | Pending {
-  if (view.standingOf(entry) !== 'usable') return pending
+  if (view.statusOf(entry) !== 'usable') return pending
   const isList = entry.kind === 'services' || entry.kind === 'nodes'
   // A stale list cannot prove that a name does not exist.
   if (isList && !view.isConfirmed(entry)) return pending

@@ -146,18 +146,18 @@ export class CachedReads {
     const isMiss = !entry.contact
     let { request } = call
     let untilMs = clock.nowMs() + waitMs
-    if (view.standingOf(entry) === 'loading') await this.#untilLoaded(held, call)
+    if (view.statusOf(entry) === 'loading') await this.#untilLoaded(held, call)
     if (index > 0 && this.#accepted(held, call) && this.#indexOf(held) <= index) {
       untilMs = clock.nowMs() + waitMs
       await this.#untilChanged(held, call, { index, waitMs })
-      if (view.standingOf(entry) === 'loading') await this.#untilLoaded(held, call)
+      if (view.statusOf(entry) === 'loading') await this.#untilLoaded(held, call)
       request = withWait(request, untilMs - clock.nowMs())
     }
     const options = this.#accepted(held, call)
     if (options && (index > 0 || !this.#lacksOwnWrites(held)))
       return this.#answer(held, call, options, isMiss)
 
-    const isInterim = index > 0 && !options && view.standingOf(entry) !== 'refused'
+    const isInterim = index > 0 && !options && view.statusOf(entry) !== 'refused'
     const forwarded = isInterim
       ? this.#forwardUntilAccepted(held, call, { index, untilMs })
       : this.#forward(request)
@@ -196,7 +196,7 @@ export class CachedReads {
 
   /** Undefined if the entry must not serve this read now. `hasFailed`: no server has responded to it. */
   #accepted({ view, entry }: EntryRef, call: Call, hasFailed = false): ReadOptions | undefined {
-    if (view.standingOf(entry) !== 'usable') return undefined
+    if (view.statusOf(entry) !== 'usable') return undefined
     const { heardAtMs, position } = entry.contact as Contact
     const isConfirmed = !hasFailed && view.isConfirmed(entry)
     // `acl.token_ttl` may be shorter than the time between two confirmations.
@@ -246,7 +246,7 @@ export class CachedReads {
   }
 
   #untilLoaded({ view, entry }: EntryRef, call: Call): Promise<void> {
-    const isOver = (): boolean => view.standingOf(entry) !== 'loading'
+    const isOver = (): boolean => view.statusOf(entry) !== 'loading'
     return this.#until(entry, isOver, { waitMs: 2 * timeoutMs, cancellation: call.request.cancellation })
   }
 
@@ -258,7 +258,7 @@ export class CachedReads {
     const firstIndex = this.#indexOf(held)
     entry.isRepeated = entry.isWatched = true
     const isOver = (): boolean => {
-      if (view.standingOf(entry) === 'loading') return false
+      if (view.statusOf(entry) === 'loading') return false
       const content = entry.content as Content
       if (content.generation !== generation || !this.#accepted(held, call)) return true
       const shown = ownNode.shown(held)

@@ -91,7 +91,7 @@ export class View implements StreamOwner {
     if (entry.contact?.position === -1) this.#main.awaitJoin()
   }
 
-  standingOf(entry: Entry): ViewStatus {
+  statusOf(entry: Entry): ViewStatus {
     if (entry.isDropped || entry.content?.marks.refused) return 'refused'
     const stream = this.#streamOf(entry)
     if (!this.isLoaded(entry)) return stream.isDown ? 'unknown' : 'loading'

@@ -1,7 +1,7 @@
 /** Wraps an agent probe so that a server can run it on behalf of another host. */
 import { notAllowed } from '../../../agent/local/probes/dial.ts'
 import { probeOf } from '../../../agent/local/probes/index.ts'
-import { foregone, type Probe, type ProbeResult } from '../../../agent/local/probes/probe.ts'
+import { fixedProbe, type Probe, type ProbeResult } from '../../../agent/local/probes/probe.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { AddressGuard } from '../../../ports/local-services.ts'
 import type { NetworkAction } from '../guard.ts'
@@ -63,7 +63,7 @@ export function sharedProbe(
       return true
     }
     const isFull = open.count++ >= openProbesMax
-    const abort = start(isFull ? foregone('critical', '') : probe, (result) => {
+    const abort = start(isFull ? fixedProbe('critical', '') : probe, (result) => {
       if (!end()) return
       if (onGuard(result.status === 'critical' && result.output.endsWith(notAllowed))) done(inconclusive)
       else void conclude(isFull ? inconclusive : result)
@@ -81,6 +81,6 @@ function start(probe: Probe, done: (result: ProbeResult) => void): ReturnType<Pr
   try {
     return probe(done)
   } catch (error) {
-    return foregone('critical', (error as Error).message)(done)
+    return fixedProbe('critical', (error as Error).message)(done)
   }
 }

@@ -7,7 +7,7 @@ import { read, type RegistryContext } from '../../../api/reading/registry-contex
 import { readsTokens, type Visibility } from '../../../api/reading/visibility.ts'
 import { failure } from '../../../base/failure.ts'
 import { filterInSteps } from '../../../base/steps.ts'
-import { encodeKept } from '../../../consul-json/encode.ts'
+import { encodeCached } from '../../../consul-json/encode.ts'
 import type { Authorizer } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { isEntryKind } from '../../mesh/entries/entry.ts'
@@ -39,7 +39,7 @@ export async function readTrafficChanges(context: RegistryContext, call: Call): 
       const matches = (change: TrafficChange): boolean =>
         filter.keep(trafficChangeJson({ ...change, author: change.author || '\n' }))
       const found = filter.form === '' ? changes : await filterInSteps(changes, matches)
-      return encodeKept(found.slice(0, limit), trafficChangeJson, { keep: () => true })
+      return encodeCached(found.slice(0, limit), trafficChangeJson, { keep: () => true })
     },
   })
   // An empty list would claim that nothing has changed.

@@ -1,7 +1,7 @@
 /** The server part of mesh gateways. See `ServerFeature`. */
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
-import { lasting } from '../../../base/debounce.ts'
+import { debounce } from '../../../base/debounce.ts'
 import { silentLogger } from '../../../base/logger.ts'
 import { settingsOf } from '../../../config/feature-settings.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
@@ -19,10 +19,10 @@ const pauseGraceMs = 10_000
 
 export async function open({ config, tools, registry, conditions }: ServerPorts): Promise<FeatureOnServer> {
   const bootstrap = usableEntries(settingsOf(config, entrySettings).bootstrap, silentLogger)
-  const ifLasting = lasting<boolean>(tools.clock, pauseGraceMs)
+  const debounced = debounce<boolean>(tools.clock, pauseGraceMs)
   conditions.add(() => {
     const found = pauseConditions(registry.state)
-    return ifLasting(found.length > 0) ? found : []
+    return debounced(found.length > 0) ? found : []
   })
   return {
     handlers: meshGatewayHandlers,

@@ -1,7 +1,7 @@
 /** Opens the gRPC ports. The server behind them is loaded at the first connection. */
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
-import { clearSocketFile, giveRights } from '../../../api/http/socket-file.ts'
+import { clearSocketFile, setSocketPermissions } from '../../../api/http/socket-file.ts'
 import { descriptors } from '../../../base/files/descriptors.ts'
 import { formatAddress, type Address } from '../../../base/net/address.ts'
 import type { AgentConfig } from '../../../config/config.ts'
@@ -102,5 +102,5 @@ async function listen(listener: Server, endpoint: Address | string, { http }: Ag
     clearSocketFile(endpoint)
   }
   await once(listener.listen(typeof endpoint === 'string' ? { path: endpoint } : endpoint), 'listening')
-  if (typeof endpoint === 'string') giveRights(endpoint, http.socketRights)
+  if (typeof endpoint === 'string') setSocketPermissions(endpoint, http.socketRights)
 }

@@ -195,7 +195,7 @@ export class OwnNode {
 
   #changedInstances(view: View, service: string): readonly ServiceInstance[] | undefined {
     const entry = view.entries.get(`service:${foldCase(service)}`)
-    const isUsable = entry && view.standingOf(entry) === 'usable'
+    const isUsable = entry && view.statusOf(entry) === 'usable'
     return isUsable
       ? (this.shown({ view, entry })?.rows as readonly ServiceInstance[] | undefined)
       : undefined
