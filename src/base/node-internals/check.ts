@@ -10,6 +10,21 @@ import { handleOf, rawSocketOf } from './sockets.ts'
 
 /** Warnings for the log; empty if this Node.js has everything. */
 export function checkNodeInternals(): readonly string[] {
+  return effectsOrFailure().map(
+    (effect) => `on Node.js ${process.version}, ${effect}; use the Node.js that Proconsul ships with`,
+  )
+}
+
+/** The check must not stop an agent that could run. */
+function effectsOrFailure(): readonly string[] {
+  try {
+    return effectsOfMissingParts()
+  } catch (error) {
+    return [`the check of its internals failed (${(error as Error).message})`]
+  }
+}
+
+function effectsOfMissingParts(): readonly string[] {
   // This socket gets a handle, but no descriptor or address, because the lookup never completes.
   const socket = new Socket().connect({ host: 'unresolved.invalid', port: 1, lookup: () => {} })
   const handle = handleOf(socket)
@@ -24,9 +39,7 @@ export function checkNodeInternals(): readonly string[] {
     'the limits on TLS handshakes are inexact': hasRawSockets(),
   }
   socket.destroy()
-  return Object.entries(effects)
-    .filter(([, isAvoided]) => !isAvoided)
-    .map(([effect]) => `on Node.js ${process.version}, ${effect}; use the Node.js that Proconsul ships with`)
+  return Object.entries(effects).flatMap(([effect, isAvoided]) => (isAvoided ? [] : effect))
 }
 
 function hasParserCallbacks(): boolean {
