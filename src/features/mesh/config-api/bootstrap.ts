@@ -12,7 +12,7 @@ import { decodeEntry, memberOf } from '../entries/decode.ts'
 import { entryLabel, type ConfigEntry } from '../entries/entry.ts'
 import { areModesOn, gatewayModesIn } from '../entries/gateway-modes.ts'
 import { entriesOf } from '../entries/table.ts'
-import { acceptedEntry } from '../entries/validation/validate.ts'
+import { acceptContents, acceptedEntry } from '../entries/validation/validate.ts'
 import type { WarningContext } from '../writes/warnings.ts'
 import { findWarnings, logWarnings } from '../writes/warned-write.ts'
 
@@ -29,10 +29,11 @@ function warnOf(log: Logger, entry: string, reason: string): void {
   })
 }
 
-export function usableEntries(given: readonly unknown[], log: Logger): readonly ConfigEntry[] {
-  return given.flatMap((json) => {
+export async function usableEntries(given: readonly unknown[], log: Logger): Promise<readonly ConfigEntry[]> {
+  const usable: ConfigEntry[] = []
+  for (const json of given) {
     try {
-      return acceptedEntry(decodeEntry(json))
+      usable.push(await acceptContents(acceptedEntry(decodeEntry(json))))
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error
       warnOf(
@@ -40,9 +41,9 @@ export function usableEntries(given: readonly unknown[], log: Logger): readonly 
         entryLabel({ kind: text(memberOf(json, 'kind')), name: text(memberOf(json, 'name')) }),
         error.message,
       )
-      return []
     }
-  })
+  }
+  return usable
 }
 
 /** Tries each entry once for each election, as soon as all servers know its kind. */

@@ -32,7 +32,7 @@ import {
 import { entryQuery, entryTable } from '../entries/table.ts'
 import { unsupportedKind } from '../entries/unsupported.ts'
 import { patternsBudget } from '../entries/validation/patterns.ts'
-import { acceptInSteps } from '../entries/validation/validate.ts'
+import { acceptContents, acceptInSteps } from '../entries/validation/validate.ts'
 import { warnedWrite } from '../writes/warned-write.ts'
 
 export { listExported } from './exported.ts'
@@ -110,6 +110,7 @@ async function readEntry(
 export const putEntry = inPrimary<MeshContext>(async (context, call) => {
   const json = decode.decodeBody(call.request.body, raw, errorPrefix)
   const put = await runSteps(accept(call, json, { budget: patternsBudget() }), 1)
+  await acceptContents(put)
   return applyChanges(context, call, [{ put, cas: casOf(call) }])
 })
 
@@ -171,7 +172,9 @@ export const applyBatch = inPrimary<MeshContext>(async (context, call) => {
   }
   if (operations.length === 0)
     throw failure('api.bad-request', { reason: 'the batch is empty; give at least one Set or Delete' })
-  return applyChanges(context, call, await runSteps(changesOf(call, operations), operations.length))
+  const changes = await runSteps(changesOf(call, operations), operations.length)
+  for (const change of changes) if ('put' in change) await acceptContents(change.put)
+  return applyChanges(context, call, changes)
 })
 
 function* changesOf(call: Call, operations: ReturnType<typeof readBatch>): Steps<EntryChange[]> {

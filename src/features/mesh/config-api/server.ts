@@ -37,7 +37,7 @@ export function entryHandlers(
 export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   const { config, registry, tools } = server
   const { primaryDatacenter: primary } = config
-  const entries = usableEntries(settingsOf(config, entrySettings).bootstrap, tools.log)
+  const entries = await usableEntries(settingsOf(config, entrySettings).bootstrap, tools.log)
   const isPrimary = primary === config.datacenter
   if (!isPrimary && entries.length > 0) {
     tools.log.warn('config_entries.bootstrap has no effect here; entries come from the primary datacenter', {

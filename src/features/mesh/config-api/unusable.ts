@@ -5,7 +5,7 @@ import { runSteps, type Steps } from '../../../base/steps.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import { entryLabel, type ConfigEntry } from '../entries/entry.ts'
 import { entryTable } from '../entries/table.ts'
-import { findInvalid } from '../entries/validation/validate.ts'
+import { findContentProblem, findInvalid } from '../entries/validation/validate.ts'
 
 const shownMax = 3
 
@@ -44,12 +44,21 @@ export class UnusableEntries {
     const found: string[] = []
     for (const entry of entries) {
       const problem = this.#problems.get(entry) ?? (yield* problemOf(entry))
+      if (problem === '' && !this.#problems.has(entry)) void this.#checkContents(entry)
       this.#problems.set(entry, problem)
       if (problem !== '') found.push(`${entryLabel(entry).slice(0, 100)}: ${problem}`)
       yield
     }
     this.#found = found
     this.#isChecking = false
+  }
+
+  /** The next check reports what this finds. */
+  async #checkContents(entry: ConfigEntry): Promise<void> {
+    const problem = await findContentProblem(entry)
+    if (problem === undefined) return
+    this.#problems.set(entry, problem)
+    this.#checked = ''
   }
 }
 

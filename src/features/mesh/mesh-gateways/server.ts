@@ -18,7 +18,7 @@ export const meshGatewayHandlers: Handlers<RegistryContext> = (core) =>
 const pauseGraceMs = 10_000
 
 export async function open({ config, tools, registry, conditions }: ServerPorts): Promise<FeatureOnServer> {
-  const bootstrap = usableEntries(settingsOf(config, entrySettings).bootstrap, silentLogger)
+  const bootstrap = await usableEntries(settingsOf(config, entrySettings).bootstrap, silentLogger)
   const debounced = debounce<boolean>(tools.clock, pauseGraceMs)
   conditions.add(() => {
     const found = pauseConditions(registry.state)

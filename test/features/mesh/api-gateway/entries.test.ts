@@ -10,12 +10,15 @@ import { Conversion, type Omission } from '../../../../src/archive/consul/index.
 import { inConsulFormat } from '../../../../src/archive/consul/to-consul.ts'
 import { silentLogger, type Logger } from '../../../../src/base/logger.ts'
 import { bootstrapEntries, usableEntries } from '../../../../src/features/mesh/config-api/bootstrap.ts'
+import { entryFindings } from '../../../../src/features/mesh/config-api/consul/findings.ts'
+import { UnusableEntries } from '../../../../src/features/mesh/config-api/unusable.ts'
 import { replicatedEntries } from '../../../../src/features/mesh/config-api/replication.ts'
 import { decodeEntry } from '../../../../src/features/mesh/entries/decode.ts'
 import { entryTable } from '../../../../src/features/mesh/entries/table.ts'
 import { changeEntries } from '../../../../src/features/mesh/writes/apply.ts'
 import { load, write } from '../../../config/loading.ts'
 import { tokens } from '../../../support/access-control.ts'
+import { eventually } from '../../../support/eventually.ts'
 import { allTables, newStore } from '../../../support/new-store.ts'
 import { OpensslAuthority } from '../../../support/openssl.ts'
 import { routes } from '../../../support/routes.ts'
@@ -178,6 +181,18 @@ test.each([
   const { text } = await send('PUT /v1/config', entry)
   expect(text).toContain(message)
   expect([text.includes(keyLine), labels()]).toEqual([false, []])
+})
+
+test('the contents of a certificate are also checked in a batch, at bootstrap, in a migration and once stored', async () => {
+  const given = selfSigned('/CN=shop', '-addext', 'keyUsage=keyAgreement')
+  const entry = decodeEntry(given)
+  const { registry, send } = entryWorld()
+  expect((await send('PUT /v1/config-batch', [{ Set: given }])).text).toContain('may not sign')
+  expect(await usableEntries([given], silentLogger)).toEqual([])
+  expect(JSON.stringify(entryFindings([entry]))).toContain('may not sign')
+  await registry.write(changeEntries([{ put: entry }]))
+  const unusable = new UnusableEntries(registry.state)
+  await eventually('the condition begins', () => unusable.conditions()[0]?.message.includes('may not sign'))
 })
 
 test('a certificate that may sign is accepted', async () => {
@@ -360,7 +375,7 @@ test('bootstrap creates the older kinds at level 4, and the new ones at level 5'
     tools: { log: silentLogger },
     settings: { defaultPolicy: 'deny', domain: 'consul' },
   } as const
-  const task = bootstrapEntries(parts, usableEntries([gateway(web()), allHttp], silentLogger))
+  const task = bootstrapEntries(parts, await usableEntries([gateway(web()), allHttp], silentLogger))
   registry.apply({ type: 'raise-format-level', level: 4 })
   onTestFinished(repeatOn(registry.state, clock, silentLogger)(task))
   await clock.advanceUntil(() => labels().length > 0)

@@ -35,7 +35,7 @@ test('bootstrap waits for the format level, keeps what exists, and warns of each
     { kind: 'api-gateway', name: 'in' },
     7,
   ]
-  const entries = usableEntries(given, log)
+  const entries = await usableEntries(given, log)
   expect(warnings).toEqual([expect.stringContaining('api-gateway/in'), expect.stringContaining('kind')])
   onTestFinished(
     repeatOn(

@@ -3,6 +3,7 @@ import { about, type Finding, type Findings } from '../../../../archive/finding.
 import { entryLabel, type ConfigEntry } from '../../entries/entry.ts'
 import { entryTable } from '../../entries/table.ts'
 import { unsupportedIn } from '../../entries/unsupported.ts'
+import { contentProblem } from '../../entries/validation/certificate-contents.ts'
 import { problemIn } from '../../entries/validation/validate.ts'
 
 export const findings: Findings = (recordsOf) => entryFindings(recordsOf(entryTable))
@@ -12,7 +13,7 @@ export function entryFindings(entries: readonly ConfigEntry[]): readonly Finding
     unsupportedIn(entry).map((reason) => `${entryLabel(entry)}: ${reason}`),
   )
   const invalid = entries.flatMap((entry) => {
-    const problem = problemIn(entry)
+    const problem = problemIn(entry) ?? contentProblem(entry)
     return problem === undefined ? [] : `${entryLabel(entry)}: ${problem}`
   })
   return [

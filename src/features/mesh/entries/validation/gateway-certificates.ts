@@ -7,7 +7,7 @@ import { required, type Problems } from './rules.ts'
 
 const rsaBitsMin = 2_048
 
-function parsed<T>(parse: () => T): T | undefined {
+export function parsed<T>(parse: () => T): T | undefined {
   try {
     return parse()
   } catch {
@@ -16,7 +16,7 @@ function parsed<T>(parse: () => T): T | undefined {
 }
 
 /** The first certificate in the text, if all can be read. */
-function firstCertificate(pem: string): X509Certificate | undefined {
+export function firstCertificate(pem: string): X509Certificate | undefined {
   const blocks = pem
     .split(/^(?=-----BEGIN CERTIFICATE-----)/m)
     .filter((each) => each.startsWith('-----BEGIN C'))
@@ -54,33 +54,12 @@ export function* inlineCertificateProblems({ certificate, privateKey }: InlineCe
   else yield* unloadable(first, privateKey)
 }
 
-// These match bytes of DER, because every server loads this file at startup, and the ASN.1 library takes 70 ms and 16 MiB.
-
-/** The object identifiers `prime-field` and `id-pe-tlsfeature`. */
-const explicitCurve = Buffer.from('06072a8648ce3d0101', 'hex')
-const mustStaple = Buffer.from('06082b06010505070118', 'hex')
-
-/** The `keyUsage` extension, up to the byte whose highest bit is `digitalSignature`. */
-const keyUsage = /^(?:..)*?0603551d0f(?:0101ff)?040[45]030[23]0[0-7](..)/
-
-function maySign(raw: Buffer): boolean {
-  const [, bits = '80'] = keyUsage.exec(raw.toString('hex')) ?? []
-  return Number.parseInt(bits, 16) >= 0x80
-}
-
 /** Problems that OpenSSL tolerates but Envoy rejects. Envoy would keep its previous certificate, and have none after a restart. */
-function* unloadable(certificate: X509Certificate, privateKey: string): Problems {
-  const { subject, subjectAltName, raw, publicKey } = certificate
+function* unloadable({ subject, subjectAltName }: X509Certificate, privateKey: string): Problems {
   if (!/^-----BEGIN [A-Z ]*PRIVATE KEY-----/m.test(privateKey))
     yield 'PrivateKey has a byte order mark or other text before -----BEGIN; remove it'
   if (!subjectAltName && !/(?:^| \+ )CN=/m.test(subject))
     yield 'Certificate has neither a common name nor alternative names, and Envoy needs one of them'
-  if (raw.includes(explicitCurve))
-    yield 'Certificate has explicit curve parameters, which Envoy cannot read; have it issued for a key with a named curve'
-  if (publicKey.asymmetricKeyType === 'ec' && !maySign(raw))
-    yield 'Certificate has an ECDSA key that may not sign; have it issued with the key usage digitalSignature'
-  if (raw.includes(mustStaple))
-    yield 'Certificate requires OCSP stapling, which the gateway does not support; have it issued without must-staple'
 }
 
 export function* fileCertificateProblems({ certificate, privateKey }: FileCertificate): Problems {

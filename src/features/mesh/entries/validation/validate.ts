@@ -1,8 +1,8 @@
-/** Checks one normalized entry by itself. `chain/check.ts` checks entries against each other. Pure. */
+/** Checks one normalized entry by itself. `chain/check.ts` checks entries against each other. */
 import { unlimited, type Budget } from '../../../../base/budget.ts'
 import { failure, isFailure } from '../../../../base/failure.ts'
 import type { Steps } from '../../../../base/steps.ts'
-import { entryJson, entryLabel, type ConfigEntry } from '../entry.ts'
+import { entryJson, entryLabel, type ConfigEntry, type EntryData } from '../entry.ts'
 import { normalizeEntry, withoutLegacyId } from '../normalize.ts'
 import { unsupportedIn } from '../unsupported.ts'
 import { apiGatewayProblems } from './api-gateway.ts'
@@ -56,13 +56,24 @@ export function* findInvalid(entry: ConfigEntry, budget: Budget): Steps<string |
   return undefined
 }
 
+/** The last step of validation, after any of the above. It is asynchronous because it loads a library for the entries that need it. */
+export async function findContentProblem(entry: EntryData): Promise<string | undefined> {
+  if (entry.kind !== 'inline-certificate') return undefined
+  return (await import('./certificate-contents.ts')).contentProblem(entry)
+}
+
+/** Like `findContentProblem`, but throws `api.failed`. */
+export async function acceptContents<T extends EntryData>(entry: T): Promise<T> {
+  return unlessRefused(entry, await findContentProblem(entry))
+}
+
 function asStored(given: ConfigEntry): ConfigEntry {
   return normalizeEntry(
     given.kind === 'service-intentions' ? { ...given, sources: given.sources.map(withoutLegacyId) } : given,
   )
 }
 
-function unlessRefused(entry: ConfigEntry, problem: string | undefined): ConfigEntry {
+function unlessRefused<T extends EntryData>(entry: T, problem: string | undefined): T {
   if (problem === undefined) return entry
   throw failure('api.failed', { reason: `${entryLabel(entry).slice(0, 200)}: ${problem}` })
 }
