@@ -85,10 +85,10 @@ export class ReaderTable {
   }
 
   #promoteOrForget(candidate: Reader, nowMs: number): void {
-    const addressOwner = this.#residents.next()
-    if (addressOwner && !isEvictable(addressOwner, candidate, nowMs)) return this.#forget(candidate)
+    const resident = this.#residents.next()
+    if (resident && !isEvictable(resident, candidate, nowMs)) return this.#forget(candidate)
     this.#residents.put(candidate)
-    if (addressOwner) this.#forget(addressOwner)
+    if (resident) this.#forget(resident)
   }
 
   #forget(reader: Reader): void {
@@ -118,10 +118,10 @@ export function newReader({ kind, name, via, address, secret, xdsCaller }: Read,
 
 const isSteady = ({ firstMs, lastMs }: Reader): boolean => lastMs - firstMs >= steadyMs
 
-function isEvictable(addressOwner: Reader, candidate: Reader, nowMs: number): boolean {
-  const silenceMs = nowMs - addressOwner.lastMs
+function isEvictable(resident: Reader, candidate: Reader, nowMs: number): boolean {
+  const silenceMs = nowMs - resident.lastMs
   if (silenceMs >= rememberedMs) return true
-  return isSteady(candidate) && (!isSteady(addressOwner) || silenceMs >= silentMs)
+  return isSteady(candidate) && (!isSteady(resident) || silenceMs >= silentMs)
 }
 
 /** Building a string key would slow down DNS, and all DNS readers have the same token. */
