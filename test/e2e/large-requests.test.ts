@@ -185,7 +185,7 @@ describe('xDS', () => {
     for (const call of calls.slice(0, 10))
       expect(await call.ended).toMatchObject({
         code: exhausted,
-        details: expect.stringContaining('together'),
+        details: expect.stringContaining('in total'),
       })
     await expectServed()
   })
