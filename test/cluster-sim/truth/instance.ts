@@ -104,9 +104,11 @@ export class Instance {
   update(): void {
     const { silences } = this
     const beliefs = this.#beliefs
+    // An agent that has not yet accepted the maintenance gets a passing result, and rightly reports it.
+    const mayPassAgain = this.requests > 0 && this.#reality.program === 'healthy'
     if (this.#isKnownInCatalog()) beliefs.clear()
     // Once its node has failed, only a new result can make it healthy again.
-    else if (silences.includes('dead') && beliefs.delete('healthy')) beliefs.add('failing')
+    else if (silences.includes('dead') && !mayPassAgain && beliefs.delete('healthy')) beliefs.add('failing')
     beliefs.add(this.#health)
     if (beliefs.has('healthy') || beliefs.has('failing'))
       for (const belief of this.#run.disruptions.mayShow(this.definition.host)) beliefs.add(belief)

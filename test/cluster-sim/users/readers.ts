@@ -112,7 +112,7 @@ class Readers {
     const isDefault = mode.ageMaxMs === 0
     const oldestMs = isDefault
       ? askedMs
-      : Math.max(askedMs - claimedAgeMs - slackMs, this.#promisedMs(question, askedMs))
+      : Math.max(askedMs - claimedAgeMs - slackMs, this.#promisedMs(question, askedMs, mode))
     const age = isDefault ? '' : `, with a claimed age of ${claimedAgeMs} ms,`
     this.#judge(label + age, question, jsonOf(reply), oldestMs, isDefault ? 'default' : 'stale')
     // Other modes may bypass the last answer that the agent keeps.
@@ -147,13 +147,20 @@ class Readers {
     const { world, backups } = this.#run
     const waitedMs = world.nowMs - Math.max(sinceMs, this.#host.runningSinceMs, backups.rewoundMs)
     if (waitedMs < abandonMs) return
-    const oldestMs = mode.ageMaxMs === 0 ? world.nowMs - abandonMs : this.#promisedMs(question, world.nowMs)
+    const oldestMs =
+      mode.ageMaxMs === 0 ? world.nowMs - abandonMs : this.#promisedMs(question, world.nowMs, mode)
     this.#judge(`the waiting ${labelOf(question, mode)}`, question, answer, oldestMs, 'waiting')
   }
 
   /** How old a stale answer may be, whatever it claims. */
-  #promisedMs({ isFollowed, target }: Question, askedMs: number): number {
-    if (isFollowed) return Math.min(this.#syncedMs, askedMs)
+  #promisedMs({ isFollowed, target }: Question, askedMs: number, mode?: Mode): number {
+    const { disruptions, world } = this.#run
+    // Without `?cached`, a key that no server confirms is read from any server, however old its state is.
+    const isForwarded =
+      target.startsWith('/v1/kv/') &&
+      !mode?.query.includes('cached') &&
+      !disruptions.isConnected(this.#host, world.nowMs - askedMs)
+    if (isFollowed && !isForwarded) return Math.min(this.#syncedMs, askedMs)
     if (this.#isAllCalm(failoverMs + this.#run.world.nowMs - askedMs)) return askedMs - failoverMs
     // An agent repeats its last answer while the server that it has asked is silent.
     return Math.min(this.#lastAnswerMs.get(target) ?? Infinity, this.#allSyncedMs, askedMs)
