@@ -199,23 +199,30 @@ function extension(extnID: string, value: object, importance?: 'critical'): x509
 
 /** Returns the key identifier in a certificate. Other tools compute it differently, and OpenSSL requires an exact match. */
 export function ownIdOf(certificate: X509Certificate): ArrayBuffer | undefined {
-  const id = contentOf(certificate).extensions?.find(
-    ({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier,
-  )
-  return id && AsnConvert.parse(id.extnValue.buffer, x509.SubjectKeyIdentifier).buffer
+  return extensionIn(contentOf(certificate), x509.id_ce_subjectKeyIdentifier, x509.SubjectKeyIdentifier)
+    ?.buffer
 }
 
 /** Returns how many further CAs may follow this one; undefined for any number. */
 export function pathLengthOf(certificate: X509Certificate): number | undefined {
-  const found = contentOf(certificate).extensions?.find(
-    ({ extnID }) => extnID === x509.id_ce_basicConstraints,
-  )
-  return found && AsnConvert.parse(found.extnValue.buffer, x509.BasicConstraints).pathLenConstraint
+  return extensionIn(contentOf(certificate), x509.id_ce_basicConstraints, x509.BasicConstraints)
+    ?.pathLenConstraint
 }
 
 export function alternativeNamesOf(certificate: X509Certificate): x509.GeneralName[] {
-  const found = contentOf(certificate).extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectAltName)
-  return found ? [...AsnConvert.parse(found.extnValue.buffer, x509.SubjectAlternativeName)] : []
+  return [
+    ...(extensionIn(contentOf(certificate), x509.id_ce_subjectAltName, x509.SubjectAlternativeName) ?? []),
+  ]
+}
+
+/** The parsed value of the extension with this object identifier, if the certificate has it. */
+export function extensionIn<T>(
+  { extensions }: x509.TBSCertificate,
+  id: string,
+  type: new () => T,
+): T | undefined {
+  const found = extensions?.find(({ extnID }) => extnID === id)
+  return found && AsnConvert.parse(found.extnValue.buffer, type)
 }
 
 function keyIdOf(key: KeyObject): ArrayBuffer {

@@ -1,14 +1,12 @@
 /** What a root's constraints forbid the CA to sign. Import this only when needed, like `certificates.ts`. */
-import { AsnConvert } from '@peculiar/asn1-schema'
 import { id_ce_nameConstraints, NameConstraints, type GeneralSubtrees } from '@peculiar/asn1-x509'
-import { contentOf, pathLengthOf } from '../../../rpc/certificate.ts'
+import { contentOf, extensionIn, pathLengthOf } from '../../../rpc/certificate.ts'
 import { certificatesIn } from './pem.ts'
 
 /** Undefined if the root has no DNS name constraints. A single forbidden name invalidates the whole leaf. */
 export function hostFilterOf(rootCert: string): ((name: string) => boolean) | undefined {
   const [root] = certificatesIn(rootCert)
-  const found = root && contentOf(root).extensions?.find(({ extnID }) => extnID === id_ce_nameConstraints)
-  const constraints = found && AsnConvert.parse(found.extnValue.buffer, NameConstraints)
+  const constraints = root && extensionIn(contentOf(root), id_ce_nameConstraints, NameConstraints)
   const domainsIn = (subtrees: GeneralSubtrees | undefined): string[] =>
     [...(subtrees ?? [])].flatMap(({ base }) => base.dNSName?.toLowerCase() ?? [])
   const permitted = domainsIn(constraints?.permittedSubtrees)

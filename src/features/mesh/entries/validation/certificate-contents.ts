@@ -1,7 +1,6 @@
 /** The rules for gateway certificates that need the ASN.1 library. Import this only when needed: loading it takes 70 ms and 16 MiB. */
-import { AsnConvert } from '@peculiar/asn1-schema'
 import { id_ce_keyUsage, KeyUsage, type TBSCertificate } from '@peculiar/asn1-x509'
-import { contentOf } from '../../../../rpc/certificate.ts'
+import { contentOf, extensionIn } from '../../../../rpc/certificate.ts'
 import type { EntryData } from '../entry.ts'
 import { firstCertificate, parsed } from './gateway-certificates.ts'
 
@@ -14,9 +13,8 @@ function hasExplicitCurve({ subjectPublicKeyInfo: { algorithm } }: TBSCertificat
   return new Uint8Array(algorithm.parameters ?? new ArrayBuffer(0))[0] === sequenceTag
 }
 
-function maySign({ extensions }: TBSCertificate): boolean {
-  const found = extensions?.find(({ extnID }) => extnID === id_ce_keyUsage)
-  const usage = found && parsed(() => AsnConvert.parse(found.extnValue.buffer, KeyUsage))
+function maySign(content: TBSCertificate): boolean {
+  const usage = parsed(() => extensionIn(content, id_ce_keyUsage, KeyUsage))
   return usage?.toJSON().includes('digitalSignature') ?? true
 }
 
