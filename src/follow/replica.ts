@@ -31,7 +31,7 @@ const isFailure = ({ is }: Outcome<unknown>): boolean => is !== 'absent'
 
 export class Replica<T> {
   readonly query: ReplicaQuery<T>
-  /** There has been no response at all within `timeoutMs`. */
+  /** Readers no longer wait for a value: there was no response within `timeoutMs`, or the source has refused one. */
   isOverdue = false
   /** The size of the last reply that had a value. */
   bytes = 0
@@ -143,6 +143,7 @@ export class Replica<T> {
     if (this.#cancellation.cancelled) return
     this.#published = outcome
     if (outcome.is !== 'unknown') this.#cancelTimeout?.()
+    if (outcome.is === 'absent' || outcome.is === 'denied') this.isOverdue = true
     this.#onAttempt(!looksEqual(before, outcome))
   }
 }

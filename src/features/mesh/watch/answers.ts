@@ -17,8 +17,9 @@ export interface Query<T> extends Pick<SharedQuery<T>, Options> {
 export type Answer<T> =
   /** The last good value, even while the query fails. */
   | { readonly is: 'known'; readonly value: T }
+  /** For at most `timeoutMs` after the query starts, and never again, because other data waits for it. */
   | { readonly is: 'pending' }
-  /** `late`: no response arrived in time. The query keeps running in all three cases. */
+  /** `late`: no response arrived in time, or the query has failed after a refusal. The query keeps running in all three cases. */
   | { readonly is: 'late' | 'denied' | 'absent'; readonly problem: string }
 
 /** How long a proxy waits for an upstream before continuing without it. */

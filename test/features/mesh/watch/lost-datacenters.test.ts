@@ -82,6 +82,21 @@ test('calls leave a datacenter after 30 s without an answer, and return after 30
   expect([calledPort(), states.length]).toEqual([2, 3])
 })
 
+test.each([403, 404])('a target that answered %i and then falls silent delays no other', async (status) => {
+  const remote = '/v1/health/connect/db?dc=dc2'
+  agent.set(remote, 'ACL not found', { status })
+  await follow('dc2', 'dc1')
+  agent.set(remote, '', { status: 500, headers })
+  await pass(5)
+  agent.set('/v1/health/connect/db', [rowJson(3)])
+  await pass(0)
+  expect(calledPort()).toBe(3)
+  // A new watch shares the query that failed.
+  states = []
+  await follow('dc2', 'dc1')
+  expect(calledPort()).toBe(3)
+})
+
 test('a datacenter that answers only now and then keeps its rank, whichever that is', async () => {
   const waver = async (mostly: () => void, sometimes: () => void): Promise<void> => {
     for (let round = 0; round < 2; round++) {
