@@ -98,7 +98,7 @@ test('it names the default and its origin, and signs no leaf', async () => {
 test('its remedy works, and it says what only another host knows', async () => {
   proxy = new ProxyProcess(here.host, ['-sidecar-for=web', `-token=${root}`])
   await eventually('the proxy reports', async () =>
-    (await explain('web db')).includes('ok envoy the built-in'),
+    (await explain('web db')).includes('ok proxy the built-in'),
   )
   const [, remedy = ''] = /-> proconsul (intention .*)/.exec(await explain('web db')) ?? []
   expect(await proconsul(remedy)).toMatchObject({ code: 0 })

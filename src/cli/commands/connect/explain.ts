@@ -110,7 +110,12 @@ function asText({ Source: source, Destination: destination, Verdict, Findings }:
     unknown: `Unknown: whether ${source} can reach ${destination}.`,
   }[Verdict]
   const rows = condensed(Findings).flatMap(({ Status, Topic, Message, Remedy }) => [
-    [`  ${Status === 'ok' || Status === 'unchecked' ? Status : Status.toUpperCase()}`, Topic, Message],
+    [
+      `  ${Status === 'ok' || Status === 'unchecked' ? Status : Status.toUpperCase()}`,
+      // This topic covers every kind of proxy. JSON keeps the name that programs know.
+      Topic === 'envoy' ? 'proxy' : Topic,
+      Message,
+    ],
     ...(Remedy ? [['', '', `-> ${Remedy}`]] : []),
   ])
   return `${printable(headline)}\n${columns(rows)}`
