@@ -137,12 +137,10 @@ export class Rights {
     return new Rights({ ...control, callers: { ...control.callers, of: () => caller } }, request, caller)
   }
 
-  /**
-   * Unknown permissions are not reported as a denial, because clients treat status 403 as final and drop their data. Requests
-   * about the agent itself are the exception: there, a 403 tells clients that the agent is running.
-   */
+  /** Unknown permissions are not reported as a denial, because clients treat status 403 as final and drop their data. */
   refusal(resource: Resource, access: Access, name = ''): Error {
-    if (this.#caller?.isUnresolved && resource !== 'agent') return failure('access.unresolved')
+    if (this.#caller?.isUnresolved && !this.#request?.route.isLivenessProbe)
+      return failure('access.unresolved')
     const token = this.#caller?.accessorId ?? anonymousAccessorId
     return failure('access.denied', { token, permission: `${resource}:${access}`, name })
   }

@@ -42,6 +42,8 @@ export interface RouteFacts {
   readonly isFile?: boolean
   /** Fails immediately if there is no server or no leader, instead of waiting for one. */
   readonly failsFast?: boolean
+  /** Clients take status 403 as proof that the agent is running, so they get it even if their permissions are unknown. */
+  readonly isLivenessProbe?: boolean
   /** The response does not come from the replicated state, so a server can give it before it has caught up. */
   readonly needsNoState?: boolean
   /** Exempt from the rate limits of servers, because it shows or repairs the state of the cluster itself. */

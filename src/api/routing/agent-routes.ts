@@ -14,7 +14,7 @@ import * as events from '../v1/events.ts'
 /** The routes about a single agent: the agent itself, its services and checks, and the members that it sees. */
 export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
   ...sharing({ scope: 'cluster', permission: agentRead }, [
-    get('/v1/agent/self', self.readSelf),
+    get('/v1/agent/self', self.readSelf, { isLivenessProbe: true }),
     get('/v1/agent/version', self.readVersion, { permission: 'none' }),
     get('/v1/agent/host', self.readHost, { permission: operatorRead }),
     get('/v1/agent/metrics', metrics.read),

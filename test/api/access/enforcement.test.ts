@@ -1,5 +1,6 @@
 /** What callers with different tokens see and may change. */
 import { beforeEach, describe, expect, test } from 'vitest'
+import { denied } from '../../../src/access/authorizers.ts'
 import type { ApiHandler } from '../../../src/ports/request.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import type { LogFeed } from '../../../src/base/logger.ts'
@@ -430,6 +431,14 @@ test('streams about the agent end when their token loses its rights', async () =
   const second = lines.next()
   tell('two')
   await expect(second).rejects.toThrow('ACL not found')
+})
+
+test('a token that no server can check is denied only where programs ask whether the agent runs', async () => {
+  const caller = { accessorId: 'unresolved', authorizer: denied, isUnresolved: true }
+  const { api } = await guardedWorld({ access: { ...control.access, callers: { of: () => caller } } })
+  const lines = ['GET /v1/agent/monitor', 'GET /v1/agent/metrics/stream', 'PUT /v1/agent/reload']
+  for (const line of lines) expect((await ask(api, line)).status, line).toBe(503)
+  expect((await ask(api, 'GET /v1/agent/self')).status).toBe(403)
 })
 
 test('a stream starts again for a client whose rights changed while it was away', async () => {
