@@ -220,3 +220,21 @@ test('indented metrics are read, also after a connection broke in the middle of 
   expect((await stream.next()).value).toEqual(metrics)
   await stream.return()
 })
+
+test('the log continues after answers that say nothing about the token, and ends at a denial', async () => {
+  const answers = [
+    [200, {}, 'one\n'],
+    [503, { 'X-Proconsul-Error': 'access.unresolved' }, 'unknown'],
+    [403, { 'X-Proconsul-Error': 'access.unknown-token', 'X-Consul-Knownleader': 'false' }, 'ACL not found'],
+    [200, {}, 'two\n'],
+    [403, { 'X-Proconsul-Error': 'access.unknown-token' }, 'ACL not found'],
+  ] as const
+  let asked = 0
+  const client = await clientOf((_, response) => {
+    const [status, headers, body] = answers[asked++] ?? [404, {}, '']
+    response.writeHead(status, headers).end(body)
+  })
+  const lines = client.agent.monitor()[Symbol.asyncIterator]()
+  expect([(await lines.next()).value, (await lines.next()).value]).toEqual(['one', 'two'])
+  await expect(lines.next()).rejects.toMatchObject({ status: 403 })
+})

@@ -1,6 +1,6 @@
 /** Endless responses: lines of text, and server-sent events. */
 import type { IncomingMessage } from 'node:http'
-import { ApiError, ConnectionError } from '../transport/errors.ts'
+import { ApiError, ConnectionError, isServerFault } from '../transport/errors.ts'
 import type { Http } from '../transport/http.ts'
 import { backoff, pause } from '../transport/pause.ts'
 import { parametersOf, type RequestOptions } from './options.ts'
@@ -71,7 +71,7 @@ export async function* endlessLinesIn(
       http.problem(new Error(`the agent at ${http.target.address} ended ${path}; reconnecting`))
     } catch (error) {
       options.signal?.throwIfAborted()
-      if (!wasOpen || !isPassing(error)) throw error
+      if (!wasOpen || !(isPassing(error) || isServerFault(error))) throw error
       http.problem(error)
     }
     await pause(backoff(failures++), options.signal, options.unref)
