@@ -71,6 +71,8 @@ export interface CredentialParts {
   readonly identities: Readonly<Record<PoolName, RingIdentity | undefined>>
   /** Whether gossip is encrypted in each direction. Both can differ while a cluster enables encryption. */
   readonly encrypts: { readonly incoming: boolean; readonly outgoing: boolean }
+  /** Whether a server issues this agent's certificate (`auto_encrypt.tls`). */
+  readonly isIssued?: boolean
   /** Logs failed handshakes with servers. */
   readonly log?: Logger
 }
@@ -208,6 +210,8 @@ export class Credentials implements PeerCredentials {
 
   #secured({ address }: CallTarget, { context, name, check }: Handshake): ChannelSecurity {
     let wasAccepted = false
+    // Servers are expected to reject an agent without its certificate, and the request for one logs its own failures.
+    const awaitsCertificate = this.#parts.isIssued && this.settings?.certificate === undefined
     const checkIdentity: IdentityCheck = (host, certificate) => {
       const error = check(host, certificate)
       wasAccepted = error === undefined
@@ -217,7 +221,7 @@ export class Credentials implements PeerCredentials {
       channel: secureChannel(context, checkIdentity),
       options: { 'grpc.ssl_target_name_override': name },
       onFailure: (reason) => {
-        this.#failures.add(address, reason, { wasAccepted })
+        if (!(wasAccepted && awaitsCertificate)) this.#failures.add(address, reason, { wasAccepted })
         if (wasAccepted) this.#refusals.notify()
       },
     }

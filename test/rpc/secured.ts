@@ -68,6 +68,7 @@ interface Agent {
   readonly encrypts?: CredentialParts['encrypts']
   readonly known?: Partial<KnownAgents>
   readonly log?: Logger
+  readonly isIssued?: boolean
 }
 
 export function credentialsOf(agent: Agent): Credentials {
@@ -79,12 +80,21 @@ export function credentialsOf(agent: Agent): Credentials {
     tls = new TestCertificates(),
     encrypts = { incoming: true, outgoing: true },
     log = silentLogger,
+    isIssued = false,
   } = agent
   const identities = {
     lan: lan && new RingIdentity(lan, 'lan', id),
     wan: wan && new RingIdentity(wan, 'wan', id),
   }
-  const credentials = new Credentials({ datacenter, domain: 'consul', tls, identities, encrypts, log })
+  const credentials = new Credentials({
+    datacenter,
+    domain: 'consul',
+    tls,
+    identities,
+    encrypts,
+    isIssued,
+    log,
+  })
   credentials.follow({ serverAt: () => undefined, ...agent.known })
   return credentials
 }

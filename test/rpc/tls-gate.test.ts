@@ -239,6 +239,20 @@ test('an intermediate authority admits its own agents, and both sides log why it
   )
 })
 
+test.each([true, false])(
+  'a caller without a certificate warns unless it awaits one: %s',
+  async (isIssued) => {
+    const settings = issuing.settingsFor('server.dc1.consul')
+    await serve(withSettings(settings))
+    const tls = new TestCertificates({ ...settings, certificate: undefined, key: undefined })
+    const credentials = credentialsOf({ tls, log, isIssued })
+    let wasRefused = false
+    credentials.onRefused(() => (wasRefused = true))
+    await eventually('it is rejected', () => ask(linkWith(credentials)).catch(() => wasRefused))
+    expect(lines.some((line) => line.includes('after the handshake'))).toBe(!isIssued)
+  },
+)
+
 const longAgo = { notBefore: new Date(0), notAfter: new Date(1_000) }
 const asServer = (more: Partial<CertificateRequest>): TlsSettings =>
   issuing.settingsFor('server.dc1.consul', {}, more)

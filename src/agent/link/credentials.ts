@@ -48,6 +48,7 @@ export async function openCredentials({ config, nodeId, keyrings, tls, log }: Ow
     tls,
     identities,
     encrypts,
+    isIssued: config.tls.autoEncrypt.tls,
     log: log.child({ area: 'tls' }),
   })
 
