@@ -3,6 +3,8 @@
  * token may be new, or replication may not have started because it still needs a token itself.
  */
 import type { Clock } from '../../../base/clock.ts'
+import { failure, isFailure } from '../../../base/failure.ts'
+import { UnconfirmedError } from '../../../base/unconfirmed-error.ts'
 import type { Caller, Callers } from '../../../ports/access.ts'
 import { hashOf } from './policy-compiler.ts'
 import { isUnknownToken } from './remote-token-resolver.ts'
@@ -40,7 +42,9 @@ export class PrimaryFallback implements Callers {
       async (error: unknown) => {
         const caller = isUnknownToken(error) ? await this.#ask(secret) : undefined
         if (caller) return caller
-        throw error
+        // Until the first tokens are replicated, only the primary datacenter can confirm that a token does not exist.
+        const mayExist = isFailure(error, 'access.not-bootstrapped') && !this.#refused.has(hashOf(secret))
+        throw mayExist ? new UnconfirmedError(failure('access.unknown-token')) : error
       },
     )
   }
@@ -61,8 +65,9 @@ export class PrimaryFallback implements Callers {
     const cancel = clock.after(answerMsMax, () => late.resolve(undefined))
     try {
       const caller = await Promise.race([primary.of(secret), late.promise])
-      if (caller && !caller.isUnresolved) return caller
-      this.#silentUntilMs = clock.nowMs() + pauseMs
+      // Only a timeout starts a pause. A quick failure delays nobody, and may be over by the next request.
+      if (!caller) this.#silentUntilMs = clock.nowMs() + pauseMs
+      else if (!caller.isUnresolved) return caller
     } catch (error) {
       if (!isUnknownToken(error)) throw error
       if (this.#refused.size >= refusedMax) this.#refused.clear()

@@ -3,6 +3,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { serverCallers } from '../../../../src/features/acl/tokens/server-callers.ts'
 import type { AclConfig } from '../../../../src/features/acl/settings.ts'
 import { silentLogger as log } from '../../../../src/base/logger.ts'
+import { UnconfirmedError } from '../../../../src/base/unconfirmed-error.ts'
 import type { Callers } from '../../../../src/ports/access.ts'
 import type { ChangeAccessCommand, TokenData } from '../../../../src/state/index.ts'
 import { aPolicy, aToken } from '../../../state/builders.ts'
@@ -75,6 +76,24 @@ test('without the primary datacenter, copies stay valid and other tokens are ref
   here.others.clear()
   expect(await mayRead('NEW')).toBe(true)
   await expect(mayRead('OTHER')).rejects.toMatchObject(refused)
+})
+
+test('a token works as soon as the primary datacenter has joined', async () => {
+  const west = here.others.get('west')!
+  here.others.clear()
+  await expect(mayRead('NEW')).rejects.toMatchObject(refused)
+  here.others.set('west', west)
+  expect(await mayRead('NEW')).toBe(true)
+})
+
+test('a rejection is final only if the primary datacenter has responded, or tokens were replicated', async () => {
+  const isFinal = (secret: string): Promise<boolean> =>
+    mayRead(secret).catch((error: unknown) => !(error instanceof UnconfirmedError))
+  expect(await isFinal('ONE')).toBe(true)
+  here.others.clear()
+  expect([await isFinal('ONE'), await isFinal('TWO')]).toEqual([true, false])
+  change(here, { tokens: [token, aToken({ accessorId: 'other', secretHash: here.hashOf('OTHER') })] })
+  expect(await isFinal('TWO')).toBe(true)
 })
 
 test('a silent primary datacenter delays only the first unknown token', async () => {
