@@ -8,7 +8,7 @@ import type { Logger } from '../../../base/logger.ts'
 import { unknownTokenCodes } from '../../../base/reply-error.ts'
 import { UnconfirmedError } from '../../../base/unconfirmed-error.ts'
 import type { Caller, Callers } from '../../../ports/access.ts'
-import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
+import { apiRequest, hadNoEffect, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
 import type { AclConfig } from '../settings.ts'
 import { hashOf, PolicyCompiler } from './policy-compiler.ts'
 
@@ -110,12 +110,12 @@ export class RemoteCallers implements Callers {
 
   async #resolve(key: string, secret: string): Promise<Caller> {
     const known = this.#known.get(key)
+    const isExtended = known !== undefined && this.#settings.acl.downPolicy.endsWith('-cache')
     try {
-      const resolved = await this.#fetch(secret)
+      const resolved = await this.#fetch(secret, { mayRetry: !isExtended })
       this.#isOutageLogged = false
       return this.#remember(key, resolved)
     } catch (error) {
-      const isExtended = known !== undefined && this.#settings.acl.downPolicy.endsWith('-cache')
       // A server without a leader may not have received the token yet.
       if (isUnknownToken(error) && !(isExtended && error instanceof UnconfirmedError)) {
         this.#known.delete(key)
@@ -146,12 +146,15 @@ export class RemoteCallers implements Callers {
     return caller
   }
 
-  async #fetch(secret: string): Promise<Resolved> {
+  async #fetch(secret: string, { mayRetry }: { readonly mayRetry: boolean }): Promise<Resolved> {
     const { datacenter, needsCurrent } = this.#settings
     const mode = needsCurrent ? 'consistent' : 'stale'
     const target = `/v1/internal/acl/rights?${mode}&datacenter=${encodeURIComponent(datacenter)}`
     const headers = { 'x-consul-token': secret }
-    const reply = await this.#parts.ask({ ...apiRequest('GET', target), headers })
+    const ask = (): Promise<ApiReply> => this.#parts.ask({ ...apiRequest('GET', target), headers })
+    let reply = await ask()
+    // This route tries only one server, whose failure is not an outage. The next request goes to another one.
+    if (mayRetry && (codeOf(reply) === 'agent.no-servers' || hadNoEffect(reply))) reply = await ask()
     const code = unknownTokenCodes.find((each) => each === codeOf(reply))
     if (code) throw isUnconfirmed(reply) ? new UnconfirmedError(failure(code)) : failure(code)
     if (reply.status !== 200) throw new Error(`${reply.status}: ${reply.body.toString()}`)

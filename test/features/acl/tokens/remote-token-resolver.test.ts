@@ -245,3 +245,19 @@ test('a slow answer does not let in a token that was revoked while it was unused
   slow.resolve(replyOf(failure('access.unknown-token')))
   await expect(caller).rejects.toThrow('ACL not found')
 })
+
+test.each(['agent.no-servers', 'raft.no-leader'] as const)(
+  'the down policy does not apply because one server fails with %s',
+  async (code) => {
+    const { api } = server
+    const failures = [replyOf(failure(code))]
+    server = { ...server, api: async (request) => failures.pop() ?? api(request) }
+    const client = callers({ defaultPolicy: 'allow' })
+    expect(await client.of('SECRET')).toMatchObject({ accessorId: 'token-1' })
+    // A cached token does not wait for a second server.
+    clock.advance(30_000)
+    failures.push(replyOf(failure(code)))
+    expect(await client.of('SECRET')).toMatchObject({ accessorId: 'token-1' })
+    expect(asked).toHaveLength(3)
+  },
+)
