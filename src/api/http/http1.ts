@@ -10,7 +10,7 @@ import type { Exchange, Head, Kind, Sink } from './exchange.ts'
 import { endIfStalled } from './stalled.ts'
 
 /** Maximum number of pipelined requests. No real client sends more. */
-const pipelinedMax = 64
+export const pipelinedMax = 64
 /** Up to this size, sending head and body as one string is faster than as two buffers. */
 const joinedBytesMax = 4_096
 

@@ -3,12 +3,15 @@ import { constants, performServerHandshake } from 'node:http2'
 import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import { Cancellation } from '../../base/cancellation.ts'
+import { failure } from '../../base/failure.ts'
+import { ClientConnections } from '../../base/net/client-connections.ts'
 import { MiB } from '../../base/syntax/bytes.ts'
 import type { ApiReply, Caller } from '../../ports/request.ts'
-import { textReply } from '../replies.ts'
+import { errorReply, textReply } from '../replies.ts'
 import { closeDelayMs, type ConnectionRefusal } from './connections.ts'
 import { pump, type Exchange, type Head, type Kind, type Sink } from './exchange.ts'
 import { headersTooLarge } from './http-rules.ts'
+import { pipelinedMax } from './http1.ts'
 
 export interface Http2Settings {
   /** The idle timeout before the first request and between requests. */
@@ -16,6 +19,8 @@ export interface Http2Settings {
   readonly idleMs: number
   readonly stalledMs: number
   readonly headerBytesMax: number
+  /** The current limit per client address. */
+  readonly connectionsMax: () => number
 }
 
 /** The maximum number of concurrent streams per connection. A client that needs more opens another connection. */
@@ -41,6 +46,7 @@ interface Connection {
   readonly caller: Caller
   readonly exchanges: Set<Http2Exchange>
   readonly settings: Http2Settings
+  readonly waiting: ClientConnections
   /** If set, the response to every request on this connection. */
   readonly refusal: ApiReply | undefined
 }
@@ -49,6 +55,8 @@ export class Http2Connections {
   readonly #answer: (exchange: Exchange) => void
   readonly #settings: Http2Settings
   readonly #open = new Map<ServerHttp2Session, Connection>()
+  /** The blocking queries of each address. It gets as many as over HTTP/1.1, so that one host cannot use up those of the server. */
+  readonly #waiting = new ClientConnections(() => this.#settings.connectionsMax() * pipelinedMax)
   #isStopping = false
 
   constructor(answer: (exchange: Exchange) => void, settings: Http2Settings) {
@@ -61,7 +69,7 @@ export class Http2Connections {
     const caller = { remoteAddress: socket.remoteAddress, remotePort: socket.remotePort }
     const refusal = refused && textReply(parseInt(refused.status, 10), refused.text)
     const exchanges = new Set<Http2Exchange>()
-    const connection = { caller, exchanges, settings, refusal }
+    const connection = { caller, exchanges, settings, refusal, waiting: this.#waiting }
     socket.allowHalfOpen = false
     const session = performServerHandshake(socket, options)
     // A client that reads nothing would never see the graceful close.
@@ -157,11 +165,25 @@ class Http2Exchange implements Exchange {
     return !this.body.closed && !this.body.destroyed
   }
 
-  begin(): undefined {
+  begin(): ApiReply | undefined {
     this.isPending = true
     if (this.kind !== 'write') this.body.resume()
     else if (this.headers.expect?.toLowerCase() === '100-continue' && this.isBodyComplete)
       this.body.additionalHeaders({ ':status': constants.HTTP_STATUS_CONTINUE })
+    // The first streams are exempt, because other programs may share the address.
+    return this.kind === 'long' && this.extraBytes > 0 ? this.#countWaiting() : undefined
+  }
+
+  #countWaiting(): ApiReply | undefined {
+    const { waiting, caller } = this.#connection
+    const client = caller.remoteAddress ?? ''
+    if (waiting.begin(client)) {
+      this.onClose(() => waiting.end(client))
+      return undefined
+    }
+    const setting = `${pipelinedMax} times limits.http_max_conns_per_client`
+    const reason = `${waiting.max} blocking queries from this address are already waiting (${setting})`
+    return errorReply(failure('api.busy', { reason }))
   }
 
   settle(): void {

@@ -103,7 +103,8 @@ class HttpListener implements Listener {
     this.#responder = responder
     this.#connections = new Connections(tls ? undefined : clients)
     this.#rules = rules
-    const ofHttp2 = { ...timeLimits, idleMs: idleMsMax, headerBytesMax: rules.headerBytesMax }
+    const connectionsMax = (): number => clients?.max ?? Infinity
+    const ofHttp2 = { ...timeLimits, idleMs: idleMsMax, headerBytesMax: rules.headerBytesMax, connectionsMax }
     this.#http2 = offersHttp2
       ? new Http2Connections((exchange) => responder.answer(exchange), ofHttp2)
       : undefined

@@ -13,6 +13,7 @@ import { streamsMax } from '../../../src/api/http/http2.ts'
 import { startListener, type ListenerSettings } from '../../../src/api/index.ts'
 import { tokenHeader } from '../../../src/api/rights.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
+import { ClientConnections } from '../../../src/base/net/client-connections.ts'
 import { exhaustMemory } from '../../support/memory-account.ts'
 import type { ApiHandler, ApiReply, ApiRequest } from '../../../src/ports/request.ts'
 import type { TlsSettings } from '../../../src/ports/tls.ts'
@@ -171,6 +172,26 @@ test('one connection carries many blocking queries, and a reset cancels only its
   expect((await client.request('GET', '/v1/kv/a')).body.toString()).toBe('now')
   client.close()
   await eventually('none waits', () => waiting.size === 0)
+})
+
+test('an address has a limit on blocking queries, which spares its other requests', async () => {
+  let waiting = 0
+  const handler: ApiHandler = async (request) => {
+    if (request.path !== '/v1/kv/slow') return reply('now')
+    waiting++
+    await cancelled(request)
+    return reply('')
+  }
+  const { client } = await serve(handler, { clients: new ClientConnections(() => 1) })
+  const watch = () => client.request('GET', '/v1/kv/a', { query: 'index=1' })
+  const streams = Array.from({ length: 8 + 64 }, () => client.begin('GET', '/v1/kv/slow?index=1').end())
+  await eventually('all wait', () => waiting === streams.length)
+  const refused = await watch()
+  expect(refused.status).toBe(429)
+  expect(refused.body.toString()).toContain('limits.http_max_conns_per_client')
+  expect((await client.request('PUT', '/v1/agent/check/pass/a')).status).toBe(200)
+  streams.at(-1)?.close(constants.NGHTTP2_CANCEL)
+  await eventually('there is room again', async () => (await watch()).status === 200)
 })
 
 test('without memory, a connection still gets a few requests at a time', async () => {
