@@ -14,6 +14,7 @@ const usual = {
   voters: ['self'],
   isRestored: false,
   isJoin: false,
+  ageSeconds: 10,
   group: ['x:8300', 'y:8300'],
   report: { hasLeader: true, cluster: 'theirs', founded: founded - 60 } as Partial<Report> | undefined,
 }
@@ -35,6 +36,7 @@ async function meet(changes: Partial<typeof usual>) {
     groupOf: async () => world.group,
     servers,
     clock,
+    wallNowMs: () => (founded + world.ageSeconds) * 1_000,
     address: 'self:8300',
     foundsAlone: true,
     onChange: () => {},
@@ -55,6 +57,12 @@ test.each<[string, Partial<typeof usual>, string]>([
   ['an older cluster with a leader', {}, 'yields'],
   ['several servers of 0.5.0', { report: { hasLeader: true } }, 'yields'],
   ['a cluster that has its address', { isJoin: true, group: ['self:8300'] }, 'yields'],
+  [
+    'a cluster that has its address, a day after it started',
+    { isJoin: true, group: ['self:8300'], ageSeconds: 86_400 },
+    'reports',
+  ],
+  ['an older cluster in its pool, a day after it started', { ageSeconds: 86_400 }, 'yields'],
   ['a cluster that only a refused join has shown', { isJoin: true }, 'reports'],
   ['a single server of 0.5.0', { report: { hasLeader: true }, group: ['x:8300'] }, 'reports'],
   ['a younger cluster', { report: { ...usual.report, founded: founded + 60 } }, 'reports'],

@@ -65,6 +65,7 @@ export class Agreement {
         peers,
         servers,
         clock,
+        wallNowMs: () => Date.now(),
         address,
         foundsAlone,
         groupOf: (server) => groupOf(link, server),

@@ -19,6 +19,8 @@ const askEveryMs = 2_000
 const silenceMsMax = 15_000
 /** How long a rejected join is reported if nothing else connects the clusters. It may have been a wrong address. */
 const refusedJoinMs = 600_000
+/** A server that has lost its data meets its former cluster within this time. */
+const newClusterMs = 3_600_000
 const foreignServersMax = 16
 
 export interface ClusterCheckParts {
@@ -29,6 +31,7 @@ export interface ClusterCheckParts {
   /** The addresses in the Raft group of a server. */
   readonly groupOf: (server: ServerMember) => Promise<readonly string[] | undefined>
   readonly clock: Clock
+  readonly wallNowMs: () => number
   /** Where others reach this server. */
   readonly address: string
   /** This server has `bootstrap_expect = 1`. */
@@ -127,14 +130,16 @@ export class ClusterCheck {
   }
 
   async #ask(key: string, foreign: ForeignServer): Promise<void> {
-    const { raft, state, peers, servers, groupOf, clock, address } = this.#parts
+    const { raft, state, peers, servers, groupOf, clock, wallNowMs, address } = this.#parts
     const { server } = foreign
     const report = await peers.askForeignServer(server.id, server.address)
     const group = (report && (await groupOf(server))) ?? []
     const nowMs = clock.nowMs()
     if (report) {
       const isOurs = raft.status().configuration.servers.some((own) => own.address === server.address)
-      foreign.sharesPool ||= isOurs || group.includes(address)
+      // An established server may merely have been assigned the address of a server that the other cluster has lost.
+      const isNew = wallNowMs() - (foundedAt(state) ?? 0) * 1_000 < newClusterMs
+      foreign.sharesPool ||= isOurs || (isNew && group.includes(address))
       foreign.answeredAtMs = nowMs
       // Release 0.5.0 does not report its cluster's age. Multiple servers never bootstrap a cluster while they see another one.
       const isOlder =
