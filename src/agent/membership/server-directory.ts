@@ -14,14 +14,17 @@ export class ServerDirectory {
   #foreign: readonly string[] = []
   #servers: ReadonlyMap<string, ServerMember> = new Map()
   /** Includes servers that gossip has removed, or whose name now belongs to another. */
-  readonly #names = new Map<string, string>()
+  readonly #lastKnown = new Map<string, ServerMember>()
 
   /** Empty before this call: Raft starts before gossip, with the addresses in its configuration. */
   follow(pool: GossipPool): void {
     this.#read(pool)
     pool.onEvent(({ member }) => {
+      const server = serverOf(member)
+      // A pruned member is gone before the pool is read again.
+      if (server && !isForeign(member)) this.#lastKnown.set(server.id, server)
       // Thousands of clients may join simultaneously, and each event would otherwise scan all members.
-      if (serverOf(member) || this.#isKnown(member)) this.#read(pool)
+      if (server || this.#isKnown(member)) this.#read(pool)
     })
   }
 
@@ -40,16 +43,23 @@ export class ServerDirectory {
         if (server.status === 'alive') foreign.push(server.node)
         continue
       }
-      this.#names.set(server.id, server.node)
       // A server that was reinstalled with its old name leaves its old ID behind as failed.
       if (servers.get(server.id)?.status !== 'alive') servers.set(server.id, server)
     }
+    for (const [id, server] of servers) this.#lastKnown.set(id, server)
     this.#servers = servers
     this.#foreign = foreign
   }
 
   all(): Iterable<ServerMember> {
     return this.#servers.values()
+  }
+
+  /** Servers that have left, and that gossip no longer lists. After `force-leave -prune`, that is the case immediately. */
+  pruned(): ServerMember[] {
+    return [...this.#lastKnown.values()].filter(
+      ({ id, status }) => status === 'left' && !this.#servers.has(id),
+    )
   }
 
   alive(): ServerMember[] {
@@ -72,7 +82,7 @@ export class ServerDirectory {
   }
 
   nameOf(id: string): string | undefined {
-    return this.#names.get(id)
+    return this.#lastKnown.get(id)?.node
   }
 
   /**

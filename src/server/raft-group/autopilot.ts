@@ -131,7 +131,7 @@ export class Autopilot implements GroupOperator {
     const { configuration, id: self } = raft.status()
     const change = nextChange({
       configuration,
-      servers: servers.all(),
+      servers: [...servers.all(), ...servers.pruned()],
       nameOf: (id) => servers.nameOf(id),
       self,
       health: this.#health,

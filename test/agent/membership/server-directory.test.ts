@@ -25,3 +25,15 @@ test('a server that comes back as a client is none any more', () => {
   lan.tell('update', serverMember('b', 'dc1', { tags: { role: 'node' } }))
   expect(nodes(directory)).toEqual(['a'])
 })
+
+test('a server that has left and was pruned is remembered until it returns, unlike one that was reaped as failed', () => {
+  const lan = new FakePool(serverMember('a', 'dc1'), serverMember('b', 'dc1'), serverMember('c', 'dc1'))
+  const directory = new ServerDirectory()
+  const pruned = () => directory.pruned().map(({ node }) => node)
+  directory.follow(lan.pool)
+  lan.tell('reap', serverMember('b', 'dc1', { status: 'left' }))
+  lan.tell('reap', serverMember('c', 'dc1', { status: 'failed' }))
+  expect([nodes(directory), pruned()]).toEqual([['a'], ['b']])
+  lan.tell('join', serverMember('b', 'dc1'))
+  expect(pruned()).toEqual([])
+})
