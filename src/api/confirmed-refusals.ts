@@ -1,6 +1,7 @@
 import { codeOf } from '../base/error-code.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ClassifiedHandler } from '../ports/route.ts'
+import { allowsAge } from './reading/cached-read.ts'
 
 const refusals = new Set<string | undefined>([
   'access.denied',
@@ -10,7 +11,7 @@ const refusals = new Set<string | undefined>([
 
 /**
  * Permissions are checked before a read waits for the leader, and a follower applies a new token or policy a moment after its author
- * receives the response. A denied read is therefore retried if the state was behind, unless its caller accepts stale data.
+ * receives the response. A denied read is therefore retried if the state was behind, unless its caller accepts data of that age.
  */
 export function withConfirmedRefusals(
   next: ClassifiedHandler,
@@ -21,7 +22,9 @@ export function withConfirmedRefusals(
     const reply = await next(request)
     if (reply.status !== 403 || !refusals.has(codeOf(reply))) return reply
     const { route, scope } = request
-    if (route.isWrite || scope.consistency === 'stale' || !registry.contact().knownLeader) return reply
+    const contact = registry.contact()
+    const acceptsState = scope.consistency === 'stale' && allowsAge(scope, contact)
+    if (route.isWrite || acceptsState || !contact.knownLeader) return reply
     // Without a leader, the local state decides.
     await registry.readBarrier('default')?.catch(() => {})
     return registry.state.applied === applied ? reply : next(request)

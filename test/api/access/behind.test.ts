@@ -22,7 +22,11 @@ function follower(before: string | undefined, after: string | undefined) {
       write()
     })
   }
-  return { registry, statusOf: async (line: string) => (await ask(api, line, { headers })).status }
+  return {
+    registry,
+    statusOf: async (line: string, more = {}) =>
+      (await ask(api, line, { headers: { ...headers, ...more } })).status,
+  }
 }
 
 test.each(['/v1/kv/a', '/v1/kv/a?consistent', '/v1/operator/usage', '/v1/snapshot'])(
@@ -39,6 +43,11 @@ test('a stale read is refused without waiting', async () => {
   const { registry, statusOf } = follower(undefined, all)
   expect(await statusOf('GET /v1/kv/a?stale')).toBe(403)
   expect(registry.barriers).toEqual([])
+})
+
+test('a stale read that must be revalidated follows a new token', async () => {
+  const { statusOf } = follower(undefined, all)
+  expect(await statusOf('GET /v1/kv/a?stale&cached', { 'cache-control': 'must-revalidate' })).toBe(200)
 })
 
 test('a server without a leader refuses without waiting', async () => {
