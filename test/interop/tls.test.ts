@@ -79,6 +79,7 @@ test.each([
   })
   expect(await run(['members'], environment, program)).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('certificate'),
+    // In TLS 1.3 the client sends its request before it can receive the alert, so it may see the closed connection first.
+    stderr: expect.stringMatching(/certificate|broken pipe|connection reset|ECONNRESET|EPIPE/),
   })
 })
