@@ -162,6 +162,7 @@ export class SyncMachine {
         return
       case 'write-done':
         if (phase.is !== 'writing') return
+        if (event.refusal?.code === 'failed') this.#schedule.noteWriteInDoubt(this.#nowMs)
         phase.batch.finish(event.id, event.refusal)
         return this.#endIfWritten(phase)
     }
