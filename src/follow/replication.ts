@@ -1,7 +1,8 @@
 /** Copies tables from the primary datacenter while this server leads another one. Each table has a loop of its own. */
 import { Cancellation } from '../base/cancellation.ts'
 import type { Condition } from '../base/condition.ts'
-import { isFailure } from '../base/failure.ts'
+import { failure, isFailure } from '../base/failure.ts'
+import { pause } from '../base/pause.ts'
 import type { Stop } from '../base/stop.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { Registry } from '../ports/registry.ts'
@@ -26,6 +27,8 @@ const waitMs = 60_000
 const backoff = exponentialBackoff({ min: 1_000, max: 10_000 })
 /** While new records exceed the quota, each attempt still copies the revocations. */
 const overQuotaRetryMsMax = 4_000
+/** Longer than the backoff of the table that has the missing rows. */
+const [danglingMsMax, danglingPollMs] = [12_000, 100]
 /** Longer than an election in the primary datacenter. */
 const toleratedMs = 30_000
 
@@ -129,7 +132,7 @@ class TableCopier<Row> {
       const pages = [first]
       for (let { next } = first; next !== undefined; next = pages.at(-1)?.next)
         pages.push(await ask(`since=${first.isWhole ? 0 : asked.since}&after=${encodeURIComponent(next)}`))
-      const omission = await this.#store({ ...first, rows: pages.flatMap(({ rows }) => rows) })
+      const omission = await this.#store({ ...first, rows: pages.flatMap(({ rows }) => rows) }, leading)
       // The next round includes what changed since the first page.
       return { index: indexIn(reply), cluster: first.cluster, omission }
     }
@@ -149,7 +152,7 @@ class TableCopier<Row> {
     }
   }
 
-  #store(page: Page<Row>): Promise<string | void> {
+  async #store(page: Page<Row>, leading: Cancellation): Promise<string | void> {
     const table = this.#table
     const given = new Map(page.rows.map((row) => [table.keyOf(row), row]))
     const gone = page.isWhole ? table.copies() : page.removed.flatMap((key) => table.copyOf(key) ?? [])
@@ -160,7 +163,26 @@ class TableCopier<Row> {
       else if (table.contentOf(copy) !== table.contentOf(row)) changed.push(row)
     }
     const removed = [...new Set(gone)].filter((row) => !given.has(table.keyOf(row)))
-    return table.write({ added, changed, removed }, page)
+    const dangling = new Set([...added, ...changed].filter((row) => table.isDangling?.(row)))
+    const part = (isDangling: boolean) => ({
+      added: added.filter((row) => dangling.has(row) === isDangling),
+      changed: changed.filter((row) => dangling.has(row) === isDangling),
+      removed: isDangling ? [] : removed,
+    })
+    const omission = await table.write(part(false), page)
+    if (dangling.size === 0) return omission
+    await this.#untilLinked([...dangling], leading)
+    return (await table.write(part(true), page)) ?? omission
+  }
+
+  /** Resolves after a while in any case, because a stalled table must not stall the others. */
+  async #untilLinked(rows: readonly Row[], leading: Cancellation): Promise<void> {
+    const { clock } = this.#parts.tools
+    const untilMs = clock.nowMs() + danglingMsMax
+    while (clock.nowMs() < untilMs && rows.some((row) => this.#table.isDangling?.(row))) {
+      await pause(clock, danglingPollMs, leading)
+      if (leading.cancelled) throw failure('api.cancelled')
+    }
   }
 
   #note(error: Error | undefined): void {

@@ -22,6 +22,8 @@ export interface ReplicatedTable<Row> {
   contentOf(row: Row): string
   copyOf(key: string): Row | undefined
   copies(): readonly Row[]
+  /** Whether the row refers to a row of another table that is not here yet. It then waits some seconds for that row. */
+  isDangling?(row: Row): boolean
   /** Resolves with the reason if it has left out some rows. They are offered again with the next change. */
   write(
     difference: Readonly<Record<'added' | 'changed' | 'removed', readonly Row[]>>,

@@ -28,6 +28,7 @@ export function replicateAccess(
 
 function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): ReplicatedTable<Copied> {
   const { state } = registry
+  const lacks = (other: Kind, id: string): boolean => !state.access.one(other, id).run().value
   return {
     name: `acl-${kind}`,
     path: `/v1/internal/acl/records/${kind}`,
@@ -42,6 +43,10 @@ function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): Repli
     contentOf: (record) => JSON.stringify(dataOf(record)),
     copyOf: (id) => [state.access.one(kind, id).run().value].find(isCopy),
     copies: () => (state.access.all(kind).run().value as readonly Copied[]).filter(isCopy),
+    // A token would get partial responses without an error, and would lack the denies of its other policies.
+    isDangling: (record) =>
+      ('policies' in record && record.policies.some((id) => lacks('policies', id))) ||
+      ('roles' in record && record.roles.some((id) => lacks('roles', id))),
     async write({ added, changed, removed }) {
       if (state.formatLevel < changeAccess.level) throw new Error('some servers here must be upgraded first')
       // Removals come first, because new records may reuse the names.

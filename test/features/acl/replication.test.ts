@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { replicateAccess } from '../../../src/features/acl/replication.ts'
 import { failure } from '../../../src/base/failure.ts'
+import { replyOf } from '../../../src/ports/request.ts'
 import type { AccessKind, ChangeAccessCommand } from '../../../src/state/index.ts'
 import { aPolicy, aRole, aToken } from '../../state/builders.ts'
 import { tokens } from '../../support/access-control.ts'
@@ -104,6 +105,18 @@ test('policies, roles and global tokens are copied, and followed from then on', 
     failure: undefined,
   })
   expect(replicator.gauge('acl-policies.index')).toBe(primary.registry.index)
+})
+
+test('a token waits for its policy, but not for long, and delays no deletion', async () => {
+  here.apply({ type: 'change-access', set: { tokens: [aToken({ accessorId: 'revoked' })] }, remove: {} })
+  here.others.set('west', async (request) =>
+    request.path.endsWith('/policies') ? replyOf(failure('raft.no-leader')) : primary.api(request),
+  )
+  lead()
+  await eventually('the deleted token is gone', () => !idsOf('tokens').includes('revoked'))
+  expect(idsOf('tokens')).toEqual([])
+  await copied('tokens', 'token-1')
+  expect(idsOf('policies')).toEqual([])
 })
 
 test('global tokens return after an auth method with the name of theirs was deleted here', async () => {
