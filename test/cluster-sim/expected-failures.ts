@@ -101,6 +101,11 @@ const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
       failure.breaks(aboutAnswers, /claimed age.*\(\d s too old\)/) &&
       failure.follows(cuts, { withinMs: 10_000, text: /\bs\d/ }),
   },
+  'paused-cache': {
+    fault: 'A client agent that was paused takes the confirmations in its buffers for new ones.',
+    matches: (failure) =>
+      failure.breaks(aboutAnswers, /claimed age/) && failure.follows('pause', { hasEnded: true, onSameHost }),
+  },
   'full-follower': {
     fault: 'Blocking queries keep waiting at a follower whose disk is full or stalls.',
     matches: (failure) =>

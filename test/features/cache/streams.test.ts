@@ -126,6 +126,18 @@ describe('resuming', () => {
     expect(host.opened.length).toBeLessThan(30)
   })
 
+  test('a confirmation that has waited in a buffer does not make the entry look fresh', async () => {
+    const host = await hostOf('a')
+    const { promise, resolve } = Promise.withResolvers<void>()
+    host.buffered = promise
+    await host.pass(8_000)
+    host.connect(undefined)
+    resolve()
+    await host.pass(0)
+    const { headers } = await host.get('/v1/health/service/web?stale')
+    expect(Number(headers['X-Consul-Lastcontact'])).toBeGreaterThanOrEqual(8_000)
+  })
+
   test('a silent stream is replaced', async () => {
     const host = await hostOf('a')
     host.isFrozen = true

@@ -93,6 +93,8 @@ export class TestHost {
   received = ''
   /** Streams that receive something meanwhile stay silent for good. */
   isFrozen = false
+  /** What streams receive stays in a buffer until this resolves. */
+  buffered: Promise<void> | undefined
   readonly #reads: CachedReads
   #connection = new Cancellation()
 
@@ -204,6 +206,7 @@ export class TestHost {
     for await (const chunk of stream) {
       if (connection.cancelled) break
       if (this.isFrozen) await new Promise(() => {})
+      if (this.buffered) await this.buffered
       this.received += chunk.toString()
       // The link cuts a stream anywhere.
       yield chunk.subarray(0, 7)

@@ -7,6 +7,7 @@ import { ReplyError } from '../../../base/reply-error.ts'
 import type { Stop } from '../../../base/stop.ts'
 import type { ApiHandler, ApiReply } from '../../../ports/request.ts'
 import {
+  confirmMs,
   LineReader,
   streamRequest,
   type Change,
@@ -27,6 +28,8 @@ const startMs = 1_000
 const joinMs = 1_900
 /** A stream that is silent for this long counts as lost. */
 const silentMsMax = 10_000
+/** What is read this soon after a silence may have waited in a buffer, for example while this process was paused. */
+const backlogMs = 250
 /** The retry delay doubles from the minimum to the maximum, with jitter so that hosts do not all reconnect together. */
 const [retryMsMin, retryMsMax] = [100, 5_000]
 /** After this time and up to half as long again, the stream moves to the server that the agent uses by then. */
@@ -61,6 +64,8 @@ interface Attempt {
   readonly beganAtMs: number
   readonly renewAtMs: number
   receivedAtMs: number
+  /** The last silence that was longer than the interval of confirmations. */
+  silence?: { readonly fromMs: number; readonly untilMs: number }
   head: Head
   /** Undefined until the first confirmation. */
   contact: Contact | undefined
@@ -185,7 +190,9 @@ export class Stream {
     if (!reply.stream) throw new Error(reply.body.toString())
     const lines = new LineReader<Message>()
     for await (const chunk of reply.stream) {
-      attempt.receivedAtMs = this.#parts.clock.nowMs()
+      const [fromMs, untilMs] = [attempt.receivedAtMs, this.#parts.clock.nowMs()]
+      if (untilMs - fromMs > 2 * confirmMs) attempt.silence = { fromMs, untilMs }
+      attempt.receivedAtMs = untilMs
       for (const message of lines.read(chunk)) if (this.#attempt === attempt) this.#receive(attempt, message)
     }
     if (this.#attempt !== attempt) return
@@ -217,7 +224,9 @@ export class Stream {
 
   #confirm(attempt: Attempt, { applied, position, knownLeader, lastContactMs }: Confirmation): void {
     const heardAtMs = this.#parts.clock.nowMs()
-    const latest = { heardAtMs, currentAtMs: heardAtMs - lastContactMs, knownLeader, position }
+    const { silence } = attempt
+    const sentAtMs = silence && heardAtMs - silence.untilMs < backlogMs ? silence.fromMs : heardAtMs
+    const latest = { heardAtMs, currentAtMs: sentAtMs - lastContactMs, knownLeader, position }
     if (attempt.contact) {
       const currentAtMs = Math.max(latest.currentAtMs, attempt.contact.currentAtMs)
       Object.assign(attempt.contact, latest, { currentAtMs })
