@@ -35,6 +35,7 @@ export class GossipRepair {
   #agreedAtMs: number
   #disagreedAtMs = Number.NEGATIVE_INFINITY
   #hasHandedOver = false
+  #wasLeadingBlind = false
   #leaderSeenAtMs: number | undefined
 
   constructor(parts: RepairParts, joining: Joining) {
@@ -49,6 +50,7 @@ export class GossipRepair {
       this.#joinMissing()
       this.#compare()
       this.#syncAfterIsolation()
+      this.#syncWithFollowers()
     }
     let cancel = this.#parts.clock.after(lookEveryMs, look)
     return () => {
@@ -127,19 +129,31 @@ export class GossipRepair {
    * unrefuted. An exchange of state with the leader ends both.
    */
   #syncAfterIsolation(): void {
-    const { raft, servers, pool, clock } = this.#parts
+    const { raft, clock } = this.#parts
     const { id, leader } = raft.status()
     if (leader === undefined) return
     const nowMs = clock.nowMs()
     const wasIsolated = nowMs - (this.#leaderSeenAtMs ?? nowMs) >= graceMs
     this.#leaderSeenAtMs = nowMs
-    if (!wasIsolated || leader === id) return
-    const name = servers.nameOf(leader)
+    if (wasIsolated && leader !== id && this.#syncWith(leader)) this.#disagreedAtMs = nowMs
+  }
+
+  /** A leader reaches a majority over Raft, so some voters that its gossip pool lists as failed are up. Those of 0.5.0 do not call it. */
+  #syncWithFollowers(): void {
+    const isLeadingBlind = this.#parts.raft.status().role === 'leader' && !this.#seesMajority()
+    if (isLeadingBlind && !this.#wasLeadingBlind)
+      for (const { id } of this.#voters()) if (!this.#isSeen(id)) this.#syncWith(id)
+    this.#wasLeadingBlind = isLeadingBlind
+  }
+
+  /** Returns false if gossip does not know the server. */
+  #syncWith(id: string): boolean {
+    const { servers, pool } = this.#parts
+    const name = servers.nameOf(id)
     const member = pool.members().find((each) => each.name === name)
-    if (!member) return
-    this.#disagreedAtMs = nowMs
     // If it fails, gossip reconnects by itself, only later.
-    pool.join([formatAddress(member)]).catch(() => {})
+    if (member) pool.join([formatAddress(member)]).catch(() => {})
+    return member !== undefined
   }
 
   #compare(): void {

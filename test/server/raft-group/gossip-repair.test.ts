@@ -83,6 +83,12 @@ test('a leader whose gossip lacks a majority says so, and hands over once', asyn
   expect(repair.isGossipReliable()).toBe(true)
 })
 
+test('a leader whose gossip lacks a majority first exchanges its state with the failed voters, once', async () => {
+  statuses = { a: 'alive', b: 'failed', c: 'failed' }
+  await advance(9)
+  expect([joined, transfers]).toEqual([[['10.0.0.2:8301']], 0])
+})
+
 test('a server that finds a leader after a long time without one exchanges its gossip state with it, once', async () => {
   const lead = async (name: string | undefined, seconds: number): Promise<void> => {
     leader = name
