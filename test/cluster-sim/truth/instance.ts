@@ -37,6 +37,8 @@ export class Instance {
   hasPassed = false
   /** Its agent may have removed it for failing, so its program must register again. */
   mayBeRemoved = false
+  /** A successor has its ID, and sends heartbeats before the agent has accepted the new registration. */
+  isReplaced = false
   /** Requests to its agent that have not succeeded yet. */
   requests = 0
   /** What its agent or the catalog may still believe. */
@@ -105,7 +107,7 @@ export class Instance {
     const { silences } = this
     const beliefs = this.#beliefs
     // An agent that has not yet accepted the maintenance gets a passing result, and rightly reports it.
-    const mayPassAgain = this.requests > 0 && this.#reality.program === 'healthy'
+    const mayPassAgain = this.requests > 0 && (this.#reality.program === 'healthy' || this.isReplaced)
     if (this.#isKnownInCatalog()) beliefs.clear()
     // Once its node has failed, only a new result can make it healthy again.
     else if (silences.includes('dead') && !mayPassAgain && beliefs.delete('healthy')) beliefs.add('failing')

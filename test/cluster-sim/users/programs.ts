@@ -69,6 +69,7 @@ export class Programs {
       // The service and its check are replaced one after the other.
       for (const each of [instance, predecessor]) each.recall(['failing', 'healthy'])
       instance.change({ isInMaintenance: predecessor.reality.isInMaintenance })
+      predecessor.isReplaced = true
       predecessor.change({ program: 'dead', isRegistered: false })
     }
     void this.start(instance, warmUpMs)

@@ -13,8 +13,8 @@ import { dnsQuestions, httpQuestions, type Question } from './questions.ts'
 
 /** Ages are whole seconds, and a follower applies an entry a little after it hears of it. */
 const slackMs = 2_500
-/** Within this time, a default blocking query gives up. The longest case is two stalled connections, of 13 s each. */
-const abandonMs = 27_000
+/** Within this time, a default blocking query gives up. The longest case is a server that loses its leader, and then two stalled connections of 13 s each. */
+const abandonMs = 33_000
 /** Within this time, a copy notices that its server is disturbed, and has moved to another. */
 const failoverMs = 2 * propagationMs
 
