@@ -2,7 +2,7 @@
 import type { Access, Authorizer, Caller, Callers, Permission, Resource } from '../ports/access.ts'
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
 import { omissionsHeader, type ClassifiedRequest, type RoutePermission } from '../ports/route.ts'
-import { anonymousAccessorId, failure, type RegistryError } from '../base/failure.ts'
+import { anonymousAccessorId, failure, RegistryError } from '../base/failure.ts'
 import { authorFrom, type Author } from '../state/author.ts'
 import { nameInPath } from './name-in-path.ts'
 
@@ -139,8 +139,11 @@ export class Rights {
 
   /** Unknown permissions are not reported as a denial, because clients treat status 403 as final and drop their data. */
   refusal(resource: Resource, access: Access, name = ''): Error {
-    if (this.#caller?.isUnresolved && !this.#request?.route.isLivenessProbe)
-      return failure('access.unresolved')
+    if (this.#caller?.isUnresolved) {
+      const error = failure('access.unresolved')
+      if (!this.#request?.route.isLivenessProbe) return error
+      return new RegistryError(error.code, 403, `Permission denied: ${error.message}`)
+    }
     const token = this.#caller?.accessorId ?? anonymousAccessorId
     return failure('access.denied', { token, permission: `${resource}:${access}`, name })
   }

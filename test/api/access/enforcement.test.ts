@@ -438,7 +438,10 @@ test('a token that no server can check is denied only where programs ask whether
   const { api } = await guardedWorld({ access: { ...control.access, callers: { of: () => caller } } })
   const lines = ['GET /v1/agent/monitor', 'GET /v1/agent/metrics/stream', 'PUT /v1/agent/reload']
   for (const line of lines) expect((await ask(api, line)).status, line).toBe(503)
-  expect((await ask(api, 'GET /v1/agent/self')).status).toBe(403)
+  expect(await ask(api, 'GET /v1/agent/self')).toMatchObject({
+    status: 403,
+    headers: { 'X-Proconsul-Error': 'access.unresolved' },
+  })
 })
 
 test('a stream starts again for a client whose rights changed while it was away', async () => {
