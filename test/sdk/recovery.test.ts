@@ -54,6 +54,24 @@ test.each([
   },
 )
 
+const readHealth = (client: Client): Promise<unknown> => client.agent.serviceHealth('web')
+
+test.each([
+  [403, 'access.unresolved', (client: Client) => ownAddress(client), host],
+  [503, 'access.unresolved', readHealth, { Member: { Addr: host } }],
+  [429, 'api.busy', readHealth, { Member: { Addr: host } }],
+])(
+  'a transient error is not taken for a result with its status: %i %s',
+  async (status, code, read, result) => {
+    let requests = 0
+    const client = await clientOf((_, response) => {
+      if (++requests > 1) response.end(JSON.stringify({ Member: { Addr: host } }))
+      else response.writeHead(status, { 'X-Proconsul-Error': code }).end('try again')
+    })
+    expect(await read(client)).toEqual(result)
+  },
+)
+
 /** Grants every lock, unless `intercept` answers. */
 function lockingAgent(intercept: (...args: Parameters<RequestListener>) => unknown): RequestListener {
   let holder = ''

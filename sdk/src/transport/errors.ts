@@ -103,3 +103,7 @@ export function mayRepeat(error: unknown, isRepeatable: boolean): boolean {
   if (status === 507) return false
   return status === 429 || unapplied.has(code) || (isRepeatable && (unclear.has(code) || status >= 502))
 }
+
+/** Some endpoints use the status of a transient error for a result, such as 503 for a critical service. Only the error has a code. */
+export const isTransient = (status: number, code: string | undefined): boolean =>
+  code !== undefined && mayRepeat(new ApiError('', { status, code }), true)

@@ -3,7 +3,7 @@ import * as http from 'node:http'
 import * as https from 'node:https'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { ApiError, ConnectionError, mayRepeat, UnconfirmedRefusal } from './errors.ts'
+import { ApiError, ConnectionError, isTransient, mayRepeat, UnconfirmedRefusal } from './errors.ts'
 import { backoff, pause } from './pause.ts'
 import { queryText, type QueryParameters } from './query.ts'
 import { targetOf, tlsOf, tokenOf, type ClientSettings, type Target } from './settings.ts'
@@ -21,7 +21,7 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | undefined
   /** Whether the request is idempotent. Default: only `GET`. */
   readonly isRepeatable?: boolean | undefined
-  /** Statuses other than 200 that are valid results, not errors. */
+  /** Statuses other than 200 that are valid results, unless they have the code of a transient error. */
   readonly accept?: readonly number[] | undefined
   /** How long the agent may wait for changes before it responds. */
   readonly waitMs?: number | undefined
@@ -123,16 +123,13 @@ export class Http {
   async open(request: HttpRequest): Promise<http.IncomingMessage> {
     const response = await this.#send(request)
     const { statusCode: status = 0, headers } = response
-    if (status === 200 || request.accept?.includes(status)) return response
+    const code = headers['x-proconsul-error']?.toString()
+    if (status === 200 || (request.accept?.includes(status) && !isTransient(status, code))) return response
     const text = (await wholeBody(response).catch(() => Buffer.alloc(0))).toString().trim()
-    const code = headers['x-proconsul-error']
     const isUnconfirmed = code === 'access.unknown-token' && headers['x-consul-knownleader'] === 'false'
     throw new (isUnconfirmed ? UnconfirmedRefusal : ApiError)(
       text || `${request.method} ${request.path}: status ${status}`,
-      {
-        status,
-        code: typeof code === 'string' ? code : undefined,
-      },
+      { status, code },
     )
   }
 
