@@ -1,5 +1,8 @@
 import { createPublicKey, generateKeyPairSync } from 'node:crypto'
+import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -33,6 +36,20 @@ test('the bootstrap file has the port that the agent reports, the token and abso
     node: { metadata: { token: 'se"cret', service: 'web' } },
     certificate_providers: { mesh: { config: { private_key_file: resolve('certs/current/key.pem') } } },
   })
+})
+
+test('the bootstrap file has the right port also if the agent cannot check the token at first', async () => {
+  let requests = 0
+  const agent = createServer((_, response) => {
+    if (++requests > 1) response.end(JSON.stringify({ xDS: { Ports: { Plaintext: 9502, TLS: -1 } } }))
+    else response.writeHead(403, { 'X-Proconsul-Error': 'access.unresolved' }).end('Permission denied')
+  })
+  await once(agent.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void agent.close())
+  const { port } = agent.address() as AddressInfo
+  const { stdout, stderr } = await runWith(['connect', 'grpc-bootstrap', `-http-addr=127.0.0.1:${port}`])
+  expect(JSON.parse(stdout)).toMatchObject({ xds_servers: [{ server_uri: 'localhost:9502' }] })
+  expect(stderr).toBe('')
 })
 
 test.each([

@@ -1,6 +1,8 @@
 /** Finds the gRPC port of the agent. */
 import { lookupOne } from '../../../../base/dial/lookup.ts'
 import { resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ApiResponse } from '../../../../api/client/client.ts'
 import { isAnyAddress, parseAddress, type Address } from '../../../../base/net/address.ts'
 import { readAuthorities, UnusableFile } from '../../../../config/tls-files.ts'
 import type { AgentApi } from '../../../agent-api.ts'
@@ -84,8 +86,8 @@ export async function askAgent(
   hasAuthorities: boolean,
   client: string,
 ): Promise<string> {
-  // The token of a service usually lacks agent:read.
-  const { status, body } = await api.send('GET', '/v1/agent/self', { accept: 403 })
+  const response = await readSelf(api)
+  const { status, body } = response
   const { xDS, DebugConfig } = status === 200 ? api.read<Self>(body) : ({} as Self)
   const { Plaintext = -1, TLS = -1 } = xDS?.Ports ?? {}
   if (TLS > 0 && (hasAuthorities || Plaintext <= 0)) return urlOf('https', TLS, DebugConfig?.GRPCTLSAddrs)
@@ -93,9 +95,26 @@ export async function askAgent(
   const reason =
     status === 200
       ? 'The agent has no open gRPC port; start it with -grpc-port=8502'
-      : "The token is not allowed to read the agent's gRPC port; specify it with -grpc-addr"
+      : isUnresolved(response)
+        ? 'The agent cannot reach a server to check the token, so its gRPC port is unknown; specify it with -grpc-addr'
+        : "The token is not allowed to read the agent's gRPC port; specify it with -grpc-addr"
   cli.printError(`${reason}. ${client} will try localhost:8502`)
   return 'localhost:8502'
+}
+
+const unresolvedWaitMs = 10_000
+const retryMs = 250
+
+const isUnresolved = ({ headers }: ApiResponse): boolean =>
+  headers['x-proconsul-error'] === 'access.unresolved'
+
+/** An agent that has just started cannot check the token before it reaches a server. */
+async function readSelf(api: AgentApi): Promise<ApiResponse> {
+  for (const untilMs = performance.now() + unresolvedWaitMs; ; await sleep(retryMs)) {
+    // The token of a service usually lacks agent:read.
+    const response = await api.send('GET', '/v1/agent/self', { accept: 403 })
+    if (!isUnresolved(response) || performance.now() >= untilMs) return response
+  }
 }
 
 function urlOf(scheme: string, port: number, [first = '']: readonly string[] = []): string {
