@@ -13,7 +13,7 @@ setAside(process.env, readLater)
 // Node.js has already opened our compile cache, and child processes must not write to it.
 delete process.env['NODE_COMPILE_CACHE']
 
-/** An agent keeps running when its output fails, and so does a proxy. For any other command the output is the purpose. */
+/** An agent keeps running when its output fails, and so does a proxy. For most commands the output is the purpose. */
 const isAgent = process.argv[2] === 'agent' || process.argv.slice(2, 4).join(' ') === 'connect proxy'
 
 // Node.js slices short buffers from shared 64 KiB blocks. Each retained buffer pins its whole block, which no limit accounts for.
@@ -56,8 +56,11 @@ const cli: CliEnvironment = {
   ...signalsOf(process, system),
 }
 
+/** If `lock` exited, its program would continue without the lock. */
+const survivesOutput = isAgent || process.argv[2] === 'lock'
+
 process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
-  if (isAgent) return
+  if (survivesOutput) return
   // `proconsul kv get -recurse | head` closes the pipe early, which is not an error.
   if (code === 'EPIPE') process.exit(0)
   cli.printError(`Error writing the output: ${message}`)
@@ -72,5 +75,5 @@ if (isAgent) {
 }
 // Written data may still be in transit to a slow pipe, or fail, which changes the exit code; see above.
 process.stdout.write('', (error) => {
-  if (!error) process.exit(exitCode)
+  if (!error || survivesOutput) process.exit(exitCode)
 })

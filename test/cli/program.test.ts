@@ -13,10 +13,10 @@ import {
 import { tmpdir, totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { readAtStart } from '../../src/base/application-variables.ts'
 import { commandTable } from '../../src/cli/command-table.ts'
-import { runWith } from './fake-environment.ts'
+import { RecordedAgent, runWith } from './fake-environment.ts'
 
 const run = promisify(execFile)
 const program = join(import.meta.dirname, '../../bin/proconsul')
@@ -49,6 +49,20 @@ test('a closed output pipe is not an error', async () => {
   expect({ stdout, stderr }).toEqual({
     stdout: 'Usage: proconsul <command> [flags] [arguments]\n',
     stderr: '',
+  })
+})
+
+test('lock goes on when its output fails, because its program must not outlive it', async () => {
+  const agent = new RecordedAgent({ 'GET /v1/agent/self': [200, {}] })
+  await agent.start()
+  onTestFinished(() => agent.stop())
+  const outcome = run('sh', [
+    '-c',
+    `"${program}" lock -verbose -http-addr=${agent.address} job true > /dev/full`,
+  ])
+  await expect(outcome).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('/v1/session/create'),
   })
 })
 
