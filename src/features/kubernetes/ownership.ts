@@ -43,7 +43,8 @@ export function withoutMarks(metadata: Metadata): Metadata {
     metadata.managedFields?.filter(({ operation }) => operation === 'Apply'),
   ])
   if (labels[managedByLabel] === 'proconsul') delete labels[managedByLabel]
-  if (!applied.includes(syncAnnotation)) delete annotations[syncAnnotation]
+  if (annotations[syncAnnotation] === 'false' && !applied.includes(syncAnnotation))
+    delete annotations[syncAnnotation]
   delete annotations[ownerAnnotation]
   delete annotations[datacenterAnnotation]
   return { ...metadata, labels, annotations }

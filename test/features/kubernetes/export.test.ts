@@ -127,6 +127,7 @@ const exporting = { register: false, exportNamespace: 'default' }
 
 test.each([
   [{}, {}],
+  [{ 'consul.hashicorp.com/service-sync': 'true' }, {}],
   [
     { 'kubectl.kubernetes.io/last-applied-configuration': '{"consul.hashicorp.com/service-sync":"false"}' },
     { 'consul.hashicorp.com/service-sync': 'false' },
