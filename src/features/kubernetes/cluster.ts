@@ -13,6 +13,7 @@ import {
   nodes,
   services,
   slices,
+  type Endpoint,
   type NodeAddresses,
   type RawObject,
   type Service,
@@ -26,7 +27,7 @@ export interface DesiredState {
   /** The names of all registered Services, including those without instances. */
   readonly names: ReadonlySet<string>
   readonly terminating: ReadonlySet<string>
-  /** The IDs of stored instances to leave untouched, because an agent that syncs other namespaces may need them. */
+  /** The IDs of stored instances to keep, because an agent that syncs other namespaces may need them. */
   readonly foreign: ReadonlySet<string>
   readonly problems: readonly string[]
 }
@@ -103,7 +104,7 @@ export class Cluster {
       [...stored.values()].filter(({ service }) => !instances.has(service.ID)),
     )
     return {
-      instances,
+      instances: foreign.length === 0 ? instances : new Map([...instances, ...this.#withReadiness(foreign)]),
       names: new Set(plans.flatMap(({ name }) => name ?? [])),
       terminating: new Set(plans.flatMap(({ terminating }) => terminating)),
       foreign: new Set(foreign.map(({ service }) => service.ID)),
@@ -128,6 +129,27 @@ export class Cluster {
     return outside.filter((entry) =>
       live.has(`${namespaceOf(entry)}/${podUidOf(entry) ?? entry.service.Address}`),
     )
+  }
+
+  /** A pod that keeps crashing also keeps its endpoint, so the health of these instances must follow their pods. */
+  #withReadiness(entries: readonly Entry[]): readonly (readonly [id: string, Instance])[] {
+    const byPod = new Map<string | undefined, Endpoint>()
+    for (const endpoint of [...this.slices.objects.values()].flatMap(({ endpoints }) => endpoints)) {
+      const uid = endpoint.target?.uid
+      // With `publishNotReadyAddresses`, another Service lists the same pod as ready.
+      if (uid && byPod.get(uid)?.isReady !== false) byPod.set(uid, endpoint)
+    }
+    return entries.flatMap((entry) => {
+      const { service } = entry
+      const endpoint = byPod.get(podUidOf(entry))
+      if (!endpoint) return []
+      return [
+        [
+          service.ID,
+          { namespace: namespaceOf(entry), service, idWithPort: service.ID, endpoints: [endpoint] },
+        ],
+      ]
+    })
   }
 
   #planOf(key: string, service: Service): Plan {
@@ -158,5 +180,5 @@ export class Cluster {
 const namespaceOf = ({ service }: Entry): string => service.Meta?.['external-k8s-ns'] ?? ''
 
 const foreignProblem = (namespace: string): string =>
-  `The instances from the namespace ${namespace} no longer receive health updates, because this agent's settings exclude it; ` +
+  `The instances from the namespace ${namespace} are no longer in sync with their Services, because this agent's settings exclude it; ` +
   'give all agents of this kubernetes.node the same namespaces, or deregister those instances'

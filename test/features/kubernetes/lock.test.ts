@@ -123,6 +123,8 @@ test('an agent with other namespaces reports that, and removes no live pod of th
     other.says('kubernetes-problems').startsWith('The instances from the namespace shop'),
   )
   expect(world.pods()).toBe('web-1 passing, web-2 passing')
+  setPods(world, { 'web-1': 'ready', 'web-2': 'unready' })
+  await world.inTime(() => world.pods() === 'web-1 passing, web-2 critical')
   setPods(world, { 'web-1': 'terminating', 'web-2': 'ready' })
   await world.inTime(() => world.pods() === 'web-2 passing')
 })
