@@ -187,6 +187,15 @@ test('no boxes of a ring overlap', () => {
   }
 })
 
+test('names that a box would cut to the same text keep the words that tell them apart', async () => {
+  const { shortNames } = (await load('graph/short-names.js')) as {
+    shortNames: (names: readonly string[]) => ReadonlyMap<string, string>
+  }
+  const alike = ['', '-eu-west-1', '-eu-west-2', '-us-production'].map((end) => `payments-settlement${end}`)
+  const labels = shortNames([...alike, 'payments-api', 'checkout-frontend-production'])
+  expect([...labels.values()]).toEqual(['payments…', 'payment…eu…1', 'payment…eu…2', 'payments…us…'])
+})
+
 test('the form for HTTP permissions loses nothing', () => {
   const Header = [
     { Name: 'a', Present: true, Invert: true },

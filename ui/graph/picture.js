@@ -3,6 +3,7 @@ import { h } from '../parts/dom.js'
 import { say, verbatim } from '../parts/language.js'
 import { certaintyOf } from './calls.js'
 import { Layouts, lineOf, size } from './layout.js'
+import { shortNames } from './short-names.js'
 import { Viewport } from './viewport.js'
 import { descriptionOf, groupText, healthText, markOf, nameOf } from './wording.js'
 
@@ -106,6 +107,7 @@ export class Picture {
         const line = lineOf(layout, edge)
         return line ? { edge, ...line } : []
       })
+    const labels = shortNames(part.vertices.flatMap(({ Name, Group }) => Group?.key ?? Name ?? []))
     const near = new Set(part.edges.filter(isLit).flatMap(({ From, To }) => [From, To]))
     return [
       h(
@@ -148,13 +150,18 @@ export class Picture {
       h(
         'div',
         { onkeydown: (event) => this.#move(event, layout, part) },
-        part.vertices.map((vertex) => this.#vertex(vertex, layout, scene, near.has(vertex.ID))),
+        part.vertices.map((vertex) =>
+          this.#vertex(vertex, layout, scene, { isNear: near.has(vertex.ID), labels }),
+        ),
       ),
     ]
   }
 
-  /** @param {Vertex} drawn @param {Layout} layout @param {Scene} scene @param {boolean} isNear */
-  #vertex(drawn, { places }, { calls, selected, targetOf }, isNear) {
+  /**
+   * @param {Vertex} drawn @param {Layout} layout @param {Scene} scene
+   * @param {{ isNear: boolean, labels: ReadonlyMap<string, string> }} look
+   */
+  #vertex(drawn, { places }, { calls, selected, targetOf }, { isNear, labels }) {
     const { ID: id } = drawn
     const vertex = calls.has(id) ? calls.vertex(id) : drawn
     const { x = 0, y = 0 } = places.get(id) ?? {}
@@ -183,7 +190,7 @@ export class Picture {
         onblur: point(''),
       },
       markOf(calls, vertex),
-      h('b', verbatim(nameOf(vertex))),
+      h('b', verbatim(labels.get(nameOf(vertex)) ?? nameOf(vertex))),
       ' ',
       h('small', vertex.Group ? groupText(calls, vertex) : healthText(vertex)),
       warning + critical > 0 &&
