@@ -156,6 +156,22 @@ test('nodes with an old health are named once, and do not count against the serv
     await page.locator('.listing').getByText('Unknown, was passing').first().waitFor()
     expect(await page.locator('.listing .row > .mark.passing').count()).toBe(0)
   }
+  for (const [path, name] of [
+    ['services', 'pay'],
+    ['nodes', 'app-1'],
+  ]) {
+    await open(path)
+    const listed = page.locator(`.listing .row[href="/ui/${path}/${name}"]`)
+    await listed.getByText('Unknown, was passing').waitFor()
+    expect(await listed.locator('.passing').count()).toBe(0)
+  }
+})
+
+test('a stalled replication is not presented as a disk problem', async () => {
+  const json = [{ Node: 'other', Code: 'replication-stalled', Message: 'the token was deleted' }]
+  await page.route('**/v1/internal/conditions*', (route) => route.fulfill({ json }))
+  await open()
+  await page.getByRole('alert').getByText('An agent reports a problem').waitFor()
 })
 
 test('all is not well while the conditions cannot be read', async () => {

@@ -23,12 +23,14 @@ export const needsAction = ({ severity }) => severity === 'action'
 /** A failing watch does not indicate a problem with its server. @param {ConditionGroup} group */
 export const isOfNotifications = ({ code }) => code.startsWith('notifications-')
 
+/** @param {ConditionGroup} group */
+export const freezesHealth = ({ code }) => freezing.has(code)
+
 /** Whether the condition affects the services on its nodes. @param {ConditionGroup} group */
 export const isOfInstances = ({ code }) => freezing.has(code) || /^(?:docker|proxy|mesh-leaf)-/.test(code)
 
 /** The nodes whose health may be out of date. @param {readonly ConditionGroup[]} groups */
-export const outdatedNodes = (groups) =>
-  new Set(groups.flatMap(({ code, nodes }) => (freezing.has(code) ? nodes : [])))
+export const outdatedNodes = (groups) => new Set(groups.filter(freezesHealth).flatMap(({ nodes }) => nodes))
 
 /**
  * A new leader has not heard from all client agents yet, so a code that is missing from an incomplete response has not cleared.

@@ -17,7 +17,7 @@ const namesMax = 5
 /** Titles by code. Agents write their messages in English, so the page adds a title in the user's language. */
 const titles = /** @type {const} */ ([
   [/^notifications-/, 'ofNotifications'],
-  [/-(?:slow|stalled)$/, 'ofSlowDisk'],
+  [/^(?:disk|files)-(?:slow|stalled)$/, 'ofSlowDisk'],
   [/^disk-|^files-full$/, 'ofFullDisk'],
   [/^quota-/, 'ofQuota'],
   [/^(?:diverged|state-differs|cloned)/, 'ofDivergence'],
@@ -26,15 +26,15 @@ const titles = /** @type {const} */ ([
   [/^(?:connections-refused|out-of-files)$/, 'ofDescriptors'],
   [/^(?:files-failing|log-incomplete|cache-not-saved)$/, 'ofWriting'],
   [/^health-outdated$/, 'healthIsOutdated'],
-  [/^(?:catalog-refuses|token-refused)$/, 'ofToken'],
+  [/^(?:catalog-refuses|registration-refused|token-refused)$/, 'ofToken'],
   [/^proxy-/, 'ofProxy'],
   [/^docker-/, 'ofEngine'],
   [/^kubernetes-/, 'ofKubernetes'],
   [/^(?:probes|external-checks)-/, 'ofChecks'],
-  [/^(?:mesh-(?:authority|intermediate|leaf|root)|certificate|tls)/, 'ofCertificate'],
+  [/^(?:mesh-(?:authority|certificate|intermediate|leaf|root)|certificate|tls)/, 'ofCertificate'],
 ])
 
-/** Returns a function that gives the conditions of some nodes. @param {Page} page @param {string} [node] the only one of interest */
+/** Returns a function that gives the conditions of some nodes, or of all. @param {Page} page @param {string} [node] the only one of interest */
 export function followConditions(page, node) {
   /** @type {Live<ConditionRow[]>} */
   const live = optional(
@@ -42,7 +42,11 @@ export function followConditions(page, node) {
     page,
     3_000,
   )
-  return (/** @type {readonly string[]} */ nodes) => concerning(groupConditions(live.value ?? []), nodes)
+  /** @param {readonly string[]} [nodes] */
+  return (nodes) => {
+    const groups = groupConditions(live.value ?? [])
+    return nodes ? concerning(groups, nodes) : groups
+  }
 }
 
 /** @param {ConditionGroup} group */

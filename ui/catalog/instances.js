@@ -1,12 +1,12 @@
 /** Instances of services: a line each, with their checks and metadata on demand. */
-import { lastKnown, past, strip } from '../history/timelines.js'
+import { lastKnownPast, past } from '../history/timelines.js'
 import { countChecks, worst } from '../parts/counts.js'
 import { h } from '../parts/dom.js'
 import { checkList, reason } from '../parts/health.js'
 import { copyButton } from '../parts/files.js'
 import { say, sentence, verbatim } from '../parts/language.js'
 import { stateMark, stateWord, toneOf } from '../parts/states.js'
-import { isMaintenance } from '../parts/vocabulary.js'
+import { isMaintenance, shownState } from '../parts/vocabulary.js'
 import { worstChecksFirst } from './causes.js'
 import { maintenanceButtons } from './maintenance.js'
 import { protectedMark } from './protection.js'
@@ -20,21 +20,12 @@ import { shortTagList, tagList } from './tags.js'
  * @import { Timelines } from '../history/timelines.js'
  * @import { Actions } from '../parts/actions.js'
  * @import { Child } from '../parts/dom.js'
- * @import { State } from '../parts/vocabulary.js'
  * @import { Overrides } from './overrides.js'
  * @import { Traffic } from './traffic.js'
  */
 
 /** @param {Instance} instance */
 export const statusOfInstance = ({ Checks }) => worst(countChecks(Checks))
-
-/**
- * The state used for filtering and sorting. A stale "passing" counts as a warning.
- * @param {State} state
- * @param {boolean} isOutdated
- * @returns {State}
- */
-export const shownState = (state, isOutdated) => (isOutdated && state === 'passing' ? 'warning' : state)
 
 /** @param {Pick<Instance, 'Node' | 'Service'>} instance */
 export function addressOf({ Node: node, Service: { Address: address, Port: port } }) {
@@ -104,7 +95,7 @@ export class InstanceRows {
           traffic?.shareOf(instance),
           !!override && state !== 'maintenance' && h('span.overridden', say('overridden')),
         ),
-        (isDoubtful ? h('span.past', lastKnown(), timeline && strip(timeline)) : past(timeline)) ??
+        (isDoubtful ? lastKnownPast(timeline) : past(timeline)) ??
           h('span.past.word', { class: toneOf(state) }, checks.length > 0 && stateWord(state)),
         h('button.fold', {
           'aria-expanded': String(isOpen),

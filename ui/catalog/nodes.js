@@ -1,5 +1,5 @@
 /** The list of all nodes. */
-import { Timelines, past } from '../history/timelines.js'
+import { Timelines, lastKnownPast, past } from '../history/timelines.js'
 import { nodeLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { reason } from '../parts/health.js'
@@ -8,9 +8,11 @@ import { say, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { optional } from '../parts/live.js'
 import { stateMark, stateWord, toneOf } from '../parts/states.js'
-import { isMaintenance } from '../parts/vocabulary.js'
+import { isMaintenance, shownState } from '../parts/vocabulary.js'
 import { newestRelease, releaseOf } from './releases.js'
 import { alive, stateOfNode, worstChecksFirst } from './causes.js'
+import { freezesHealth, outdatedNodes } from './condition-groups.js'
+import { conditionNotice, followConditions } from './condition-notices.js'
 import { residentsOf } from './members.js'
 import { Silences } from './silences.js'
 
@@ -29,6 +31,7 @@ export function nodeList(page, cluster) {
   const timelines = new Timelines(page, { of: 'nodes' })
   /** @type {Live<ServiceSummary[]>} */
   const services = optional('/v1/internal/ui/services?health', page, 10_000)
+  const conditionsOf = followConditions(page)
   return {
     title: say('nodes'),
     draw() {
@@ -39,8 +42,11 @@ export function nodeList(page, cluster) {
       const newest = newestRelease(all.map(({ tags }) => tags))
       const hosts = services.value?.flatMap(({ Nodes, ProxyFor }) => (ProxyFor ? [] : (Nodes ?? [])))
       const byNode = Map.groupBy(hosts ?? [], (name) => name)
+      const conditions = conditionsOf().filter(freezesHealth)
+      const outdated = outdatedNodes(conditions)
       return [
         heading([say('nodes'), ' ', h('small', nodes.known && written(all.length))], listing.field()),
+        conditions.map(conditionNotice),
         nodes.known &&
           listing.rows(all, {
             nameOf: ({ name }) => name,
@@ -52,7 +58,8 @@ export function nodeList(page, cluster) {
                 releaseOf(tags),
                 ...Object.entries(meta).map((entry) => entry.join('=')),
               ].join(' '),
-            statusOf: (node) => stateOfNode(node, timelines.on(node.name)),
+            statusOf: (node) =>
+              shownState(stateOfNode(node, timelines.on(node.name)), outdated.has(node.name)),
             row: (node) =>
               nodeRow(node, {
                 labels: [
@@ -62,6 +69,7 @@ export function nodeList(page, cluster) {
                 newest,
                 count: byNode.get(node.name)?.length ?? 0,
                 timeline: timelines.on(node.name),
+                isOutdated: outdated.has(node.name),
               }),
           }),
       ]
@@ -69,20 +77,24 @@ export function nodeList(page, cluster) {
   }
 }
 
-/** @param {Resident} node @param {{ labels: Child, newest: string, count: number, timeline: Timeline | undefined }} about */
-function nodeRow(node, { labels, newest, count, timeline }) {
+/**
+ * @param {Resident} node
+ * @param {{ labels: Child, newest: string, count: number, timeline: Timeline | undefined, isOutdated: boolean }} about
+ */
+function nodeRow(node, { labels, newest, count, timeline, isOutdated }) {
   const { name, address, checks, tags } = node
   const release = releaseOf(tags)
   const isOld = release !== newest
   const state = stateOfNode(node, timeline)
+  const isDoubtful = shownState(state, isOutdated) !== state
   const explaining = state === 'maintenance' ? checks.filter(isMaintenance) : worstChecksFirst(checks)
   return h(
     'li',
-    { key: name },
+    { key: name, class: isOutdated && 'outdated' },
     h(
       'a.row.cells',
       { href: nodeLink(name) },
-      stateMark(state),
+      isDoubtful ? stateMark('warning', say('lastKnownPassing')) : stateMark(state),
       h('span.name', h('b', verbatim(name)), labels),
       h(
         'span.about.always',
@@ -95,7 +107,8 @@ function nodeRow(node, { labels, newest, count, timeline }) {
           ),
       ),
       h('span.amount.unknown', count > 0 && say('countServices', { count })),
-      past(timeline) ?? h('span.past.word', { class: toneOf(state) }, stateWord(state)),
+      (isDoubtful ? lastKnownPast : past)(timeline) ??
+        h('span.past.word', { class: toneOf(state) }, stateWord(state)),
       h(
         'span.why',
         node.state === alive || state === 'maintenance' ? reason(explaining) : say('notResponding'),

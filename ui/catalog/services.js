@@ -1,5 +1,5 @@
 /** The list of all services. */
-import { past } from '../history/timelines.js'
+import { lastKnownPast, past } from '../history/timelines.js'
 import { command, localCommand, otherDatacenter, serviceLink } from '../parts/addresses.js'
 import { h } from '../parts/dom.js'
 import { bar, reason } from '../parts/health.js'
@@ -11,6 +11,8 @@ import { stateMark, toneOf } from '../parts/states.js'
 import { mayOmit } from '../parts/visibility.js'
 import { isFailure, stateOfCounts, worstState } from '../parts/vocabulary.js'
 import { unexpected, worstChecksFirst } from './causes.js'
+import { freezesHealth, outdatedNodes } from './condition-groups.js'
+import { conditionNotice, followConditions } from './condition-notices.js'
 import { healthyOf, shareDown, totalOf } from './listed.js'
 import { failingChecks } from './members.js'
 import { protectedMark } from './protection.js'
@@ -36,14 +38,18 @@ export function serviceList(page) {
   const silences = new Silences(page)
   /** @type {Live<Check[]>} */
   const failing = optional(failingChecks, page, 2_000)
+  const conditionsOf = followConditions(page)
   return {
     title: say('services'),
     draw() {
       const all = services.listed(failing.value)
       const checks = unexpected(failing.value ?? [])
       const found = search.for(listing.words)
+      const conditions = conditionsOf().filter(freezesHealth)
+      const outdated = outdatedNodes(conditions)
       return [
         heading([say('services'), ' ', h('small', services.known && written(all.length))], listing.field()),
+        conditions.map(conditionNotice),
         services.known &&
           listing.rows(all, {
             nameOf: ({ Name }) => Name,
@@ -58,7 +64,7 @@ export function serviceList(page) {
             isFound: (service) => [service, ...service.proxies].some(({ Name }) => found.has(Name)),
             statusOf: ({ state }) => state,
             severityOf: ({ decisive }) => shareDown(decisive),
-            row: (service) => serviceRow(service, checks, silences),
+            row: (service) => serviceRow(service, checks, silences, outdated),
           }),
         isNew(all) && !mayOmit(services.summaries) && howToRegister(),
       ]
@@ -110,16 +116,20 @@ function isNew(services) {
   return services.length > 0 && services.every(({ Name }) => Name === 'consul')
 }
 
-/** @param {Listed} service @param {readonly Check[]} checks that fail @param {Silences} silences */
-function serviceRow(service, checks, silences) {
+/**
+ * @param {Listed} service @param {readonly Check[]} checks that fail @param {Silences} silences
+ * @param {ReadonlySet<string>} outdated the nodes whose health may be out of date
+ */
+function serviceRow(service, checks, silences, outdated) {
   const { Name: name, state, decisive } = service
+  const isDoubtful = state === 'passing' && service.Nodes?.some((node) => outdated.has(node))
   return h(
     'li',
-    { key: name },
+    { key: name, class: isDoubtful && 'outdated' },
     h(
       'a.row.cells',
       { href: serviceLink(name) },
-      stateMark(state),
+      isDoubtful ? stateMark('warning', say('lastKnownPassing')) : stateMark(state),
       h(
         'span.name',
         h('b', verbatim(name)),
@@ -128,8 +138,13 @@ function serviceRow(service, checks, silences) {
         silences.label('service', name),
       ),
       h('span.about', shortTagList(service.Tags)),
-      h('span.amount', health(service)),
-      past(decisive.timeline),
+      h(
+        'span.amount',
+        isDoubtful
+          ? h('span.unknown', say('countInstances', { count: service.InstanceCount }))
+          : health(service),
+      ),
+      (isDoubtful ? lastKnownPast : past)(decisive.timeline),
       h('span.why', isFailure(state) ? whyOf(decisive, checks) : exceptions(service)),
     ),
   )

@@ -139,8 +139,11 @@ function drawStrip(letters, isOfService) {
 /** The last columns of a row. @param {Timeline | undefined} timeline */
 export const past = (timeline) => timeline && h('span.past', since(timeline), strip(timeline))
 
+/** The same columns for a row whose passing status may be out of date. @param {Timeline | undefined} timeline */
+export const lastKnownPast = (timeline) => h('span.past', lastKnown(), timeline && strip(timeline))
+
 /** Shown instead of “Passing for …” when the catalog no longer reflects the checks. */
-export const lastKnown = () => h('span.since.is-w', say('lastKnownPassing'))
+const lastKnown = () => h('span.since.is-w', say('lastKnownPassing'))
 
 /** A large version of the strip, for the top of a view. @param {Timeline | undefined} timeline */
 export function lastDay(timeline, isOutdated = false) {

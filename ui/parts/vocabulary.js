@@ -66,3 +66,11 @@ export function stateOfChecks(checks, timeline) {
   const status = worstState(checks.map(({ Status }) => Status))
   return status === 'critical' && timeline?.Status === 'starting' ? 'starting' : status
 }
+
+/**
+ * The state used for filtering and sorting. A stale "passing" counts as a warning.
+ * @param {State} state
+ * @param {boolean} isOutdated
+ * @returns {State}
+ */
+export const shownState = (state, isOutdated) => (isOutdated && state === 'passing' ? 'warning' : state)
