@@ -26,13 +26,22 @@ export function conditionRows(
     if (!first || severity !== 'action') return []
     const nodes = visible.map(({ node }) => node)
     const mayRead = first.isServer || !viewer || viewer.allows('agent', 'read', first.node)
-    const check = {
-      ...noCheck,
-      checkId: conditionPrefix + code,
-      checkName: `${code} on ${nodes.length === 1 ? first.node : `${nodes.length} nodes`}`,
-      output: `${listed(nodes)}: ${mayRead ? first.message : 'details need agent:read'}`,
-    }
+    const words =
+      code === 'health-outdated'
+        ? { checkName: code, output: fullestMessage(visible) }
+        : {
+            checkName: `${code} on ${nodes.length === 1 ? first.node : `${nodes.length} nodes`}`,
+            output: `${listed(nodes)}: ${mayRead ? first.message : 'details need agent:read'}`,
+          }
+    const check = { ...noCheck, checkId: conditionPrefix + code, ...words }
     const nowhere = { node: '', serviceId: '', serviceName: '', service: '' }
     return [{ nodes, row: recordOf({ ...nowhere, ...check, ...noLabels, ...healthOfNode }) }]
   })
 }
+
+/** Servers raise `health-outdated` about other nodes, which their messages name. Only the leader knows about rejected tokens. */
+const fullestMessage = (reports: ConditionGroup['nodes']): string =>
+  reports.reduce(
+    (best, { isServer, message }) => (isServer && message.length > best.length ? message : best),
+    '',
+  )

@@ -94,7 +94,7 @@ export type Message = Unstamped<Queued>
 
 /** Messages about a watch itself. They are never written to the Raft log. */
 const notices = {
-  test: { checkName: 'Trial message', status: 'warning' },
+  test: { checkName: 'Test message', status: 'warning' },
   skipped: { checkName: 'Skipped message', status: 'warning' },
   blocked: { checkName: 'Blocked watch', status: 'critical' },
 } as const

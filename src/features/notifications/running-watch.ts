@@ -3,13 +3,14 @@ import { denied } from '../../access/authorizers.ts'
 import { seesNode } from '../../api/reading/visibility.ts'
 import { runSteps, type Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
+import type { ReportedConditions } from '../../ports/conditions.ts'
 import { historyTimelines } from '../history/tables.ts'
-import { seesConditions } from './conditions.ts'
+import { conditionRows, seesConditions } from './conditions.ts'
 import type { UnhealthyTimelines } from './failures.ts'
 import { compileFilter, type WatchFilter } from './filter.ts'
 import { formats } from './formats.ts'
 import { Planner, type Draft } from './planner.ts'
-import { noticeOf, type Failure } from './records.ts'
+import { failureKey, noticeOf, type Failure } from './records.ts'
 import { isUnderSilence, refreshed, Selection } from './selection.ts'
 import { Sender, type SenderParts } from './sender.ts'
 import type { HealthWatch } from './settings.ts'
@@ -110,6 +111,11 @@ export class RunningWatch {
     }
   }
 
+  get #conditions(): ReportedConditions | undefined {
+    const { reportedConditions } = this.#parts.registry
+    return this.watch.hasConditions && seesConditions(this.#viewer) ? reportedConditions : undefined
+  }
+
   *#plan(unhealthy: UnhealthyTimelines): Steps<readonly Draft[]> {
     const { registry, ledger, clock } = this.#parts
     if (this.sender.error) this.#failedAtMs = clock.nowMs()
@@ -122,8 +128,7 @@ export class RunningWatch {
       announced,
       forMs: this.watch.forMs,
       hasFailedLately: clock.nowMs() < this.#failedAtMs + reportLagMs,
-      conditions:
-        this.watch.hasConditions && seesConditions(this.#viewer) ? registry.reportedConditions : undefined,
+      conditions: this.#conditions,
     }
     const situation = yield* new Selection(context).situation(unhealthy)
     return yield* this.#planner.plan(situation, this.watch)
@@ -134,9 +139,13 @@ export class RunningWatch {
     const { registry, ledger } = this.#parts
     const { state } = registry
     const forgets = formats[this.watch.format].repeatMs > 0
+    // A condition's row stays open while the condition moves or spreads to other nodes.
+    const conditions = conditionRows(this.#conditions?.groups() ?? [], this.#viewer)
+    const current = new Map(conditions.map(({ row }) => [failureKey(row), row]))
     return ledger.announced
       .where('watch', this.watch.name)
       .filter((row) => forgets || !isUnderSilence(state, row, registry.nowMs()))
+      .map((row) => ({ ...(current.get(failureKey(row)) ?? row), since: row.since }))
       .map((row) => refreshed({ state, viewer: this.#viewer }, row))
   }
 

@@ -74,7 +74,7 @@ const hasLostCapacity = (change: Change): boolean =>
 
 export function titleOf(message: Outgoing, datacenter: string): string {
   const { event, changes } = message
-  if (event === 'test') return `[TEST] ${datacenter}: a trial message`
+  if (event === 'test') return `[TEST] ${datacenter}: a test message`
   if (event === 'skipped') return `[SKIPPED] ${datacenter}: this receiver has refused a message`
   if (event === 'blocked') return `[BLOCKED] ${datacenter}: failures are not announced`
   if (isReturn(message)) return oneLine(`[BACK] ${datacenter}: ${servicesIn(byService(changes))}`)

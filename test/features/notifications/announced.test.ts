@@ -168,6 +168,29 @@ test('a watch that asks for conditions gets one message for each code that needs
   expect(await world.read(40)).toEqual([expect.stringMatching(/^\[RESOLVED\].*\n.* has ended$/)])
 })
 
+test('a reminder names the nodes that have the condition now', async () => {
+  const world = new World({ conditions: true, repeat: '1m' })
+  world.conditions = [group('catalog-refuses', 1)]
+  await world.read(50)
+  world.conditions = [group('catalog-refuses', 200)]
+  expect(await world.read(60)).toEqual([
+    expect.stringContaining('[STILL CRITICAL] dc1: catalog-refuses on 200 nodes'),
+  ])
+})
+
+test('outdated health is not attributed to the servers that report it', async () => {
+  const world = new World({ conditions: true })
+  const nodes = ['stale for c1', 'stale for c1 and for c2'].map((message, at) => ({
+    node: `s${at}`,
+    isServer: true,
+    message,
+  }))
+  world.conditions = [{ code: 'health-outdated', severity: 'action', nodes }]
+  expect(await world.read(60)).toEqual([
+    '[CRITICAL] dc1: health-outdated\nhealth-outdated needs action: stale for c1 and for c2',
+  ])
+})
+
 test('a receiver that returns is not told that it had failed', async () => {
   const world = new World({ conditions: true, for: '5s' })
   world.isReceiverDown = true
