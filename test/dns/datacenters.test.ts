@@ -84,6 +84,16 @@ test('with translate_wan_addrs, names of other datacenters have the addresses ta
   expect(addressesIn(await ask('web.service.consul'))).toEqual(['10.0.0.2'])
 })
 
+test('with translate_wan_addrs, protected instances stay in the answer', async () => {
+  far.stop()
+  start(true)
+  await registerThere(web('2', { Check: { Name: 'alive', ServiceID: 'web', Status: 'critical' } }))
+  const [row] = (await askApi(there.api, 'GET /v1/health/service/web')).json as object[]
+  const body = Buffer.from(JSON.stringify([{ ...row, Protected: true }]))
+  there = { ...there, api: async () => ({ status: 200, headers: {}, body }) }
+  expect(addressesIn(await ask('web.service.dc2.consul'))).toEqual(['10.0.0.2'])
+})
+
 test('an address tagged wan without a port uses the port of the service', async () => {
   far.stop()
   start(true)

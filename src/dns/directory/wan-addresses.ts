@@ -4,10 +4,10 @@
 import type { Instance, Node } from './directory.ts'
 
 export function instancesWithWanAddresses(instances: readonly Instance[]): readonly Instance[] {
-  return instances.map(({ node, service, checks }) => ({
-    node: withWanAddress(node),
-    service: serviceWithWanAddress(service),
-    checks,
+  return instances.map((instance) => ({
+    ...instance,
+    node: withWanAddress(instance.node),
+    service: serviceWithWanAddress(instance.service),
   }))
 }
 
