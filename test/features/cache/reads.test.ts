@@ -1,7 +1,9 @@
+import { Readable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
+import { Cancellation } from '../../../src/base/cancellation.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { UnconfirmedError } from '../../../src/base/unconfirmed-error.ts'
-import { apiRequest } from '../../../src/ports/request.ts'
+import { apiRequest, type ApiHandler } from '../../../src/ports/request.ts'
 import { tokens } from '../../support/access-control.ts'
 import { nodesIn, TestHost, TestServer, wallStartMs, type Answered, type HostSettings } from './world.ts'
 
@@ -400,4 +402,22 @@ describe('a blocking query with an index from before a restore', () => {
     await host.pass(11_000)
     expect(answered && nodesIn(answered)).toEqual(['n1'])
   })
+})
+
+test('the streamed reply to a forwarded blocking query lasts until its caller disconnects', async () => {
+  const host = await hostWithWeb()
+  const sent: Cancellation[] = []
+  const stream = Readable.from([Buffer.from('[]')])
+  const api: ApiHandler = async ({ cancellation }) => {
+    sent.push(cancellation)
+    return { status: 200, headers: {}, body: Buffer.alloc(0), stream }
+  }
+  Object.assign(host.reached, { api })
+  const cancellation = new Cancellation()
+  const headers = { 'cache-control': 'max-age=0' }
+  expect((await host.send(`GET ${web}?cached&index=1`, { headers, cancellation })).stream).toBe(stream)
+  await host.pass()
+  expect(sent.map(({ cancelled }) => cancelled)).toEqual([false])
+  cancellation.cancel()
+  expect(sent.map(({ cancelled }) => cancelled)).toEqual([true])
 })

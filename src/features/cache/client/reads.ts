@@ -179,18 +179,17 @@ export class CachedReads {
     const { view, entry } = held
     const leftMs = (): number => Math.max(1, untilMs - this.#parts.clock.nowMs())
     const request = withWait(call.request, leftMs())
-    const cancellation = new Cancellation()
-    const forget = request.cancellation.onCancel(() => cancellation.cancel())
-    const forwarded = this.#forward({ ...request, cancellation })
+    const [upstream, waiting] = [new Cancellation(), new Cancellation()]
+    const forget = request.cancellation.onCancel(() => upstream.cancel())
+    const forwarded = this.#forward({ ...request, cancellation: upstream })
     const isBack = (): boolean => view.isConfirmed(entry) && this.#accepted(held, call) !== undefined
-    const back = this.#until(entry, isBack, { waitMs: leftMs(), cancellation })
-    try {
-      const reply = await Promise.race([forwarded, back.catch(() => {})])
-      if (reply || !isBack()) return await forwarded
-    } finally {
-      forget()
-      cancellation.cancel()
-    }
+    const back = this.#until(entry, isBack, { waitMs: leftMs(), cancellation: waiting })
+    const first = await Promise.race([forwarded, back.catch(() => {})]).finally(() => waiting.cancel())
+    const reply = first || isBack() ? first : await forwarded
+    // A long reply is a stream, which continues until its caller disconnects.
+    if (!reply?.stream) forget()
+    if (reply) return reply
+    upstream.cancel()
     return this.#readEntry(held, call, { index, waitMs: leftMs() })
   }
 
