@@ -121,6 +121,22 @@ test('a stale blocking query ends with the true age at a server that lags behind
   expect(await waiting).toMatchObject({ status: 404, headers: { 'X-Consul-Lastcontact': '8000' } })
 })
 
+test('a stale blocking query of another agent returns when the leader is lost, but not throughout the outage', async () => {
+  const { api, gauge, registry } = measuredWorld()
+  const fromAgent: ApiHandler = (request) => api({ ...request, peer: { address: '', isLegacy: false } })
+  const early = ask(fromAgent, 'GET /v1/kv/a?index=1&stale')
+  await settled()
+  stopFollowing(registry, 60_000)
+  registry.knownLeader = false
+  void ask(fromAgent, 'GET /v1/kv/a?index=1&stale')
+  await settled()
+  registry.outdated.notify()
+  await settled()
+  await settled()
+  expect(gauge('rpc.queries_blocking')).toBe(1)
+  expect(await early).toMatchObject({ status: 404, headers: { 'X-Consul-Knownleader': 'false' } })
+})
+
 test('without a leader, a stale blocking query waits only as long as its max_stale allows', async () => {
   const { api, gauge, registry } = measuredWorld()
   const strict = ask(api, 'GET /v1/kv/a?index=1&max_stale=5s')

@@ -96,6 +96,8 @@ export async function read<T>(context: ReadContext, call: Call, question: Questi
 
 /** Longer than the heartbeat interval, so a server that follows its leader is never this stale. */
 const unconfirmedMsMax = 1_000
+/** By this age, agents have left a server that is cut off. A query that still arrives has no better server. */
+const failoverMs = 30_000
 
 interface Wait extends ReadOptions {
   /** The index of the answer now. */
@@ -127,8 +129,10 @@ export async function waitForChange(
     ? (): boolean => hasCaughtUp(registry.contact()) && query.run().index < index
     : undefined
   // If there is a leader, other servers are up to date. The age in the response makes agents switch to them.
+  // Without a leader, only this server may be cut off, and the agent that sent the query may be using another by now.
+  const mayMove = request.peer?.isLegacy === false && registry.contact().lastContactMs < failoverMs
   const isTooOld = (): boolean =>
-    registry.contact().knownLeader || consistencyOf(request, context, cacheable).mode !== 'stale'
+    mayMove || registry.contact().knownLeader || consistencyOf(request, context, cacheable).mode !== 'stale'
   await blocking.untilNewer(query, {
     index,
     mode,
