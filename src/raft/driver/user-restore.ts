@@ -24,6 +24,7 @@ const inFlightBytesMax = 1_048_576
 export class UserRestore {
   readonly #leader: Leader
   #isRunning = false
+  #runs = 0
 
   constructor(leader: Leader) {
     this.#leader = leader
@@ -33,12 +34,13 @@ export class UserRestore {
   async run(content: Chunks): Promise<LogIndex> {
     if (this.#isRunning) throw failure('raft.restore-refused', { reason: 'another restore is in progress' })
     this.#isRunning = true
+    const run = ++this.#runs
     try {
       await this.#propose(RestoreStep.begin)
       await this.#addAll(content)
       return await this.#propose(RestoreStep.finish)
     } catch (error) {
-      await this.#abandon()
+      await this.#abandon(run)
       throw error
     } finally {
       this.#isRunning = false
@@ -74,13 +76,15 @@ export class UserRestore {
     return index
   }
 
-  /** An incomplete restore prevents all servers from taking snapshots. If the leader changes, the next one discards it. */
-  async #abandon(): Promise<void> {
-    while (this.#leader.isLeading()) {
+  /** An incomplete restore prevents all servers from taking snapshots. The next leader or the next restore also discards it. */
+  async #abandon(run: number): Promise<void> {
+    while (this.#leader.isLeading() && run === this.#runs) {
       try {
         await this.#leader.propose(Buffer.of(RestoreStep.abandon))
         return
       } catch (error) {
+        // A majority may be stalled for a long time, so the caller does not wait for this retry.
+        if (isFailure(error, 'raft.cannot-write')) void this.#leader.pause().then(() => this.#abandon(run))
         if (!isFailure(error, 'raft.not-leader')) return
         // The leader may only be attempting a transfer, so try again.
         await this.#leader.pause()

@@ -68,3 +68,23 @@ test.each([
   await log.apply()
   await refused
 })
+
+test('a restore that fails while the majority is stalled is abandoned once, when writes are possible again', async () => {
+  const steps: (number | undefined)[] = []
+  const pauses: (() => void)[] = []
+  let isStalled = true
+  const restore = new UserRestore({
+    async propose(data) {
+      if (isStalled && steps.length > 0) throw failure('raft.cannot-write', { reason: 'stalled' })
+      return { index: steps.push(data[0]), result: undefined }
+    },
+    isLeading: () => true,
+    pause: () => new Promise((resolve) => pauses.push(resolve)),
+  })
+  await expect(restore.run(chunks(1))).rejects.toMatchObject({ code: 'raft.cannot-write' })
+  await expect(restore.run(chunks(1))).rejects.toMatchObject({ code: 'raft.cannot-write' })
+  isStalled = false
+  for (const resume of pauses) resume()
+  await new Promise(setImmediate)
+  expect(steps).toEqual([RestoreStep.begin, RestoreStep.abandon])
+})
