@@ -210,7 +210,10 @@ export const coreMetrics = {
   'memory.total_bytes': { kind: 'gauge', help: 'Memory available for requests and caches, after the state' },
   'memory.caches_bytes': { kind: 'gauge', help: 'Memory used by cached HTTP responses and DNS answers' },
   'memory.requests_bytes': { kind: 'gauge', help: 'Memory used by long requests that are in progress' },
-  'memory.incoming_bytes': { kind: 'gauge', help: 'Memory used by requests that are being received' },
+  'memory.incoming_bytes': {
+    kind: 'gauge',
+    help: 'Memory used by requests that are being received or committed',
+  },
   'memory.lists_bytes': { kind: 'gauge', help: 'Memory used by lists that are being encoded' },
   'memory.answers_bytes': { kind: 'gauge', help: 'Memory used by responses that clients have not read yet' },
   'memory.proxies_bytes': { kind: 'gauge', help: 'Memory used by xDS streams' },

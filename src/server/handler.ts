@@ -4,6 +4,8 @@
  */
 import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
+import { smallBodyBytesMax } from '../base/system/held-requests.ts'
+import { memory } from '../base/system/memory.ts'
 import type { RaftServer } from '../raft/index.ts'
 import { LinkLost, type AgentLink } from '../agent/link/index.ts'
 import { type ApiReply, canTryAnotherServer, replyOf, wasWithLeader } from '../ports/request.ts'
@@ -51,7 +53,16 @@ export function serverHandler(parts: HandlerParts, settings: { readonly holdMs: 
     }
   }
 
-  return (request) => (needsLeader(request) ? write(request) : api(request))
+  /** The body stays in memory until the write is committed, which may include an election. */
+  const writeLarge = async (request: ClassifiedRequest): Promise<ApiReply> => {
+    const release = memory.reserve('incoming', request.body.length)
+    return release instanceof Error ? replyOf(release) : write(request).finally(release)
+  }
+
+  return (request) => {
+    if (!needsLeader(request)) return api(request)
+    return request.body.length > smallBodyBytesMax ? writeLarge(request) : write(request)
+  }
 }
 
 /** Keeps the code, so that client agents still try other servers. */

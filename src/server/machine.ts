@@ -1,4 +1,5 @@
 import { gates } from '../base/format-level.ts'
+import { memory } from '../base/system/memory.ts'
 import {
   authorOf,
   decodeCommand,
@@ -12,14 +13,28 @@ import {
 } from '../state/index.ts'
 import type { StateMachine } from '../raft/index.ts'
 
+/** Data is copied for the network and the disk on its way here, and these copies are garbage by now. */
+const copiesPerEntry = 3
+
 /** Connects Raft to the state store: log entries in, results out. */
 export function stateMachine(state: StateStore): StateMachine {
   return {
-    apply: (index, data) =>
-      state.apply(index, decodeCommand(data, state.schema), timeOf(data), authorOf(data)),
+    apply(index, data) {
+      memory.noteGrowth(copiesPerEntry * data.length)
+      return state.apply(index, decodeCommand(data, state.schema), timeOf(data), authorOf(data))
+    },
     flush: () => state.flush(),
     snapshot: () => state.snapshot(),
-    restore: (origin) => state.restore(origin),
+    restore(origin) {
+      const restore = state.restore(origin)
+      return {
+        add(chunk) {
+          memory.noteGrowth(copiesPerEntry * chunk.length)
+          restore.add(chunk)
+        },
+        finish: (index) => restore.finish(index),
+      }
+    },
   }
 }
 

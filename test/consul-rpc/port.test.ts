@@ -347,7 +347,7 @@ test('bytes that arrive during a call count towards the limit for all agents', a
   caller.data(stream, encodeValues({ ServiceMethod: 'Status.Leader', Seq: 1 }, {}))
   caller.data(stream, Buffer.alloc(20_000))
   await caller.until(isReset(caller, stream))
-  expect(lines.join()).toContain('requests that are being received take')
+  expect(lines.join()).toContain('requests that are being received or committed take')
 })
 
 test('a call that is refused while its stream ends is subtracted only once', async () => {

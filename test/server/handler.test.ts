@@ -10,6 +10,8 @@ import {
 import { ServerDirectory } from '../../src/agent/membership/server-directory.ts'
 import { serverHandler } from '../../src/server/handler.ts'
 import { failure } from '../../src/base/failure.ts'
+import { memory } from '../../src/base/system/memory.ts'
+import { exhaustMemory } from '../support/memory-account.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { classified } from '../support/routes.ts'
 
@@ -136,4 +138,22 @@ test('a write that an unresponsive leader rejects late goes to its successor', a
   )
   expect(await classified(handler)(apiRequest('PUT', '/v1/kv/a'))).toEqual({ ...done, leader: 'b' })
   expect(sent).toEqual(['a:8300', 'b:8300'])
+})
+
+const putOf = (bytes: number): ApiRequest => ({ ...apiRequest('PUT', '/v1/kv/a'), body: Buffer.alloc(bytes) })
+
+test('a large write counts as request memory until it is answered', async () => {
+  const before = memory.heldBy('incoming')
+  const reply = follower(replyOf(failure('raft.not-leader')), done).handler(putOf(400_000))
+  expect(memory.heldBy('incoming')).toBe(before + 400_000)
+  expect(await reply).toMatchObject(done)
+  expect(memory.heldBy('incoming')).toBe(before)
+})
+
+test('without memory, a large write is rejected before it has any effect, and a small one succeeds', async () => {
+  const { handler, sent } = follower(done)
+  exhaustMemory('incoming')
+  expect(await handler(putOf(400_000))).toMatchObject({ status: 429 })
+  expect(sent).toEqual([])
+  expect(await handler(putOf(65_536))).toMatchObject(done)
 })

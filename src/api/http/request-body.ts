@@ -1,14 +1,13 @@
 import { type ApiReply, type BodyStream, hadNoEffect } from '../../ports/request.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { Body } from '../../base/body.ts'
+import { smallBodyBytesMax } from '../../base/system/held-requests.ts'
 import { MemoryPool } from '../../base/system/memory.ts'
 import { RepeatableBody, keptBytesMax } from '../../ports/repeatable-body.ts'
 import { errorReply } from '../replies.ts'
 import type { Exchange } from './exchange.ts'
 
 const noBody = Buffer.alloc(0)
-/** Bodies up to this size, such as check updates and locks, are never rejected for lack of memory. */
-const smallBytesMax = 65_536
 
 export interface BodyLimits {
   readonly bodyBytesMax: number
@@ -40,7 +39,7 @@ export class BodyReader {
       }
       const take = (chunk: Buffer): void => {
         const refusal = body.add(chunk)
-          ? this.#arriving.refusal(0, body.bytes <= (exchange.extraBytes || smallBytesMax))
+          ? this.#arriving.refusal(0, body.bytes <= (exchange.extraBytes || smallBodyBytesMax))
           : tooLarge(bodyBytesMax)
         if (refusal) refuse(refusal)
       }

@@ -8,6 +8,8 @@ import { memory, type Owner, type Release } from './memory.ts'
 /** Parsed parameters, such as a filter, take this many times their length. */
 export const parsedFactor = 16
 const freeBytes = 32_768
+/** Bodies up to this size, such as check updates and locks, are never rejected for lack of memory. */
+export const smallBodyBytesMax = 65_536
 /** The heap overhead of each header. */
 const headerBytes = 100
 

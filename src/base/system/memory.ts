@@ -27,7 +27,7 @@ export const hostMemoryBytes = (): number => Math.min(process.constrainedMemory(
 /** `timesFree`: an owner may hold this multiple of the free memory. It is lower for heap objects, because a full heap is fatal. */
 const owners = {
   requests: { timesFree: 1, what: 'requests with long addresses or headers, or many on one connection,' },
-  incoming: { timesFree: 3, what: 'requests that are being received' },
+  incoming: { timesFree: 3, what: 'requests that are being received or committed' },
   lists: { timesFree: 1, what: 'lists that are being encoded' },
   answers: { timesFree: 3, what: 'large responses that clients have not read yet' },
   proxies: { timesFree: 1, what: 'the streams of proxies' },

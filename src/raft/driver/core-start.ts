@@ -8,7 +8,11 @@ import type { RaftParts, RaftSettings, SnapshotSettings } from './types.ts'
 const MiB = 1_048_576
 
 /** Returns the timings for a multiplier, and limits that bound the memory used. DESIGN.md explains them. */
-export function coreSettings({ multiplier, core }: Pick<RaftSettings, 'multiplier' | 'core'>): CoreSettings {
+export function coreSettings({
+  multiplier,
+  hostBytes = Infinity,
+  core,
+}: Pick<RaftSettings, 'multiplier' | 'hostBytes' | 'core'>): CoreSettings {
   return {
     heartbeatMs: 75 * multiplier,
     electionMinMs: 400 * multiplier,
@@ -18,9 +22,9 @@ export function coreSettings({ multiplier, core }: Pick<RaftSettings, 'multiplie
     appendEntriesMax: 512,
     entryBytesMax: MiB / 2,
     inFlightMax: 8,
-    uncommittedBytesMax: 64 * MiB,
+    uncommittedBytesMax: Math.min(64 * MiB, hostBytes / 8),
     memoryEntriesMax: 8_192,
-    memoryBytesMax: 32 * MiB,
+    memoryBytesMax: Math.min(32 * MiB, hostBytes / 32),
     ...core,
   }
 }

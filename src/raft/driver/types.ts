@@ -56,6 +56,8 @@ export interface RaftSettings {
    * log as well.
    */
   readonly configuration?: Configuration
+  /** The memory of the host or container. Below 1 GiB, less of the log is kept in memory. */
+  readonly hostBytes?: number
   /** Overrides for tests and the simulator. */
   readonly core?: Partial<CoreSettings>
   readonly snapshots?: Partial<SnapshotSettings>

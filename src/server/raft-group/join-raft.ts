@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import type { Server as GrpcServer } from '@grpc/grpc-js'
 import type { Network } from '../../agent/network.ts'
+import { hostMemoryBytes } from '../../base/system/memory.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import type { Tools } from '../../ports/tools.ts'
 import {
@@ -91,7 +92,12 @@ export async function joinRaft(
         onFatal(error)
       },
     },
-    { id: nodeId, multiplier: config.raftMultiplier, ...(recovered && { configuration: recovered }) },
+    {
+      id: nodeId,
+      multiplier: config.raftMultiplier,
+      hostBytes: hostMemoryBytes(),
+      ...(recovered && { configuration: recovered }),
+    },
   )
   agreement.start(raft, transport)
   if (dataDir !== undefined) await markLog({ dataDir, nodeId }, log)

@@ -293,7 +293,7 @@ test('the total size of incoming bodies is limited, and space is released after 
   for (let round = 0; round < 3; round++) {
     const refused = await put(200_000)
     expect(`${refused.status} ${refused.body.toString()}`).toMatch(
-      /^429 requests that are being received may take 100000 bytes/,
+      /^429 requests that are being received or committed may take 100000 bytes/,
     )
     const taken = put(100_000)
     const { request, answer } = await next()
