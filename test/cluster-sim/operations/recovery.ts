@@ -210,8 +210,9 @@ async function foundSecondCluster(run: Run, server: Host, forMs: number, unnotic
     Object.assign(server.config, mistaken)
   })
   await run.world.sleep(2_000)
-  // The others may have reached it first.
-  const hasFounded = server.output.some((line) => line.includes('cluster formed'))
+  // The others may have reached it first, or deposed it before its cluster had an ID.
+  const hasLogged = (text: string): boolean => server.output.some((line) => line.includes(text))
+  const hasFounded = hasLogged('cluster formed') && !hasLogged('leader lost')
   await run.world.sleep(unnoticedMs)
   await run.cluster.servers[1]?.ask(`PUT /v1/agent/join/${server.address}`)
   if (hasFounded)

@@ -78,12 +78,26 @@ export class Disruptions {
   }
 
   mayShow(host: Host): Health[] {
-    return this.#episodes
-      .filter((episode) => this.#disturbs(episode, host, 0))
-      .flatMap((episode): Health[] => [
-        ...(episode.mayShow ?? []),
-        ...(this.#mayBeUnknown(episode) ? ['absent' as const] : []),
-      ])
+    const own = this.#episodes.filter((episode) => this.#disturbs(episode, host, 0))
+    const mayBeUnknown = own.some((episode) => this.#mayBeUnknown(episode)) || this.#hasLedAlone(host)
+    return [...own.flatMap(({ mayShow = [] }) => mayShow), ...(mayBeUnknown ? ['absent' as const] : [])]
+  }
+
+  /** The same from the other side: the only server was out of reach from its start until a minute later, in one fault or several. */
+  #hasLedAlone({ datacenter }: Host): boolean {
+    const [server, ...others] = this.#cluster.voters(datacenter)
+    if (!server || others.length > 0 || this.isCalm(server, 0)) return false
+    const isSilentAt = (atMs: number): boolean =>
+      this.#episodes.some(
+        ({ subjects, silence, fromMs, endMs, aftermathMs }) =>
+          silence === 'unreachable' &&
+          subjects.includes(server) &&
+          fromMs <= atMs + 5_000 &&
+          atMs < endMs + aftermathMs,
+      )
+    return this.#cluster.serverStartsMs.some(
+      (startMs) => startMs < this.#nowMs - 55_000 && isSilentAt(startMs) && isSilentAt(startMs + 55_000),
+    )
   }
 
   /** A server that starts does not learn of failed members. After leading for a minute, it removes their nodes, as in Consul. */
