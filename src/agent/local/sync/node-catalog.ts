@@ -108,6 +108,7 @@ const byErrorCode: Readonly<Record<string, Refusal['code']>> = {
   'api.bad-request': 'unsupported',
   'raft.no-leader': 'no-leader',
   'catalog.unknown-id': 'absent',
+  'api.failed': 'conflict',
 }
 
 function refusalOf(reply: ApiReply): Refusal | undefined {

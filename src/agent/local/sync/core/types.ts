@@ -96,6 +96,8 @@ export type RefusalCode =
   /** The service or check does not exist. */
   | 'absent'
   | 'no-leader'
+  /** The catalog has rejected the change for another reason, such as a node name that is taken. */
+  | 'conflict'
   /** Anything else, including a timeout. The change may have taken effect. */
   | 'failed'
 
