@@ -18,6 +18,9 @@ const abandonMs = 33_000
 /** Within this time, a copy notices that its server is disturbed, and has moved to another. */
 const failoverMs = 2 * propagationMs
 
+/** A stalled connection or a lost leader is noticed, and a forwarded query has waited once at a server without a leader. */
+const moveMs = 40_000
+
 const watchersPerHost = 4
 const [noError, nameError] = [0, 3]
 
@@ -148,8 +151,17 @@ class Readers {
     const waitedMs = world.nowMs - Math.max(sinceMs, this.#host.runningSinceMs, backups.rewoundMs)
     if (waitedMs < abandonMs) return
     const oldestMs =
-      mode.ageMaxMs === 0 ? world.nowMs - abandonMs : this.#promisedMs(question, world.nowMs, mode)
+      mode.ageMaxMs === 0
+        ? world.nowMs - abandonMs
+        : Math.max(this.#promisedMs(question, world.nowMs, mode), this.#movedMs(question))
     this.#judge(`the waiting ${labelOf(question, mode)}`, question, answer, oldestMs, 'waiting')
+  }
+
+  /** A query that a client agent has forwarded leaves a server that is cut off, so it has had everything up to then. */
+  #movedMs({ crossesWan }: Question): number {
+    const { disruptions, settings, world } = this.#run
+    const moves = !crossesWan && !this.#host.isServer && settings.oldRelease === 'none'
+    return moves && disruptions.isConnected(this.#host, moveMs) ? world.nowMs - moveMs : -Infinity
   }
 
   /** How old a stale answer may be, whatever it claims. */
