@@ -172,6 +172,16 @@ test('a gateway gets its hosts, and a leaf with further names is not handed out'
   expect((await world.askLeaf('web')).text).toContain('a different key or different names')
 })
 
+test('a host that Vault does not accept is left out, so the gateway still gets a leaf', async () => {
+  const { world } = await withVault()
+  const Hosts = ['a_b.example.com', '-a.example.com', 'a-.example.com', 'a-b.example.com']
+  const Listeners = [{ Port: 443, Protocol: 'http', Services: [{ Name: 'shop', Hosts }] }]
+  const put = decodeEntry({ Kind: 'ingress-gateway', Name: 'edge', Listeners })
+  await world.registry.write({ ...changeEntries([{ put }]), isReplicated: true })
+  const { certPem } = await world.leaf(`edge?dns-san=${Hosts.join('&dns-san=')}`)
+  expect(new X509Certificate(certPem).subjectAltName?.match(/DNS:[^,]+/g)).toEqual(['DNS:a-b.example.com'])
+})
+
 test('agents of 0.4.0 keep the cluster from changing to Vault, and one that joins later is told why it gets no leaf', async () => {
   const world = await CaWorld.founded({ level: 5 })
   const vault = await FakeVault.start(world.nowMs)

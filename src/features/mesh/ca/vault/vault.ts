@@ -35,6 +35,8 @@ const trialMs = 60_000
 const signingMax = 64
 /** Each attempt leaves a certificate in the root engine's storage. */
 const unusableBackoffMs = 60_000
+/** Vault 1.19 omits any other name from a certificate, and Vault 2.0 rejects the whole request. */
+const hostName = /^(?:\*\.)?(?:(?!-)[a-z\d-]+(?<!-)(?:\.|$))+$/i
 
 const authorityName = (kind: string): string => `Proconsul Vault ${kind} ${randomBytes(6).toString('hex')}`
 
@@ -246,7 +248,7 @@ export class Vault {
     const leaf = await this.#intermediates.issue(`issuer/${id}/sign/${role}`, {
       csr: request.proof,
       uri_sans: [request.uri],
-      alt_names: request.dnsNames.join(','),
+      alt_names: request.dnsNames.filter((name) => hostName.test(name)).join(','),
       ...this.#end(request.lifetimeMs, intermediate),
     })
     if (isAsRequested(leaf, request) && leaf.verify(intermediate.publicKey)) return leaf.toString()
