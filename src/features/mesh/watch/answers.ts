@@ -15,8 +15,8 @@ export interface Query<T> extends Pick<SharedQuery<T>, Options> {
 }
 
 export type Answer<T> =
-  /** The last good value, even while the query fails. */
-  | { readonly is: 'known'; readonly value: T }
+  /** The last good value, even while the query fails. `isPartial`: ACLs have hidden parts of it. */
+  | { readonly is: 'known'; readonly value: T; readonly isPartial?: boolean }
   /** For at most `timeoutMs` after the query starts, and never again, because other data waits for it. */
   | { readonly is: 'pending' }
   /** `late`: no response arrived in time, or the query has failed after a refusal. The query keeps running in all three cases. */

@@ -93,7 +93,7 @@ export async function* derive<T>(
 }
 
 /** For data that a watch cannot do without. Undefined until it is known; ends the watch if the token is rejected. */
-export function required<T>(answer: Answer<T>): { readonly value: T } | undefined {
+export function required<T>(answer: Answer<T>): Extract<Answer<T>, { is: 'known' }> | undefined {
   if (answer.is === 'denied') throw new WatchEnded('denied', answer.problem)
   return answer.is === 'known' ? answer : undefined
 }

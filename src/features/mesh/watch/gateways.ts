@@ -1,7 +1,9 @@
 /** The parts of the state that only gateways have. */
+import { foldCase } from '../../../state/topics.ts'
 import { hostOf, whyNotInLeaf } from '../ca/api/dns-names.ts'
 import { dnsNamesMax } from '../ca/records.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
+import type { Query } from './answers.ts'
 import { required } from './derive.ts'
 import type {
   CommonState,
@@ -38,6 +40,12 @@ export function readIngress(
   const entry = required(reading.read(entryQuery('ingress-gateway', own)))
   const links = required(reading.read(gatewayServicesQuery(own)))
   if (!entry || !links) return undefined
+  if (links.isPartial)
+    noteHiddenLinks(
+      reading,
+      entry.value?.listeners.flatMap(({ services }) => services),
+      links.value,
+    )
   const certificate = readGatewayLeaf(reading, own, dnsNamesOf(entry.value, gateway), previous)
   const upstreams = new Map<string, UpstreamState>()
   const discovery = { datacenter, instances: 'connect' } as const
@@ -66,6 +74,20 @@ export function readIngress(
     entry: entry.value,
     services: keepIfSame(previous?.services, services),
     upstreams: keepIfSame(previous?.upstreams, upstreams),
+  }
+}
+
+/** Servers omit the links to services that the token may not read. */
+function noteHiddenLinks(
+  reading: Reading,
+  listed: readonly { readonly name: string }[] | undefined,
+  links: readonly GatewayService[],
+): void {
+  const visible = new Set(links.map(({ service }) => foldCase(service)))
+  for (const { name } of listed ?? []) {
+    if (visible.has(foldCase(name))) continue
+    const subject = name === '*' ? 'some services of the wildcard' : JSON.stringify(name)
+    reading.problems.add(`the gateway leaves out ${subject}, because its token lacks service:read`)
   }
 }
 
@@ -108,6 +130,7 @@ export function readTerminating(
   const entry = required(reading.read(entryQuery('terminating-gateway', name)))
   const links = required(reading.read(gatewayServicesQuery(name)))
   if (!entry || !links) return undefined
+  if (links.isPartial) noteHiddenLinks(reading, entry.value?.services, links.value)
   const before = new Map(previous?.services.map((service) => [service.name, service]))
   const services = links.value.flatMap(
     (link) => readLinked(reading, { link, datacenter }, before.get(link.service)) ?? [],
@@ -131,10 +154,16 @@ function readLinked(
 ): LinkedService | undefined {
   const { link } = of
   const name = link.service
-  const leaf = reading.optional(reading.read(leafQuery(name)))
-  const intentions = reading.optional(reading.read(intentionsQuery(name)))
-  const defaults = reading.optional(reading.read(entryQuery('service-defaults', name)))
-  const resolver = reading.optional(reading.read(entryQuery('service-resolver', name)))
+  const needed = <T>(query: Query<T>): { readonly value: T } | undefined => {
+    const answer = reading.read(query)
+    // An Envoy that predates the watch still serves the service, with its old intentions.
+    if (answer.is === 'late') reading.holdBack(name, answer.problem)
+    return reading.optional(answer)
+  }
+  const leaf = needed(leafQuery(name))
+  const intentions = needed(intentionsQuery(name))
+  const defaults = needed(entryQuery('service-defaults', name))
+  const resolver = needed(entryQuery('service-resolver', name))
   // Until a new subset has its endpoints, the previous resolver stays.
   const instances =
     readSubsets(reading, of, resolver?.value) ?? (previous && readSubsets(reading, of, previous.resolver))
@@ -159,7 +188,8 @@ function readSubsets(
   const endpoints = new Map<string, readonly Endpoint[]>()
   for (const [name, subset] of subsets) {
     const selection = { service: link.service, datacenter, subset }
-    const answer = reading.read(endpointsQuery(selection, { datacenter, instances: 'service' }))
+    const query = endpointsQuery(selection, { datacenter, instances: 'service' })
+    const answer = reading.instances(link.service, query)
     const known = reading.optional(answer)
     if (known) endpoints.set(name, known.value)
     else if (answer.is === 'late' && resolver)

@@ -93,7 +93,7 @@ function readService(
   const subsets = Object.entries({ '': { filter: '', onlyPassing: false }, ...resolver?.subsets })
   const endpoints = subsets.map(([subsetName, subset]) => {
     const query = endpointsQuery({ service: name, datacenter, subset }, { datacenter, instances: 'connect' })
-    const answer = reading.read(query)
+    const answer = reading.instances(name, query)
     const before = previous?.endpoints.get(subsetName)
     // A subset with a new filter keeps its instances until the new ones are known.
     const meanwhile = answer.is === 'pending' || before?.length === 0 ? before : undefined

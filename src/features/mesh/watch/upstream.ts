@@ -3,8 +3,8 @@ import type { Chain } from '../chain/chain.ts'
 import { lossProblem } from './datacenter-loss.ts'
 import { isReallyHealthy } from './endpoints.ts'
 import type { Read } from './derive.ts'
-import type { Answer } from './answers.ts'
-import type { HeldBack, TargetState, UpstreamState } from './proxy-state.ts'
+import type { Answer, Query } from './answers.ts'
+import type { Endpoint, HeldBack, TargetState, UpstreamState } from './proxy-state.ts'
 import { targetState, type DiscoveryContext } from './queries.ts'
 import { readChainInEffect, readTarget } from './through-gateways.ts'
 import { keepIfSame } from './unchanged.ts'
@@ -27,6 +27,18 @@ export class Reading {
 
   holdBack(service: string, reason: string): void {
     if (!this.heldBack.some((each) => each.service === service)) this.heldBack.push({ service, reason })
+  }
+
+  noteHidden(service: string): void {
+    const needs = 'it needs service:read on that service and its proxies, and node:read'
+    this.problems.add(`the token may not read the instances of ${JSON.stringify(service)}; ${needs}`)
+  }
+
+  /** Reads the instances that a gateway forwards to, and reports if the token may read none of them. */
+  instances(service: string, query: Query<readonly Endpoint[]>): Answer<readonly Endpoint[]> {
+    const answer = this.read(query)
+    if (answer.is === 'known' && answer.isPartial && answer.value.length === 0) this.noteHidden(service)
+    return answer
   }
 
   optional<T>(answer: Answer<T>): { readonly value: T } | undefined {
@@ -76,12 +88,7 @@ function withTargets(reading: Reading, chain: Chain, wanted: UpstreamContext): U
   for (const [id, target] of Object.entries(chain.targets)) {
     const answer = readTarget(reading, target, discovery)
     const known = reading.endpoints(answer)?.value
-    if (known?.isHidden) {
-      const needs = 'it needs service:read on that service and its proxies, and node:read'
-      reading.problems.add(
-        `the token may not read the instances of ${JSON.stringify(target.service)}; ${needs}`,
-      )
-    }
+    if (known?.isHidden) reading.noteHidden(target.service)
     const before = previous?.targets.get(id)
     if (answer.is === 'pending') isPending = true
     if (!known && (!before || before.endpoints.length > 0)) unreachable.add(id)

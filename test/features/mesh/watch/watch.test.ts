@@ -403,6 +403,49 @@ test('a terminating gateway has the subsets of its services, and leaves out thos
   expect(seen.last().services[0]?.endpoints.get('v2')).toMatchObject([{ port: 2 }])
 })
 
+const filtered = { headers: { 'X-Consul-Results-Filtered-By-Acls': 'true' } }
+
+function setTerminating(...listed: string[]): void {
+  register('exit', 'terminating-gateway')
+  const Services = listed.map((Name) => ({ Name }))
+  agent.set('/v1/config/terminating-gateway/exit', { Kind: 'terminating-gateway', Services })
+  agent.set('/v1/catalog/gateway-services/exit', [{ Service: { Name: 'db' } }], filtered)
+  setLeaf('db')
+  setIntentions('db')
+  for (const kind of ['service-defaults', 'service-resolver']) setAbsent(`${kind}/db`)
+  agent.set('/v1/health/service/db', [rowJson(1)])
+}
+
+test('a terminating gateway reports the services and instances that its token may not read', async () => {
+  setTerminating('DB', 'mail', '*')
+  agent.set('/v1/health/service/db', [], filtered)
+  expect((await follow('exit')).last().problems).toEqual([
+    expect.stringContaining('leaves out "mail"'),
+    expect.stringContaining('leaves out some services of the wildcard'),
+    expect.stringContaining('may not read the instances of "db"'),
+  ])
+})
+
+test('an ingress gateway reports a service that its token may not read', async () => {
+  register('edge', 'ingress-gateway')
+  setLeaf('edge')
+  const Listeners = [{ Port: 80, Services: [{ Name: 'db' }] }]
+  agent.set('/v1/config/ingress-gateway/edge', { Kind: 'ingress-gateway', Listeners })
+  agent.set('/v1/catalog/gateway-services/edge', [], filtered)
+  expect((await follow('edge')).last().problems).toEqual([expect.stringContaining('leaves out "db"')])
+})
+
+test('a terminating gateway is outdated while it gets no certificate for a service', async () => {
+  setTerminating('db')
+  agent.set('/v1/agent/connect/ca/leaf/db', 'Vault is sealed', { status: 500 })
+  const seen = await follow('exit')
+  await pass(timeoutMs)
+  expect(seen.last().heldBack).toEqual([{ service: 'db', reason: expect.stringContaining('sealed') }])
+  setLeaf('db')
+  await pass(timeoutMs)
+  expect(seen.last().heldBack).toEqual([])
+})
+
 test('one upstream can be followed without a proxy, with the filter of its subset', async () => {
   agent.set(
     '/v1/discovery-chain/db',
@@ -441,7 +484,7 @@ test('instances that the token may not read are a problem, and missing ones are 
   setService('db')
   const seen = await follow()
   expect(seen.last().problems).toEqual([])
-  agent.set('/v1/health/connect/db', [], { headers: { 'X-Consul-Results-Filtered-By-Acls': 'true' } })
+  agent.set('/v1/health/connect/db', [], filtered)
   await pass(1_000)
   expect(seen.last().problems).toEqual([expect.stringContaining('may not read the instances of "db"')])
   setService('db', 1)
