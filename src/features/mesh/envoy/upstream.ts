@@ -106,11 +106,12 @@ function isPassedOver(
   return at >= 0 && inFailoverOrder(all.slice(at))[0] !== all[at]
 }
 
-/** The clusters in lost datacenters whose traffic goes to a failover target. */
-export function lostClusters({ chain, targets }: UpstreamState): string[] {
+/** The clusters whose instances cannot be read, except those in lost datacenters whose traffic goes to a failover target. */
+export function unknownClusters({ chain, targets }: UpstreamState): string[] {
   return [...(chain ? resolverClusters(chain).values() : [])].flatMap((cluster) =>
     cluster.members
-      .filter(({ targetId }) => targets.get(targetId)?.isLost && isPassedOver(targetId, cluster, targets))
+      .filter(({ targetId }) => targets.get(targetId)?.isUnknown)
+      .filter(({ targetId }) => !targets.get(targetId)?.isLost || !isPassedOver(targetId, cluster, targets))
       .map(({ name }) => name),
   )
 }

@@ -3,7 +3,7 @@ import type { ProxyState, UpstreamState } from '../watch/proxy-state.ts'
 import type { ResourceType } from '../envoy/resource.ts'
 import { envoyResources } from '../envoy/resources.ts'
 import { upstreamLabel } from '../envoy/sidecar.ts'
-import { lostClusters } from '../envoy/upstream.ts'
+import { unknownClusters } from '../envoy/upstream.ts'
 
 /** Whether a cluster holds another datacenter's gateways instead of a service's instances. */
 const isOfDatacenter = (cluster: string): boolean => /^[^.]+\.internal\.[^.]+\.consul$/.test(cluster)
@@ -17,20 +17,18 @@ function upstreamsOf(state: ProxyState): readonly UpstreamState[] {
 export function loadingIn(state: ProxyState): (type: ResourceType, name: string) => boolean {
   const resources = envoyResources(state)
   const present = new Set(resources.map(({ type, name }) => `${type} ${name}`))
-  const empty = new Set(
-    resources
-      .filter(({ type, json }) => type === 'endpoints' && (json['endpoints'] as unknown[]).length === 0)
-      .map(({ name }) => name),
-  )
-  // Envoy would keep their old instances, and never fail over.
-  for (const name of upstreamsOf(state).flatMap(lostClusters)) empty.delete(name)
+  const empty = resources
+    .filter(({ type, json }) => type === 'endpoints' && (json['endpoints'] as unknown[]).length === 0)
+    .map(({ name }) => name)
+  // If Envoy kept the old instances of a cluster that is known to be empty, it would never fail over.
+  const unknown = new Set(state.kind === 'mesh-gateway' ? empty : upstreamsOf(state).flatMap(unknownClusters))
   const lacksServices = state.lacksServices ?? false
   const labels = state.registration.proxy.upstreams.map(upstreamLabel)
   const lacksDatacenters = state.kind === 'mesh-gateway' && state.datacenters.size === 0
   return (type, name) => {
     const isPresent = present.has(`${type} ${name}`)
     // Without its instances, a cluster may also have the wrong type, because they may have host names.
-    if ((type === 'cluster' || type === 'endpoints') && empty.has(name)) return true
+    if ((type === 'cluster' || type === 'endpoints') && unknown.has(name)) return true
     if (lacksDatacenters && (type === 'listener' ? isPresent : isOfDatacenter(name))) return true
     if (!lacksServices) return false
     if (type !== 'listener' && type !== 'route') return !isPresent

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
-import { lostClusters } from '../../../../src/features/mesh/envoy/upstream.ts'
+import { unknownClusters } from '../../../../src/features/mesh/envoy/upstream.ts'
 import { untilTurn } from '../../../../src/features/mesh/watch/derive.ts'
 import { inFailoverOrder } from '../../../../src/features/mesh/watch/endpoints.ts'
 import { createMeshWatch } from '../../../../src/features/mesh/watch/mesh-watch.ts'
@@ -134,7 +134,7 @@ test('without a healthy failover, the last instances of a lost datacenter get th
   await loseFirstChoice()
   agent.set('/v1/health/connect/db', [rowJson(1, 'critical')])
   await pass(0)
-  expect([calledPort(), lostClusters(states.at(-1) as UpstreamState)]).toEqual([2, []])
+  expect(calledPort()).toBe(2)
 })
 
 test('a proxy that connects again does not go back to a lost datacenter', async () => {
@@ -150,7 +150,11 @@ test('a proxy that connects again does not go back to a lost datacenter', async 
 test('an Envoy from before the watch loses the instances that it knows in a lost datacenter', async () => {
   agent.set('/v1/health/connect/db?dc=dc2', '', { status: 500, headers })
   await loseFirstChoice()
-  expect(lostClusters(states.at(-1) as UpstreamState)).toEqual([
+  expect(unknownClusters(states.at(-1) as UpstreamState)).toEqual([])
+  // Without a healthy failover, it keeps them.
+  agent.set('/v1/health/connect/db', [rowJson(1, 'critical')])
+  await pass(0)
+  expect(unknownClusters(states.at(-1) as UpstreamState)).toEqual([
     expect.stringMatching(/^failover-target~0~db.default.dc2/),
   ])
 })

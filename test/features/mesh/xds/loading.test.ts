@@ -17,21 +17,23 @@ function kept(before: ProxyState, partial: ProxyState): string[] {
     .map(({ type, name }) => `${type} ${name.replace(/\.default\..*/, '')}`)
 }
 
+/** The instances of `far` cannot be read, and `gone` is known to have none. */
 function unread(state: UpstreamState): UpstreamState {
-  if (state.name !== 'far') return state
+  if (state.name === 'db') return state
+  const isUnknown = state.name === 'far'
   return {
     ...state,
-    targets: new Map([...state.targets].map(([id, each]) => [id, { ...each, endpoints: [] }])),
+    targets: new Map([...state.targets].map(([id, each]) => [id, { ...each, endpoints: [], isUnknown }])),
   }
 }
 
 test('instances that cannot be read hold back only their own cluster', () => {
-  const whole = sidecar(upstreams('db', 'far'), [http])
+  const whole = sidecar(upstreams('db', 'far', 'gone'), [http])
   const partial = {
     ...whole,
     upstreams: whole.upstreams.map((each) => ({ ...each, state: unread(each.state) })),
   }
-  expect(kept(sidecar(upstreams('db', 'far', 'removed'), [http]), partial)).toEqual([
+  expect(kept(sidecar(upstreams('db', 'far', 'gone', 'removed'), [http]), partial)).toEqual([
     'cluster far',
     'endpoints far',
   ])
