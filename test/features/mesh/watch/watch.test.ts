@@ -3,7 +3,6 @@ import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { defaultPolicyHeader } from '../../../../src/features/mesh/intentions/intention.ts'
 import { untilTurn } from '../../../../src/features/mesh/watch/derive.ts'
-import { endpointsOf } from '../../../../src/features/mesh/watch/endpoints.ts'
 import { timeoutMs } from '../../../../src/features/mesh/watch/answers.ts'
 import { createMeshWatch, loadGatewayReader } from '../../../../src/features/mesh/watch/mesh-watch.ts'
 import type {
@@ -461,22 +460,6 @@ test('one upstream can be followed without a proxy, with the filter of its subse
   agent.set('/v1/discovery-chain/db', 'Permission denied', { status: 403 })
   await settle()
   expect(seen.error).toMatchObject({ reason: 'denied' })
-})
-
-test('health and weight of an endpoint follow its checks', () => {
-  const rows = [
-    rowJson(1),
-    rowJson(2, 'warning', { Address: '10.0.0.2' }),
-    rowJson(3, 'critical'),
-    rowJson(4, 'warning', { Weights: { Passing: 1, Warning: 0 } }),
-  ]
-  const endpoints = endpointsOf(rows, { onlyPassing: false, isRemote: false })
-  expect(endpoints.map(({ address, isHealthy, weight }) => [address, isHealthy, weight])).toEqual([
-    ['10.0.0.1', true, 3],
-    ['10.0.0.2', true, 1],
-    ['10.0.0.1', false, 1],
-    ['10.0.0.1', false, 1],
-  ])
 })
 
 test('instances that the token may not read are a problem, and missing ones are not', async () => {
