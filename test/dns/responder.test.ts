@@ -18,6 +18,13 @@ const instance = (at: number, status = 'passing'): object => ({
   Check: { Name: 'alive', Status: status, ServiceID: 'web' },
 })
 
+test('the second domain may be part of the first', async () => {
+  const { register, ask } = dnsWorld({ altDomain: 'test.consul' })
+  await register(instance(1))
+  for (const name of ['web.service.test.consul', 'web.service.dc1.test.consul', web.name])
+    expect(addressesIn(ask({ ...web, name }))).toEqual(['10.0.0.1'])
+})
+
 describe('answers follow the state immediately', () => {
   test('when an instance is registered, fails, recovers and is removed', async () => {
     const { register, ask, registry } = dnsWorld()

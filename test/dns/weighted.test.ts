@@ -113,6 +113,21 @@ test('names of features follow the weights, unless their order matters', async (
   expectShares(world, await query('near', 'node-2'), { '10.0.0.3': 100 })
 })
 
+test.each([
+  ['addresses', ['10.1.0.1', '10.1.0.2', '10.1.0.3'], { '10.1.0.1': 50, '10.1.0.2': 50 }],
+  ['host names', ['a.example', 'b.example', 'c.example'], { 'a.example.': 50, 'b.example.': 50 }],
+])('the %s of instances on the nearest node share the first place', async (_case, addresses, shares) => {
+  const world = dnsWorld()
+  for (const [at, Address] of addresses.entries()) {
+    const Service = { ID: Address, Service: 'web', Address }
+    await world.register({ Node: at < 2 ? 'here' : 'there', Address: '10.0.0.1', Service })
+  }
+  await ask(world.api, 'POST /v1/query', { body: { Name: 'q', Service: { Service: 'web', Near: 'here' } } })
+  const question = { ...web, name: 'q.query.consul' }
+  await world.responder.answerLater(encodeQuestion(question), false)
+  expectShares(world, question, shares)
+})
+
 test('weights have no effect until a reload enables them', async () => {
   const world = await worldWith([drained, ['10.0.0.2', 99]], { weighted: false })
   expectShares(world, web, { '10.0.0.1': 50, '10.0.0.2': 50 })

@@ -73,6 +73,8 @@ export interface Answer {
   /** Draws the rows of each message instead of a shuffle. */
   readonly rowWeights: Weights<Row> | undefined
   readonly isOrdered: boolean
+  /** This many ordered rows share the first place, and are shuffled among themselves. */
+  readonly tiedRows: number
   /** Other clients may get a different order. */
   readonly isForCaller: boolean
   /** The maximum number of rows in a message. */
@@ -108,6 +110,7 @@ const nothing: Answer = {
   ring: undefined,
   rowWeights: undefined,
   isOrdered: false,
+  tiedRows: 0,
   isForCaller: false,
   rowsMax: Number.POSITIVE_INFINITY,
   isShortened: false,

@@ -117,7 +117,8 @@ export class Composer {
 
   /** The usual case: all rows fit, with all records of their targets. Returns undefined if they do not. */
   #addAll(answer: Answer, rowsMax: number, limit: number): number | undefined {
-    const { rows, isOrdered, authority } = answer
+    const { rows, isOrdered, tiedRows, authority } = answer
+    if (tiedRows > 1) return undefined
     const { length } = rows
     if (length < 2 || rowsMax < length || authority.length > 0 || this.#settings.disableCompression) {
       return undefined
@@ -137,9 +138,9 @@ export class Composer {
   }
 
   /** Adds as many rows as fit, then the records of their targets. */
-  #addSome({ rows, isOrdered, authority }: Answer, rowsMax: number, limit: number): number {
+  #addSome({ rows, isOrdered, tiedRows, authority }: Answer, rowsMax: number, limit: number): number {
     const most = Math.max(rowsMax, 0)
-    if (!isOrdered) this.#shuffle(rows, most)
+    this.#shuffle(rows, most, isOrdered ? tiedRows : rows.length)
     let room = limit - this.#at
     for (const { record } of authority) room -= record.length
     const isBrief = most < rows.length || !fits(rows, most, room)
@@ -156,9 +157,8 @@ export class Composer {
     return this.#addRows(weights.draw(most, this.#random), limit)
   }
 
-  /** Moves a random selection of `count` rows to the front. */
-  #shuffle(rows: Row[], count: number): void {
-    const { length } = rows
+  /** Moves a random selection of `count` of the first `length` rows to the front. */
+  #shuffle(rows: Row[], count: number, length = rows.length): void {
     for (let index = 0; index < count && index < length - 1; index++) {
       const other = index + this.#random.below(length - index)
       const moved = rows[other] as Row

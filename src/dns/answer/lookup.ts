@@ -21,6 +21,7 @@ import { atPort, findPort, portInTag } from './named-ports.ts'
 import { addressRecord, metaRecords, nsTargetAt, recordOf, soaRecord } from './records.ts'
 import { addressWeights, nodeAddress, serviceAddress, serviceRows } from './service-rows.ts'
 import { serviceTtl } from './service-ttl.ts'
+import { sortedAnswer } from './sorted-answer.ts'
 import { subjectOf, type LocalNames, type ServiceName, type Subject } from './subject.ts'
 import { weightsOf, type Weights } from './weights.ts'
 
@@ -86,7 +87,7 @@ export class Lookup {
     this.#settings = settings
     this.#place = {
       datacenter,
-      domains: altDomain === undefined ? [domain] : [domain, altDomain],
+      domains: altDomain === undefined ? [domain] : [domain, altDomain].sort((a, b) => b.length - a.length),
       declared: new Map(names.map((name) => [name.label, name])),
     }
   }
@@ -193,14 +194,11 @@ export class Lookup {
     const usable = all.filter(listedOf(all, evaluate, this.#settings))
     this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0 })
     if (!found || usable.length === 0) return this.#nothing(asked, rcode.noSuchName)
-    const { isOrdered, isForCaller } = found
     const ttl = found.isLikeService ? serviceTtl(ttls, name) : found.ttl
     const origin = { ttl, datacenter: found.datacenter ?? datacenter }
-    return {
-      ...this.#service(usable, evaluate, asked, origin),
-      isOrdered,
-      isForCaller,
-    }
+    const answerFor = (some: readonly Instance[]): Answer => this.#service(some, evaluate, asked, origin)
+    const answer = found.isOrdered ? sortedAnswer(usable, answerFor) : answerFor(usable)
+    return { ...answer, isForCaller: found.isForCaller }
   }
 
   #isDatacenter(name: string | undefined): boolean {

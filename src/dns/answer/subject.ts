@@ -40,7 +40,7 @@ export interface ParsedName {
 }
 
 export interface LocalNames {
-  /** The main domain first. All in lower case. */
+  /** The longest first, because one may end in the other. All in lower case. */
   readonly domains: readonly string[]
   readonly datacenter: string
   /** The names of features, by label. */
