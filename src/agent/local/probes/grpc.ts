@@ -24,12 +24,14 @@ const request = {
  */
 export function grpcProbe({ address, tls, guard }: Extract<CheckAction, { kind: 'grpc' }>): Probe {
   const [, server = '', service = ''] = /^([^/]*)\/?(.*)$/s.exec(address) ?? []
+  // Like Go's client, because a proxy in front of the service routes by this name.
+  const authority = tls && /^[\w.-]+$/.test(tls.serverName) && { ':authority': tls.serverName }
   return http2Probe({
     address: server,
     tls,
     guard,
     talk(session, conclude) {
-      const call = session.request(request)
+      const call = session.request({ ...request, ...authority })
       const answer: Answer = { headers: {}, body: [] }
       call.on('response', (headers) => Object.assign(answer.headers, headers))
       call.on('trailers', (headers) => Object.assign(answer.headers, headers))

@@ -43,11 +43,19 @@ function requestOf(
   { method, headers, body, followsRedirects, passingStatuses }: HttpAction,
   url: URL,
 ): HttpRequest {
+  // Node.js sends each character of a header as one byte, unless the body is a string.
+  const inUtf8 = Object.entries(headers).map(
+    ([name, values]) => [name, values.map((each) => Buffer.from(each).toString('latin1'))] as const,
+  )
   return {
     url,
     method,
-    headers: { 'user-agent': 'Consul Health Check', accept: 'text/plain, text/*, */*', ...headers },
-    body: body || undefined,
+    headers: {
+      'user-agent': 'Consul Health Check',
+      accept: 'text/plain, text/*, */*',
+      ...Object.fromEntries(inUtf8),
+    },
+    body: body ? Buffer.from(body) : undefined,
     redirects: ({ status }) => followsRedirects && !passingStatuses?.includes(status),
     keepsOwnHeaders: true,
     repair: normalizeHead,

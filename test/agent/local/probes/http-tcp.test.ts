@@ -99,6 +99,11 @@ describe('an HTTP check', () => {
     expect(lastRequest.headers.connection).toBe('close')
   })
 
+  test.each(['', 'é'])('sends headers in UTF-8, with the body "%s"', async (body) => {
+    await resultOf(http('/status/200', { method: 'POST', headers: { 'X-Name': ['é中'] }, body }))
+    expect(lastRequest).toMatchObject({ body, headers: { 'x-name': Buffer.from('é中').toString('latin1') } })
+  })
+
   test('follows redirects, without the body', async () => {
     const result = await resultOf(http('/moved', { method: 'POST', body: 'ping' }))
     expect(result).toEqual({

@@ -91,6 +91,17 @@ test('the certificate is checked for the host in the URL, whatever the Host head
   expect(names).toEqual(['localhost', 'localhost'])
 })
 
+test('a gRPC check names the TLS server as its authority', async () => {
+  const authorities: string[] = []
+  const server = createSecureServer({ cert, key }, (request, response) => {
+    authorities.push(request.authority)
+    response.end()
+  })
+  const address = await serve(server)
+  for (const tls of [named, careless]) await resultOf({ kind: 'grpc', address, tls, ...timing })
+  expect(authorities).toEqual(['web.example', address])
+})
+
 describe('a UDP check', () => {
   const udp = (address: string): CheckAction => ({ kind: 'udp', address, ...timing })
 
