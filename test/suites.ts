@@ -59,7 +59,7 @@ export const quickSuites: readonly string[] = ['unit', 'sim', 'smoke']
 export const prereleaseSuites: readonly string[] = ['install', 'languages', 'model-deep']
 
 /** These keep the processors busy, which would cause elections and failed hosts in the tests beside them. */
-const heavy = [...filesOf('e2e/{leader-loss,sdk-traffic,far-apart,catch-up}'), ...filesOf('interop/migrate')]
+const heavy = [...filesOf('e2e/{sdk-traffic,far-apart}'), ...filesOf('interop/migrate')]
 
 /**
  * Mocks, timers, the heap and the environment belong to the process, and the hooks of `loading.ts` to its first importer. Reading a

@@ -57,6 +57,16 @@ function metaOf(index: number, term: number): SnapshotMeta {
   return { index, term, configuration: servers('a', 'b', 'c'), configurationIndex: 1 }
 }
 
+test('with the default settings, the first snapshot follows 16 MiB of commands', async () => {
+  const server = await AServer.alone()
+  const mebibyte = 'x'.repeat(1 << 20)
+  for (let count = 0; count < 15; count++) await write(server, mebibyte)
+  expect(await server.snapshots.newest()).toBeUndefined()
+  await write(server, mebibyte)
+  await server.pass(1_000)
+  expect(await server.snapshots.newest()).toBeDefined()
+})
+
 describe('under heavy load', () => {
   /** With its header, more than `everyBytesMin`. */
   const long = 'x'.repeat(250)
