@@ -84,7 +84,7 @@ class Readers {
     const addresses = reply.answers.map(({ data }) => data)
     const label = `DNS for ${question.target}${reply.code === nameError ? ' (NXDOMAIN)' : ''}`
     if (this.#mayBeOwnOnly(question, addresses)) return
-    const oldestMs = this.#promisedMs(question, askedMs)
+    const oldestMs = Math.max(this.#promisedMs(question, askedMs), this.#movedMs(question))
     this.#judge(label, question, addresses, oldestMs, 'stale')
     this.#lastAnswerMs.set(question.target, oldestMs)
   }
