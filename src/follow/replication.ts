@@ -23,12 +23,18 @@ export interface ReplicationParts {
   readonly tools: Pick<Tools, 'clock' | 'log' | 'metrics' | 'followMonitor'>
 }
 
+interface Stored<Row> {
+  /** The dangling rows, which were not written. */
+  readonly waiting: readonly Row[]
+  readonly omission: string | void
+}
+
 const waitMs = 60_000
 const backoff = exponentialBackoff({ min: 1_000, max: 10_000 })
 /** While new records exceed the quota, each attempt still copies the revocations. */
 const overQuotaRetryMsMax = 4_000
 /** Longer than the backoff of the table that has the missing rows. */
-const [danglingMsMax, danglingPollMs] = [12_000, 100]
+const [danglingMsMax, danglingPollMs] = [12_000, 500]
 /** Longer than an election in the primary datacenter. */
 const toleratedMs = 30_000
 
@@ -132,9 +138,11 @@ class TableCopier<Row> {
       const pages = [first]
       for (let { next } = first; next !== undefined; next = pages.at(-1)?.next)
         pages.push(await ask(`since=${first.isWhole ? 0 : asked.since}&after=${encodeURIComponent(next)}`))
-      const omission = await this.#store({ ...first, rows: pages.flatMap(({ rows }) => rows) }, leading)
       // The next round includes what changed since the first page.
-      return { index: indexIn(reply), cluster: first.cluster, omission }
+      const index = indexIn(reply)
+      const page = { ...first, rows: pages.flatMap(({ rows }) => rows) }
+      const omission = await this.#storeLinked(page, () => ask(`since=${index}`), leading)
+      return { index, cluster: first.cluster, omission }
     }
     const retry = {
       delayMs: (failures: number, error: Error) =>
@@ -152,7 +160,39 @@ class TableCopier<Row> {
     }
   }
 
-  async #store(page: Page<Row>, leading: Cancellation): Promise<string | void> {
+  /**
+   * Dangling rows wait for a limited time, because a stalled table must not stall the others. Later changes are copied
+   * meanwhile: they may revoke access, or remove a link to a row that was deleted before it arrived.
+   */
+  async #storeLinked(
+    page: Page<Row>,
+    later: () => Promise<Page<Row>>,
+    leading: Cancellation,
+  ): Promise<string | void> {
+    const [table, { clock }] = [this.#table, this.#parts.tools]
+    const untilMs = clock.nowMs() + danglingMsMax
+    let { waiting, omission } = await this.#store(page, { mayWait: true })
+    while (waiting.length > 0) {
+      await pause(clock, danglingPollMs, leading)
+      if (leading.cancelled) throw failure('api.cancelled')
+      const changes = await later()
+      const [keys, removed] = [new Set(waiting.map((row) => table.keyOf(row))), new Set(changes.removed)]
+      const rows = [
+        ...waiting.filter((row) => !removed.has(table.keyOf(row))),
+        // Other dangling rows get their own wait in the next round.
+        ...changes.rows.filter((row) => keys.has(table.keyOf(row)) || !table.isDangling?.(row)),
+      ]
+      const stored = await this.#store(
+        { ...changes, rows, isWhole: false },
+        { mayWait: clock.nowMs() < untilMs },
+      )
+      waiting = stored.waiting
+      omission ??= stored.omission
+    }
+    return omission
+  }
+
+  async #store(page: Page<Row>, { mayWait }: { readonly mayWait: boolean }): Promise<Stored<Row>> {
     const table = this.#table
     const given = new Map(page.rows.map((row) => [table.keyOf(row), row]))
     const gone = page.isWhole ? table.copies() : page.removed.flatMap((key) => table.copyOf(key) ?? [])
@@ -163,26 +203,10 @@ class TableCopier<Row> {
       else if (table.contentOf(copy) !== table.contentOf(row)) changed.push(row)
     }
     const removed = [...new Set(gone)].filter((row) => !given.has(table.keyOf(row)))
-    const dangling = new Set([...added, ...changed].filter((row) => table.isDangling?.(row)))
-    const part = (isDangling: boolean) => ({
-      added: added.filter((row) => dangling.has(row) === isDangling),
-      changed: changed.filter((row) => dangling.has(row) === isDangling),
-      removed: isDangling ? [] : removed,
-    })
-    const omission = await table.write(part(false), page)
-    if (dangling.size === 0) return omission
-    await this.#untilLinked([...dangling], leading)
-    return (await table.write(part(true), page)) ?? omission
-  }
-
-  /** Resolves after a while in any case, because a stalled table must not stall the others. */
-  async #untilLinked(rows: readonly Row[], leading: Cancellation): Promise<void> {
-    const { clock } = this.#parts.tools
-    const untilMs = clock.nowMs() + danglingMsMax
-    while (clock.nowMs() < untilMs && rows.some((row) => this.#table.isDangling?.(row))) {
-      await pause(clock, danglingPollMs, leading)
-      if (leading.cancelled) throw failure('api.cancelled')
-    }
+    const isReady = (row: Row): boolean => !(mayWait && table.isDangling?.(row))
+    const ready = { added: added.filter(isReady), changed: changed.filter(isReady), removed }
+    const waiting = [...added, ...changed].filter((row) => !isReady(row))
+    return { waiting, omission: await table.write(ready, page) }
   }
 
   #note(error: Error | undefined): void {

@@ -119,6 +119,20 @@ test('a token waits for its policy, but not for long, and delays no deletion', a
   expect(idsOf('policies')).toEqual([])
 })
 
+test('while a token waits for its policy, later changes are copied, including its own', async () => {
+  changePrimary({ tokens: [aToken({ accessorId: 'revoked' })] })
+  changePrimary({ tokens: [aToken({ accessorId: 'brief', policies: ['policy-2'] })] })
+  here.others.set('west', async (request) =>
+    request.path.endsWith('/policies') ? replyOf(failure('raft.no-leader')) : primary.api(request),
+  )
+  const { tokens: status } = lead()
+  await eventually('the token without a policy is copied', () => idsOf('tokens').includes('revoked'))
+  changePrimary({}, { tokens: ['revoked', 'brief'], policies: ['policy-2'] })
+  await clock.advanceUntil(() => status?.index !== 0)
+  expect(idsOf('tokens')).toEqual(['token-1'])
+  expect(here.state.access.one('tokens', 'token-1').run().value?.policies).toEqual([])
+})
+
 test('global tokens return after an auth method with the name of theirs was deleted here', async () => {
   const method = { name: 'sso', type: 'jwt', displayName: '', description: '', maxTokenTtlMs: 0, config: {} }
   here.apply({ type: 'change-access', set: { authMethods: [{ ...method, tokenLocality: '' }] }, remove: {} })
