@@ -2,8 +2,9 @@ import { SignJWT } from 'jose'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { KubernetesAuth } from '../../../src/features/acl/login/kubernetes.ts'
+import type { ChangeAccessCommand } from '../../../src/state/index.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
 import { Issuer, Kubernetes, reviewer } from './issuers.ts'
 
@@ -97,6 +98,39 @@ describe('with a JWT', () => {
     // Callers are cached until a write, or until the clock of timers advances.
     await world.ask('PUT /v1/kv/a')
     expect((await register('web')).status).toBe(403)
+  })
+
+  describe('a write does not undo a deletion that precedes it in the log', () => {
+    type Ids = Readonly<Record<'AccessorID', string>>
+    const deleteBeforeNextWrite = (remove: ChangeAccessCommand['remove']): void => {
+      vi.spyOn(world.registry, 'write').mockImplementationOnce(async (command) => {
+        world.registry.apply({ type: 'change-access', set: {}, remove })
+        return world.registry.apply(command)
+      })
+    }
+    const deleted = { status: 500, text: expect.stringContaining('was deleted') }
+    const logIn = async () => login(await issuer.issue({ sub: 'web' }))
+    beforeEach(() => aMethod({ Type: 'jwt', Config: keys }))
+
+    test('a login', async () => {
+      deleteBeforeNextWrite({ authMethods: ['m'] })
+      expect(await logIn()).toMatchObject(deleted)
+      expect((await world.ask('GET /v1/acl/tokens?authmethod=m')).json).toEqual([])
+    })
+
+    test('a new binding rule', async () => {
+      deleteBeforeNextWrite({ authMethods: ['m'] })
+      const rule = { AuthMethod: 'm', BindType: 'service', BindName: 'web' }
+      expect(await world.ask('PUT /v1/acl/binding-rule', rule)).toMatchObject(deleted)
+      expect((await world.ask('GET /v1/acl/binding-rules')).json).toEqual([])
+    })
+
+    test('an update of a token', async () => {
+      const { AccessorID } = (await logIn()).json as Ids
+      deleteBeforeNextWrite({ tokens: [AccessorID] })
+      expect(await world.ask(`PUT /v1/acl/token/${AccessorID}`, { Local: true })).toMatchObject(deleted)
+      expect((await world.ask(`GET /v1/acl/token/${AccessorID}`)).status).toBe(404)
+    })
   })
 
   test('the rules of another auth method do not apply', async () => {

@@ -2,7 +2,13 @@
 import type { AclSettings } from '../../../ports/acl.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { badRequest, failure, type RegistryError } from '../../../base/failure.ts'
-import type { AccessData, AccessKind, AccessRecord, ChangeAccessCommand } from '../../../state/access.ts'
+import type {
+  AccessData,
+  AccessKind,
+  AccessRecord,
+  AuthMethodRecord,
+  ChangeAccessCommand,
+} from '../../../state/access.ts'
 import type { Call } from '../../../api/call.ts'
 import { askInPrimary } from '../../../api/remote-datacenter.ts'
 import { doneReply, errorReply, jsonReply } from '../../../api/replies.ts'
@@ -51,17 +57,31 @@ interface Saved<K extends AccessKind> {
   readonly kind: K
   readonly id: string
   readonly data: AccessData[K]
+  /** The auth method whose deletion also deletes this record. */
+  readonly method?: AuthMethodRecord
 }
 
-/** Writes one record and returns it. */
+/**
+ * Writes one record and returns it. A deletion that is in flight precedes the write in the log, although the caller's checks
+ * have not seen it. The record is then removed again, because it would undo that deletion.
+ */
 export async function save<K extends AccessKind>(
   context: AclContext,
-  { kind, id, data }: Saved<K>,
+  { kind, id, data, method }: Saved<K>,
   toJson: (record: AccessRecord<K>) => object,
 ): Promise<ApiReply> {
+  const { access } = context.registry.state
+  const before = access.one(kind, id).run().value
   const appliedIndex = await change(context, { set: { [kind]: [data] }, remove: {} })
-  const record = context.registry.state.access.one(kind, id).run().value
+  const record = access.one(kind, id).run().value
   if (!record) throw refusal('the record was deleted right after it was written')
+  const isRecreated = before !== undefined && record.createIndex === appliedIndex
+  const isOrphan =
+    method && method.createIndex !== access.one('authMethods', method.name).run().value?.createIndex
+  if (isRecreated || isOrphan) {
+    await change(context, { set: {}, remove: { [kind]: [id] } })
+    throw refusal(`${isOrphan ? `the auth method ${method.name}` : id} was deleted during this request`)
+  }
   return { ...jsonReply(toJson(record)), appliedIndex }
 }
 

@@ -87,7 +87,7 @@ interface Admission extends Pick<TokenData, 'accessorId' | 'description' | 'pers
 /** Creates the token and returns it as the response. */
 export function saveLogin(
   context: AclContext,
-  { name, tokenLocality }: AuthMethodRecord,
+  method: AuthMethodRecord,
   { accessorId, description, person, bindings, ttlMs }: Admission,
 ): Promise<ApiReply> {
   const { registry } = context
@@ -97,14 +97,16 @@ export function saveLogin(
     secretId: registry.newId(),
     description,
     ...bindings,
-    isLocal: tokenLocality !== 'global',
-    authMethod: name,
+    isLocal: method.tokenLocality !== 'global',
+    authMethod: method.name,
     expiresAtMs: ttlMs === 0 ? undefined : createdAtMs + ttlMs,
     createdAtMs,
     ...(person !== undefined && { person }),
   }
-  return save(context, { kind: 'tokens', id: accessorId, data: withHashes(token, registry) }, (saved) =>
-    tokenJson(saved, nameOf(registry.state.access)),
+  return save(
+    context,
+    { kind: 'tokens', id: accessorId, data: withHashes(token, registry), method },
+    (saved) => tokenJson(saved, nameOf(registry.state.access)),
   )
 }
 
