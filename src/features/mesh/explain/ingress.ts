@@ -22,13 +22,19 @@ export function settingsOf({ entry }: CallerFacts, link: GatewayService): Ingres
 const hostsOf = ({ hosts, service }: GatewayService): readonly string[] =>
   hosts.length > 0 ? hosts : [`${service}.ingress.*`]
 
-function serves(link: GatewayService, given: string): boolean {
+/** 0 without a match. Envoy prefers an exact host, then the longest suffix, then the longest prefix. */
+function rankOf(link: GatewayService, given: string): number {
   const host = hostOf(given)
-  const matches = (pattern: string): boolean => {
+  const rank = (pattern: string): number => {
     const [before = '', after] = hostOf(pattern).split('*')
-    return after === undefined ? host === before : host.startsWith(before) && host.endsWith(after)
+    if (after === undefined) return host === before ? Infinity : 0
+    return host.startsWith(before) && host.endsWith(after)
+      ? after.length * host.length + before.length + 1
+      : 0
   }
-  return link.protocol === 'tcp' || hostsOf(link).some(matches)
+  return link.protocol === 'tcp'
+    ? Infinity
+    : hostsOf(link).reduce((best, each) => Math.max(best, rank(each)), 0)
 }
 
 export function explainListeners(facts: Facts): Finding[] {
@@ -48,10 +54,16 @@ export function explainListeners(facts: Facts): Finding[] {
   )
   const offer = `the ingress gateway ${source} exposes ${destination} on port ${some(ports)}`
   const host = request?.headers['host'] ?? request?.headers[':authority']
-  if (host !== undefined && !found.some((link) => serves(link, host)))
+  if (host !== undefined && !found.some((link) => rankOf(link, host) > 0))
     return [
       say('failed', `${offer}, and not for ${host}`, "add it to the Hosts in the gateway's config entry"),
     ]
+  const isPreferred = (other: GatewayService): boolean =>
+    host !== undefined &&
+    found.some((link) => link.port === other.port && rankOf(other, host) > rankOf(link, host))
+  const rival = links.value.find(isPreferred)
+  if (rival)
+    return [say('unknown', `${offer}, but ${rival.service} matches ${host} better on port ${rival.port}`)]
   if ('problem' in entry)
     return [say('ok', offer), say('unknown', `the entry of ${source}: ${entry.problem}`)]
   if (request && isNormalizedFirst(facts, request) && found.some(({ protocol }) => protocol !== 'tcp')) {

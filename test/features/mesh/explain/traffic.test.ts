@@ -295,12 +295,15 @@ describe('gateways', () => {
   })
   const plain = (changes: Partial<Instance> = {}): Instance =>
     sidecar('db', { kind: '', id: 'db-1', ...changes })
-  const door = (Hosts: string[], more: object = {}): Partial<Facts> => ({
+  const door = (Hosts: string[], more: object = {}, otherHosts = ['*']): Partial<Facts> => ({
     ...http,
     caller: {
       inMesh: known([]),
       named: known([sidecar('web', { kind: 'ingress-gateway' })]),
-      links: known([link({ Port: 80, Protocol: 'http', Hosts })]),
+      links: known([
+        link({ Port: 80, Protocol: 'http', Hosts }),
+        link({ Service: { Name: 'shop' }, Port: 80, Protocol: 'http', Hosts: otherHosts }),
+      ]),
       entry: known(
         entryFromJson('ingress-gateway', {
           Name: 'web',
@@ -366,6 +369,15 @@ describe('gateways', () => {
       { ...door(['*.example.com']), ...asking({ headers: { host: 'A.example.com:80' } }) },
       'yes',
       'on port 80',
+    ],
+    [
+      'a host that another service matches better',
+      {
+        ...door(['*.example.com'], {}, ['a.example.com']),
+        ...asking({ headers: { host: 'a.example.com' } }),
+      },
+      'unknown',
+      'shop matches a.example.com better',
     ],
     [
       'another host',
