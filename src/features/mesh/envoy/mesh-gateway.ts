@@ -1,7 +1,7 @@
 /** A mesh gateway: it routes each connection by SNI, and forwards the encrypted bytes. */
 import type { ServiceResolver } from '../entries/kinds/service-resolver.ts'
 import { serviceSni } from '../names.ts'
-import type { MeshGatewayState, OfferedService, Registration } from '../watch/proxy-state.ts'
+import type { MeshGatewayState, ForwardedService, Registration } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import {
   balancerFields,
@@ -68,7 +68,7 @@ function serviceFields(registration: Registration, resolver: ServiceResolver | u
 /** Each cluster is named after the SNI that selects it. */
 const serviceClusters = memoized(
   (
-    { name: service, resolver, endpoints }: OfferedService,
+    { name: service, resolver, endpoints }: ForwardedService,
     registration: Registration,
     trustDomain: string,
   ): Resource[] => {

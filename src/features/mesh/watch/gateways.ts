@@ -1,7 +1,7 @@
 /** The parts of the state that only gateways have. */
 import { foldCase } from '../../../state/topics.ts'
 import { hostOf, whyNotInLeaf } from '../ca/api/dns-names.ts'
-import { dnsNamesMax } from '../ca/records.ts'
+import { dnsNamesMax, serviceNameProblem } from '../ca/records.ts'
 import type { GatewayService } from '../catalog/gateway-service.ts'
 import type { Query } from './answers.ts'
 import { required } from './derive.ts'
@@ -9,6 +9,7 @@ import type {
   CommonState,
   Endpoint,
   EntryOf,
+  ForwardedService,
   IngressState,
   LinkedService,
   Registration,
@@ -154,6 +155,12 @@ function readLinked(
 ): LinkedService | undefined {
   const { link } = of
   const name = link.service
+  const problem = serviceNameProblem(name)
+  if (problem !== undefined) {
+    // Waiting for its certificate would hold back the listener forever.
+    reading.problems.add(`the gateway leaves out ${JSON.stringify(name.slice(0, 64))}: ${problem}`)
+    return undefined
+  }
   const needed = <T>(query: Query<T>): { readonly value: T } | undefined => {
     const answer = reading.read(query)
     // An Envoy that predates the watch still serves the service, with its old intentions.
@@ -164,9 +171,10 @@ function readLinked(
   const intentions = needed(intentionsQuery(name))
   const defaults = needed(entryQuery('service-defaults', name))
   const resolver = needed(entryQuery('service-resolver', name))
+  const wanted = readSubsets(reading, of, resolver?.value)
   // Until a new subset has its endpoints, the previous resolver stays.
-  const instances =
-    readSubsets(reading, of, resolver?.value) ?? (previous && readSubsets(reading, of, previous.resolver))
+  const isComplete = wanted?.unknownSubsets.length === 0
+  const instances = isComplete || !previous ? wanted : readSubsets(reading, of, previous.resolver)
   if (!leaf || !intentions || !defaults || !resolver || !instances) return undefined
   return keepIfSame(previous, {
     name,
@@ -176,24 +184,29 @@ function readLinked(
     defaults: defaults.value,
     resolver: instances.resolver,
     endpoints: keepIfSame(previous?.endpoints, instances.endpoints),
+    unknownSubsets: keepIfSame(previous?.unknownSubsets, instances.unknownSubsets),
   })
 }
 
+/** A subset that cannot be read has no endpoints, so that it holds back neither intentions nor other services. */
 function readSubsets(
   reading: Reading,
   { link, datacenter }: Link,
   resolver: LinkedService['resolver'],
-): Pick<LinkedService, 'resolver' | 'endpoints'> | undefined {
+): Required<Omit<ForwardedService, 'name'>> | undefined {
   const subsets = Object.entries({ '': { filter: '', onlyPassing: false }, ...resolver?.subsets })
   const endpoints = new Map<string, readonly Endpoint[]>()
+  const unknownSubsets: string[] = []
   for (const [name, subset] of subsets) {
     const selection = { service: link.service, datacenter, subset }
     const query = endpointsQuery(selection, { datacenter, instances: 'service' })
     const answer = reading.instances(link.service, query)
-    const known = reading.optional(answer)
+    const known = reading.endpoints(answer)
     if (known) endpoints.set(name, known.value)
-    else if (answer.is === 'late' && resolver)
-      reading.holdBack(link.service, `its resolver cannot be followed: ${answer.problem}`)
+    if (answer.is !== 'late') continue
+    endpoints.set(name, [])
+    unknownSubsets.push(name)
+    if (resolver) reading.holdBack(link.service, `its resolver cannot be followed: ${answer.problem}`)
   }
-  return endpoints.size === subsets.length ? { resolver, endpoints } : undefined
+  return endpoints.size === subsets.length ? { resolver, endpoints, unknownSubsets } : undefined
 }

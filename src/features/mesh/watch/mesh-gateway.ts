@@ -7,7 +7,13 @@ import type { ServiceResolver } from '../entries/kinds/service-resolver.ts'
 import { servicesPath } from '../mesh-gateways/routes.ts'
 import { required } from './derive.ts'
 import type { Query } from './answers.ts'
-import type { CommonState, Endpoint, MeshGatewayState, OfferedService, Registration } from './proxy-state.ts'
+import type {
+  CommonState,
+  Endpoint,
+  MeshGatewayState,
+  ForwardedService,
+  Registration,
+} from './proxy-state.ts'
 import { endpointsQuery } from './queries.ts'
 import { gatewaysQuery } from './through-gateways.ts'
 import { keepIfSame } from './unchanged.ts'
@@ -86,14 +92,16 @@ function readDatacenters(reading: Reading, own: string, previous: Datacenters = 
 
 function readService(
   reading: Reading,
-  { name, resolver }: Pick<OfferedService, 'name' | 'resolver'>,
+  { name, resolver }: Pick<ForwardedService, 'name' | 'resolver'>,
   datacenter: string,
-  previous: OfferedService | undefined,
-): OfferedService {
+  previous: ForwardedService | undefined,
+): ForwardedService {
   const subsets = Object.entries({ '': { filter: '', onlyPassing: false }, ...resolver?.subsets })
+  const unknownSubsets: string[] = []
   const endpoints = subsets.map(([subsetName, subset]) => {
     const query = endpointsQuery({ service: name, datacenter, subset }, { datacenter, instances: 'connect' })
     const answer = reading.instances(name, query)
+    if (answer.is === 'late') unknownSubsets.push(subsetName)
     const before = previous?.endpoints.get(subsetName)
     // A subset with a new filter keeps its instances until the new ones are known.
     const meanwhile = answer.is === 'pending' || before?.length === 0 ? before : undefined
@@ -102,6 +110,7 @@ function readService(
   return keepIfSame(previous, {
     name,
     resolver,
-    endpoints: keepIfSame<OfferedService['endpoints']>(previous?.endpoints, new Map(endpoints)),
+    endpoints: keepIfSame<ForwardedService['endpoints']>(previous?.endpoints, new Map(endpoints)),
+    unknownSubsets: keepIfSame(previous?.unknownSubsets, unknownSubsets),
   })
 }

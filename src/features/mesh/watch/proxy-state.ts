@@ -79,31 +79,30 @@ export interface TerminatingState extends CommonState {
   readonly services: readonly LinkedService[]
 }
 
-/** A service outside the mesh that a terminating gateway represents. */
-export interface LinkedService {
+/** A service to whose instances a gateway forwards connections. */
+export interface ForwardedService {
   readonly name: string
+  readonly resolver: EntryOf<'service-resolver'> | undefined
+  /** Keyed by resolver subset. The empty name holds all instances. */
+  readonly endpoints: ReadonlyMap<string, readonly Endpoint[]>
+  /** The subsets that have no endpoints only because they could not be read in time. */
+  readonly unknownSubsets?: readonly string[]
+}
+
+/** A service outside the mesh that a terminating gateway represents. Its endpoints come from `/health/service`. */
+export interface LinkedService extends ForwardedService {
   readonly link: GatewayService
   readonly leaf: Leaf
   readonly intentions: Intentions
   readonly defaults: EntryOf<'service-defaults'> | undefined
-  readonly resolver: EntryOf<'service-resolver'> | undefined
-  /** From `/health/service`, keyed by resolver subset. The empty name holds all instances. */
-  readonly endpoints: ReadonlyMap<string, readonly Endpoint[]>
 }
 
 export interface MeshGatewayState extends CommonState {
   readonly kind: 'mesh-gateway'
-  readonly services: readonly OfferedService[]
+  /** The services that other datacenters can reach. Their endpoints come from `/health/connect`. */
+  readonly services: readonly ForwardedService[]
   /** The mesh gateways of each other datacenter. */
   readonly datacenters: ReadonlyMap<string, readonly Endpoint[]>
-}
-
-/** A service of the mesh that other datacenters reach through a mesh gateway. */
-export interface OfferedService {
-  readonly name: string
-  readonly resolver: EntryOf<'service-resolver'> | undefined
-  /** From `/health/connect`, keyed by resolver subset. The empty name holds all instances. */
-  readonly endpoints: ReadonlyMap<string, readonly Endpoint[]>
 }
 
 /** The proxy's own service, with the merged defaults. */

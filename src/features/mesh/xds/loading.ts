@@ -1,5 +1,6 @@
 /** After an agent restart, Envoy may hold data that the agent cannot read yet. Envoy keeps exactly that data and nothing else. */
-import type { ProxyState, UpstreamState } from '../watch/proxy-state.ts'
+import { serviceSni } from '../names.ts'
+import type { MeshGatewayState, ProxyState, TerminatingState } from '../watch/proxy-state.ts'
 import type { ResourceType } from '../envoy/resource.ts'
 import { envoyResources } from '../envoy/resources.ts'
 import { upstreamLabel } from '../envoy/sidecar.ts'
@@ -8,20 +9,30 @@ import { unknownClusters } from '../envoy/upstream.ts'
 /** Whether a cluster holds another datacenter's gateways instead of a service's instances. */
 const isOfDatacenter = (cluster: string): boolean => /^[^.]+\.internal\.[^.]+\.consul$/.test(cluster)
 
-function upstreamsOf(state: ProxyState): readonly UpstreamState[] {
-  if (state.kind === 'connect-proxy') return state.upstreams.map((each) => each.state)
-  return 'upstreams' in state ? [...state.upstreams.values()] : []
+function unknownSubsetClusters(state: TerminatingState | MeshGatewayState): string[] {
+  const [{ trustDomain }, { datacenter }] = [state.roots, state.registration]
+  return state.services.flatMap(({ name: service, resolver, endpoints, unknownSubsets = [] }) =>
+    [...endpoints.keys()]
+      .filter((subset) => unknownSubsets.includes(subset || (resolver?.defaultSubset ?? '')))
+      .map((subset) => serviceSni({ trustDomain, datacenter, service }, subset)),
+  )
+}
+
+/** If Envoy also kept the old instances of a cluster that is known to be empty, it would never fail over. */
+function unknownClustersOf(state: ProxyState): string[] {
+  if (state.kind === 'connect-proxy') return state.upstreams.flatMap((each) => unknownClusters(each.state))
+  if (state.kind === 'terminating-gateway') return unknownSubsetClusters(state)
+  if (state.kind !== 'mesh-gateway') return [...state.upstreams.values()].flatMap(unknownClusters)
+  const datacenters = [...state.datacenters]
+    .filter(([, gateways]) => gateways.length === 0)
+    .map(([name]) => `${name}.internal.${state.roots.trustDomain}`)
+  return [...unknownSubsetClusters(state), ...datacenters].map((name) => name.toLowerCase())
 }
 
 /** Returns a test for whether a resource in a partial state may be absent or incomplete only because its data is unreadable. */
 export function loadingIn(state: ProxyState): (type: ResourceType, name: string) => boolean {
-  const resources = envoyResources(state)
-  const present = new Set(resources.map(({ type, name }) => `${type} ${name}`))
-  const empty = resources
-    .filter(({ type, json }) => type === 'endpoints' && (json['endpoints'] as unknown[]).length === 0)
-    .map(({ name }) => name)
-  // If Envoy kept the old instances of a cluster that is known to be empty, it would never fail over.
-  const unknown = new Set(state.kind === 'mesh-gateway' ? empty : upstreamsOf(state).flatMap(unknownClusters))
+  const present = new Set(envoyResources(state).map(({ type, name }) => `${type} ${name}`))
+  const unknown = new Set(unknownClustersOf(state))
   const lacksServices = state.lacksServices ?? false
   const labels = state.registration.proxy.upstreams.map(upstreamLabel)
   const lacksDatacenters = state.kind === 'mesh-gateway' && state.datacenters.size === 0

@@ -211,6 +211,15 @@ test('a gateway keeps a datacenter that a starting server does not list, until t
   expect(resourcesOf(await newest())).not.toHaveProperty(['cluster dc2'])
 })
 
+test('after a restart, a gateway drops the instances of a service that is known to have none', async () => {
+  const newest = followGateway(['dc1'])
+  agent.set('/v1/health/connect/db', [])
+  agent.set('/v1/internal/mesh/services', ['db'])
+  const state = await newest()
+  expect(resourcesOf(state)).toHaveProperty(['endpoints db.default.dc1'])
+  expect(loadingIn(state)('endpoints', `db.default.dc1.internal.${trustDomain}`)).toBe(false)
+})
+
 test('an Envoy keeps its way to other datacenters until its restarted agent knows one', async () => {
   const newest = followGateway(['dc1'])
   const state = await newest()
