@@ -9,4 +9,6 @@ export interface Condition<Code extends ConditionCode = ConditionCode> {
   readonly message: string
   /** The affected nodes, if they differ from the node that raises the condition. */
   readonly affected?: readonly string[]
+  /** Replaces `affected` in reports to the leader. */
+  readonly affectedCount?: number
 }

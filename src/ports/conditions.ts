@@ -24,7 +24,7 @@ export interface ConditionGroup {
   readonly code: ConditionCode
   readonly severity: Severity
   /** Sorted by name. */
-  readonly nodes: readonly { readonly node: string; readonly isServer: boolean; readonly message: string }[]
+  readonly nodes: readonly (Omit<NodeCondition, 'code'> & { readonly isServer: boolean })[]
 }
 
 /** The lasting conditions of all agents of the datacenter, which only the leader knows. */

@@ -10,6 +10,7 @@ export const seesConditions = (viewer: Authorizer | undefined): boolean =>
   viewer?.allows('operator', 'read', '') ?? true
 
 export interface ConditionRow {
+  /** Its `instances` is the number of affected nodes. */
   readonly row: Failure
   readonly nodes: readonly string[]
 }
@@ -26,22 +27,31 @@ export function conditionRows(
     if (!first || severity !== 'action') return []
     const nodes = visible.map(({ node }) => node)
     const mayRead = first.isServer || !viewer || viewer.allows('agent', 'read', first.node)
-    const words =
+    const about =
       code === 'health-outdated'
-        ? { checkName: code, output: fullestMessage(visible) }
+        ? { checkName: code, ...fullestReport(visible) }
         : {
             checkName: `${code} on ${nodes.length === 1 ? first.node : `${nodes.length} nodes`}`,
             output: `${listed(nodes)}: ${mayRead ? first.message : 'details need agent:read'}`,
+            instances: nodes.length,
           }
-    const check = { ...noCheck, checkId: conditionPrefix + code, ...words }
+    const check = { ...noCheck, checkId: conditionPrefix + code, ...about }
     const nowhere = { node: '', serviceId: '', serviceName: '', service: '' }
-    return [{ nodes, row: recordOf({ ...nowhere, ...check, ...noLabels, ...healthOfNode }) }]
+    return [{ nodes, row: recordOf({ ...nowhere, ...noLabels, ...healthOfNode, ...check }) }]
   })
 }
 
 /** Servers raise `health-outdated` about other nodes, which their messages name. Only the leader knows about rejected tokens. */
-const fullestMessage = (reports: ConditionGroup['nodes']): string =>
-  reports.reduce(
-    (best, { isServer, message }) => (isServer && message.length > best.length ? message : best),
-    '',
-  )
+function fullestReport(reports: ConditionGroup['nodes']): { output: string; instances: number } {
+  const [fullest] = reports
+    .filter(({ isServer }) => isServer)
+    .map(({ message, affectedCount = 0 }) => ({ output: message, instances: affectedCount }))
+    .sort((a, b) => b.instances - a.instances || b.output.length - a.output.length)
+  return fullest ?? { output: '', instances: 0 }
+}
+
+/** The number of nodes must grow by half, so a condition that creeps over 1,000 nodes causes only 16 messages. */
+export function hasSpread(announced: Failure, current: Failure): boolean {
+  const [before, now] = [announced.facts?.instances ?? 0, current.facts?.instances ?? 0]
+  return now > before && now >= 1.5 * before
+}

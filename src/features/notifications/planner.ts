@@ -6,6 +6,7 @@ import {
   causeOf,
   changeOf,
   failureKey,
+  isCondition,
   isWhole,
   ownerKey,
   subjectKey,
@@ -78,6 +79,9 @@ const latestMs = (seconds: number): number => (seconds + 1) * 1_000
 
 type Timing = Pick<HealthWatch, 'forMs' | 'recoveryForMs' | 'format'>
 
+/** A condition has no time until it is announced. If its row is already open, it has spread. */
+const isConditionNews = (failure: Failure): boolean => isCondition(failure) && failure.since === 0
+
 const eventOf = ({ change }: Candidate): Draft['event'] =>
   isWhole(change, 'gone') ? 'gone' : isWhole(change, 'flapping') ? 'flapping' : 'failure'
 
@@ -141,13 +145,14 @@ export class Planner {
     const earliestMs = isTimedByMatch ? (this.#firstPlanMs ??= nowMs) : this.#restoredMs
     const candidateOf = (failure: Failure, previous: Change['previous']): Candidate => {
       const key = failureKey(failure)
-      const seen = previous === '' ? before.get(key) : undefined
+      const isNew = previous === '' || isConditionNews(failure)
+      const seen = isNew ? before.get(key) : undefined
       // A change between warning and critical continues a failure. The same status with a new time means that it was interrupted.
       const continues = seen && (seen.last.status !== failure.status || seen.last.since === failure.since)
       const { since, noticedMs } = continues
         ? seen
         : { since: failure.since || Math.floor(nowMs / 1_000), noticedMs: nowMs }
-      if (previous === '') this.#pending.set(key, { last: failure, since, noticedMs })
+      if (isNew) this.#pending.set(key, { last: failure, since, noticedMs })
       const matchedMs = isTimedByMatch && previous === '' && failure.serviceId !== '' ? noticedMs : 0
       const dueMs = this.#past.latest(latestMs(since), matchedMs, earliestMs) + forMs
       return { change: changeOf({ ...failure, since }, { previous }), dueMs }
@@ -157,7 +162,7 @@ export class Planner {
       const key = failureKey(failure)
       const previous = unmatched.get(key)?.status ?? ''
       unmatched.delete(key)
-      if (previous === failure.status) continue
+      if (previous === failure.status && !isConditionNews(failure)) continue
       const candidate = candidateOf(failure, previous)
       if (situation.isSilenced(failure)) continue
       candidates.push(candidate)

@@ -27,6 +27,8 @@ export const limits = { announced: 20_000, queuedMessages: 200, queuedChanges: 2
 const visibilityMs = 5_000
 /** A condition's report outlasts its cause by less than this. */
 const reportLagMs = 60_000
+/** A new leader needs up to 50 s to notice that its replication stalls, and 30 s more to report that. */
+const ownConditionsMs = 100_000
 /** A token may not be available immediately after a start or a restore. */
 const blockedMs = { first: 60_000, repeat: 3_600_000 }
 
@@ -38,6 +40,7 @@ export class RunningWatch {
   readonly #parts: WatchParts
   readonly #filter: WatchFilter
   readonly #planner: Planner
+  readonly #startedMs: number
   #visibility = { warnings: [] as readonly string[], untilMs: 0 }
   #viewer: Authorizer | undefined = denied
   #notifyBlockedAtMs: number | undefined
@@ -48,6 +51,7 @@ export class RunningWatch {
     this.#planner = new Planner(restoredMs)
     this.watch = watch
     this.#parts = parts
+    this.#startedMs = parts.clock.nowMs()
     this.#filter = compileFilter(watch.filter)
     this.sender = new Sender(watch, parts, () => this.#reminders())
   }
@@ -128,6 +132,7 @@ export class RunningWatch {
       announced,
       forMs: this.watch.forMs,
       hasFailedLately: clock.nowMs() < this.#failedAtMs + reportLagMs,
+      isNewLeader: clock.nowMs() < this.#startedMs + ownConditionsMs,
       conditions: this.#conditions,
     }
     const situation = yield* new Selection(context).situation(unhealthy)

@@ -9,7 +9,7 @@ import { foldCase } from '../../state/topics.ts'
 import type { Timeline } from '../history/records.ts'
 import { isFlapping, isGone, isHealthy, stateSince } from '../history/states.ts'
 import { historyTimelines } from '../history/tables.ts'
-import { conditionRows } from './conditions.ts'
+import { conditionRows, hasSpread } from './conditions.ts'
 import {
   checkEvidence,
   departureEvidence,
@@ -49,6 +49,8 @@ export interface SelectionContext {
   readonly forMs: number
   /** The watch's receiver would only learn of its own outage once that is over. */
   readonly hasFailedLately: boolean
+  /** A new leader may not have found its own conditions yet. */
+  readonly isNewLeader: boolean
   /** Undefined unless the watch subscribes to conditions and may read them. */
   readonly conditions: ReportedConditions | undefined
 }
@@ -73,7 +75,8 @@ export function refreshed(
   { state, viewer }: Pick<SelectionContext, 'state' | 'viewer'>,
   failure: Failure,
 ): Failure {
-  if (state.formatLevel < gates.notificationFacts || !isVisible(viewer, failure)) return failure
+  if (state.formatLevel < gates.notificationFacts || isCondition(failure) || !isVisible(viewer, failure))
+    return failure
   const facts = failure.facts ?? { service: failure.serviceName, notes: '', ...noLabels }
   return { ...failure, facts: { ...facts, ...healthOf(state, failure.serviceName) } }
 }
@@ -119,11 +122,11 @@ export class Selection {
   }
 
   #endingOf(failure: Failure, losses: Losses): Ending | undefined {
-    const { state, viewer, conditions } = this.#at
+    const { state, viewer, conditions, isNewLeader } = this.#at
     const excluded = { reason: 'excluded', since: 0 } as const
     if (isCondition(failure)) {
       if (!conditions) return excluded
-      return conditions.isComplete() ? { reason: 'passing', since: 0 } : undefined
+      return conditions.isComplete() && !isNewLeader ? { reason: 'passing', since: 0 } : undefined
     }
     const ending = endingOf(state, failure)
     if (ending && !isVisible(viewer, failure)) return excluded
@@ -267,8 +270,9 @@ export class Selection {
     for (const { row, nodes } of conditionRows(conditions?.groups() ?? [], viewer)) {
       const known = this.#announced.get(failureKey(row))
       if (!known && hasFailedLately && row.checkId === `${conditionPrefix}notifications-failing`) continue
-      if (known || nodes.some((node) => !isSilenced(state, { node, service: '' }, nowMs)))
-        this.#failing.push(known ?? row)
+      const isAudible = nodes.some((node) => !isSilenced(state, { node, service: '' }, nowMs))
+      if (isAudible && (!known || hasSpread(known, row))) this.#failing.push(row)
+      else if (known) this.#failing.push(known)
     }
   }
 

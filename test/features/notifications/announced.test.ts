@@ -170,12 +170,48 @@ test('a watch that asks for conditions gets one message for each code that needs
 
 test('a reminder names the nodes that have the condition now', async () => {
   const world = new World({ conditions: true, repeat: '1m' })
-  world.conditions = [group('catalog-refuses', 1)]
+  world.conditions = [group('catalog-refuses', 150)]
   await world.read(50)
   world.conditions = [group('catalog-refuses', 200)]
   expect(await world.read(60)).toEqual([
     expect.stringContaining('[STILL CRITICAL] dc1: catalog-refuses on 200 nodes'),
   ])
+})
+
+test('a condition is announced again when its nodes have grown by half for long enough', async () => {
+  const world = new World({ conditions: true })
+  const titlesWith = async (count: number, seconds = 40): Promise<string> => {
+    world.conditions = [group('catalog-refuses', count)]
+    return (await world.read(seconds)).map((text) => text.split('\n')[0]).join()
+  }
+  await titlesWith(1)
+  expect([await titlesWith(2, 20), await titlesWith(1)]).toEqual(['', ''])
+  expect(await titlesWith(4)).toBe('[CRITICAL] dc1: catalog-refuses on 4 nodes')
+  world.elect([watchOf({ conditions: true })])
+  expect([await titlesWith(2), await titlesWith(5)]).toEqual(['', ''])
+  expect(await titlesWith(6)).toBe('[CRITICAL] dc1: catalog-refuses on 6 nodes')
+})
+
+test('outdated health spreads with the nodes that it names, not with the servers that report it', async () => {
+  const world = new World({ conditions: true })
+  const messagesWith = async (servers: number, affectedCount: number): Promise<number> => {
+    const nodes = times(servers, (at) => [{ node: `s${at}`, isServer: true, message: '', affectedCount }])
+    world.conditions = [{ code: 'health-outdated', severity: 'action', nodes }]
+    return (await world.read(40)).length
+  }
+  expect([await messagesWith(1, 1), await messagesWith(3, 1), await messagesWith(3, 2)]).toEqual([1, 0, 1])
+})
+
+test('a new leader resolves no condition before it could have found it itself', async () => {
+  const world = new World({ conditions: true })
+  const stalled = [group('replication-stalled', 1)]
+  world.conditions = stalled
+  await world.read(200)
+  world.elect([watchOf({ conditions: true })])
+  world.conditions = []
+  expect(await world.read(80)).toEqual([])
+  world.conditions = stalled
+  expect(await world.read(80)).toEqual([])
 })
 
 test('outdated health is not attributed to the servers that report it', async () => {
