@@ -425,6 +425,7 @@ export interface Link {
 
 /** A token, policy or role. Fields that only some of them have are optional. */
 export interface AccessRecord {
+  ModifyIndex?: number
   ID?: string
   AccessorID?: string
   SecretID?: string

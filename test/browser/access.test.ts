@@ -106,6 +106,30 @@ test('a new token has the permissions of its policy, and other tabs do not show 
   await other.close()
 })
 
+test('the form of a token follows its policies, and does not silently undo a revocation', async () => {
+  const api = new ApiClient({ address: `${agent.host}:8500`, token: management })
+  const AccessorID = '11111111-2222-3333-4444-777777777777'
+  const write = (path: string, body: object) => api.request('PUT', path, { body: JSON.stringify(body) })
+  const grant = (Description: string, Policies: object[]) =>
+    write(`/v1/acl/token/${AccessorID}`, { Description, Policies })
+  await write('/v1/acl/token', { AccessorID })
+  await logIn(management)
+  await open(`access/tokens/${AccessorID}`)
+  const box = (name: string, checked: boolean) => page.getByRole('checkbox', { name, checked })
+  await box('global-management', false).waitFor()
+  await grant('granted', [{ Name: 'global-management' }])
+  await box('global-management', true).waitFor()
+  await box('global-read-only', false).click()
+  await grant('revoked', [])
+  await page.getByRole('heading', { name: 'revoked' }).waitFor()
+  await button('Save').click()
+  await page.getByRole('alert').getByText('while you were editing').waitFor()
+  await button('Save').click()
+  await eventually('the second attempt is saved', async () => {
+    return (await api.request('GET', `/v1/acl/token/${AccessorID}`)).body.includes('global-read-only')
+  })
+})
+
 test('a deleted token disappears from the list', async () => {
   await logIn(management)
   await page.getByRole('link', { name: 'Tokens' }).click()

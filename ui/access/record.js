@@ -40,6 +40,8 @@ class RecordView {
   #others
   /** What the user has changed so far. @type {Partial<AccessRecord>} */
   #changes = {}
+  /** The version that the changes are based on. @type {number | undefined} */
+  #base
   #actions
 
   /** @param {Page} page @param {string} name @param {string} id */
@@ -159,9 +161,7 @@ class RecordView {
           { key: link.ID },
           h('input', {
             type: 'checkbox',
-            created: (element) => {
-              element.checked = chosen.some(({ ID }) => ID === link.ID)
-            },
+            checked: chosen.some(({ ID }) => ID === link.ID),
             onchange: (event) => toggle(link, event.target.checked),
           }),
           h('span', verbatim(link.Name), h('small', verbatim(link.Description))),
@@ -185,9 +185,7 @@ class RecordView {
           h('input', {
             type: 'radio',
             name: 'locality',
-            created: (element) => {
-              element.checked = Local === local
-            },
+            checked: Local === local,
             onchange: () => this.#change({ Local: local }),
           }),
           name,
@@ -210,6 +208,7 @@ class RecordView {
 
   /** @param {Partial<AccessRecord>} changes */
   #change(changes) {
+    this.#base ??= this.#stored?.value?.ModifyIndex
     this.#changes = { ...this.#changes, ...changes }
     this.#page.redraw()
   }
@@ -229,7 +228,16 @@ class RecordView {
     if (name) throw new Error(say('methodExists', { name }))
   }
 
+  /** The API has no check-and-set for these records. Warns once, so that saving again overwrites. */
+  #refuseConflict() {
+    const index = this.#stored?.value?.ModifyIndex ?? 0
+    if (this.#base === undefined || index <= this.#base) return
+    this.#base = index
+    throw new Error(say('recordChanged'))
+  }
+
   async #save() {
+    this.#refuseConflict()
     if (this.#name === 'auth-methods' && !this.#stored) await this.#refuseTakenName()
     const body = JSON.stringify(this.#body())
     const address = this.#id === '' ? this.#kind.item : `${this.#kind.item}/${encodeURIComponent(this.#id)}`
@@ -241,6 +249,7 @@ class RecordView {
     // Otherwise, the form would show the old values until the next update.
     this.#stored.value = saved
     // Keep anything that the user has typed in the meantime.
+    this.#base = this.#changes === sent ? undefined : saved.ModifyIndex
     if (this.#changes === sent) this.#changes = {}
   }
 

@@ -135,7 +135,8 @@ function setProps(element, before, after) {
     const value = after[name]
     if (value === before[name] || name === 'key' || name === 'created') continue
     if (name.startsWith('--')) element.style.setProperty(name, String(value))
-    else if (name.startsWith('on') || name === 'value') Reflect.set(element, name, value ?? null)
+    else if (name.startsWith('on') || name === 'value' || name === 'checked')
+      Reflect.set(element, name, value ?? null)
     else if (value === undefined || value === false) element.removeAttribute(name)
     else element.setAttribute(name, value === true ? '' : String(value))
   }

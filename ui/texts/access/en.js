@@ -37,6 +37,8 @@ export const texts = {
   valid: 'Valid',
   inAllDatacenters: 'in all datacenters',
   inThisDatacenter: 'in this datacenter only',
+  recordChanged:
+    'Not saved: somebody changed this while you were editing. Reload the page to see their version, or save again to overwrite it.',
   recordWillBeDeleted: '{name} will be deleted, and its users lose the permissions that it grants.',
   loggedInWith: 'You are logged in with',
   tokensMean: 'Secrets that users and applications authenticate with.',

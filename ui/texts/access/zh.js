@@ -37,6 +37,7 @@ export const texts = {
   valid: '有效范围',
   inAllDatacenters: '所有数据中心',
   inThisDatacenter: '仅限当前数据中心',
+  recordChanged: '未保存：您编辑期间，此项已被他人修改。请刷新页面查看对方的版本，或再次保存以覆盖。',
   recordWillBeDeleted: '{name} 将被删除，其使用者会失去由此获得的权限。',
   loggedInWith: '当前登录的令牌',
   tokensMean: '用户和程序用于登录的凭据。',
