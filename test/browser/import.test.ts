@@ -61,6 +61,14 @@ test('the flags of a lock survive export, import, editing and restoring', async 
   await holds('one')
 })
 
+test('an import sets the expiry that an export has written', async () => {
+  await open('kv/leases/')
+  await choose([{ ...entry('leases/a', '1'), expire: '1h0m0s' }, entry('leases/b', '2')])
+  await confirm()
+  await eventually('it is imported', async () => (await read('leases/b')) === '2')
+  expect(JSON.parse(await read('leases/a', ''))).toMatchObject([{ Value: btoa('1'), Expire: '1h0m0s' }])
+})
+
 test('an import stays in the open folder, and lists its keys first', async () => {
   await agent.put('/v1/kv/prod/db/host', 'real')
   await open('kv/staging/')

@@ -6,11 +6,11 @@ import { faultInJson } from './json-fault.js'
  * @import { Texts } from '../parts/language.js'
  * @import { Fault } from './formats.js'
  *
- * @typedef {{ key: string, flags: string | undefined, value: string }} Entry with its value in Base64
+ * @typedef {{ key: string, flags: string | undefined, value: string, expire?: string }} Entry with its value in Base64
  * @typedef {{ problem: keyof Texts, entry: number, key: string, found: string }} BadEntry
  */
 
-const members = new Set(['key', 'flags', 'value'])
+const members = new Set(['key', 'flags', 'value', 'expire'])
 
 /**
  * All entries, or the first thing that is wrong. Undefined if the file is not a list of keys.
@@ -41,7 +41,9 @@ export function readEntries(text) {
     if (flags !== undefined && !areFlags(flags)) return bad('entryWithBadFlags')
     const value = given.has('value') || key.endsWith('/') ? base64Of(given.get('value') ?? '') : undefined
     if (value === undefined) return bad('entryWithBadValue')
-    entries.set(key, { key, flags, value })
+    // The agent validates the duration.
+    const expire = given.get('expire') ?? undefined
+    entries.set(key, { key, flags, value, ...(expire !== undefined && { expire: String(expire) }) })
   }
   return { entries: [...entries.values()] }
 }

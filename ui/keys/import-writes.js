@@ -8,7 +8,7 @@ import { Conflict, change, send } from '../parts/live.js'
 import { keyPath } from './drafts.js'
 import { bytesOf } from './value.js'
 
-/** @typedef {{ Key: string, Flags: string, Value: string, Index: number }} Write replaces only the version with this index */
+/** @typedef {{ Key: string, Flags: string, Value: string, Index: number, Expire?: string }} Write replaces only the version with this index */
 
 /** What one transaction may contain. */
 const operationsMax = 127
@@ -33,8 +33,8 @@ export async function writeAll(writes) {
   }
 }
 
-/** @param {Write} write */
-const sizeOf = (write) => new Blob([JSON.stringify(write)]).size
+/** A transaction cannot set an expiry, so such a write fits into none. @param {Write} write */
+const sizeOf = (write) => (write.Expire === undefined ? new Blob([JSON.stringify(write)]).size : Infinity)
 
 /** @param {readonly Write[]} writes */
 function batchesOf(writes) {
@@ -73,7 +73,8 @@ async function write(batch, { isTrial }) {
 
 /** In Base64, the largest values do not fit into a transaction. @param {Write} large @param {boolean} isTrial */
 async function writeAlone(large, isTrial) {
-  const path = `${keyPath(large.Key)}?flags=${large.Flags}&cas=${isTrial ? impossibleIndex : large.Index}`
+  const expiry = large.Expire === undefined ? '' : `&expire=${encodeURIComponent(large.Expire)}`
+  const path = `${keyPath(large.Key)}?flags=${large.Flags}&cas=${isTrial ? impossibleIndex : large.Index}${expiry}`
   const isWritten = await change('PUT', path, bytesOf(large)).catch((/** @type {Error} */ error) => {
     error.message = say('isNow', { name: large.Key, state: error.message })
     throw error

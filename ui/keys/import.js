@@ -63,11 +63,13 @@ const writeOf = ({ entry, old }) => ({
   Flags: entry.flags ?? old?.Flags ?? '0',
   Value: entry.value,
   Index: old?.ModifyIndex ?? 0,
+  ...(entry.expire !== undefined && { Expire: entry.expire }),
 })
 
 /** @param {Step} step */
 function isChange(step) {
-  const { Flags, Value } = writeOf(step)
+  const { Flags, Value, Expire } = writeOf(step)
+  if (Expire !== undefined && Expire !== step.old?.Expire) return true
   return !step.old || Flags !== step.old.Flags || Value !== (step.old.Value ?? '')
 }
 

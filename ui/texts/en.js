@@ -269,7 +269,8 @@ export const texts = {
   badEntry: 'Nothing was imported. Correct entry {entry} of the file: {reason}.',
   entryWithoutKey: 'it needs a name in “key”',
   entryRepeated: '{key} occurs twice',
-  entryWithUnknown: '{key} has the field “{found}”, but only “key”, “flags” and “value” are allowed',
+  entryWithUnknown:
+    '{key} has the field “{found}”, but only “key”, “flags”, “value” and “expire” are allowed',
   entryWithBadFlags: 'the flags of {key} must be an unsigned 64-bit integer',
   entryWithBadValue: '{key} needs a “value” in Base64',
   importRefused: 'The agent rejected {key}: “{reason}”.',

@@ -244,7 +244,7 @@ export const texts = {
   badEntry: '未导入任何内容。请修正文件的第 {entry} 项：{reason}。',
   entryWithoutKey: '“key”中缺少键名',
   entryRepeated: '{key} 重复出现',
-  entryWithUnknown: '{key} 含有未知字段“{found}”，只支持“key”“flags”和“value”',
+  entryWithUnknown: '{key} 含有未知字段“{found}”，只支持“key”“flags”“value”和“expire”',
   entryWithBadFlags: '{key} 的标志必须是 64 位无符号整数',
   entryWithBadValue: '{key} 的“value”必须是 Base64 编码',
   importRefused: 'Agent 拒绝写入 {key}：“{reason}”。',
