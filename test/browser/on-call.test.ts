@@ -165,6 +165,9 @@ test('nodes with an old health are named once, and do not count against the serv
     await listed.getByText('Unknown, was passing').waitFor()
     expect(await listed.locator('.passing').count()).toBe(0)
   }
+  await open()
+  for (const path of ['services', 'nodes'])
+    await page.locator(`.tile[href="/ui/${path}"]`).getByText('Unknown, was passing').waitFor()
 })
 
 test('a stalled replication is not presented as a disk problem', async () => {

@@ -1,5 +1,7 @@
 /** Who calls whom in the whole datacenter. The URL stores the search, the filter, the group, the selection and the focus. */
 import '../mesh/resources.js'
+import { freezesHealth } from '../catalog/condition-groups.js'
+import { conditionNotice, followConditions } from '../catalog/condition-notices.js'
 import { Rows } from '../mesh/calls.js'
 import { Explainer } from '../mesh/explain.js'
 import { arrow, verdictMark } from '../mesh/wording.js'
@@ -40,6 +42,7 @@ class ClusterGraph {
   #page
   /** @type {Live<Graph>} */
   #live
+  #conditionsOf
   #picture
   #explainer
   #lists
@@ -53,6 +56,7 @@ class ClusterGraph {
   constructor(page) {
     this.#page = page
     this.#live = new Live('/v1/internal/ui/graph', page, 3_000)
+    this.#conditionsOf = followConditions(page)
     this.#picture = new Picture(page, true)
     this.#explainer = new Explainer(page, this.#live)
     this.#lists = new CallLists(page.redraw, this.#explainer, this.#selector)
@@ -133,14 +137,18 @@ class ClusterGraph {
       const part = focus ? around(calls, focus.ID) : isLarge ? whole() : overview(calls, wanted)
       this.#last = { calls, subject, part }
     }
+    const conditions = this.#conditionsOf().filter(freezesHealth)
     return [
       heading(
         say('whoCallsWhom'),
         this.#searchField(),
         this.#choices(calls, wanted.onlyUnhealthy, { focus, group }),
       ),
+      conditions.map(conditionNotice),
       h(
         'div.calls.whole.stage',
+        // The graph does not know the nodes of its services, so none of them is green.
+        { key: 'stage', class: conditions.length > 0 && 'outdated' },
         this.#main(this.#last, { words: focus ? '' : wanted.words, selected, focus, group }),
         h('div.beside', selected && this.#panel(calls, selected, selected === focus), this.#causes(calls)),
       ),

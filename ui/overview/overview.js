@@ -1,4 +1,5 @@
 import { stateOfNode } from '../catalog/causes.js'
+import { outdatedNodes } from '../catalog/condition-groups.js'
 import { Consumers } from '../catalog/consumers.js'
 import { residentsOf } from '../catalog/members.js'
 import { ServiceHealth } from '../catalog/service-health.js'
@@ -31,6 +32,7 @@ import { Watches } from './watches.js'
  * @import { Page } from '../parts/live.js'
  * @import { State } from '../parts/vocabulary.js'
  * @import { Server } from './verdict.js'
+ * @typedef {Pick<Listed, 'state' | 'Nodes'>} Counted a service or a node
  */
 
 const notAlwaysWell = 'Strip matches "[cws]" or Status != passing'
@@ -89,7 +91,8 @@ export function overview(page, cluster) {
         actions.draw(),
         tiles(
           services,
-          countStates(nodes, (node) => stateOfNode(node, ofNodes.on(node.name))),
+          nodes.map((node) => ({ state: stateOfNode(node, ofNodes.on(node.name)), Nodes: [node.name] })),
+          outdatedNodes(conditions.ofDatacenter),
         ),
         h(
           'div.columns',
@@ -132,29 +135,35 @@ const nothingToSee = () => [
   h('p.empty', sentence('logInToSee', { link: h('a', { href: loginAddress() }, say('logIn')) })),
 ]
 
-/** @param {readonly Listed[]} services @param {Readonly<Partial<Record<State, number>>>} ofNodes */
-function tiles(services, ofNodes) {
+/** @param {readonly Listed[]} services @param {readonly Counted[]} nodes @param {ReadonlySet<string>} outdated */
+function tiles(services, nodes, outdated) {
   const count = services.reduce((sum, { InstanceCount }) => sum + InstanceCount, 0)
-  const ofServices = countStates(services, ({ state }) => state)
   return h(
     'div.tiles',
-    tile('services', ofServices, say('countInstances', { count })),
-    tile('nodes', ofNodes),
+    tile('services', services, outdated, say('countInstances', { count })),
+    tile('nodes', nodes, outdated),
   )
 }
 
-/** @param {'services' | 'nodes'} view @param {Readonly<Partial<Record<State, number>>>} counts @param {string} [note] */
-function tile(view, counts, note) {
-  const total = Object.values(counts).reduce((sum, count) => sum + count, 0)
-  const part = (/** @type {State} */ state) =>
-    !!counts[state] &&
-    h('span', stateMark(state, ''), h('b', written(counts[state])), ' ', stateWord(state), ' ')
+/** @param {'services' | 'nodes'} view @param {readonly Counted[]} all @param {ReadonlySet<string>} outdated @param {string} [note] */
+function tile(view, all, outdated, note) {
+  const sure = all.filter(
+    ({ state, Nodes }) => state !== 'passing' || !Nodes?.some((node) => outdated.has(node)),
+  )
+  const counts = countStates(sure, ({ state }) => state)
+  const doubtful = all.length - sure.length
+  const part = (/** @type {State} */ state, count = counts[state], word = stateWord(state)) =>
+    !!count && h('span', stateMark(state, ''), h('b', written(count)), ' ', word, ' ')
   return h(
     'a.tile',
     { href: viewLink(view) },
     h('span', say(view), ' ', h('small', note)),
-    h('strong', written(total)),
-    bar(counts),
-    h('small.legend', states.map(part)),
+    h('strong', written(all.length)),
+    bar({ ...counts, warning: (counts.warning ?? 0) + doubtful }),
+    h(
+      'small.legend',
+      states.map((state) => part(state)),
+      part('warning', doubtful, say('lastKnownPassing')),
+    ),
   )
 }
