@@ -16,6 +16,9 @@ import { Outage, whenAvailable } from './live.js'
  * @property {(valueOf: (field: string) => string) => Promise<unknown>} [run] gets the value of each field; rejects with a message for the reader
  */
 
+/** The button of a long form may be far from the error. @param {HTMLElement} element */
+const reveal = (element) => element.scrollIntoView({ block: 'nearest' })
+
 export class Actions {
   /** @type {Action | (() => Action) | undefined} */
   #asked
@@ -65,7 +68,7 @@ export class Actions {
 
   draw() {
     return [
-      this.#problem && h('p.notice.critical', { role: 'alert' }, this.#problem.message),
+      this.#problem && h('p.notice.critical', { role: 'alert', created: reveal }, this.#problem.message),
       this.#asked && this.#dialog(typeof this.#asked === 'function' ? this.#asked() : this.#asked),
     ]
   }
