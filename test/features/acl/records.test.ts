@@ -1,5 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { managementPolicyId } from '../../../src/access/built-in.ts'
+import { anonymousAccessorId } from '../../../src/base/failure.ts'
+import type { TokenRecord } from '../../../src/state/access.ts'
 import { aclWorld, management, type AclWorld } from '../../support/acl-world.ts'
 
 let world: AclWorld
@@ -310,6 +312,17 @@ describe('the first token', () => {
     world.registry.apply({ type: 'change-access', set: {}, remove: { policies: [managementPolicyId] } })
     const { SecretID } = (await world.ask('PUT /v1/acl/bootstrap', '', '')).json as { SecretID: string }
     expect((await world.ask('PUT /v1/acl/token', {}, SecretID)).status).toBe(200)
+  })
+
+  test('a new leader applies its log before it decides which built-in records are missing', async () => {
+    const { registry } = world
+    const anonymous = registry.state.access.one('tokens', anonymousAccessorId)
+    const logged = { ...(anonymous.run().value as TokenRecord), description: 'for DNS' }
+    registry.apply({ type: 'change-access', set: {}, remove: { tokens: [anonymousAccessorId] } })
+    registry.readBarrier = async () =>
+      void registry.apply({ type: 'change-access', set: { tokens: [logged] }, remove: {} })
+    await world.ask('PUT /v1/acl/bootstrap', '', '')
+    expect(anonymous.run().value?.description).toBe('for DNS')
   })
 
   test('can have a chosen secret', async () => {

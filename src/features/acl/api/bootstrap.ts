@@ -23,6 +23,8 @@ export async function bootstrap(context: AclContext, { request }: Call): Promise
   }
   const { BootstrapSecret } =
     request.body.length === 0 ? { BootstrapSecret: '' } : readBootstrapBody(request.body)
+  // A new leader must see an earlier bootstrap, and must not overwrite an anonymous token that it has not applied yet.
+  await registry.readBarrier('default')
   // Tools repeat a bootstrap with the same secret, and treat this error as "nothing changed".
   const resetIndex = await allowedReset(context)
   const secretId = BootstrapSecret === '' ? registry.newId() : checkedSecret(BootstrapSecret, registry)
