@@ -3,10 +3,12 @@ import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
 import type { AclSettings } from '../../ports/acl.ts'
 import { aclRoutes } from './routes.ts'
+import type { AclContext } from './api/context.ts'
 import * as api from './api/index.ts'
 
 export type AclApi = typeof api
 
 export function aclHandlers(acl: AclSettings): Handlers<RegistryContext> {
-  return (core) => bindFeatureRoutes(aclRoutes, api, { ...core, acl })
+  const deletions: AclContext['deletions'] = new Set()
+  return (core) => bindFeatureRoutes(aclRoutes, api, { ...core, acl, deletions })
 }

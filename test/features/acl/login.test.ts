@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { KubernetesAuth } from '../../../src/features/acl/login/kubernetes.ts'
-import type { ChangeAccessCommand } from '../../../src/state/index.ts'
 import { aclWorld, type AclWorld } from '../../support/acl-world.ts'
 import { Issuer, Kubernetes, reviewer } from './issuers.ts'
 
@@ -101,35 +100,64 @@ describe('with a JWT', () => {
   })
 
   describe('a write does not undo a deletion that precedes it in the log', () => {
-    type Ids = Readonly<Record<'AccessorID', string>>
-    const deleteBeforeNextWrite = (remove: ChangeAccessCommand['remove']): void => {
-      vi.spyOn(world.registry, 'write').mockImplementationOnce(async (command) => {
-        world.registry.apply({ type: 'change-access', set: {}, remove })
+    type Ids = Readonly<Partial<Record<'AccessorID' | 'ID', string>>>
+    /** Runs `write` while the deletion is in flight. Entries are applied in order, once `write` has proposed one or has ended. */
+    async function duringDeletion<T>(path: string, write: () => Promise<T>): Promise<T> {
+      const [proposed, committed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+      let entries = 0
+      vi.spyOn(world.registry, 'write').mockImplementation(async (command) => {
+        ;(++entries === 1 ? proposed : committed).resolve()
+        await committed.promise
         return world.registry.apply(command)
       })
+      const deletion = world.ask(`DELETE /v1/acl/${path}`)
+      await proposed.promise
+      const result = await write().finally(committed.resolve)
+      expect((await deletion).status).toBe(200)
+      return result
     }
     const deleted = { status: 500, text: expect.stringContaining('was deleted') }
+    const rule = { AuthMethod: 'm', BindType: 'service', BindName: 'web' }
     const logIn = async () => login(await issuer.issue({ sub: 'web' }))
     beforeEach(() => aMethod({ Type: 'jwt', Config: keys }))
 
-    test('a login', async () => {
-      deleteBeforeNextWrite({ authMethods: ['m'] })
-      expect(await logIn()).toMatchObject(deleted)
-      expect((await world.ask('GET /v1/acl/tokens?authmethod=m')).json).toEqual([])
+    test.for([
+      ['a login', logIn],
+      ['a new binding rule', () => world.ask('PUT /v1/acl/binding-rule', rule)],
+    ] as const)('%s', async ([, write]) => {
+      expect(await duringDeletion('auth-method/M', write)).toMatchObject(deleted)
+      expect(world.registry.write).toHaveBeenCalledTimes(1)
     })
 
-    test('a new binding rule', async () => {
-      deleteBeforeNextWrite({ authMethods: ['m'] })
-      const rule = { AuthMethod: 'm', BindType: 'service', BindName: 'web' }
-      expect(await world.ask('PUT /v1/acl/binding-rule', rule)).toMatchObject(deleted)
-      expect((await world.ask('GET /v1/acl/binding-rules')).json).toEqual([])
+    test.for([
+      ['policy', { Name: 'p' }],
+      ['role', { Name: 'r' }],
+      ['token', {}],
+      ['binding-rule', rule],
+    ] as const)('an update of a %s', async ([kind, body]) => {
+      const { AccessorID, ID = AccessorID } = (await world.ask(`PUT /v1/acl/${kind}`, body)).json as Ids
+      const update = () => world.ask(`PUT /v1/acl/${kind}/${ID}`, body)
+      expect(await duringDeletion(`${kind}/${ID}`, update)).toMatchObject(deleted)
+      expect(world.registry.write).toHaveBeenCalledTimes(1)
     })
 
-    test('an update of a token', async () => {
+    test('an update of a token whose auth method is deleted', async () => {
       const { AccessorID } = (await logIn()).json as Ids
-      deleteBeforeNextWrite({ tokens: [AccessorID] })
-      expect(await world.ask(`PUT /v1/acl/token/${AccessorID}`, { Local: true })).toMatchObject(deleted)
-      expect((await world.ask(`GET /v1/acl/token/${AccessorID}`)).status).toBe(404)
+      const update = () => world.ask(`PUT /v1/acl/token/${AccessorID}`, { Local: true })
+      expect(await duringDeletion('auth-method/m', update)).toMatchObject(deleted)
+    })
+
+    test('a login on a new leader, which has yet to apply the deletion', async () => {
+      vi.spyOn(world.registry, 'readBarrier').mockImplementation(async () => {
+        world.registry.apply({ type: 'change-access', set: {}, remove: { authMethods: ['m'] } })
+      })
+      expect(await logIn()).toMatchObject(deleted)
+    })
+
+    test('but an auth method can be created again at once', async () => {
+      const create = () => world.ask('PUT /v1/acl/auth-method', { Name: 'm', Type: 'jwt', Config: keys })
+      expect((await duringDeletion('auth-method/m', create)).status).toBe(200)
+      expect((await world.ask('GET /v1/acl/auth-method/m')).status).toBe(200)
     })
   })
 

@@ -9,6 +9,8 @@ import type {
   AuthMethodRecord,
   ChangeAccessCommand,
 } from '../../../state/access.ts'
+import type { Stamped } from '../../../state/records.ts'
+import { foldCase } from '../../../state/topics.ts'
 import type { Call } from '../../../api/call.ts'
 import { askInPrimary } from '../../../api/remote-datacenter.ts'
 import { doneReply, errorReply, jsonReply } from '../../../api/replies.ts'
@@ -17,6 +19,13 @@ import type { Run } from '../../../api/routing/route.ts'
 
 export interface AclContext extends RegistryContext {
   readonly acl: AclSettings
+  /** The deletions that this server has proposed, but not yet applied. */
+  readonly deletions: Set<RecordKey>
+}
+
+interface RecordKey {
+  readonly kind: AccessKind
+  readonly id: string
 }
 
 /** Whether this datacenter has its own tokens. */
@@ -44,45 +53,53 @@ export function refusal(reason: string): RegistryError {
 
 export const missing = (what: string): RegistryError => badRequest(`Missing ${what}`)
 
-export async function change(
-  { registry }: AclContext,
-  command: Omit<ChangeAccessCommand, 'type'>,
-): Promise<number> {
+async function change({ registry }: AclContext, command: Omit<ChangeAccessCommand, 'type'>): Promise<number> {
   const { index, result } = await registry.write({ type: 'change-access', ...command })
   if ('refused' in result) throw refusal(result.refused)
   return index
+}
+
+/** Deletes one record. */
+export async function remove(context: AclContext, kind: AccessKind, id: string): Promise<ApiReply> {
+  const deletion = { kind, id: foldCase(id) }
+  context.deletions.add(deletion)
+  try {
+    return doneReply(true, await change(context, { set: {}, remove: { [kind]: [id] } }))
+  } finally {
+    context.deletions.delete(deletion)
+  }
 }
 
 interface Saved<K extends AccessKind> {
   readonly kind: K
   readonly id: string
   readonly data: AccessData[K]
+  /** The record that this write updates. */
+  readonly existing?: AccessRecord<K> | undefined
   /** The auth method whose deletion also deletes this record. */
-  readonly method?: AuthMethodRecord
+  readonly method?: AuthMethodRecord | undefined
 }
 
-/**
- * Writes one record and returns it. A deletion that is in flight precedes the write in the log, although the caller's checks
- * have not seen it. The record is then removed again, because it would undo that deletion.
- */
+/** Writes one record and returns it. Rejects a write that would undo a deletion which precedes it in the log. */
 export async function save<K extends AccessKind>(
   context: AclContext,
-  { kind, id, data, method }: Saved<K>,
+  { kind, id, data, existing, method }: Saved<K>,
   toJson: (record: AccessRecord<K>) => object,
 ): Promise<ApiReply> {
-  const { access } = context.registry.state
-  const before = access.one(kind, id).run().value
+  // A new leader may not have applied its predecessor's deletions. Nothing may wait between the checks and the write.
+  if (existing || method) await context.registry.readBarrier('default')
+  if (method) refuseDeleted(context, { kind: 'authMethods', id: method.name }, method)
+  if (existing) refuseDeleted(context, { kind, id }, existing)
   const appliedIndex = await change(context, { set: { [kind]: [data] }, remove: {} })
-  const record = access.one(kind, id).run().value
+  const record = context.registry.state.access.one(kind, id).run().value
   if (!record) throw refusal('the record was deleted right after it was written')
-  const isRecreated = before !== undefined && record.createIndex === appliedIndex
-  const isOrphan =
-    method && method.createIndex !== access.one('authMethods', method.name).run().value?.createIndex
-  if (isRecreated || isOrphan) {
-    await change(context, { set: {}, remove: { [kind]: [id] } })
-    throw refusal(`${isOrphan ? `the auth method ${method.name}` : id} was deleted during this request`)
-  }
   return { ...jsonReply(toJson(record)), appliedIndex }
+}
+
+function refuseDeleted({ registry, deletions }: AclContext, { kind, id }: RecordKey, seen: Stamped): void {
+  const isInFlight = [...deletions].some((each) => each.kind === kind && each.id === foldCase(id))
+  if (isInFlight || registry.state.access.one(kind, id).run().value?.createIndex !== seen.createIndex)
+    throw refusal(`${kind === 'authMethods' ? 'the auth method ' : ''}${id} was deleted during this request`)
 }
 
 interface Named {
@@ -96,7 +113,7 @@ export function deletes<K extends AccessKind>(kind: K, { noun, id }: Named): Run
   return async (context, { rest }) => {
     if (rest === '') throw missing(id)
     if (!context.registry.state.access.one(kind, rest).run().value) throw cannotDelete(noun)
-    return doneReply(true, await change(context, { set: {}, remove: { [kind]: [rest] } }))
+    return remove(context, kind, rest)
   }
 }
 

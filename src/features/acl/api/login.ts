@@ -8,10 +8,9 @@ import type { AuthMethodRecord, BindingRuleData, TokenData } from '../../../stat
 import type { AuthMethod, VerifiedIdentity } from '../login/auth-method.ts'
 import { authMethodOf } from '../login/auth-methods.ts'
 import { allowsNothing, bindingsFor, matchingRules, type Bindings } from '../login/binding.ts'
-import { askPrimary, change, hasLocalTokens, isPrimary, refusal, save, type AclContext } from './context.ts'
+import { askPrimary, hasLocalTokens, isPrimary, refusal, remove, save, type AclContext } from './context.ts'
 import { nameOf } from './names.ts'
 import type { Call } from '../../../api/call.ts'
-import { doneReply } from '../../../api/replies.ts'
 import { tokenOf } from '../../../api/rights.ts'
 import { tokenBySecret } from './tokens.ts'
 
@@ -121,7 +120,7 @@ export async function logout(context: AclContext, call: Call): Promise<ApiReply>
   if (token.authMethod === '') {
     throw failure('access.refused', { reason: "token wasn't created via login" })
   }
-  return doneReply(true, await change(context, { set: {}, remove: { tokens: [token.accessorId] } }))
+  return remove(context, 'tokens', token.accessorId)
 }
 
 export function requireLocalTokens(context: AclContext): void {

@@ -11,18 +11,17 @@ import type { PolicyRecord } from '../../../state/access.ts'
 import type { Query } from '../../../state/reader.ts'
 import {
   cannotDelete,
-  change,
   inPrimary,
   missing,
   orNotFound,
   refusal,
+  remove,
   save,
   type AclContext,
 } from './context.ts'
 import type { Call } from '../../../api/call.ts'
 import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
-import { doneReply } from '../../../api/replies.ts'
 
 export function listPolicies(context: AclContext, call: Call): Promise<ApiReply> {
   return read(context, call, {
@@ -88,7 +87,7 @@ function savePolicy(context: AclContext, body: Body): Promise<ApiReply> {
   const id = existing?.id ?? registry.newId()
   const hash = registry.hashOf(JSON.stringify([name, description, rules, datacenters]))
   const data = { id, name, description, rules, datacenters, hash }
-  return save(context, { kind: 'policies', id, data }, policyJson)
+  return save(context, { kind: 'policies', id, data, existing }, policyJson)
 }
 
 function checkName(name: string): void {
@@ -133,5 +132,5 @@ export const deletePolicy = inPrimary(async (context, { rest }) => {
   if (!policy) throw cannotDelete('policy')
   const builtIn = builtInPolicies.find(({ id }) => id === policy.id)
   if (builtIn) throw refusal(`Delete operation not permitted on the builtin ${builtIn.name} policy`)
-  return doneReply(true, await change(context, { set: {}, remove: { policies: [policy.id] } }))
+  return remove(context, 'policies', policy.id)
 })

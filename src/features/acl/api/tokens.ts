@@ -13,12 +13,12 @@ import type { TokenData, TokenRecord } from '../../../state/access.ts'
 import {
   askPrimary,
   cannotDelete,
-  change,
   hasLocalTokens,
   isPrimary,
   missing,
   orNotFound,
   refusal,
+  remove,
   save,
   type AclContext,
 } from './context.ts'
@@ -29,7 +29,6 @@ import type { Call } from '../../../api/call.ts'
 import type { QueryString } from '../../../api/query-string.ts'
 import { read } from '../../../api/reading/registry-context.ts'
 import type { Visibility } from '../../../api/reading/visibility.ts'
-import { doneReply } from '../../../api/replies.ts'
 import { tokenOf } from '../../../api/rights.ts'
 
 const hidden = '<hidden>'
@@ -164,10 +163,8 @@ export async function writeToken(context: AclContext, call: Call): Promise<ApiRe
   if (!token || isExpired(token, registry.nowMs())) {
     throw verb ? failure('access.unknown-token') : refusal(`Cannot find token ${JSON.stringify(id)}`)
   }
-  return saveToken(
-    context,
-    verb ? copyOf(context, token, body.Description) : changedToken(body, token, registry),
-  )
+  if (verb) return saveToken(context, copyOf(context, token, body.Description))
+  return saveToken(context, changedToken(body, token, registry), token)
 }
 
 function copyOf({ registry }: AclContext, token: TokenRecord, description: string): TokenData {
@@ -182,9 +179,10 @@ function copyOf({ registry }: AclContext, token: TokenRecord, description: strin
   return withHashes({ ...data, ...fresh }, registry)
 }
 
-function saveToken(context: AclContext, data: TokenData): Promise<ApiReply> {
+function saveToken(context: AclContext, data: TokenData, existing?: TokenRecord): Promise<ApiReply> {
   const { access } = context.registry.state
-  return save(context, { kind: 'tokens', id: data.accessorId, data }, (token) =>
+  const method = access.one('authMethods', data.authMethod).run().value
+  return save(context, { kind: 'tokens', id: data.accessorId, data, existing, method }, (token) =>
     tokenJson(token, nameOf(access)),
   )
 }
@@ -201,5 +199,5 @@ export async function deleteToken(context: AclContext, call: Call): Promise<ApiR
     throw refusal("Deletion of the request's authorization token is not permitted")
   }
   await markDeleted(context.registry, [token])
-  return doneReply(true, await change(context, { set: {}, remove: { tokens: [token.accessorId] } }))
+  return remove(context, 'tokens', token.accessorId)
 }
