@@ -31,7 +31,7 @@ export class Departure {
    * without having started, if the cluster could not continue without this agent, unless `force` is set.
    */
   async leave(force: boolean): Promise<void> {
-    if (!force && !this.#gone) this.#parts.server?.refuseLoss()
+    if (!force && !this.#gone) await this.#parts.server?.refuseLoss()
     await (this.#gone ??= this.#go())
   }
 

@@ -21,8 +21,8 @@ export interface OwnServer {
   onChange(listener: () => void): () => void
   /** `bytes` is `Infinity` if there is no quota. */
   quota(): { readonly usedBytes: number; readonly bytes: number }
-  /** Throws `agent.cannot-leave` if the cluster could not continue without this server. */
-  refuseLoss(): void
+  /** Rejects with `agent.cannot-leave` if the cluster could not continue without this server. */
+  refuseLoss(): Promise<void>
   /** Call after a signal. Waits for a successor or a removal that is under way. True if this server may leave. */
   prepareStop(pool: Tagged, leaves: boolean): Promise<boolean>
   /** Call before this agent leaves the pool: transfers leadership to another server, if there is one. */

@@ -4,7 +4,7 @@ import type { Shutdown } from '../base/shutdown.ts'
 import type { RaftServer } from '../raft/index.ts'
 import { Agreement } from './raft-group/agreement/agreement.ts'
 import { Autopilot } from './raft-group/autopilot.ts'
-import { ClockCheck } from './raft-group/clock-check.ts'
+import { ClockCheck, type ClockCheckParts } from './raft-group/clock-check.ts'
 import { FormatLevels } from './raft-group/format-levels.ts'
 import { joinRaft, type RaftNodeParts } from './raft-group/join-raft.ts'
 import { measureGroup, measureRaft } from './raft-group/raft-metrics.ts'
@@ -17,6 +17,7 @@ export interface RaftGroup {
   readonly timeline: Timeline
   readonly agreement: Agreement
   readonly clocks: ClockCheck
+  readonly ask: ClockCheckParts['ask']
 }
 
 export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promise<RaftGroup> {
@@ -45,5 +46,5 @@ export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promi
   const levels = new FormatLevels({ raft, state, servers, clock, log })
   const autopilot = new Autopilot({ raft, state, servers, levels, clock, log }, config.autopilot)
   measureGroup(autopilot, { raft, metrics })
-  return { raft, levels, autopilot, timeline, agreement, clocks }
+  return { raft, levels, autopilot, timeline, agreement, clocks, ask }
 }

@@ -4,6 +4,7 @@ import { stopAll } from '../base/stop.ts'
 import type { OwnServer, ServerStatus } from '../ports/own-server.ts'
 import type { RaftServer } from '../raft/index.ts'
 import type { StateReader } from '../state/index.ts'
+import type { RaftGroup } from './group.ts'
 import type { StateQuota } from './quota/state-quota.ts'
 import { refuseLoss, removedFrom, resign } from './raft-group/departure.ts'
 import { prepareStop, type StopParts } from './raft-group/orderly-stop.ts'
@@ -12,6 +13,7 @@ interface Parts extends StopParts {
   readonly state: StateReader
   readonly quota: Pick<StateQuota, 'report'>
   readonly withholdings: Listeners
+  readonly ask: RaftGroup['ask']
 }
 
 export function ownServer(parts: Parts): OwnServer {
@@ -29,7 +31,7 @@ export function ownServer(parts: Parts): OwnServer {
     },
     onChange: (listener) => stopAll([raft.onStatus(listener), withholdings.add(listener)]),
     quota: () => quota.report(),
-    refuseLoss: () => refuseLoss(raft, servers),
+    refuseLoss: () => refuseLoss(parts),
     prepareStop: (pool, leaves) => prepareStop(parts, pool, leaves),
     resign: () => resign(raft, servers, log),
     removed: (limitMs) => removedFrom(raft, clock, limitMs),

@@ -111,10 +111,10 @@ test('a server that the others cannot do without does not leave, until a new one
   onTestFailed(() => console.log(cluster.output()))
   const [dead, needed] = present as [AgentProcess, AgentProcess]
   await dead.kill()
-  await seenAs(4, dead)
   const refused = await run(['leave', `-http-addr=${needed.host}:8500`])
   expect(refused).toMatchObject({ code: 1 })
   expect(refused.stderr).toMatch(/without this server, only \d of 3 would remain, but 2 are needed/)
+  await seenAs(4, dead)
 
   const fresh = cluster.server(6, 'consul-6', { hosts: [needed.host] })
   await fresh.start()

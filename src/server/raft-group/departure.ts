@@ -10,17 +10,30 @@ import { canDoWithout } from './raft-members.ts'
 import { majorityOf } from './server-health.ts'
 import { statusChange } from './status-change.ts'
 
+interface LossParts {
+  readonly raft: Pick<RaftServer, 'status'>
+  readonly servers: Pick<ServerDirectory, 'byId'>
+  /** Resolves with undefined if the server does not respond. */
+  readonly ask: (id: string, address: string) => Promise<object | undefined>
+}
+
 /**
- * Throws `agent.cannot-leave` if the other servers could not continue. The last server may leave: its cluster returns
- * with it.
+ * Rejects with `agent.cannot-leave` if the other servers could not continue. They are asked, because gossip takes seconds to notice a
+ * failure. The last server may leave: its cluster returns with it.
  */
-export function refuseLoss(raft: RaftServer, servers: ServerDirectory): void {
+export async function refuseLoss({ raft, servers, ask }: LossParts): Promise<void> {
   const { id, configuration } = raft.status()
   const voters = configuration.servers.filter(({ voter }) => voter)
-  const isAlive = (other: string): boolean => servers.byId(other)?.status === 'alive'
+  const responding = await Promise.all(
+    voters.map(async (voter) => {
+      const other = voter.id === id ? undefined : servers.byId(voter.id)
+      return other?.status === 'alive' && (await ask(voter.id, other.address)) ? voter.id : undefined
+    }),
+  )
+  const isAlive = (other: string): boolean => responding.includes(other)
   if (voters.length === 1 || canDoWithout(id, configuration, isAlive)) return
   throw failure('agent.cannot-leave', {
-    remaining: voters.filter((voter) => voter.id !== id && isAlive(voter.id)).length,
+    remaining: voters.filter((voter) => isAlive(voter.id)).length,
     servers: voters.length,
     needed: majorityOf(voters.length),
   })

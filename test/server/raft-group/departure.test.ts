@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { resign } from '../../../src/server/raft-group/departure.ts'
+import { refuseLoss, resign } from '../../../src/server/raft-group/departure.ts'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import type { RaftServer } from '../../../src/raft/index.ts'
@@ -29,6 +29,16 @@ function resigningLeader(readBarrier = (): Promise<void> => Promise.resolve()): 
     },
   }
 }
+
+test('a server does not leave just after another has died, although gossip lists that one as alive', async () => {
+  const configuration = { servers: ['a', 'b', 'c'].map((id) => ({ id, voter: true })) }
+  const raft = { status: () => ({ id: 'a', configuration }) } as unknown as RaftServer
+  const servers = { byId: (id: string) => ({ status: 'alive', address: id }) } as unknown as ServerDirectory
+  const leaveWithout = (dead: string) =>
+    refuseLoss({ raft, servers, ask: async (id) => (id === dead ? undefined : {}) })
+  await expect(leaveWithout('none')).resolves.toBeUndefined()
+  await expect(leaveWithout('c')).rejects.toThrow('only 1 of 3 would remain')
+})
 
 test('the last server does not try to transfer leadership', async () => {
   const leader = resigningLeader(() => Promise.reject(new Error('no majority')))
