@@ -1,4 +1,5 @@
 /** Access control in the web page, with an agent that denies everything to callers without a token. */
+import { generateKeyPairSync } from 'node:crypto'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
 import { ApiClient } from '../../src/api/client/client.ts'
@@ -128,6 +129,28 @@ test('the form of a token follows its policies, and does not silently undo a rev
   await eventually('the second attempt is saved', async () => {
     return (await api.request('GET', `/v1/acl/token/${AccessorID}`)).body.includes('global-read-only')
   })
+})
+
+test('a list in which the user has chosen still follows its record', async () => {
+  const api = new ApiClient({ address: `${agent.host}:8500`, token: management })
+  const write = (path: string, body: object) => api.request('PUT', path, { body: JSON.stringify(body) })
+  const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const Config = { JWTValidationPubKeys: [publicKey.export({ type: 'spki', format: 'pem' })] }
+  const method = { Name: 'ci', Type: 'jwt', MaxTokenTTL: '1h', Config }
+  await write('/v1/acl/auth-method', method)
+  await logIn(management)
+  await open('access/auth-methods/ci')
+  const locality = page.locator('form select')
+  await locality.selectOption('global')
+  await Promise.all([
+    page.waitForResponse((each) => each.request().method() === 'PUT'),
+    button('Save').click(),
+  ])
+  await write('/v1/acl/auth-method/ci', { ...method, TokenLocality: 'local', Description: 'reverted' })
+  await eventually('the form has the new version', async () => {
+    return (await page.getByLabel('Description').inputValue()) === 'reverted'
+  })
+  expect(await locality.inputValue()).toBe('local')
 })
 
 test('a deleted token disappears from the list', async () => {

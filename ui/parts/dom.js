@@ -8,6 +8,9 @@
  * @typedef {Drawing | string | number | boolean | null | undefined | readonly Child[]} Child
  */
 
+/** Set as properties, because a control ignores these attributes once the user has changed it. */
+const controlStates = new Set(['value', 'checked', 'selected'])
+
 /** The objects that each element was last rendered from. @type {WeakMap<globalThis.Node, Drawing>} */
 const drawn = new WeakMap()
 
@@ -135,8 +138,7 @@ function setProps(element, before, after) {
     const value = after[name]
     if (value === before[name] || name === 'key' || name === 'created') continue
     if (name.startsWith('--')) element.style.setProperty(name, String(value))
-    else if (name.startsWith('on') || name === 'value' || name === 'checked')
-      Reflect.set(element, name, value ?? null)
+    else if (name.startsWith('on') || controlStates.has(name)) Reflect.set(element, name, value ?? null)
     else if (value === undefined || value === false) element.removeAttribute(name)
     else element.setAttribute(name, value === true ? '' : String(value))
   }
