@@ -50,8 +50,14 @@ function fullestReport(reports: ConditionGroup['nodes']): { output: string; inst
   return fullest ?? { output: '', instances: 0 }
 }
 
+const nodeCountOf = ({ facts }: Failure): number => facts?.instances ?? 0
+
 /** The number of nodes must grow by half, so a condition that creeps over 1,000 nodes causes only 16 messages. */
 export function hasSpread(announced: Failure, current: Failure): boolean {
-  const [before, now] = [announced.facts?.instances ?? 0, current.facts?.instances ?? 0]
+  const [before, now] = [nodeCountOf(announced), nodeCountOf(current)]
   return now > before && now >= 1.5 * before
 }
+
+/** Unless this is announced, one node that keeps a condition hides its return to all the others. */
+export const hasReceded = (announced: Failure, current: Failure): boolean =>
+  nodeCountOf(current) > 0 && 4 * nodeCountOf(current) <= nodeCountOf(announced)

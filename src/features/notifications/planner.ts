@@ -79,7 +79,7 @@ const latestMs = (seconds: number): number => (seconds + 1) * 1_000
 
 type Timing = Pick<HealthWatch, 'forMs' | 'recoveryForMs' | 'format'>
 
-/** A condition has no time until it is announced. If its row is already open, it has spread. */
+/** A condition has no time until it is announced. If its row is already open, it has spread or receded. */
 const isConditionNews = (failure: Failure): boolean => isCondition(failure) && failure.since === 0
 
 const eventOf = ({ change }: Candidate): Draft['event'] =>

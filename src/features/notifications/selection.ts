@@ -9,7 +9,7 @@ import { foldCase } from '../../state/topics.ts'
 import type { Timeline } from '../history/records.ts'
 import { isFlapping, isGone, isHealthy, stateSince } from '../history/states.ts'
 import { historyTimelines } from '../history/tables.ts'
-import { conditionRows, hasSpread } from './conditions.ts'
+import { conditionRows, hasReceded, hasSpread } from './conditions.ts'
 import {
   checkEvidence,
   departureEvidence,
@@ -122,11 +122,11 @@ export class Selection {
   }
 
   #endingOf(failure: Failure, losses: Losses): Ending | undefined {
-    const { state, viewer, conditions, isNewLeader } = this.#at
+    const { state, viewer, conditions } = this.#at
     const excluded = { reason: 'excluded', since: 0 } as const
     if (isCondition(failure)) {
       if (!conditions) return excluded
-      return conditions.isComplete() && !isNewLeader ? { reason: 'passing', since: 0 } : undefined
+      return this.#knowsAllConditions() ? { reason: 'passing', since: 0 } : undefined
     }
     const ending = endingOf(state, failure)
     if (ending && !isVisible(viewer, failure)) return excluded
@@ -265,13 +265,19 @@ export class Selection {
     offer('lost', first.since, { ...evidence, state: 'degraded', output: evidence.output + more })
   }
 
+  #knowsAllConditions(): boolean {
+    const { conditions, isNewLeader } = this.#at
+    return !isNewLeader && conditions?.isComplete() === true
+  }
+
   #selectConditions(): void {
     const { state, conditions, viewer, nowMs, hasFailedLately } = this.#at
     for (const { row, nodes } of conditionRows(conditions?.groups() ?? [], viewer)) {
       const known = this.#announced.get(failureKey(row))
       if (!known && hasFailedLately && row.checkId === `${conditionPrefix}notifications-failing`) continue
       const isAudible = nodes.some((node) => !isSilenced(state, { node, service: '' }, nowMs))
-      if (isAudible && (!known || hasSpread(known, row))) this.#failing.push(row)
+      const isNews = !known || hasSpread(known, row) || (hasReceded(known, row) && this.#knowsAllConditions())
+      if (isAudible && isNews) this.#failing.push(row)
       else if (known) this.#failing.push(known)
     }
   }

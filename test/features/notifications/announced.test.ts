@@ -192,6 +192,19 @@ test('a condition is announced again when its nodes have grown by half for long 
   expect(await titlesWith(6)).toBe('[CRITICAL] dc1: catalog-refuses on 6 nodes')
 })
 
+test('one node that keeps a condition does not hide its return to the others', async () => {
+  const world = new World({ conditions: true })
+  const titlesWith = async (count: number, seconds = 40): Promise<string> => {
+    world.conditions = [group('catalog-refuses', count)]
+    return (await world.read(seconds)).map((text) => text.split('\n')[0]).join()
+  }
+  await titlesWith(100)
+  world.elect([watchOf({ conditions: true })])
+  expect([await titlesWith(2, 90), await titlesWith(26)]).toEqual(['', ''])
+  expect(await titlesWith(2)).toBe('[CRITICAL] dc1: catalog-refuses on 2 nodes')
+  expect(await titlesWith(100)).toBe('[CRITICAL] dc1: catalog-refuses on 100 nodes')
+})
+
 test('outdated health spreads with the nodes that it names, not with the servers that report it', async () => {
   const world = new World({ conditions: true })
   const messagesWith = async (servers: number, affectedCount: number): Promise<number> => {
