@@ -21,6 +21,7 @@ export const shortenedConstants: readonly Constant[] = [
   ['state/history.ts', 'countMax', 128],
   ['features/history/removed.ts', 'removedBytesMax', 32 * KiB],
   ['features/history/timelines.ts', 'goneBytesMax', 32 * KiB],
+  ['features/notifications/losses.ts', 'retentionSeconds', 120],
   ['dns/answer-cache.ts', 'answersMax', 64],
   ['dns/directory/remote-directory.ts', 'subjectsMax', 64],
   ['agent/client/sharing/recent-bodies.ts', 'totalBytesMax', 256 * KiB],
