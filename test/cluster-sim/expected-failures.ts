@@ -200,6 +200,12 @@ const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
       failure.breaks(['converges', 'available']) &&
       failure.followsLine({ text: /, s\d+ get SIGTERM, and their hosts are removed/ }),
   },
+  'replace-in-turn': {
+    fault: 'A server stops at once while its successor has no vote, so quick replacements lose the majority.',
+    matches: (failure) =>
+      failure.breaks(['converges', 'available'], /No cluster leader/) &&
+      failure.followsLine({ text: /^s\d+ gets SIGTERM, and its host is removed/ }),
+  },
   'server-never-rejoins': {
     fault: 'A server that gossip has forgotten does not join again.',
     matches: (failure) =>
