@@ -5,7 +5,7 @@ import { h } from '../parts/dom.js'
 import { checkList, reason } from '../parts/health.js'
 import { copyButton } from '../parts/files.js'
 import { say, sentence, verbatim } from '../parts/language.js'
-import { stateMark, stateWord, toneOf } from '../parts/states.js'
+import { rowMark, stateWord, toneOf } from '../parts/states.js'
 import { isMaintenance, shownState } from '../parts/vocabulary.js'
 import { worstChecksFirst } from './causes.js'
 import { maintenanceButtons } from './maintenance.js'
@@ -86,7 +86,7 @@ export class InstanceRows {
         'div.row.cells.foldable',
         // The whole line is a large target for the mouse; the button is for everyone else.
         { onclick: ({ target }) => !target.closest('a, button') && toggle() },
-        isDoubtful ? stateMark('warning', say('lastKnownPassing')) : stateMark(state),
+        rowMark(state, isDoubtful),
         h('span.name', title, instance.Protected === true && protectedMark(), originOf(service.Meta)),
         h('span.about', shortTagList(tags)),
         h(

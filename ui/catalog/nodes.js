@@ -7,7 +7,7 @@ import { heading } from '../parts/heading.js'
 import { say, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { optional } from '../parts/live.js'
-import { stateMark, stateWord, toneOf } from '../parts/states.js'
+import { rowMark, stateWord, toneOf } from '../parts/states.js'
 import { isMaintenance, shownState } from '../parts/vocabulary.js'
 import { newestRelease, releaseOf } from './releases.js'
 import { alive, stateOfNode, worstChecksFirst } from './causes.js'
@@ -94,7 +94,7 @@ function nodeRow(node, { labels, newest, count, timeline, isOutdated }) {
     h(
       'a.row.cells',
       { href: nodeLink(name) },
-      isDoubtful ? stateMark('warning', say('lastKnownPassing')) : stateMark(state),
+      rowMark(state, isDoubtful),
       h('span.name', h('b', verbatim(name)), labels),
       h(
         'span.about.always',

@@ -7,11 +7,11 @@ import { heading } from '../parts/heading.js'
 import { say, sentence, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live, optional } from '../parts/live.js'
-import { stateMark, toneOf } from '../parts/states.js'
+import { rowMark, toneOf } from '../parts/states.js'
 import { mayOmit } from '../parts/visibility.js'
 import { isFailure, stateOfCounts, worstState } from '../parts/vocabulary.js'
 import { unexpected, worstChecksFirst } from './causes.js'
-import { freezesHealth, outdatedNodes } from './condition-groups.js'
+import { freezesHealth, isInDoubt, outdatedNodes } from './condition-groups.js'
 import { conditionNotice, followConditions } from './condition-notices.js'
 import { healthyOf, shareDown, totalOf } from './listed.js'
 import { failingChecks } from './members.js'
@@ -122,14 +122,14 @@ function isNew(services) {
  */
 function serviceRow(service, checks, silences, outdated) {
   const { Name: name, state, decisive } = service
-  const isDoubtful = state === 'passing' && service.Nodes?.some((node) => outdated.has(node))
+  const isDoubtful = isInDoubt(service, outdated)
   return h(
     'li',
     { key: name, class: isDoubtful && 'outdated' },
     h(
       'a.row.cells',
       { href: serviceLink(name) },
-      isDoubtful ? stateMark('warning', say('lastKnownPassing')) : stateMark(state),
+      rowMark(state, isDoubtful),
       h(
         'span.name',
         h('b', verbatim(name)),

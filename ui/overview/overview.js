@@ -1,5 +1,5 @@
 import { stateOfNode } from '../catalog/causes.js'
-import { outdatedNodes } from '../catalog/condition-groups.js'
+import { isInDoubt, outdatedNodes } from '../catalog/condition-groups.js'
 import { Consumers } from '../catalog/consumers.js'
 import { residentsOf } from '../catalog/members.js'
 import { ServiceHealth } from '../catalog/service-health.js'
@@ -147,9 +147,7 @@ function tiles(services, nodes, outdated) {
 
 /** @param {'services' | 'nodes'} view @param {readonly Counted[]} all @param {ReadonlySet<string>} outdated @param {string} [note] */
 function tile(view, all, outdated, note) {
-  const sure = all.filter(
-    ({ state, Nodes }) => state !== 'passing' || !Nodes?.some((node) => outdated.has(node)),
-  )
+  const sure = all.filter((each) => !isInDoubt(each, outdated))
   const counts = countStates(sure, ({ state }) => state)
   const doubtful = all.length - sure.length
   const part = (/** @type {State} */ state, count = counts[state], word = stateWord(state)) =>

@@ -30,3 +30,7 @@ export const lookOf = (state) => [...new Set([toneOf(state), state])].join(' ')
 export function stateMark(state, title = stateWord(state)) {
   return h('i.mark', { class: lookOf(state), ...(title ? { role: 'img', 'aria-label': title } : {}) })
 }
+
+/** `isDoubtful`: the row is passing, but that may be out of date. @param {State} state @param {boolean} isDoubtful */
+export const rowMark = (state, isDoubtful) =>
+  isDoubtful ? stateMark('warning', say('lastKnownPassing')) : stateMark(state)
