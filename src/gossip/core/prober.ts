@@ -76,11 +76,13 @@ export class Prober {
     let nacksMissing = 0
     let askedOthers = false
     let reachedByStream = false
+    let isAcked = false
 
     const finish = (reached: boolean, isGone = false): void => {
       this.#pending.delete(seqNo)
       stopWaiting()
       stopAsking()
+      peer.isTcpOnly = reached && !isAcked
       // A refused connection does not indicate a problem on our side.
       if (!isGone) health.change(reached ? -1 : askedOthers ? nacksMissing : 1)
       done(reached, isGone)
@@ -104,6 +106,7 @@ export class Prober {
         // A later acknowledgement may have come through another member, or answer the second packet, so it does not measure the distance.
         const tookMs = timers.nowMs - startMs
         if (tookMs < timing.probeTimeoutMs) listener.answered(peer, payload, tookMs)
+        isAcked = true
         finish(true)
       },
       nacked: () => {

@@ -22,6 +22,8 @@ export interface Peer {
   suspicion: Suspicion | undefined
   /** True while we check whether the member with this name has moved to another address. */
   isProbedForMove: boolean
+  /** It answered our last probe over TCP, but not over UDP. */
+  isTcpOnly: boolean
 }
 
 export function isDown(peer: Peer): boolean {

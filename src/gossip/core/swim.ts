@@ -404,12 +404,26 @@ export class Swim {
     peer.suspicion = new Suspicion(timers, bounds, {
       accuser: suspect.from,
       atLeastMs: isRestarting(peer) ? restartGraceMs : 0,
-      expire: () => this.#dead({ incarnation: peer.incarnation, node: peer.name, from: this.self.name }),
+      expire: () => this.#expireSuspicion(peer),
     })
     // Only some members should probe the suspect soon: a few more than can
     // shorten the timeout, but not the whole pool.
     const isProbedSoon = random.below(present) < 3 * bounds.confirmations
     if (suspect.from !== this.self.name && isProbedSoon) this.#prober.probeNext(peer)
+  }
+
+  /** Suspicions and refutations travel over UDP. So a member that we reach only over TCP gets a last probe. */
+  #expireSuspicion(peer: Peer): void {
+    const { suspicion } = peer
+    const conclude = (isAlive: boolean): void => {
+      if (peer.suspicion !== suspicion) return
+      if (!isAlive)
+        return this.#dead({ incarnation: peer.incarnation, node: peer.name, from: this.self.name })
+      peer.suspicion = undefined
+      this.#become(peer, 'alive')
+    }
+    if (peer.isTcpOnly) this.#prober.probe(peer, conclude)
+    else conclude(false)
   }
 
   #dead(dead: Accusation): void {
@@ -480,6 +494,7 @@ export class Swim {
       stateSinceMs: this.#context.timers.nowMs,
       suspicion: undefined,
       isProbedForMove: false,
+      isTcpOnly: false,
     }
     this.#roster.add(peer)
     return peer
