@@ -151,12 +151,11 @@ export class Receiver {
     const { told, title } = this.#lastTold.get(service) ?? {}
     const hasOpenRow = [...this.#open.values()].includes(service)
     const last = title ? `the last message about it was "${title}"` : 'no message has named it'
+    // Maintenance of the whole service resolves its rows, and then there is no recovery to announce.
     const isUntold =
       state === 'out'
         ? (!hasOpenRow || told !== 'out') && !this.#forgotten.has(service)
-        : state === 'well'
-          ? hasOpenRow
-          : state === 'up' && told === 'out'
+        : hasOpenRow && (state === 'well' || (state === 'up' && told === 'out'))
     // The last release says nothing more while a service flaps.
     const isExcusable =
       this.#run.settings.oldRelease !== 'none' || (state === 'out' ? told === 'flapping' : told !== 'out')
