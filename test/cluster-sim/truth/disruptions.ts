@@ -56,6 +56,13 @@ export class Disruptions {
     return this.#episodes.filter((each) => subjects.some((one) => this.#disturbs(each, one, forMs))).length
   }
 
+  /** Whether one has begun at any of these subjects within that time. */
+  hasBegun(subjects: readonly Subject[], forMs: number): boolean {
+    return this.#episodes.some(
+      (each) => each.fromMs > this.#nowMs - forMs && subjects.some((one) => this.#disturbs(each, one, forMs)),
+    )
+  }
+
   isEverythingCalm(forMs: number): boolean {
     return this.#cluster.hosts.every((host) => this.isCalm(host, forMs))
   }

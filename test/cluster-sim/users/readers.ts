@@ -89,11 +89,14 @@ class Readers {
     this.#lastAnswerMs.set(question.target, oldestMs)
   }
 
-  /** Without servers, an agent answers a name that its cache lacks with its own instances. */
+  /** Without servers, or until it has left a silent one, an agent answers a name that its cache lacks with its own instances. */
   #mayBeOwnOnly({ target }: Question, addresses: readonly string[]): boolean {
     const host = this.#host
     const entry = `${target} ${host.runningSinceMs} ${host.tokens.dns}`
-    if (this.#run.disruptions.isConnected(host, failoverMs)) this.#cached.add(entry)
+    const { disruptions, cluster } = this.#run
+    const servers = cluster.everyHost.filter(({ isServer }) => isServer)
+    if (disruptions.isConnected(host, failoverMs) && !disruptions.hasBegun(servers, failoverMs))
+      this.#cached.add(entry)
     const own = this.#run.programs.instances.filter(({ definition }) => definition.host === host)
     const isOwn = (address: string): boolean => own.some(({ definition }) => definition.address === address)
     return !host.isServer && !this.#cached.has(entry) && addresses.length > 0 && addresses.every(isOwn)
