@@ -29,6 +29,7 @@ const inProcessFiles = without(filesOf('**/*'), processFiles)
 
 const sim = without(filesOf('sim/**/*'), filesOf('sim/deep'))
 const clusterSim = filesOf('cluster-sim/{*,host/agents}')
+const clusterSimDeep = filesOf('cluster-sim/{deep,mutations}')
 const deep = [
   ...filesOf('sim/deep'),
   ...filesOf('raft/crash/**/*'),
@@ -48,7 +49,8 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
   sim,
   smoke: filesOf('e2e/{tour,majority,access-control,configuration,bad-input,mesh/example}'),
   deep,
-  'cluster-sim': clusterSim,
+  'cluster-sim': without(clusterSim, clusterSimDeep),
+  'cluster-sim-deep': clusterSimDeep,
   ...processSuites,
 }
 
@@ -56,7 +58,7 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
 export const quickSuites: readonly string[] = ['unit', 'sim', 'smoke']
 
 /** What only `.ci/run --full` runs, before a release. Keep this list short. */
-export const prereleaseSuites: readonly string[] = ['install', 'languages', 'model-deep']
+export const prereleaseSuites: readonly string[] = ['install', 'languages', 'model-deep', 'cluster-sim-deep']
 
 /** These keep the processors busy, which would cause elections and failed hosts in the tests beside them. */
 const heavy = [...filesOf('e2e/{sdk-traffic,far-apart}'), ...filesOf('interop/migrate')]

@@ -1,10 +1,12 @@
-/** For tests: bundles in a temporary folder, and workers, which all end with the file. */
+/** What the tests of the simulator share. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll } from 'vitest'
+import { afterAll, expect } from 'vitest'
 import { buildBundles } from './host/bundle.ts'
 import type { Bundles, SourceEdit } from './host/world.ts'
+import { Search } from './search/search.ts'
+import { commandFor, storyOf } from './search/story.ts'
 import { Worker } from './search/workers.ts'
 
 export interface Fixture {
@@ -12,6 +14,7 @@ export interface Fixture {
   newWorker(): Worker
 }
 
+/** Bundles in a temporary folder, and workers, which all end with the test file. */
 export function useSimulator(): Fixture {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-cluster-sim-'))
   const workers: Worker[] = []
@@ -23,4 +26,16 @@ export function useSimulator(): Fixture {
     build: (edit) => buildBundles(folder, { releases: ['current', '0.5.0'], ...(edit && { edit }) }),
     newWorker: () => workers[workers.push(new Worker()) - 1] as Worker,
   }
+}
+
+/** Ten seeds keep every promise, apart from expected failures. */
+export async function expectSoundSeeds(firstSeed: number, bundles: Bundles, worker: Worker): Promise<void> {
+  const search = new Search(bundles, { firstSeed, runs: 10, minutes: Infinity, keepsGoing: false })
+  await search.run([worker], () => {})
+  const stories = search.unexpected.map(
+    (outcome) => `${storyOf(outcome)}\n${commandFor({ seed: outcome.plan.seed, plain: [] })} --shrink`,
+  )
+  expect(stories.join('\n')).toBe('')
+  expect(search.totals.steps).toBeGreaterThan(50)
+  expect(search.totals.answers).toBeGreaterThan(10_000)
 }
