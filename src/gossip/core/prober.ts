@@ -82,7 +82,9 @@ export class Prober {
       this.#pending.delete(seqNo)
       stopWaiting()
       stopAsking()
-      peer.isTcpOnly = reached && !isAcked
+      // A suspect may have refuted while UDP was blocked, and does not repeat that.
+      if (isAcked && peer.state !== 'suspect') peer.isTcpOnly = false
+      else if (reached && !isAcked) peer.isTcpOnly = true
       // A refused connection does not indicate a problem on our side.
       if (!isGone) health.change(reached ? -1 : askedOthers ? nacksMissing : 1)
       done(reached, isGone)

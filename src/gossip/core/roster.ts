@@ -22,7 +22,7 @@ export interface Peer {
   suspicion: Suspicion | undefined
   /** True while we check whether the member with this name has moved to another address. */
   isProbedForMove: boolean
-  /** It answered our last probe over TCP, but not over UDP. */
+  /** It answered a probe over TCP only. An answer over UDP resets this, but silence does not. */
   isTcpOnly: boolean
 }
 

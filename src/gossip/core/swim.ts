@@ -431,10 +431,10 @@ export class Swim {
     if (!peer || dead.incarnation < peer.incarnation || isDown(peer)) return
     if (peer === this.self) return this.#refute(dead.incarnation)
     // The accuser may have been cut off, so that the member never heard the suspicion. And members of Consul and of
-    // older releases do not wait for a restart.
+    // older releases neither wait for a restart nor make a last probe.
     const isHearsay = ![dead.node, this.self.name].includes(dead.from)
     const leftMs = refutationProbes * this.#context.timing.probeIntervalMs - (peer.suspicion?.lastedMs ?? 0)
-    if (isHearsay && (leftMs > 0 || isRestarting(peer))) {
+    if (isHearsay && (leftMs > 0 || isRestarting(peer) || peer.isTcpOnly)) {
       this.#suspect(dead)
       return peer.suspicion?.endWithin(leftMs)
     }
