@@ -388,13 +388,13 @@ export class Swim {
 
   #suspect(suspect: Accusation): void {
     const peer = this.#roster.get(suspect.node)
+    if (peer === this.self) return this.#refute(suspect.incarnation)
     if (!peer || suspect.incarnation < peer.incarnation) return
     if (peer.suspicion) {
       if (peer.suspicion.confirm(suspect.from)) this.#announceAccusation('suspect', suspect)
       return
     }
     if (peer.state !== 'alive') return
-    if (peer === this.self) return this.#refute(suspect.incarnation)
     peer.incarnation = suspect.incarnation
     this.#become(peer, 'suspect')
     this.#announceAccusation('suspect', suspect)
@@ -428,8 +428,8 @@ export class Swim {
 
   #dead(dead: Accusation): void {
     const peer = this.#roster.get(dead.node)
-    if (!peer || dead.incarnation < peer.incarnation || isDown(peer)) return
     if (peer === this.self) return this.#refute(dead.incarnation)
+    if (!peer || dead.incarnation < peer.incarnation || isDown(peer)) return
     // The accuser may have been cut off, so that the member never heard the suspicion. And members of Consul and of
     // older releases neither wait for a restart nor make a last probe.
     const isHearsay = ![dead.node, this.self.name].includes(dead.from)
@@ -448,7 +448,9 @@ export class Swim {
 
   /** A false or outdated claim about us is circulating. A higher incarnation overrides it. */
   #refute(accused: number): void {
-    if (this.#leaving) return
+    if (this.#leaving || this.self.state !== 'alive') return
+    // The accuser has missed our higher incarnation.
+    if (accused < this.self.incarnation) return this.#announceSelf()
     this.health.change(1)
     this.#raiseAbove(accused)
   }

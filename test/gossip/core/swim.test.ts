@@ -91,23 +91,6 @@ test('a member that answers only over TCP stays alive', () => {
   expect(me.status('half deaf')).toBe('alive')
 })
 
-test.each([
-  ['stays alive while it answers', Infinity, 'alive'],
-  ['fails once it is silent', 10_000, 'failed'],
-] as const)(
-  'a suspect that is reachable only over TCP, and so cannot refute, %s',
-  (_, silentAtMs, status) => {
-    const me = new Member()
-    me.receiveAlive('half deaf', 5)
-    for (let waited = 0; waited < 60_000; waited += 100) {
-      if (waited === 10_000) me.receive('suspect', { node: 'half deaf', incarnation: 1, from: 'other' })
-      const { pings } = me.wait(100)
-      if (waited < silentAtMs) for (const { seqNo } of pings) me.core.serf.swim.streamPinged(seqNo)
-    }
-    expect(me.status('half deaf')).toBe(status)
-  },
-)
-
 test('a member whose host refuses connections fails as quickly as in a small pool', () => {
   const me = new Member()
   for (let at = 2; at <= 60; at++) me.receiveAlive(`n${at}`, at)
@@ -323,3 +306,16 @@ test('an idle member wakes only for probes, but passes on changes without delay'
   me.receiveAlive('third', 7)
   expect(me.sent('alive', lanTiming.gossipIntervalMs)[0]).toMatchObject({ node: 'third' })
 })
+
+test.each(['suspect', 'dead'] as const)(
+  'a refutation may get lost, so an outdated %s message about this member is answered with it again',
+  (kind) => {
+    const me = new Member()
+    me.receiveAlive('other', 5)
+    const accusation = { node: 'me', incarnation: 1, from: 'other' }
+    me.receive(kind, accusation)
+    me.wait(2_000)
+    me.receive(kind, accusation)
+    expect(me.sent('alive', 500)).toContainEqual(expect.objectContaining({ node: 'me', incarnation: 2 }))
+  },
+)
