@@ -73,3 +73,23 @@ export function describe(peer: Described, status: PoolMember['status']): PoolMem
   const { name, address, tags, versions } = peer
   return { name, host: address.host, port: address.port, tags, status, versions }
 }
+
+/** The member counts as dead until its first alive message is accepted. */
+export function newPeer(
+  { name, address, meta, tags = {}, versions = ownVersions }: Candidate,
+  nowMs: number,
+): Peer {
+  return {
+    name,
+    address,
+    meta,
+    tags,
+    versions,
+    incarnation: 0,
+    state: 'dead',
+    stateSinceMs: nowMs,
+    suspicion: undefined,
+    isProbedForMove: false,
+    isTcpOnly: false,
+  }
+}

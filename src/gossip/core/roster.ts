@@ -55,12 +55,13 @@ export class Roster {
   }
 
   /** Inserts at a random position, so that new members are not all probed at the end of the round. */
-  add(peer: Peer): void {
+  add(peer: Peer): Peer {
     this.#byName.set(peer.name, peer)
     const place = this.#random.below(this.#order.length + 1)
     const moved = this.#order[place]
     this.#order[place] = peer
     if (moved) this.#order.push(moved)
+    return peer
   }
 
   /**

@@ -14,7 +14,7 @@ import {
   type NodeState,
   type SwimMessage,
 } from '../wire/swim-messages.ts'
-import { describe, refusalReason, ownVersions, type Candidate } from './admission.ts'
+import { describe, newPeer, refusalReason, ownVersions, type Candidate } from './admission.ts'
 import { BroadcastQueue } from './broadcast-queue.ts'
 import type { Context } from './context.ts'
 import { PacketSender } from './packet-sender.ts'
@@ -75,7 +75,7 @@ export class Swim {
   constructor(parts: SwimParts) {
     this.#parts = parts
     this.#context = parts.context
-    const { timing, random } = parts.context
+    const { timers, timing, random } = parts.context
     this.#roster = new Roster(random)
     this.#queue = new BroadcastQueue({
       lengthMax: () => peersMax,
@@ -84,7 +84,9 @@ export class Swim {
     const queues = [this.#queue, ...parts.queues]
     for (const queue of queues) queue.added = () => this.#resumeGossip()
     this.#sender = new PacketSender(parts.context, queues)
-    this.self = this.#newPeer({ ...parts, meta: encodeTags(parts.tags), versions: ownVersions })
+    this.self = this.#roster.add(
+      newPeer({ ...parts, meta: encodeTags(parts.tags), versions: ownVersions }, timers.nowMs),
+    )
     this.#prober = new Prober({
       context: parts.context,
       sender: this.#sender,
@@ -295,7 +297,8 @@ export class Swim {
     }
     if (known && moved && !this.#mayMove(known, alive)) return this.#resolveAddress(known, alive)
     if (!known && this.#roster.size >= peersMax) return
-    this.#accept(known ?? this.#newPeer(candidate), { ...candidate, incarnation: alive.incarnation })
+    const peer = known ?? this.#roster.add(newPeer(candidate, this.#context.timers.nowMs))
+    this.#accept(peer, { ...candidate, incarnation: alive.incarnation })
   }
 
   #accept(peer: Peer, update: Candidate & { readonly incarnation: number }): void {
@@ -481,25 +484,6 @@ export class Swim {
     if (peer.state === state) return
     peer.state = state
     peer.stateSinceMs = this.#context.timers.nowMs
-  }
-
-  /** The member counts as dead until its first alive message is accepted. */
-  #newPeer({ name, address, meta, tags = {}, versions = ownVersions }: Candidate): Peer {
-    const peer: Peer = {
-      name,
-      address,
-      meta,
-      tags,
-      versions,
-      incarnation: 0,
-      state: 'dead',
-      stateSinceMs: this.#context.timers.nowMs,
-      suspicion: undefined,
-      isProbedForMove: false,
-      isTcpOnly: false,
-    }
-    this.#roster.add(peer)
-    return peer
   }
 }
 
