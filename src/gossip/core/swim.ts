@@ -422,6 +422,7 @@ export class Swim {
       if (peer.suspicion !== suspicion) return
       if (!isAlive)
         return this.#dead({ incarnation: peer.incarnation, node: peer.name, from: this.self.name })
+      suspicion?.cancel()
       peer.suspicion = undefined
       this.#become(peer, 'alive')
     }
