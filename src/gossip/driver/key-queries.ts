@@ -10,7 +10,7 @@ import {
   type KeyAnswer,
 } from '../wire/key-messages.ts'
 import type { SerfMessage } from '../wire/serf-messages.ts'
-import type { Keyring } from './keyring.ts'
+import { asFingerprint, type Keyring } from './keyring.ts'
 
 const queryNames = {
   list: '_serf_list-keys',
@@ -114,7 +114,9 @@ export async function manageKeys(pool: QueryPool, task: KeyTask, own?: Keyring):
 function refusalReason({ kind, key }: KeyTask, ring: KeyAnswer | undefined): string | undefined {
   if (!ring) return 'no answer'
   if (kind === 'remove')
-    return ring.primaryKey === key ? 'Removing the primary key is not allowed' : undefined
+    return asFingerprint(ring.primaryKey) === asFingerprint(key)
+      ? 'Removing the primary key is not allowed'
+      : undefined
   // If the list was truncated or rejected, the only way to find out is to try.
   const isWhole = ring.result && ring.message === ''
   return isWhole && !ring.keys.includes(key) ? 'Requested key is not in the keyring' : undefined

@@ -9,7 +9,7 @@ import { replaceFile, syncFolder } from '../../base/files/replace-file.ts'
 import { fileWrites } from '../../base/files/write-queue.ts'
 import { failure } from '../../base/failure.ts'
 import { Listeners } from '../../base/listeners.ts'
-import { fingerprintPrefix, keyFault } from '../../base/rules/gossip-key.ts'
+import { fingerprintPrefix, isFingerprint, keyFault } from '../../base/rules/gossip-key.ts'
 import type { Logger } from '../../base/logger.ts'
 import { decodeText, parseJson } from '../../base/text.ts'
 import type { PoolEncryption } from '../ports.ts'
@@ -20,7 +20,10 @@ const textOf = (key: KeyObject): string => key.export().toString('base64')
 export const digestOf = (key: string): string =>
   createHmac('sha256', Buffer.from(key, 'base64')).update('proconsul key tag').digest('hex').slice(0, 8)
 
-const fingerprintOf = (key: KeyObject): string => `${fingerprintPrefix}${digestOf(textOf(key))}`
+/** `key` is in base64, or already a fingerprint. */
+export const asFingerprint = (key: string): string =>
+  isFingerprint(key) ? key : `${fingerprintPrefix}${digestOf(key)}`
+const fingerprintOf = (key: KeyObject): string => asFingerprint(textOf(key))
 
 /** Holds the fingerprints of withheld keys. The keyring itself keeps the format of Consul and of older releases. */
 const withheldFile = (keyringFile: string): string => `${keyringFile}.withheld`
