@@ -152,3 +152,12 @@ test.each([
   expect(code).toBe(1)
   expect(stderr).toContain(reason)
 })
+
+test('a key is not deleted if -modify-index lacks -cas', async () => {
+  await kv('put', 'a', 'new')
+  expect(await kv('delete', '-modify-index=1', 'a')).toMatchObject({
+    code: 1,
+    stderr: 'Cannot specify -modify-index without -cas!\n',
+  })
+  expect(await keys()).toEqual(['a'])
+})

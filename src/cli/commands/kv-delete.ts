@@ -24,6 +24,7 @@ export const kvDelete = agentCommand({
     if (key === '' && !flags.recurse) throw new CliError('Error! Missing KEY argument')
     if (flags.cas && flags.recurse) throw new CliError('Cannot specify both -cas and -recurse!')
     if (flags.cas && !flags['modify-index']) throw new CliError('Must specify -modify-index with -cas!')
+    if (!flags.cas && flags['modify-index']) throw new CliError('Cannot specify -modify-index without -cas!')
     const query = { recurse: flags.recurse, cas: flags.cas ? flags['modify-index'] : undefined }
     const path = `/v1/kv/${keyPath(key)}`
     const normalized = withoutEmptyParts(key)
