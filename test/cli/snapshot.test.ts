@@ -1,5 +1,16 @@
 /** The snapshot commands against the HTTP API of one server; texts are Consul's. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
@@ -84,6 +95,14 @@ test('a saved snapshot can be restored', async () => {
     stderr: '',
   })
   expect(valueOf('now')).toBe('before')
+})
+
+test('a snapshot can be restored from a pipe, which can be read only once', async () => {
+  await snapshot('save', file('piped.snap'))
+  execFileSync('mkfifo', [file('pipe')])
+  const written = writeFile(file('pipe'), readFileSync(file('piped.snap')))
+  expect(await snapshot('restore', file('pipe'))).toMatchObject({ code: 0, stdout: 'Restored snapshot\n' })
+  await written
 })
 
 test('the file name can contain the origin of the snapshot', async () => {
@@ -207,5 +226,15 @@ test('a restore names the fields of config entries that have no effect here', as
   expect(await snapshot('restore', file('mesh.snap'))).toMatchObject({
     code: 0,
     stderr: expect.stringMatching(/have no effect .*:\n {2}service-defaults\/web: EnvoyExtensions/),
+  })
+})
+
+test('a restore succeeds even if its unsupported records cannot be saved', async () => {
+  copyFileSync(join(import.meta.dirname, '../releases/consul/1.21.4.snap'), file('consul.snap'))
+  mkdirSync(file('consul.snap.not-restored.json'))
+  expect(await snapshot('restore', file('consul.snap'))).toEqual({
+    code: 0,
+    stdout: 'Restored snapshot\n',
+    stderr: expect.stringContaining('Keep the snapshot, because they cannot be saved') as unknown,
   })
 })

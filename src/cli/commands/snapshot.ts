@@ -1,7 +1,8 @@
 import { createWriteStream, type ReadStream } from 'node:fs'
-import { open, rename, rm, writeFile } from 'node:fs/promises'
+import { open, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { format, parse } from 'node:path'
 import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import type { AgentSelf } from '../../../sdk/src/index.ts'
 import { countsInWords, formatLosses, isConsulSnapshot } from '../../archive/consul-state.ts'
@@ -100,7 +101,7 @@ export const restore = agentCommand({
   errorPrefix: 'Error restoring snapshot',
   async run({ flags, args, api, cli }) {
     const file = fileOf(args)
-    const input = file === '-' ? await cli.readInput() : undefined
+    const input = file === '-' ? await cli.readInput() : await contentOfPipe(file)
     const archive = async (): Promise<Readable> =>
       decrypted(input ? Readable.from([input]) : await openFile(file), flags)
     // If the archive is invalid, the agent reports why.
@@ -125,6 +126,12 @@ export const restore = agentCommand({
     if (omissions.length > 0) await saveOmissions(omissions, input ? 'snapshot' : file, cli)
   },
 })
+
+/** A restore reads its archive several times, which only a regular file allows. Undefined for such a file. */
+async function contentOfPipe(file: string): Promise<Buffer | undefined> {
+  const found = await stat(file).catch(() => undefined)
+  return found?.isFIFO() ? buffer(await openFile(file)) : undefined
+}
 
 /** Resolves with the records that the cluster omitted. Retries, because an agent cannot resend a large archive to a new leader. */
 async function send(archive: () => Promise<Readable>, api: AgentApi): Promise<string | undefined> {
@@ -151,9 +158,15 @@ async function saveOmissions(
   cli: CliEnvironment,
 ): Promise<void> {
   const file = `${source}.not-restored.json`
-  system.files.preparePrivateFile(file)
-  await writeFile(file, `${JSON.stringify(omissions, undefined, 2)}\n`, { mode: 0o600 })
-  cli.printError(`Not supported and not restored: ${countsInWords(omissions)}. They are saved in ${file}.`)
+  const summary = `Not supported and not restored: ${countsInWords(omissions)}.`
+  try {
+    system.files.preparePrivateFile(file)
+    await writeFile(file, `${JSON.stringify(omissions, undefined, 2)}\n`, { mode: 0o600 })
+    cli.printError(`${summary} They are saved in ${file}.`)
+  } catch (error) {
+    // The restore has succeeded, and backups are often on read-only volumes.
+    cli.printError(`${summary} Keep the snapshot, because they cannot be saved: ${(error as Error).message}`)
+  }
 }
 
 export function fileOf(args: readonly string[]): string {
