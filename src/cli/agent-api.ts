@@ -69,6 +69,8 @@ const defaultRemedy =
   "start one with 'proconsul agent', or set the address of another with -http-addr or CONSUL_HTTP_ADDR"
 
 export class AgentApi {
+  /** Read once, because its file may be a pipe. */
+  readonly token: string | undefined
   readonly #client: ApiClient
   readonly #errorPrefix: string
   readonly #remedy: string
@@ -90,11 +92,11 @@ export class AgentApi {
       partition: flags.partition || environment.CONSUL_PARTITION || undefined,
     }
     const address = flags['http-addr'] || environment.PROCONSUL_HTTP_ADDR || environment.CONSUL_HTTP_ADDR
-    const token = isAnonymous ? undefined : tokenOf(flags, environment)
+    this.token = (!isAnonymous && tokenOf(flags, environment)) || undefined
     try {
       this.#client = new ApiClient({
         address: withScheme(address || '127.0.0.1:8500', environment.CONSUL_HTTP_SSL),
-        ...(token && { token }),
+        ...(this.token && { token: this.token }),
         ...(environment.CONSUL_HTTP_AUTH && { login: environment.CONSUL_HTTP_AUTH }),
         tls: tlsOf(flags, environment),
         followsRedirects: true,
@@ -234,7 +236,7 @@ function withScheme(address: string, ssl: string | undefined): string {
 }
 
 /** Flags override the environment, and a token file overrides a token. */
-export function tokenOf(
+function tokenOf(
   { token, 'token-file': file }: AgentApiOptions['flags'],
   environment: AgentApiOptions['environment'],
 ) {

@@ -1,3 +1,4 @@
+import { spawn, execFileSync } from 'node:child_process'
 import { createPublicKey, generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, statSync } from 'node:fs'
@@ -36,6 +37,18 @@ test('the bootstrap file has the port that the agent reports, the token and abso
     node: { metadata: { token: 'se"cret', service: 'web' } },
     certificate_providers: { mesh: { config: { private_key_file: resolve('certs/current/key.pem') } } },
   })
+})
+
+test('the token file may be a pipe, which can be read only once', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'proconsul-token-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const pipe = join(folder, 'token')
+  execFileSync('mkfifo', [pipe])
+  // Later readers get nothing, instead of waiting forever.
+  const writer = spawn('sh', ['-c', 'echo secret > "$0"; while :; do : > "$0"; done', pipe])
+  onTestFinished(() => void writer.kill())
+  const { json } = await connect(`grpc-bootstrap -token-file=${pipe}`)
+  expect(json).toMatchObject({ node: { metadata: { token: 'secret' } } })
 })
 
 test('the bootstrap file has the right port also if the agent cannot check the token at first', async () => {

@@ -1,6 +1,5 @@
 import { Cancellation } from '../../../base/cancellation.ts'
 import { printable } from '../../../base/syntax/printable.ts'
-import type { FlagValues } from '../../../config/flags.ts'
 import type { Question } from '../../../features/mesh/explain/facts.ts'
 import { explainPath } from '../../../features/mesh/explain/feature.ts'
 import { gather } from '../../../features/mesh/explain/gather.ts'
@@ -12,7 +11,7 @@ import {
 import { questionOf, type ExplainArguments } from '../../../features/mesh/explain/question.ts'
 import { explain as explainFacts } from '../../../features/mesh/explain/verdict.ts'
 import { systemTimers } from '../../../follow/follow.ts'
-import { tokenOf, type AgentApi, type reachFlags } from '../../agent-api.ts'
+import type { AgentApi } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand, type Command } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
@@ -55,8 +54,7 @@ const command = agentCommand({
     const question = checked(parameters)
     if (format !== 'pretty' && format !== 'json')
       throw new CliError(`-format=${format}: expected pretty or json`)
-    const hasToken = Boolean(tokenOf(flags as FlagValues<typeof reachFlags>, cli.environment))
-    const explanation = (await askAgent(api, parameters)) ?? (await explainHere(api, question, hasToken))
+    const explanation = (await askAgent(api, parameters)) ?? (await explainHere(api, question))
     cli.print(format === 'json' ? `${JSON.stringify(explanation, undefined, 2)}\n` : asText(explanation))
     return exitCodes[explanation.Verdict]
   },
@@ -91,12 +89,12 @@ async function askAgent(api: AgentApi, parameters: ExplainArguments): Promise<Ex
   return status === 404 ? undefined : api.read<ExplanationJson>(body)
 }
 
-async function explainHere(api: AgentApi, question: Question, hasToken: boolean): Promise<ExplanationJson> {
+async function explainHere(api: AgentApi, question: Question): Promise<ExplanationJson> {
   const parts = {
     ask: api.handler,
     clock: systemTimers,
     cancellation: new Cancellation(),
-    learnsOmissions: hasToken,
+    learnsOmissions: api.token !== undefined,
   }
   return explanationJson(question, explainFacts(await gather(parts, question, Date.now())))
 }

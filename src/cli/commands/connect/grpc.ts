@@ -11,7 +11,7 @@ import { createMeshWatch } from '../../../features/mesh/watch/mesh-watch.ts'
 import { WatchEnded } from '../../../features/mesh/watch/proxy-state.ts'
 import { systemTimers } from '../../../follow/follow.ts'
 import { openLog } from '../../../log/log.ts'
-import { tokenOf, type AgentApi, type reachFlags } from '../../agent-api.ts'
+import type { AgentApi, reachFlags } from '../../agent-api.ts'
 import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
@@ -54,8 +54,7 @@ export const grpcBootstrap = agentCommand({
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     const identity =
       flags.service === undefined && flags['cert-dir'] === undefined ? undefined : identityOf(flags)
-    const token = tokenOf(flags as BootstrapFlags, cli.environment) || undefined
-    const json = grpcBootstrapJson({ ...(await agentPort(flags, api, cli)), token, identity })
+    const json = grpcBootstrapJson({ ...(await agentPort(flags, api, cli)), token: api.token, identity })
     cli.print(`${JSON.stringify(json, undefined, 2)}\n`)
   },
 })

@@ -4,7 +4,7 @@ import { thisHost } from '../../../../config/host.ts'
 import { entryFromJson } from '../../../../features/mesh/entries/entry.ts'
 import { accessLogs } from '../../../../features/mesh/envoy/access-logs.ts'
 import type { EnvoyJson } from '../../../../features/mesh/envoy/resource.ts'
-import { tokenOf, type AgentApi } from '../../../agent-api.ts'
+import type { AgentApi } from '../../../agent-api.ts'
 import { agentCommand } from '../../../command.ts'
 import { CliError } from '../../../cli-error.ts'
 import type { CliEnvironment } from '../../../environment.ts'
@@ -63,7 +63,7 @@ async function describe(kind: string | undefined, context: Context): Promise<Boo
     nodeName: flags['node-name'] || undefined,
     service: proxy.Proxy?.DestinationServiceName || proxy.Service,
     datacenter: proxy.Datacenter ?? '',
-    token: tokenOf(flags, cli.environment) ?? '',
+    token: api.token ?? '',
     agent,
     admin,
     adminAccessLogs: await adminAccessLogs(context),
