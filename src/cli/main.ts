@@ -13,8 +13,10 @@ setAside(process.env, readLater)
 // Node.js has already opened our compile cache, and child processes must not write to it.
 delete process.env['NODE_COMPILE_CACHE']
 
-/** An agent keeps running when its output fails, and so does a proxy. For most commands the output is the purpose. */
-const isAgent = process.argv[2] === 'agent' || process.argv.slice(2, 4).join(' ') === 'connect proxy'
+/** An agent keeps running when its log fails, and so do the daemons of the mesh. For most commands the output is the purpose. */
+const isAgent =
+  process.argv[2] === 'agent' ||
+  /^connect (?:proxy|grpc-certificates)$/.test(process.argv.slice(2, 4).join(' '))
 
 // Node.js slices short buffers from shared 64 KiB blocks. Each retained buffer pins its whole block, which no limit accounts for.
 if (isAgent) Buffer.poolSize = 0
