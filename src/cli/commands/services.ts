@@ -109,7 +109,7 @@ export const servicesDeregister = agentCommand({
       ? [flags.id]
       : args
           .flatMap((file) => readServices(file, cli))
-          .map((service) => fieldOf(service, 'id') || fieldOf(service, 'name'))
+          .map((service) => fieldOf(service, 'id') || fieldOf(service, 'name') || fieldOf(service, 'service'))
     for (const id of ids) {
       await api.send('PUT', `/v1/agent/service/deregister/${encodeURIComponent(String(id))}`)
       cli.print(`Deregistered service: ${String(id)}\n`)
