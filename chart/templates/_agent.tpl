@@ -128,7 +128,7 @@ spec:
   {{- end }}
   securityContext: {{ include "proconsul.override" (list $ofPod $own.podSecurityContext) }}
   enableServiceLinks: false
-  terminationGracePeriodSeconds: 40
+  terminationGracePeriodSeconds: 50
   imagePullSecrets: [{{ range $values.image.pullSecrets }}{ name: {{ quote . }} }, {{ end }}]
   nodeSelector: {{ toJson $own.nodeSelector }}
   tolerations: {{ toJson $own.tolerations }}
