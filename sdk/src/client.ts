@@ -124,7 +124,7 @@ export class Client {
     const { zone } = this.http.settings
     if (zone !== undefined) return zone
     try {
-      return (await this.agent.self({ unref: true })).Meta?.['zone'] ?? ''
+      return (await this.agent.self()).Meta?.['zone'] ?? ''
     } catch (error) {
       // Without this permission, all zones are alike. After other errors, the next caller retries.
       if (!(error instanceof ApiError) || isPassing(error)) this.#zone = undefined

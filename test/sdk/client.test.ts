@@ -1,5 +1,7 @@
+import { execFile } from 'node:child_process'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { ApiError, Client, ConnectionError, type ClientSettings } from '../../sdk/src/index.ts'
 import { eventsIn } from '../../sdk/src/api/streams.ts'
@@ -147,3 +149,29 @@ test('server-sent events arrive whole, and comments only confirm their place', a
     { id: '9', name: '', data: '' },
   ])
 })
+
+test('closing the client lets a request in progress finish', async () => {
+  const { client } = await agentWith([
+    (request, response) => {
+      client.close()
+      json(true)(request, response)
+    },
+  ])
+  expect(await client.kv.set('a', 'b')).toBe(true)
+})
+
+test.each(["register({ name: 'web', address: '127.0.0.1', port: 80, check() {} })", 'zone()'])(
+  'a process with nothing else to do waits for %s',
+  async (call) => {
+    // Blocking queries get no response.
+    const { client } = await agentWith([
+      (request, response) => request.url?.includes('wait=') || json({})(request, response),
+    ])
+    const program = `
+    import { Client } from '${new URL('../../sdk/src/index.ts', import.meta.url).href}'
+    await new Client({ address: '${client.http.target.address}' }).${call}
+    console.log('done')`
+    const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program])
+    expect(stdout).toBe('done\n')
+  },
+)

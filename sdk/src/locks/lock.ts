@@ -54,7 +54,7 @@ export class Lock {
     return this.#session.lost
   }
 
-  /** Carries out a transaction only if the lock is still held. */
+  /** Carries out a transaction only if the lock is still held. The first result is the lock's own key. */
   transaction(operations: readonly Operation[]): Promise<readonly TransactionResult[]> {
     const held: Operation = { KV: { Verb: 'check-session', Key: this.key, Session: this.#session.id } }
     return this.#client.txn.run([held, ...operations])

@@ -138,7 +138,7 @@ export class Registration {
     // An earlier process with the same ID may have exited before it could deregister.
     const old = (await agent.checks())[`_service_maintenance:${this.id}`]
     if (old?.Notes === leaving && !this.#end.signal.aborted) await agent.setServiceMaintenance(this.id, false)
-    await this.#reportHealth()
+    await this.#reportHealth({ unref: false })
   }
 
   /** Registers again when the agent has lost the service, and within a minute after the token was replaced. */
@@ -175,17 +175,17 @@ export class Registration {
     const { signal } = this.#end
     while (typeof this.#options.check === 'function' && !signal.aborted) {
       await pause(intervalMs, signal, true).catch(() => {})
-      await this.#reportHealth()
+      await this.#reportHealth({ unref: true })
     }
   }
 
   /** Runs the caller's check, if it is a function. */
-  async #reportHealth(): Promise<void> {
+  async #reportHealth({ unref }: { readonly unref: boolean }): Promise<void> {
     const { check } = this.#options
     if (typeof check !== 'function' || this.#end.signal.aborted) return
     const { agent } = this.#client
     const id = `service:${this.id}`
-    const options = { signal: this.#end.signal, unref: true }
+    const options = { signal: this.#end.signal, unref }
     const failure = await reasonOf(check)
     try {
       if (failure === undefined) await agent.passCheck(id, options)

@@ -164,7 +164,7 @@ export class Http {
 
   /** Closes idle connections. Requests that are under way continue. */
   close(): void {
-    this.#agent.destroy()
+    for (const socket of Object.values(this.#agent.freeSockets).flatMap((all) => all ?? [])) socket.destroy()
   }
 }
 
