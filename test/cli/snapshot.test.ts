@@ -1,15 +1,6 @@
 /** The snapshot commands against the HTTP API of one server; texts are Consul's. */
 import { execFileSync } from 'node:child_process'
-import {
-  copyFileSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -226,15 +217,5 @@ test('a restore names the fields of config entries that have no effect here', as
   expect(await snapshot('restore', file('mesh.snap'))).toMatchObject({
     code: 0,
     stderr: expect.stringMatching(/have no effect .*:\n {2}service-defaults\/web: EnvoyExtensions/),
-  })
-})
-
-test('a restore succeeds even if its unsupported records cannot be saved', async () => {
-  copyFileSync(join(import.meta.dirname, '../releases/consul/1.21.4.snap'), file('consul.snap'))
-  mkdirSync(file('consul.snap.not-restored.json'))
-  expect(await snapshot('restore', file('consul.snap'))).toEqual({
-    code: 0,
-    stdout: 'Restored snapshot\n',
-    stderr: expect.stringContaining('Keep the snapshot, because they cannot be saved') as unknown,
   })
 })

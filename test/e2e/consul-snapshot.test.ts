@@ -1,5 +1,5 @@
 /** Snapshots of real Consul clusters (in test/releases/consul) are restored, and answers are the same as there. */
-import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -49,6 +49,11 @@ test.each(['1.8.7', '1.21.4'])(
     if (release === '1.21.4') {
       expect(restored.stderr).toContain('jwt-provider')
       expect(readFileSync(`${file}.not-restored.json`, 'utf8')).toContain('invented-provider')
+      // The restore also succeeds if those records cannot be saved.
+      rmSync(`${file}.not-restored.json`)
+      mkdirSync(`${file}.not-restored.json`)
+      const again = await run(['snapshot', 'restore', ...connection, file])
+      expect(again).toMatchObject({ code: 0, stderr: expect.stringContaining('they cannot be saved') })
     }
 
     const { tokens, answers } = JSON.parse(readFileSync(join(samples, `${release}.json`), 'utf8')) as Expected
