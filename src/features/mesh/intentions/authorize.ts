@@ -46,7 +46,7 @@ export async function authorize(context: AuthorizeContext, { request, rights }: 
   const matches = await context.ask({ ...question, headers, cancellation: request.cancellation })
   if (matches.status !== 200) return matches
   // A stale read comes from this agent's state or cache, as with `?cached`.
-  const age = Math.floor(Number(matches.headers['X-Consul-LastContact'] ?? 0) / 1_000)
+  const age = Math.floor(Number(matches.headers['X-Consul-Lastcontact'] ?? 0) / 1_000)
   const cache = { 'X-Cache': 'HIT', Age: String(age) }
   const trustDomain = headerOf(matches, trustDomainHeader)
   if (caller.trustDomain !== trustDomain) {

@@ -191,8 +191,13 @@ test('authorize checks the token each time, the trust domain, the intentions, an
   ): Promise<string> => {
     const body = { Target: 'db', ClientCertURI: `spiffe://${domain}/ns/default/dc/dc2/svc/${service}` }
     const request = classify({ ...apiRequest('POST', '/v1/agent/connect/authorize', body), ...as(token) })
-    const context = { ask: api, isEnabled: true, ownPolicy: isDenying ? ('deny' as const) : undefined }
+    const ask: typeof api = async (question) => {
+      const matches = await api(question)
+      return { ...matches, headers: { ...matches.headers, 'X-Consul-Lastcontact': '7500' } }
+    }
+    const context = { ask, isEnabled: true, ownPolicy: isDenying ? ('deny' as const) : undefined }
     const reply = await authorize(context, callOf(request, await rightsOf(access, request))).catch(replyOf)
+    if (reply.status === 200) expect(reply.headers['Age']).toBe('7')
     return reply.body.toString()
   }
   expect(await decide('web', { isDenying: true })).toContain(
