@@ -1,5 +1,5 @@
 /** How commands reach an agent, and what they print if it does not respond or rejects the request. */
-import { readFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { ApiClient, type ApiResponse, type OpenResponse } from '../api/client/client.ts'
@@ -69,7 +69,6 @@ const defaultRemedy =
   "start one with 'proconsul agent', or set the address of another with -http-addr or CONSUL_HTTP_ADDR"
 
 export class AgentApi {
-  /** Read once, because its file may be a pipe. */
   readonly token: string | undefined
   readonly #client: ApiClient
   readonly #errorPrefix: string
@@ -246,9 +245,14 @@ function tokenOf(
   return defaultFile ? readToken(defaultFile) : usual
 }
 
+/** A pipe can be read only once, and `migrate` connects to several agents. */
+const pipedTokens = new Map<string, string>()
+
 function readToken(file: string): string {
   try {
-    return decodeText(readFileSync(file)).trim()
+    const token = pipedTokens.get(file) ?? decodeText(readFileSync(file)).trim()
+    if (!statSync(file, { throwIfNoEntry: false })?.isFile()) pipedTokens.set(file, token)
+    return token
   } catch (error) {
     throw new CliError(`Error loading token file: ${(error as Error).message}`)
   }

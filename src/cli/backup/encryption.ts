@@ -1,6 +1,6 @@
 /** Reads the encryption key for backups. */
 import { keyInFile } from '../../archive/encryption.ts'
-import type { FlagTable } from '../../config/flags.ts'
+import type { FlagTable, FlagValues } from '../../config/flags.ts'
 import { CliError } from '../cli-error.ts'
 
 export const encryptionFlags = {
@@ -11,8 +11,11 @@ export const encryptionFlags = {
   },
 } as const satisfies FlagTable
 
-/** The text of a key file. Throws a `CliError` if it cannot be used. */
-export function readKeyFile(path: string): string {
+/** The text of the key file, if there is one. Call it once, because the file may be a pipe. Throws a `CliError` if it cannot be used. */
+export function readKeyFile({
+  'encryption-key-file': path,
+}: FlagValues<typeof encryptionFlags>): string | undefined {
+  if (!path) return undefined
   try {
     return keyInFile(path)
   } catch (error) {

@@ -34,8 +34,7 @@ const command = agentCommand({
     const { interval: intervalMs = 3_600_000, retain = 30 } = flags
     if (intervalMs !== 0 && intervalMs < 1_000) throw new CliError('-interval: expected 0 or at least 1s')
     if (retain < 0) throw new CliError(`-retain=${retain}: expected 0 or more`)
-    const keyFile = flags['encryption-key-file']
-    const key = keyFile ? readKeyFile(keyFile) : undefined
+    const key = readKeyFile(flags)
     const plan = { api, store: await storeOf(flags, cli.environment), key, retain }
     await (intervalMs === 0 ? runOnce(plan, cli) : runForever({ plan, intervalMs, flags, cli }))
   },

@@ -2,7 +2,7 @@ import { compareText } from '../../base/order.ts'
 import { parseFlags, type FlagTable, type FlagValues } from '../../config/flags.ts'
 import { listRecords, type ShownRecord } from '../../archive/list-records.ts'
 import { openArchive, type ArchiveMeta } from '../../archive/read-archive.ts'
-import { encryptionFlags } from '../backup/encryption.ts'
+import { encryptionFlags, readKeyFile } from '../backup/encryption.ts'
 import { decrypted } from '../backup/open-backup.ts'
 import { columns } from '../columns.ts'
 import type { Command, Help } from '../command.ts'
@@ -30,7 +30,8 @@ function fileCommand<F extends FlagTable>({ flags, run, ...help }: FileCommand<F
       const { values, rest, help: wanted, problems } = parseFlags(argv, { ...flags, ...encryptionFlags })
       if (wanted) return 'help'
       if (problems.length > 0) throw new CliError(problems.join('\n'))
-      const file = await decrypted(await openFile(fileOf(rest)), values)
+      const key = readKeyFile(values)
+      const file = await decrypted(await openFile(fileOf(rest)), key)
       try {
         const { meta, state } = await openArchive(file)
         await run({ meta, records: listRecords(await loadTables(features), state) }, values, cli)

@@ -10,7 +10,7 @@ import type { Omission } from '../../archive/consul-state.ts'
 import { openArchive, type ArchiveMeta } from '../../archive/read-archive.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { changesOfClusterServices, listClusterServices } from '../backup/cluster-services.ts'
-import { encryptionFlags } from '../backup/encryption.ts'
+import { encryptionFlags, readKeyFile } from '../backup/encryption.ts'
 import { decrypted } from '../backup/open-backup.ts'
 import { agentCommand } from '../command.ts'
 import { surveyOf, type Surveyed } from '../migrate/restored.ts'
@@ -101,9 +101,10 @@ export const restore = agentCommand({
   errorPrefix: 'Error restoring snapshot',
   async run({ flags, args, api, cli }) {
     const file = fileOf(args)
+    const key = readKeyFile(flags)
     const input = file === '-' ? await cli.readInput() : await contentOfPipe(file)
     const archive = async (): Promise<Readable> =>
-      decrypted(input ? Readable.from([input]) : await openFile(file), flags)
+      decrypted(input ? Readable.from([input]) : await openFile(file), key)
     // If the archive is invalid, the agent reports why.
     const {
       omissions = [],
