@@ -7,7 +7,7 @@ import type { CliEnvironment } from './environment.ts'
 export interface Help {
   /** One sentence. */
   readonly purpose: string
-  /** Follows the name of the command. */
+  /** Follows the name of the command. Words in capitals stand for arguments. */
   readonly usage: string
   readonly examples: readonly (readonly [task: string, line: string])[]
   /** Flags, grouped by their heading in the help. */
@@ -41,6 +41,7 @@ export interface AgentCommand<F extends FlagTable> extends Omit<Help, 'flags'> {
 export function agentCommand<F extends FlagTable>(definition: AgentCommand<F>): Command {
   const { purpose, usage, examples, flags, errorPrefix, isAnonymous = false } = definition
   const ownFlags = Object.keys(flags).length > 0 ? { 'Flags of this command': flags } : {}
+  const takesArguments = /(?:^|[ [])[A-Z]/.test(usage)
   return {
     help: {
       purpose,
@@ -52,11 +53,28 @@ export function agentCommand<F extends FlagTable>(definition: AgentCommand<F>): 
       const parsed = parseFlags(argv, { ...flags, ...reachFlags, ...idleFlags })
       if (parsed.help) return 'help'
       if (parsed.problems.length > 0) throw new CliError(parsed.problems.join('\n'))
+      const surplus = takesArguments ? [] : parsed.rest
+      expectNoFlags(surplus)
+      if (surplus[0]?.toLowerCase() === 'false')
+        throw new CliError(`Unexpected argument "${surplus[0]}"; to turn a flag off, write -NAME=false`)
       const { environment } = cli
       const api = new AgentApi({ flags: parsed.values, environment, errorPrefix, isAnonymous })
-      return (
-        (await definition.run({ flags: parsed.values as FlagValues<F>, args: parsed.rest, api, cli })) ?? 0
-      )
+      const code = await definition.run({
+        flags: parsed.values as FlagValues<F>,
+        args: parsed.rest,
+        api,
+        cli,
+      })
+      if (surplus.length > 0)
+        cli.printError(`Warning: this command takes no arguments, and has ignored: ${surplus.join(' ')}`)
+      return code ?? 0
     },
   }
+}
+
+/** For arguments that cannot begin with a dash. Without a misplaced flag, the command might change something else. */
+export function expectNoFlags(args: readonly string[]): void {
+  const flag = args.find((arg) => /^--?[a-z]/.test(arg))
+  if (flag !== undefined)
+    throw new CliError(`Flags must come before arguments, but ${flag.replace(/=.*/s, '')} follows one`)
 }

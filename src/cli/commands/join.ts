@@ -1,4 +1,4 @@
-import { agentCommand } from '../command.ts'
+import { agentCommand, expectNoFlags } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 
 export const join = agentCommand({
@@ -9,6 +9,7 @@ export const join = agentCommand({
   errorPrefix: 'Error joining',
   async run({ flags, args, api, cli }) {
     if (args.length === 0) throw new CliError('At least one address to join must be specified.')
+    expectNoFlags(args)
     let joined = 0
     for (const address of args) {
       try {

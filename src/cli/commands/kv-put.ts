@@ -24,7 +24,7 @@ export const kvPut = agentCommand({
     'modify-index': {
       kind: 'number',
       value: 'INDEX',
-      help: 'Expected ModifyIndex; 0: the key must not exist',
+      help: 'Expected ModifyIndex; 0, with -cas: the key must not exist',
     },
     flags: {
       kind: 'text',
@@ -57,10 +57,12 @@ export const kvPut = agentCommand({
     if (flags.flags !== undefined && !/^\d+$/.test(flags.flags)) {
       throw new CliError(`-flags=${flags.flags}: expected a whole number such as 3`)
     }
+    // Consul ignores an index without -cas, and overwrites the key. Rejecting it would break scripts whose index is right.
+    const isCas = flags.cas ?? Boolean(flags['modify-index'] && !flags.acquire && !flags.release)
     const body = await readValue(data, cli)
     const query = {
       ...flagsAndExpiry(flags.flags, flags.expire),
-      cas: flags.cas ? flags['modify-index'] : undefined,
+      cas: isCas ? flags['modify-index'] : undefined,
       acquire: flags.acquire ? flags.session : undefined,
       release: flags.release ? flags.session : undefined,
     }
@@ -69,7 +71,7 @@ export const kvPut = agentCommand({
       body: flags.base64 ? decode(body) : body,
     })
     const done = reply.body.toString().trim() === 'true'
-    if (flags.cas && !done) throw new CliError(`Error! Did not write to ${key}: CAS failed`)
+    if (isCas && !done) throw new CliError(`Error! Did not write to ${key}: CAS failed`)
     if (flags.acquire && !done) throw new CliError('Error! Did not acquire lock')
     if (flags.release && !done) throw new CliError('Error! Did not release lock')
     if (!done) throw new CliError(`Error! Did not write to ${key}`)

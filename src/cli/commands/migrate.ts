@@ -1,6 +1,6 @@
 import { parseFlags, type FlagTable, type FlagValues } from '../../config/flags.ts'
 import { type AgentApi, idleFlags, reachFlags } from '../agent-api.ts'
-import type { Command } from '../command.ts'
+import { expectNoFlags, type Command } from '../command.ts'
 import type { AgentSelf } from '../migrate/agent-status.ts'
 import { Cluster } from '../migrate/cluster.ts'
 import { Consul } from '../migrate/consul.ts'
@@ -80,6 +80,7 @@ export const migrate: Command = {
     if (problems.length > 0) throw new CliError(problems.join('\n'))
     const { format = 'pretty' } = values
     if (!/^(pretty|json)$/.test(format)) throw new CliError(`-format=${format}: expected pretty or json`)
+    expectNoFlags(rest)
     const addresses = separate(rest)
     if (addresses.length === 0)
       throw new CliError('Missing CONSUL_ADDRESS argument, such as http://10.0.0.1:8500')

@@ -35,7 +35,12 @@ export const create = agentCommand({
     const { flags, args, api, cli } = call
     if (flags.allow && flags.deny) throw new CliError('Only one of -allow or -deny may be specified.')
     if (flags.file && args.length === 0) throw new CliError('Error: -file needs at least one file')
-    for (const wanted of flags.file ? args.map(fromFile) : [fromArguments(call)]) {
+    const all = flags.file ? args.map(fromFile) : [fromArguments(call)]
+    const action = (['allow', 'deny'] as const).find((name) => flags[name])
+    const contrary = action && all.find(({ Action }) => Action !== action)
+    if (contrary)
+      throw new CliError(`Error: -${action} contradicts ${summaryOf(contrary)}; set Action in the file`)
+    for (const wanted of all) {
       const replaced = flags.replace ? await replace(api, wanted) : undefined
       const response = replaced ?? (await api.send('POST', root, { body: JSON.stringify(wanted) }))
       if (!replaced) cli.print(`Created: ${summaryOf(wanted)}\n`)
