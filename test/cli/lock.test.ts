@@ -290,6 +290,15 @@ test('a timeout ends the command, and leaves no session behind', async () => {
   expect(sessions()).toHaveLength(1)
 })
 
+test.each(['-timeout=1ms', '-timeout=500us', '-timeout=1000h', '-n=2 -timeout=1ms'])(
+  'a free lock is acquired with %s',
+  async (flags) => {
+    const { program, outcome } = start(`${flags} a work`)
+    ;(await program()).end()
+    expect(await outcome).toMatchObject({ code: 0 })
+  },
+)
+
 test('a lock for one and one for several do not mix', async () => {
   const one = start('a work')
   await one.program()

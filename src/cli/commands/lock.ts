@@ -17,6 +17,8 @@ import type { CliEnvironment } from '../environment.ts'
 const defaultTtlMs = 15_000
 /** How long the child may take to exit before it is killed. At most the TTL, because the session expires after twice the TTL. */
 const graceMsMax = 5_000
+/** Node.js fires a longer timer immediately. */
+const timerMsMax = 2 ** 31 - 1
 
 export const lock = agentCommand({
   purpose: 'Runs a program while holding a lock, and terminates it if the lock is lost.',
@@ -163,11 +165,11 @@ class LockRunner {
 
   async #acquire(session: HeldSession): Promise<void> {
     const { contest, timeoutMs } = this.#plan
-    const abortSignals = [this.#stop.signal, session.lost]
-    if (timeoutMs > 0) abortSignals.push(AbortSignal.timeout(timeoutMs))
-    const signal = AbortSignal.any(abortSignals)
-    const isHeld = await contest.acquire(session.id, signal).catch((error: unknown) => {
-      if (signal.aborted) return false
+    const signal = AbortSignal.any([this.#stop.signal, session.lost])
+    const limits = timeoutMs > 0 ? [AbortSignal.timeout(Math.min(Math.ceil(timeoutMs), timerMsMax))] : []
+    const waiting = AbortSignal.any([signal, ...limits])
+    const isHeld = await contest.acquire(session.id, signal, waiting).catch((error: unknown) => {
+      if (waiting.aborted) return false
       throw error
     })
     if (session.lost.aborted) throw new CliError('Lock acquisition failed: the session could not be renewed')

@@ -6,8 +6,11 @@ export interface Contest {
   readonly behavior: 'release' | 'delete'
   /** Printed with `-verbose`. */
   readonly title: string
-  /** Resolves with false when `signal` is aborted. Throws a `CliError` if the keys are in use for something else. */
-  acquire(session: string, signal: AbortSignal): Promise<boolean>
+  /**
+   * Resolves with false, or rejects, when `signal` is aborted. `waiting` must include `signal`. It only ends a wait for other holders, so a
+   * free lock is still acquired. Throws a `CliError` if the keys are in use for something else.
+   */
+  acquire(session: string, signal: AbortSignal, waiting?: AbortSignal): Promise<boolean>
   /** Reads the keys that record who holds the lock. */
   look(options: NonNullable<Parameters<LockKeys['read']>[1]>): Promise<LockState>
   isHeld(observed: LockState, session: string): boolean

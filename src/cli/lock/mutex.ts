@@ -19,15 +19,19 @@ export class Mutex implements Contest {
     this.title = `Setting up lock at path: ${key}`
   }
 
-  async acquire(session: string, signal: AbortSignal): Promise<boolean> {
+  async acquire(session: string, signal: AbortSignal, waiting: AbortSignal = signal): Promise<boolean> {
     let index: number | undefined
     while (!signal.aborted) {
-      const observed = await this.#keys.read(this.#key, { index, signal })
+      const observed = await this.#keys.read(this.#key, {
+        index,
+        signal: index === undefined ? signal : waiting,
+      })
       const key = checked(observed)
       index = key?.Session ? observed.index : undefined
       if (key?.Session) continue
       if (await this.#keys.write(this.#key, { acquire: session, flags: lockFlags })) return true
-      if (!checked(await this.#keys.read(this.#key))?.Session) await pause(retryMs, signal)
+      if (!checked(await this.#keys.read(this.#key))?.Session) await pause(retryMs, waiting)
+      if (waiting.aborted) break
     }
     return false
   }

@@ -31,22 +31,24 @@ export class Semaphore implements Contest {
     this.title = `Setting up semaphore (limit ${limit}) at prefix: ${prefix}`
   }
 
-  async acquire(session: string, signal: AbortSignal): Promise<boolean> {
+  async acquire(session: string, signal: AbortSignal, waiting: AbortSignal = signal): Promise<boolean> {
     const own = posix.join(this.#prefix, session)
     if (!(await this.#keys.write(own, { acquire: session, flags: semaphoreFlags }))) {
       throw new CliError('Lock acquisition failed: failed to make contender entry')
     }
     let index: number | undefined
     while (!signal.aborted) {
-      const observed = await this.look({ index, signal })
+      const observed = await this.look({ index, signal: index === undefined ? signal : waiting })
       const alive = this.#holders(observed)
       index = alive.length < this.#limit ? undefined : observed.index
       if (index !== undefined) continue
       const holders = [...alive]
       for (const holder of this.#listed(observed))
         if (!alive.includes(holder) && (await this.#isDelayed(holder, session))) holders.push(holder)
-      if (holders.length >= this.#limit) await pause(retryMs, signal)
-      else if (await this.#write(observed, [...holders, session])) return true
+      if (holders.length >= this.#limit) {
+        await pause(retryMs, waiting)
+        if (waiting.aborted) break
+      } else if (await this.#write(observed, [...holders, session])) return true
     }
     return false
   }
