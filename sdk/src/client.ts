@@ -135,7 +135,7 @@ export class Client {
   /** @internal Reports an error that no caller sees. */
   readonly problem = (error: unknown): void => this.http.problem(error)
 
-  /** Closes idle connections. Watches and registrations must be closed separately. */
+  /** Closes idle connections, and interrupts the streams of `changes`. Watches and registrations must be closed separately. */
   close(): void {
     this.http.close()
   }

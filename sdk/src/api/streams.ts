@@ -29,6 +29,7 @@ export async function* linesIn(
   let response: IncomingMessage | undefined
   try {
     response = await http.open({ ...request, signal: AbortSignal.any(signals) })
+    http.endless.add(response)
     onOpen?.()
     for await (const chunk of response) {
       if (watchdog) watchdog.refresh()
@@ -43,6 +44,7 @@ export async function* linesIn(
     throw new ConnectionError(http.target.address, silent.signal.aborted ? reason : interrupted(error))
   } finally {
     if (watchdog) clearTimeout(watchdog)
+    if (response) http.endless.delete(response)
     response?.destroy()
   }
 }

@@ -50,6 +50,8 @@ export class Http {
   readonly settings: ClientSettings
   /** The current token, which its owner may replace at any time. */
   readonly token: () => string
+  /** Responses that never end by themselves, and would keep the process running after `close`. */
+  readonly endless: Set<Readable> = new Set()
   readonly #agent: http.Agent
   #problemMs = -Infinity
 
@@ -162,8 +164,9 @@ export class Http {
     })
   }
 
-  /** Closes idle connections. Requests that are under way continue. */
+  /** Closes idle connections and those of endless responses. Other requests continue. */
   close(): void {
+    for (const response of this.endless) response.destroy(new Error('the client was closed'))
     for (const socket of Object.values(this.#agent.freeSockets).flatMap((all) => all ?? [])) socket.destroy()
   }
 }
