@@ -206,6 +206,31 @@ test('names with dots mean the same service as in DNS', async () => {
   await expect(ask('v1.cart')).rejects.toThrow('has no healthy instance')
 })
 
+test('serviceFetch states the length of a body, unless it is a stream', async () => {
+  const port = await serve(({ url, headers }, response) => {
+    if (url === '/moved') response.writeHead(307, { Location: '/' })
+    response.end(headers['content-length'] ?? headers['transfer-encoding'])
+  })
+  const fetch = serviceFetch(await clientOf(catalog({ cart: { port } })))
+  const lengthOf = async (...args: Parameters<typeof fetch>): Promise<string> => (await fetch(...args)).text()
+  const url = 'http://cart.service.consul/'
+  const post = { method: 'POST', body: 'abc' }
+  expect(await lengthOf(url, post)).toBe('3')
+  expect(await lengthOf(`${url}moved`, post)).toBe('3')
+  expect(await lengthOf(new Request(url, post))).toBe('3')
+  const streamed = { ...post, body: new Blob(['abc']).stream(), duplex: 'half' } as const
+  expect(await lengthOf(new Request(url, streamed))).toBe('chunked')
+})
+
+test('closing a client ends its streams of changes', async () => {
+  const client = await clientOf((_, response) => void response.write('event: ready\n\n'))
+  const changes = client.changes.keys('a')
+  await changes.next()
+  const next = changes.next()
+  client.close()
+  await expect(next).rejects.toThrow('the stream was interrupted')
+})
+
 test('a gRPC channel ignores the proxy of the environment', async () => {
   vi.stubEnv('grpc_proxy', `http://${host}:${await serve(() => {})}`)
   const server = new Server()

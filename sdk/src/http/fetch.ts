@@ -44,6 +44,45 @@ class Upload {
   }
 }
 
+/** Only the constructor tells whether a body is a stream: it rejects streams in this mode. */
+function hasFixedBody(request: Request): boolean {
+  try {
+    const init = { method: 'POST', mode: 'no-cors', cache: 'default' } as const
+    return request.body !== null && new Request(request.clone(), init).body !== null
+  } catch {
+    return false
+  }
+}
+
+/** A request that is made from another one streams its body. Many servers reject or ignore a body without `Content-Length`. */
+async function withLength(request: Request): Promise<RequestInit> {
+  const {
+    method,
+    headers,
+    redirect,
+    keepalive,
+    integrity,
+    referrer,
+    referrerPolicy,
+    mode,
+    credentials,
+    cache,
+  } = request
+  const kept = {
+    method,
+    headers,
+    redirect,
+    keepalive,
+    integrity,
+    referrer,
+    referrerPolicy,
+    mode,
+    credentials,
+    cache,
+  }
+  return { ...kept, body: await request.blob() } as RequestInit
+}
+
 /**
  * Like `fetch`, but sends `http://cart.service.consul/…` to a healthy instance of the service. If the instance is unreachable, it tries
  * another one, unless the request may have been executed and is not idempotent.
@@ -61,6 +100,10 @@ export function serviceFetch(client: Client = new Client()): typeof fetch {
     }
     const upload = init?.body instanceof ReadableStream ? new Upload(init.body) : undefined
     const request = new Request(input, upload ? { ...init, body: null } : init)
+    const fixed = hasFixedBody(request) ? await withLength(request) : undefined
+    // The signal of a request stops following the caller's once that request is garbage collected.
+    const signal =
+      init?.signal === undefined && input instanceof Request ? input.signal : (init?.signal ?? null)
     const tried = new Set<string>()
     let reason: unknown
     for (;;) {
@@ -68,6 +111,7 @@ export function serviceFetch(client: Client = new Client()): typeof fetch {
       if (!instance) throw noInstance(pool, tried, reason)
       url.host = instance.host
       try {
+        if (fixed) return await fetch(url, { ...fixed, signal })
         return await fetch(new Request(url, upload?.in(request) ?? request.clone()))
       } catch (error) {
         request.signal.throwIfAborted()
