@@ -241,8 +241,7 @@ export class Swim {
       const state = peerStates[node.state]
       if (joining && name === this.self.name) this.#claimName(node)
       if (state === 'alive') this.#alive({ ...node, node: name })
-      else if (state === 'left') this.#dead({ incarnation, node: name, from: name })
-      // If others consider a member dead, we only suspect it, so that it can still refute.
+      // If others consider a member dead, we only suspect it, so that it can still refute. One that left may have restarted since.
       else if (state !== undefined) this.#suspect({ incarnation, node: name, from: this.self.name })
     }
   }

@@ -192,6 +192,36 @@ test('a member that left may return with its name, also at its old address', () 
   expect(network.opinions(leaver.name)).toEqual(['alive'])
 })
 
+test('the record of an earlier leave does not remove a member that has returned unaware of it', () => {
+  const network = new Network(7)
+  const [witness, leaver] = network.grow(2) as [Host, Host]
+  network.run(5_000)
+  leaver.core.serf.leave(() => (leaver.state = 'dead'))
+  network.run(5_000)
+  const newcomer = network.add('newcomer')
+  network.join(network.add(leaver.name), newcomer)
+  network.run(5_000)
+  network.join(newcomer, witness)
+  network.run(90_000)
+  expect(newcomer.events.filter(({ kind }) => kind === 'leave' || kind === 'failed')).toEqual([])
+  expect(network.opinions(leaver.name)).toEqual(['alive'])
+})
+
+test('a member whose leave arrives only in a state exchange has left, and not failed', () => {
+  const network = new Network(7)
+  const [witness, deaf, leaver] = network.grow(3) as [Host, Host, Host]
+  network.run(5_000)
+  deaf.state = 'dead'
+  leaver.core.serf.leave(() => (leaver.state = 'dead'))
+  network.run(3_000)
+  deaf.state = 'up'
+  network.reconnect(deaf, witness)
+  network.run(30_000)
+  expect(deaf.events.filter(({ kind }) => kind === 'leave' || kind === 'failed')).toMatchObject([
+    { kind: 'leave', member: { name: leaver.name } },
+  ])
+})
+
 test('repeating a leave does not make it newer, or a member that returns would still be leaving', () => {
   const network = new Network(7)
   const [first, , , leaver] = network.grow(4) as [Host, Host, Host, Host]
