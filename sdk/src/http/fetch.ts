@@ -54,33 +54,23 @@ function hasFixedBody(request: Request): boolean {
   }
 }
 
+const copiedFields = [
+  'method',
+  'headers',
+  'redirect',
+  'keepalive',
+  'integrity',
+  'referrer',
+  'referrerPolicy',
+  'mode',
+  'credentials',
+  'cache',
+] as const
+
 /** A request that is made from another one streams its body. Many servers reject or ignore a body without `Content-Length`. */
 async function withLength(request: Request): Promise<RequestInit> {
-  const {
-    method,
-    headers,
-    redirect,
-    keepalive,
-    integrity,
-    referrer,
-    referrerPolicy,
-    mode,
-    credentials,
-    cache,
-  } = request
-  const kept = {
-    method,
-    headers,
-    redirect,
-    keepalive,
-    integrity,
-    referrer,
-    referrerPolicy,
-    mode,
-    credentials,
-    cache,
-  }
-  return { ...kept, body: await request.blob() } as RequestInit
+  const fields = Object.fromEntries(copiedFields.map((name) => [name, request[name]]))
+  return { ...fields, body: await request.blob() }
 }
 
 /**
