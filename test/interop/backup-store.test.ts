@@ -102,6 +102,11 @@ test('backups are saved, counted and encrypted, also those that need several par
   expect(stdout).toMatch(/^ KVS +60 /m)
 })
 
+test('old backups are removed although the store drops the leading slash of the prefix', async () => {
+  for (let count = 0; count < 2; count++) await backUp(['-aws-s3-key-prefix=/lead', '-retain=1'])
+  expect((await keys()).filter((key) => key.includes('lead/'))).toHaveLength(1)
+})
+
 test('a prefix may contain any character', async () => {
   const flags = ["-aws-s3-key-prefix=a b+c/d&e=(ü)*'%", '-retain=1']
   expect([(await backUp(flags)).stderr, (await backUp(flags)).stderr]).toEqual(['', ''])

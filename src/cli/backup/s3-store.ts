@@ -67,7 +67,8 @@ async function list(client: S3Client, prefix: string, signal: AbortSignal): Prom
     names.push(...(page.Contents ?? []).map(({ Key }) => Key.slice(prefix.length)))
     next = page.IsTruncated === 'true' ? page.NextContinuationToken : undefined
   } while (next)
-  return names
+  // MinIO drops a leading slash from keys, but not from the prefix of a list.
+  return names.length === 0 && prefix.startsWith('/') ? list(client, prefix.slice(1), signal) : names
 }
 
 interface Upload {
