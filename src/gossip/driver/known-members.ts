@@ -13,6 +13,11 @@ import type { MemberEvent } from '../ports.ts'
 
 const compactBytesMin = 128 * 1_024
 const lineBytesTypical = 128
+/**
+ * In pools up to this size, each join is synced. A server that has lost all members with the power finds nobody, and marks their nodes as
+ * failed. One known member is enough, so large pools need not sync every disk at each join.
+ */
+const syncedMembersMax = 32
 const clockWords = { member: 'clock', event: 'event-clock', query: 'query-clock' } as const
 const clockKinds = ['member', 'event', 'query'] as const
 const leaveLine = 'leave\n'
@@ -143,7 +148,8 @@ export class KnownMembers {
     const lines = this.#pending
     this.#pending = ''
     this.#writtenBytes += lines.length
-    await appendFile(this.#path, lines)
+    const flush = this.#alive.size <= syncedMembersMax && /^alive: /m.test(lines)
+    await appendFile(this.#path, lines, { flush })
   }
 
   async #compact(): Promise<void> {

@@ -4,7 +4,6 @@ import type { Signal } from '../host/world.ts'
 import type { Run } from '../run.ts'
 import {
   control,
-  dependentsOf,
   drawClient,
   drawDuration,
   drawHostFault,
@@ -209,9 +208,7 @@ export const hostOperations = {
           return
         const address = cluster.newAddress(agent.datacenter)
         tell(`${agent.name} reboots, and has the address ${address} after ${seconds(forMs)}`)
-        // A lone server may lose its file of known members with the power, and then waits until the others find it.
-        const disturbed = [agent, ...dependentsOf(run, agent)]
-        const end = run.disruptions.begin(disturbed, { aftermathMs: reconnectMs, mayShow: whileSilent(run) })
+        const end = run.disruptions.begin([agent], { aftermathMs: reconnectMs, mayShow: whileSilent(run) })
         await reboot(run, agent, forMs, () => {
           agent.machine.address = address
           cluster.publishServers()

@@ -3,7 +3,6 @@ import type { Host } from '../cluster/host.ts'
 import type { Undo } from '../host/world.ts'
 import type { Run } from '../run.ts'
 import {
-  dependentsOf,
   drawDuration,
   drawHostFault,
   drawServer,
@@ -46,7 +45,10 @@ export const networkOperations = {
       tell(`${agent.name} is cut off for ${seconds(forMs)}`, agent)
       const disruption = { aftermathMs: reconnectMs, mayShow: whileSilent(run, forMs) }
       // The others cannot notice the silence of a server without which there is no majority.
-      const others = dependentsOf(run, agent)
+      const others =
+        run.cluster.voters(agent.datacenter).length === 1 && agent.isServer
+          ? run.cluster.hosts.filter(({ datacenter }) => datacenter === agent.datacenter)
+          : []
       await Promise.all([
         sustain(run, [agent], { ...disruption, silence: 'unreachable' }, forMs, separate(run, [agent])),
         sustain(run, others, disruption, forMs),

@@ -55,12 +55,6 @@ export function whileSilent({ settings }: Run, forMs = Infinity): Health[] {
   return settings.forgetsQuickly ? ['failing', 'absent'] : ['failing']
 }
 
-/** All hosts of its datacenter, if the agent is the only server there. */
-export function dependentsOf({ cluster }: Run, agent: Host): Host[] {
-  const isAlone = agent.isServer && cluster.voters(agent.datacenter).length === 1
-  return isAlone ? cluster.hosts.filter(({ datacenter }) => datacenter === agent.datacenter) : []
-}
-
 /** An agent that starts joins, catches up and runs its checks within this time. */
 export const startMs = 10_000
 /** Gossip tries to reach failed members every 30 s. */
