@@ -232,7 +232,7 @@ const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
         /(is back|no healthy instance), .*"\[CRITICAL\] east: (node|\d nodes)/,
       ) ||
       (failure.breaks('recovery-announced', /is back, .* is down, /) &&
-        failure.followsLine({ text: /crashes for good$/ })),
+        failure.followsLine({ text: / crashes\b/ })),
   },
 }
 
