@@ -26,6 +26,7 @@ export class Lock {
 /** Runs for as long as its host exists. */
 export async function contend(run: Run, host: Host): Promise<void> {
   const dice = new Dice(run.seed + run.cluster.everyHost.indexOf(host))
+  let connectedMs = run.world.nowMs
   for (; !host.isRetired; await run.world.sleep(dice.pick([1_000, 4_000]))) {
     const body = {
       TTL: `${ttlMs}ms`,
@@ -33,9 +34,10 @@ export async function contend(run: Run, host: Host): Promise<void> {
       ...(dice.chance(0.5) && { NodeChecks: [] }),
     }
     const createdMs = run.world.nowMs
+    if (run.disruptions.isConnected(host, 0)) connectedMs = createdMs
     const reply = await host.ask('PUT /v1/session/create', { body, token: secrets.programs })
     if (reply.status !== 200) continue
-    const turn = new Turn(run, host, jsonOf<{ ID: string }>(reply).ID, createdMs)
+    const turn = new Turn(run, host, jsonOf<{ ID: string }>(reply).ID, { createdMs, connectedMs })
     if (await turn.hold(dice.pick([3_000, holdMsMax])))
       await turn.end(dice.pick(['release', 'release', 'destroy', 'hang']))
   }
@@ -47,14 +49,22 @@ class Turn {
   readonly #host: Host
   readonly #session: string
   readonly #createdMs: number
+  /** A later fault of the host may be news to the servers, and then end the session. */
+  readonly #connectedMs: number
   #renewedMs: number
   #holder: Holder | undefined
 
-  constructor(run: Run, host: Host, session: string, createdMs: number) {
+  constructor(
+    run: Run,
+    host: Host,
+    session: string,
+    { createdMs, connectedMs }: Record<'createdMs' | 'connectedMs', number>,
+  ) {
     this.#run = run
     this.#host = host
     this.#session = session
     this.#createdMs = this.#renewedMs = createdMs
+    this.#connectedMs = connectedMs
   }
 
   /** Resolves with false if the session has ended before. */
@@ -83,7 +93,7 @@ class Turn {
     if (this.#holder) this.#holder.untilMs = this.#renewedMs + Math.min(ttlMs, lockDelayMs)
     if (status !== 404) return true
     const isInTime = world.nowMs < this.#renewedMs + ttlMs
-    if (isInTime && disruptions.isCalm(this.#host, world.nowMs - this.#createdMs))
+    if (isInTime && disruptions.isCalm(this.#host, world.nowMs - this.#connectedMs))
       this.#run.fail(
         'session-lasts',
         `the session of ${this.#host.name} ends, although it was renewed in time`,
