@@ -10,7 +10,8 @@ export const tolerances = {
   // V8 goes on optimizing rarely used functions for hours.
   'code MB': { share: 0, amount: 3 },
   'buffers MB': { share: 0.03, amount: 0.5 },
-  'resident MB': { share: 0.05, amount: 0 },
+  // It follows the load of the machine: two windows of an agent that restarts every ten minutes have differed by 12 %.
+  'resident MB': { share: 0.15, amount: 0 },
   'snapshot KB': { share: 0.05, amount: 0 },
   // They follow the requests in progress, and so the speed of the machine.
   descriptors: { share: 0.5, amount: 0 },
