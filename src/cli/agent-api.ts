@@ -4,6 +4,7 @@ import type { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { ApiClient, type ApiResponse, type OpenResponse } from '../api/client/client.ts'
 import type { FlagTable, FlagValues } from '../config/flags.ts'
+import { processLocal } from '../base/system/process-local.ts'
 import { exactText, parseExact } from '../base/syntax/exact-json.ts'
 import { RegistryError, isFailure } from '../base/failure.ts'
 import { expiryGuard } from '../base/rules/key-expiry.ts'
@@ -246,7 +247,7 @@ function tokenOf(
 }
 
 /** A pipe can be read only once, and `migrate` connects to several agents. */
-const pipedTokens = new Map<string, string>()
+const pipedTokens = processLocal(() => new Map<string, string>())
 
 function readToken(file: string): string {
   try {
