@@ -24,6 +24,8 @@ const lookEveryMs = 1_000
 const graceMs = 10_000
 /** Once it has the servers again, gossip needs a moment for the other members. */
 const settleMs = 5_000
+/** Without a leader for this long, a server may have been cut off while it began to suspect others. */
+const isolationMs = 4_000
 
 export class GossipRepair {
   readonly #parts: RepairParts
@@ -126,16 +128,19 @@ export class GossipRepair {
 
   /**
    * A server that was cut off suspects members that were up all along, and the others consider it failed, so its suspicions may expire
-   * unrefuted. An exchange of state with the leader ends both.
+   * unrefuted. An exchange of state with the leader ends both. If it has become the leader itself, it takes the other voters.
    */
   #syncAfterIsolation(): void {
     const { raft, clock } = this.#parts
     const { id, leader } = raft.status()
-    if (leader === undefined) return
     const nowMs = clock.nowMs()
-    const wasIsolated = nowMs - (this.#leaderSeenAtMs ?? nowMs) >= graceMs
+    const wasIsolated = nowMs - (this.#leaderSeenAtMs ?? nowMs) >= isolationMs
+    if (wasIsolated) this.#disagreedAtMs = nowMs
+    if (leader === undefined) return
     this.#leaderSeenAtMs = nowMs
-    if (wasIsolated && leader !== id && this.#syncWith(leader)) this.#disagreedAtMs = nowMs
+    if (!wasIsolated) return
+    const partners = leader === id ? this.#voters().map((voter) => voter.id) : [leader]
+    for (const partner of partners) if (partner !== id) this.#syncWith(partner)
   }
 
   /** A leader reaches a majority over Raft, so some voters that its gossip pool lists as failed are up. Those of 0.5.0 do not call it. */
@@ -146,14 +151,12 @@ export class GossipRepair {
     this.#wasLeadingBlind = isLeadingBlind
   }
 
-  /** Returns false if gossip does not know the server. */
-  #syncWith(id: string): boolean {
+  #syncWith(id: string): void {
     const { servers, pool } = this.#parts
     const name = servers.nameOf(id)
     const member = pool.members().find((each) => each.name === name)
     // If it fails, gossip reconnects by itself, only later.
     if (member) pool.join([formatAddress(member)]).catch(() => {})
-    return member !== undefined
   }
 
   #compare(): void {

@@ -95,12 +95,22 @@ test('a server that finds a leader after a long time without one exchanges its g
     await advance(seconds)
   }
   await lead('b', 5)
-  await lead(undefined, 5)
+  await lead(undefined, 2)
   await lead('b', 5)
   expect(joined).toEqual([])
   await lead(undefined, 30)
   await lead('b', 1)
   expect(repair.isGossipReliable()).toBe(false)
   await lead('b', 30)
+  expect([joined, repair.isGossipReliable()]).toEqual([[['10.0.0.2:8301']], true])
+})
+
+test('a server that is elected right after a few seconds without a leader does not trust its own suspicions', async () => {
+  await advance(5)
+  leader = undefined
+  await advance(7)
+  leader = 'a'
+  expect(repair.isGossipReliable()).toBe(false)
+  await advance(10)
   expect([joined, repair.isGossipReliable()]).toEqual([[['10.0.0.2:8301']], true])
 })
