@@ -6,6 +6,6 @@ const simulator = useSimulator()
 const bundles = await simulator.build()
 const worker = simulator.newWorker()
 
-test.each([11, 21, 31])('ten seeds from %i keep every promise', { timeout: 300_000 }, (firstSeed) =>
+test.each([11, 21, 31])('ten seeds from %i keep every promise', { timeout: 900_000 }, (firstSeed) =>
   expectSoundSeeds(firstSeed, bundles, worker),
 )

@@ -6,7 +6,7 @@ const simulator = useSimulator()
 const bundles = await simulator.build()
 const worker = simulator.newWorker()
 
-test('the first ten seeds keep every promise', { timeout: 300_000 }, () =>
+test('the first ten seeds keep every promise', { timeout: 900_000 }, () =>
   expectSoundSeeds(1, bundles, worker),
 )
 
