@@ -1,13 +1,10 @@
-import type { Clock } from '../base/clock.ts'
-
-/** Node.js stores delays in 32 bits, about 25 days, and fires immediately for longer ones. */
-const delayMsMax = 2 ** 31 - 1
+import { timerMsMax, type Clock } from '../base/clock.ts'
 
 /** The machine's monotonic clock and the event loop's timers. */
 export const systemClock: Clock = {
   nowMs: () => performance.now(),
   after(delayMs, run) {
-    if (delayMs > delayMsMax) return afterWeeks(delayMs, run)
+    if (delayMs > timerMsMax) return afterWeeks(delayMs, run)
     // Node.js prints a warning for negative delays.
     const timer = setTimeout(run, Math.max(delayMs, 0))
     return () => clearTimeout(timer)
@@ -16,8 +13,8 @@ export const systemClock: Clock = {
 }
 
 function afterWeeks(delayMs: number, run: () => void): () => void {
-  let cancel = systemClock.after(delayMsMax, () => {
-    cancel = systemClock.after(delayMs - delayMsMax, run)
+  let cancel = systemClock.after(timerMsMax, () => {
+    cancel = systemClock.after(delayMs - timerMsMax, run)
   })
   return () => cancel()
 }

@@ -7,3 +7,6 @@ export interface Clock {
   /** Calls `run` in a later turn of the event loop, after pending I/O has been read. */
   soon(run: () => void): void
 }
+
+/** Node.js stores delays in 32 bits, about 25 days, and fires immediately for longer ones. */
+export const timerMsMax = 2 ** 31 - 1

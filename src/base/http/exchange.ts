@@ -1,6 +1,7 @@
 /** One request from its first connection to the end of its last response. */
 import { type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http'
 import type { Duplex, Readable } from 'node:stream'
+import { timerMsMax } from '../clock.ts'
 import { formatDurationMs } from '../duration.ts'
 import type { Proxy } from '../net/proxy.ts'
 import { userAgent } from '../version.ts'
@@ -61,7 +62,6 @@ const connectMsMax = 30_000
 /** TCP keep-alive probes let an idle stream detect a dead peer. */
 const probeAfterMs = 15_000
 const headBytesMax = 1_048_576
-const timerMsMax = 2 ** 31 - 1
 
 export class Exchange {
   readonly #request: HttpRequest

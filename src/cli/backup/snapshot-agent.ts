@@ -1,5 +1,6 @@
 /** Takes periodic backups. Of all instances that share a lock, only the holder is active. */
 import { leaseTerms } from '../../../sdk/src/locks/lease.ts'
+import { timerMsMax } from '../../base/clock.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import type { AgentApi } from '../agent-api.ts'
 import type { Contest } from '../lock/contest.ts'
@@ -137,7 +138,7 @@ export class SnapshotAgent {
 
   async #attempt(signal: AbortSignal): Promise<'done' | 'unverified' | 'failed'> {
     const { plan, status, report } = this.#job
-    const limitMs = Math.min(Math.max(status.intervalMs, attemptMsMax), 2 ** 31 - 1)
+    const limitMs = Math.min(Math.max(status.intervalMs, attemptMsMax), timerMsMax)
     const either = AbortSignal.any([signal, AbortSignal.timeout(limitMs)])
     const startedMs = performance.now()
     try {

@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import { leaseTerms, type LeaseTerms } from '../../../sdk/src/locks/lease.ts'
+import { timerMsMax } from '../../base/clock.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
@@ -17,8 +18,6 @@ import type { CliEnvironment } from '../environment.ts'
 const defaultTtlMs = 15_000
 /** How long the child may take to exit before it is killed. At most the TTL, because the session expires after twice the TTL. */
 const graceMsMax = 5_000
-/** Node.js fires a longer timer immediately. */
-const timerMsMax = 2 ** 31 - 1
 
 export const lock = agentCommand({
   purpose: 'Runs a program while holding a lock, and terminates it if the lock is lost.',
