@@ -14,6 +14,8 @@ export const shortenedSettings: readonly string[] = [
 
 export const shortenedConstants: readonly Constant[] = [
   ['server/leader/reaper.ts', 'keepMs', 2 * minute],
+  // Tombstones are half of the snapshot. Those of 30 s would be 9 % of it, and samples a minute apart would see that sawtooth as a step.
+  ['server/leader/reaper.ts', 'lookEveryMs', 4_000],
   ['server/raft-group/timeline.ts', 'retentionMs', 5 * minute],
   ['raft/driver/core-start.ts', 'memoryEntriesMax', 1_024],
   ['raft/driver/core-start.ts', 'everyBytesMin', 1_024 * KiB],
