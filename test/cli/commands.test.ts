@@ -305,7 +305,7 @@ describe('refusals go to stderr', () => {
       1,
       "Error! Failed writing data: Invalid key. Key must not begin with a '/': /a",
     ],
-    [['kv', 'put', '-cas', 'a', 'b'], 1, 'Must specify -modify-index with -cas!'],
+    [['kv', 'put', '-cas', 'a', 'b'], 1, 'Error! Did not write to a: CAS failed'],
     [['kv', 'put', '-cas', '-modify-index=0', 'a', 'b'], 1, 'Error! Did not write to a: CAS failed'],
     [['kv', 'put', '-acquire', 'a'], 1, 'Error! Missing -session (required with -acquire and -release)'],
     [['kv', 'put', '-release', '-session=s1', 'a'], 1, 'Error! Did not release lock'],

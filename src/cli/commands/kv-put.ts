@@ -24,7 +24,7 @@ export const kvPut = agentCommand({
     'modify-index': {
       kind: 'number',
       value: 'INDEX',
-      help: 'Expected ModifyIndex; 0, with -cas: the key must not exist',
+      help: 'Expected ModifyIndex; 0 or none, with -cas: the key must not exist',
     },
     flags: {
       kind: 'text',
@@ -49,8 +49,6 @@ export const kvPut = agentCommand({
     if (key.startsWith('/')) {
       throw new CliError(`Error! Failed writing data: Invalid key. Key must not begin with a '/': ${key}`)
     }
-    if (flags.cas && flags['modify-index'] === undefined)
-      throw new CliError('Must specify -modify-index with -cas!')
     if ((flags.acquire || flags.release) && !flags.session) {
       throw new CliError('Error! Missing -session (required with -acquire and -release)')
     }
@@ -62,7 +60,7 @@ export const kvPut = agentCommand({
     const body = await readValue(data, cli)
     const query = {
       ...flagsAndExpiry(flags.flags, flags.expire),
-      cas: isCas ? flags['modify-index'] : undefined,
+      cas: isCas ? (flags['modify-index'] ?? 0) : undefined,
       acquire: flags.acquire ? flags.session : undefined,
       release: flags.release ? flags.session : undefined,
     }
