@@ -160,10 +160,7 @@ export class Swim {
     this.#parts.listener.updated(this.self)
   }
 
-  /**
-   * From now on, messages about us are no longer refuted. `done` is
-   * called when the others have been informed.
-   */
+  /** From now on, messages about us are no longer refuted. `done` is called when the others have been informed. */
   leave(done: () => void): void {
     this.#leaving = true
     const { name, incarnation } = this.self
@@ -243,7 +240,18 @@ export class Swim {
       if (state === 'alive') this.#alive({ ...node, node: name })
       // If others consider a member dead, we only suspect it, so that it can still refute. One that left may have restarted since.
       else if (state !== undefined) this.#suspect({ incarnation, node: name, from: this.self.name })
+      if (state === 'left') this.#confirmLeave({ incarnation, node: name, from: name })
     }
+  }
+
+  /** Nobody who saw the leave confirms our suspicion, so it would last long and then spread as a failure. */
+  #confirmLeave(leave: Accusation): void {
+    const peer = this.#roster.get(leave.node)
+    const suspicion = peer?.suspicion
+    if (!peer || !suspicion) return
+    this.#prober.probe(peer, (reached) => {
+      if (!reached && peer.suspicion === suspicion) this.#dead(leave)
+    })
   }
 
   readonly #gossip = (): void => {

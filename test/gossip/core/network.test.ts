@@ -207,19 +207,20 @@ test('the record of an earlier leave does not remove a member that has returned 
   expect(network.opinions(leaver.name)).toEqual(['alive'])
 })
 
-test('a member whose leave arrives only in a state exchange has left, and not failed', () => {
+test('a leave that arrives only in a state exchange soon takes effect, also at others that missed it', () => {
   const network = new Network(7)
-  const [witness, deaf, leaver] = network.grow(3) as [Host, Host, Host]
+  const [witness, leaver, ...others] = network.grow(10) as [Host, Host, ...Host[]]
+  const deaf = others.slice(0, 3)
   network.run(5_000)
-  deaf.state = 'dead'
+  for (const host of deaf) host.state = 'dead'
   leaver.core.serf.leave(() => (leaver.state = 'dead'))
   network.run(3_000)
-  deaf.state = 'up'
-  network.reconnect(deaf, witness)
-  network.run(30_000)
-  expect(deaf.events.filter(({ kind }) => kind === 'leave' || kind === 'failed')).toMatchObject([
-    { kind: 'leave', member: { name: leaver.name } },
-  ])
+  for (const host of deaf) host.state = 'up'
+  network.run(10)
+  network.reconnect(deaf[0] as Host, witness)
+  network.run(3_000)
+  expect(network.opinions(leaver.name)).toEqual(['left'])
+  expect(eventsAbout(deaf, 'failed')).toEqual([])
 })
 
 test('repeating a leave does not make it newer, or a member that returns would still be leaving', () => {
