@@ -19,9 +19,9 @@ class Upload {
     this.#reader = source.getReader()
   }
 
-  in(request: Request): Request {
+  fromStart(): ReadableStream<Uint8Array> {
     let place = 0
-    const body = new ReadableStream<Uint8Array>(
+    return new ReadableStream<Uint8Array>(
       {
         pull: async (controller) => {
           if (place === bufferedMax) {
@@ -40,17 +40,18 @@ class Upload {
       },
       { highWaterMark: 0 },
     )
-    return new Request(request, { body, duplex: 'half' } as RequestInit)
   }
 }
 
-/** Only the constructor tells whether a body is a stream: it rejects streams in this mode. */
-function hasFixedBody(request: Request): boolean {
+/**
+ * Reads the body, unless it is a stream. Many servers reject or ignore a body without `Content-Length`, which `fetch` cannot know from
+ * `request.body`. Only the constructor tells whether a body is a stream: it rejects streams in this mode, and leaves them unread.
+ */
+function fixedBody(request: Request): Promise<Blob> | null {
   try {
-    const init = { method: 'POST', mode: 'no-cors', cache: 'default' } as const
-    return request.body !== null && new Request(request.clone(), init).body !== null
+    return request.body && new Request(request, { method: 'POST', mode: 'no-cors', cache: 'default' }).blob()
   } catch {
-    return false
+    return null
   }
 }
 
@@ -66,12 +67,6 @@ const copiedFields = [
   'credentials',
   'cache',
 ] as const
-
-/** A request that is made from another one streams its body. Many servers reject or ignore a body without `Content-Length`. */
-async function withLength(request: Request): Promise<RequestInit> {
-  const fields = Object.fromEntries(copiedFields.map((name) => [name, request[name]]))
-  return { ...fields, body: await request.blob() }
-}
 
 /**
  * Like `fetch`, but sends `http://cart.service.consul/…` to a healthy instance of the service. If the instance is unreachable, it tries
@@ -90,7 +85,8 @@ export function serviceFetch(client: Client = new Client()): typeof fetch {
     }
     const upload = init?.body instanceof ReadableStream ? new Upload(init.body) : undefined
     const request = new Request(input, upload ? { ...init, body: null } : init)
-    const fixed = hasFixedBody(request) ? await withLength(request) : undefined
+    const fields = Object.fromEntries(copiedFields.map((name) => [name, request[name]]))
+    const fixed = await fixedBody(request)
     // The signal of a request stops following the caller's once that request is garbage collected.
     const signal =
       init?.signal === undefined && input instanceof Request ? input.signal : (init?.signal ?? null)
@@ -101,8 +97,8 @@ export function serviceFetch(client: Client = new Client()): typeof fetch {
       if (!instance) throw noInstance(pool, tried, reason)
       url.host = instance.host
       try {
-        if (fixed) return await fetch(url, { ...fixed, signal })
-        return await fetch(new Request(url, upload?.in(request) ?? request.clone()))
+        const body = fixed ?? upload?.fromStart() ?? request.clone().body
+        return await fetch(url, { ...fields, body, signal, duplex: 'half' } as RequestInit)
       } catch (error) {
         request.signal.throwIfAborted()
         const { cause } = error as { readonly cause?: Parameters<typeof isUnsent>[0] }
