@@ -170,6 +170,24 @@ test('nodes with an old health are named once, and do not count against the serv
     await page.locator(`.tile[href="/ui/${path}"]`).getByText('Unknown, was passing').waitFor()
 })
 
+test('the service list counts, filters and sorts a service with an old health as a warning', async () => {
+  await report('pay', 'pay-1', 'passing', '200 OK')
+  await open('services')
+  const listed = page.locator('.listing .row:is([href$="/consul"], [href$="/pay"]) .name b')
+  await listed.nth(1).waitFor()
+  await page.locator('.row[href$="/pay"] .past').waitFor()
+  expect(await listed.allTextContents()).toEqual(['consul', 'pay'])
+  const json = [{ Node: 'one', Code: 'health-outdated', Message: 'old', Affected: ['app-1'] }]
+  await page.route('**/v1/internal/conditions*', (route) => route.fulfill({ json }))
+  await row('pay').getByText('Unknown, was passing').first().waitFor()
+  await page.getByRole('button', { name: 'passing 1' }).waitFor()
+  expect(await listed.allTextContents()).toEqual(['pay', 'consul'])
+  await page.getByRole('button', { name: /^warning/ }).click()
+  await page.reload()
+  await row('pay').getByText('Unknown, was passing').first().waitFor()
+  expect(await listed.allTextContents()).toEqual(['pay'])
+})
+
 test('a stalled replication is not presented as a disk problem', async () => {
   const json = [{ Node: 'other', Code: 'replication-stalled', Message: 'the token was deleted' }]
   await page.route('**/v1/internal/conditions*', (route) => route.fulfill({ json }))

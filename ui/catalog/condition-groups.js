@@ -29,12 +29,8 @@ export const freezesHealth = ({ code }) => freezing.has(code)
 /** Whether the condition affects the services on its nodes. @param {ConditionGroup} group */
 export const isOfInstances = ({ code }) => freezing.has(code) || /^(?:docker|proxy|mesh-leaf)-/.test(code)
 
-/**
- * Whether a service or node is passing, but possibly only because its health is out of date.
- * @param {{ state: string, Nodes?: readonly string[] | null | undefined }} subject @param {ReadonlySet<string>} nodes from `outdatedNodes`
- */
-export const isInDoubt = ({ state, Nodes }, nodes) =>
-  state === 'passing' && (Nodes ?? []).some((node) => nodes.has(node))
+/** @param {{ Nodes?: readonly string[] | null | undefined }} subject a service or node @param {ReadonlySet<string>} nodes */
+export const isOnAny = ({ Nodes }, nodes) => (Nodes ?? []).some((node) => nodes.has(node))
 
 /** The nodes whose health may be out of date. @param {readonly ConditionGroup[]} groups */
 export const outdatedNodes = (groups) => new Set(groups.filter(freezesHealth).flatMap(({ nodes }) => nodes))

@@ -6,7 +6,7 @@ import { checkList, reason } from '../parts/health.js'
 import { copyButton } from '../parts/files.js'
 import { say, sentence, verbatim } from '../parts/language.js'
 import { rowMark, stateWord, toneOf } from '../parts/states.js'
-import { isMaintenance, shownState } from '../parts/vocabulary.js'
+import { isInDoubt, isMaintenance } from '../parts/vocabulary.js'
 import { worstChecksFirst } from './causes.js'
 import { maintenanceButtons } from './maintenance.js'
 import { protectedMark } from './protection.js'
@@ -76,7 +76,7 @@ export class InstanceRows {
     const failing = checks.filter(({ Status, ServiceID }) => Status !== 'passing' && (ServiceID || !isOnNode))
     const explaining = state === 'maintenance' ? failing.filter(isMaintenance) : worstChecksFirst(failing)
     const override = this.#overrides.of(targetOf(node.Node, service))
-    const isDoubtful = shownState(state, isOutdated) !== state
+    const isDoubtful = isInDoubt(state, isOutdated)
     const isOpen = this.#open.has(key)
     const toggle = () => this.#toggle(key)
     return h(

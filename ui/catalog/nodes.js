@@ -8,7 +8,7 @@ import { say, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { optional } from '../parts/live.js'
 import { rowMark, stateWord, toneOf } from '../parts/states.js'
-import { isMaintenance, shownState } from '../parts/vocabulary.js'
+import { isInDoubt, isMaintenance, shownState } from '../parts/vocabulary.js'
 import { newestRelease, releaseOf } from './releases.js'
 import { alive, stateOfNode, worstChecksFirst } from './causes.js'
 import { freezesHealth, outdatedNodes } from './condition-groups.js'
@@ -86,7 +86,7 @@ function nodeRow(node, { labels, newest, count, timeline, isOutdated }) {
   const release = releaseOf(tags)
   const isOld = release !== newest
   const state = stateOfNode(node, timeline)
-  const isDoubtful = shownState(state, isOutdated) !== state
+  const isDoubtful = isInDoubt(state, isOutdated)
   const explaining = state === 'maintenance' ? checks.filter(isMaintenance) : worstChecksFirst(checks)
   return h(
     'li',

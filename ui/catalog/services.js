@@ -9,9 +9,9 @@ import { Listing } from '../parts/listing.js'
 import { Live, optional } from '../parts/live.js'
 import { rowMark, toneOf } from '../parts/states.js'
 import { mayOmit } from '../parts/visibility.js'
-import { isFailure, stateOfCounts, worstState } from '../parts/vocabulary.js'
+import { isFailure, isInDoubt, shownState, stateOfCounts, worstState } from '../parts/vocabulary.js'
 import { unexpected, worstChecksFirst } from './causes.js'
-import { freezesHealth, isInDoubt, outdatedNodes } from './condition-groups.js'
+import { freezesHealth, isOnAny, outdatedNodes } from './condition-groups.js'
 import { conditionNotice, followConditions } from './condition-notices.js'
 import { healthyOf, shareDown, totalOf } from './listed.js'
 import { failingChecks } from './members.js'
@@ -62,7 +62,7 @@ export function serviceList(page) {
                 ...proxies.map((proxy) => proxy.Name),
               ].join(' '),
             isFound: (service) => [service, ...service.proxies].some(({ Name }) => found.has(Name)),
-            statusOf: ({ state }) => state,
+            statusOf: (service) => shownState(service.state, isOnAny(service, outdated)),
             severityOf: ({ decisive }) => shareDown(decisive),
             row: (service) => serviceRow(service, checks, silences, outdated),
           }),
@@ -122,7 +122,7 @@ function isNew(services) {
  */
 function serviceRow(service, checks, silences, outdated) {
   const { Name: name, state, decisive } = service
-  const isDoubtful = isInDoubt(service, outdated)
+  const isDoubtful = isInDoubt(state, isOnAny(service, outdated))
   return h(
     'li',
     { key: name, class: isDoubtful && 'outdated' },

@@ -4,7 +4,7 @@ import { h } from '../parts/dom.js'
 import { dateOf, lengthOf, minuteOf, say } from '../parts/language.js'
 import { optional } from '../parts/live.js'
 import { toneOf } from '../parts/states.js'
-import { stateOfChecks } from '../parts/vocabulary.js'
+import { isInDoubt, stateOfChecks } from '../parts/vocabulary.js'
 import { axis } from './axis.js'
 
 /**
@@ -159,7 +159,7 @@ export function lastDay(timeline, isOutdated = false) {
     { class: isOutdated && 'outdated' },
     h(
       'p',
-      isOutdated && timeline.State === 'passing' ? lastKnown() : since(timeline),
+      isInDoubt(timeline.State, isOutdated) ? lastKnown() : since(timeline),
       share && h('span', share),
       h('small', say('last24Hours')),
     ),

@@ -1,5 +1,5 @@
 import { stateOfNode } from '../catalog/causes.js'
-import { isInDoubt, outdatedNodes } from '../catalog/condition-groups.js'
+import { isOnAny, outdatedNodes } from '../catalog/condition-groups.js'
 import { Consumers } from '../catalog/consumers.js'
 import { residentsOf } from '../catalog/members.js'
 import { ServiceHealth } from '../catalog/service-health.js'
@@ -14,7 +14,7 @@ import { say, sentence, written } from '../parts/language.js'
 import { Live, agent } from '../parts/live.js'
 import { stateMark, stateWord } from '../parts/states.js'
 import { loginAddress, mayOmit } from '../parts/visibility.js'
-import { countStates, states } from '../parts/vocabulary.js'
+import { countStates, isInDoubt, states } from '../parts/vocabulary.js'
 import { conditionsOf } from './conditions.js'
 import { headline } from './headline.js'
 import { Failures } from './last-day.js'
@@ -147,7 +147,7 @@ function tiles(services, nodes, outdated) {
 
 /** @param {'services' | 'nodes'} view @param {readonly Counted[]} all @param {ReadonlySet<string>} outdated @param {string} [note] */
 function tile(view, all, outdated, note) {
-  const sure = all.filter((each) => !isInDoubt(each, outdated))
+  const sure = all.filter((each) => !isInDoubt(each.state, isOnAny(each, outdated)))
   const counts = countStates(sure, ({ state }) => state)
   const doubtful = all.length - sure.length
   const part = (/** @type {State} */ state, count = counts[state], word = stateWord(state)) =>

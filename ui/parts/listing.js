@@ -21,7 +21,7 @@ const defaultStates = {
   services: ['down', 'degraded', 'passing'],
 }
 /** Links from Consul and from earlier releases filter services by check status. @type {Readonly<Record<string, readonly string[]>>} */
-const ofStatus = { critical: ['gone', 'down', 'flapping', 'degraded'], warning: ['degraded'] }
+const ofStatus = { critical: ['gone', 'down', 'flapping', 'degraded'], warning: ['degraded', 'warning'] }
 
 /**
  * @template T
@@ -45,7 +45,7 @@ export class Listing {
   #defaultStates
   #isByName = parameter('sort') === 'name'
   #rowsMax = rowsAtOnce
-  /** @type {{ items: readonly unknown[], isByName: boolean, sorted: readonly unknown[] } | undefined} */
+  /** @type {{ items: readonly unknown[], isByName: boolean, statuses: string, sorted: readonly unknown[] } | undefined} */
   #last
   #label
   #redraw
@@ -135,7 +135,7 @@ export class Listing {
   }
 
   /**
-   * Sorts only when the items change, not after each keystroke of a search.
+   * Sorts only when the items or their statuses change, not after each keystroke of a search.
    *
    * @template T
    * @param {readonly T[]} items
@@ -143,7 +143,8 @@ export class Listing {
    */
   #inOrder(items, { statusOf, nameOf, severityOf = () => 0 }) {
     const isByName = this.#isByName || !statusOf
-    if (this.#last?.items !== items || this.#last.isByName !== isByName) {
+    const statuses = isByName ? '' : items.map(statusOf).join()
+    if (this.#last?.items !== items || this.#last.statuses !== statuses) {
       const byName = items.toSorted((a, b) => compare(nameOf(a), nameOf(b)))
       const sorted = isByName
         ? byName
@@ -152,7 +153,7 @@ export class Listing {
           )
       // The user has chosen another sort order.
       if (this.#last?.isByName !== isByName) this.#steady = new SteadyRows(this.#redraw)
-      this.#last = { items, isByName, sorted }
+      this.#last = { items, isByName, statuses, sorted }
     }
     return /** @type {readonly T[]} */ (this.#last.sorted)
   }

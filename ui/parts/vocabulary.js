@@ -67,10 +67,13 @@ export function stateOfChecks(checks, timeline) {
   return status === 'critical' && timeline?.Status === 'starting' ? 'starting' : status
 }
 
+/** Whether something is passing, but possibly only because its health is out of date. @param {State} state @param {boolean} isOutdated */
+export const isInDoubt = (state, isOutdated) => isOutdated && state === 'passing'
+
 /**
  * The state used for filtering and sorting. A stale "passing" counts as a warning.
  * @param {State} state
  * @param {boolean} isOutdated
  * @returns {State}
  */
-export const shownState = (state, isOutdated) => (isOutdated && state === 'passing' ? 'warning' : state)
+export const shownState = (state, isOutdated) => (isInDoubt(state, isOutdated) ? 'warning' : state)
