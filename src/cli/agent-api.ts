@@ -1,16 +1,16 @@
 /** How commands reach an agent, and what they print if it does not respond or rejects the request. */
-import { readFileSync, statSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { ApiClient, type ApiResponse, type OpenResponse } from '../api/client/client.ts'
 import type { FlagTable, FlagValues } from '../config/flags.ts'
-import { processLocal } from '../base/system/process-local.ts'
 import { exactText, parseExact } from '../base/syntax/exact-json.ts'
 import { RegistryError, isFailure } from '../base/failure.ts'
 import { expiryGuard } from '../base/rules/key-expiry.ts'
 import { decodeText } from '../base/text.ts'
 import { replyOf, type ApiHandler } from '../ports/request.ts'
 import { TransientCliError, CliError } from './cli-error.ts'
+import { oncePerPipe } from './pipes.ts'
 import { explainTls, tlsFlags, tlsOf } from './tls.ts'
 
 export const reachFlags = {
@@ -246,18 +246,13 @@ function tokenOf(
   return defaultFile ? readToken(defaultFile) : usual
 }
 
-/** A pipe can be read only once, and `migrate` connects to several agents. */
-const pipedTokens = processLocal(() => new Map<string, string>())
-
-function readToken(file: string): string {
+const readToken = oncePerPipe((file): string => {
   try {
-    const token = pipedTokens.get(file) ?? decodeText(readFileSync(file)).trim()
-    if (!statSync(file, { throwIfNoEntry: false })?.isFile()) pipedTokens.set(file, token)
-    return token
+    return decodeText(readFileSync(file)).trim()
   } catch (error) {
     throw new CliError(`Error loading token file: ${(error as Error).message}`)
   }
-}
+})
 
 /** Consul and older releases reject newer requests with messages that do not explain the cause. */
 function remedyForOlder(bodyText: string): string {

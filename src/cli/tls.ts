@@ -4,6 +4,7 @@ import { readAuthorities, readPair, UnusableFile } from '../config/tls-files.ts'
 import type { ClientTls } from '../api/client/client.ts'
 import { trusting } from '../base/net/trust.ts'
 import { CliError } from './cli-error.ts'
+import { oncePerPipe } from './pipes.ts'
 
 export const tlsFlags = {
   'ca-file': {
@@ -35,6 +36,12 @@ export const tlsFlags = {
 
 type Environment = Readonly<Record<string, string | undefined>>
 
+const caNames = { file: '-ca-file', folder: '-ca-path' }
+const readCaFile = oncePerPipe((file) => readAuthorities({ file }, caNames))
+const readClientPair = oncePerPipe((cert, key) =>
+  readPair(cert, key, { cert: '-client-cert', key: '-client-key' }),
+)
+
 /** Throws a `CliError` for a file that cannot be used. */
 export function tlsOf(flags: FlagValues<typeof tlsFlags>, environment: Environment): ClientTls {
   const caFile = flags['ca-file'] || environment['CONSUL_CACERT']
@@ -49,9 +56,9 @@ export function tlsOf(flags: FlagValues<typeof tlsFlags>, environment: Environme
     )
   }
   const authorities = attempt(() =>
-    readAuthorities({ file: caFile, folder: caPath }, { file: '-ca-file', folder: '-ca-path' }),
+    caFile ? readCaFile(caFile) : readAuthorities({ folder: caPath }, caNames),
   )
-  const pair = cert && key && attempt(() => readPair(cert, key, { cert: '-client-cert', key: '-client-key' }))
+  const pair = cert && key && attempt(() => readClientPair(cert, key))
   return {
     ...trusting(authorities),
     ...(pair && { cert: pair.certificate, key: pair.key }),

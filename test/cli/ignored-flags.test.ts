@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { AgentApi } from '../../src/cli/agent-api.ts'
+import { tlsOf } from '../../src/cli/tls.ts'
+import { TestAuthority } from '../rpc/secured.ts'
 import { RecordedAgent, runWith, type Outcome } from './fake-environment.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-flags-'))
@@ -76,6 +78,28 @@ function pipeWith(name: string, text: string): string {
 test('all connections of a command get the token from a pipe', () => {
   const options = { flags: { 'token-file': pipeWith('token', 'secret') }, environment: {}, errorPrefix: '' }
   expect([new AgentApi(options).token, new AgentApi(options).token]).toEqual(['secret', 'secret'])
+})
+
+test('a new connection gets the current token from a regular file', () => {
+  const file = join(folder, 'rotated')
+  for (const token of ['old', 'new']) {
+    writeFileSync(file, token)
+    expect(new AgentApi({ flags: { 'token-file': file }, environment: {}, errorPrefix: '' }).token).toBe(
+      token,
+    )
+  }
+})
+
+test('all connections of a command get their certificates from pipes', () => {
+  const authority = new TestAuthority('piped')
+  const { certificate = '', key = '' } = authority.settingsFor('cli')
+  const flags = {
+    'ca-file': pipeWith('ca', authority.certificate),
+    'client-cert': pipeWith('cert', certificate),
+    'client-key': pipeWith('cert-key', key),
+  }
+  const first = tlsOf(flags, {})
+  expect(tlsOf(flags, {})).toEqual(first)
 })
 
 test('a restore takes its encryption key from a pipe', async () => {

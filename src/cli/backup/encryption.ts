@@ -2,6 +2,7 @@
 import { keyInFile } from '../../archive/encryption.ts'
 import type { FlagTable, FlagValues } from '../../config/flags.ts'
 import { CliError } from '../cli-error.ts'
+import { oncePerPipe } from '../pipes.ts'
 
 export const encryptionFlags = {
   'encryption-key-file': {
@@ -11,13 +12,15 @@ export const encryptionFlags = {
   },
 } as const satisfies FlagTable
 
-/** The text of the key file, if there is one. Call it once, because the file may be a pipe. Throws a `CliError` if it cannot be used. */
+const readKey = oncePerPipe(keyInFile)
+
+/** The text of the key file, if there is one. Throws a `CliError` if it cannot be used. */
 export function readKeyFile({
   'encryption-key-file': path,
 }: FlagValues<typeof encryptionFlags>): string | undefined {
   if (!path) return undefined
   try {
-    return keyInFile(path)
+    return readKey(path)
   } catch (error) {
     throw new CliError(`-encryption-key-file=${path}: ${(error as Error).message}`)
   }
