@@ -5,7 +5,7 @@ import type { PoolMember } from '../../gossip/index.ts'
 import type { OwnServer } from '../../ports/own-server.ts'
 import type { Tools } from '../../ports/tools.ts'
 import { isComplete } from './formation.ts'
-import { keepJoining, rejoinWhenLost } from './joiner.ts'
+import { keepJoining, rejoinWhenLost, rejoinWhileCutOff } from './joiner.ts'
 import type { Pools } from './pools.ts'
 import type { ServerDirectory } from './server-directory.ts'
 
@@ -36,6 +36,7 @@ export function joinOthers({ config, tools, pools, servers, server, onFatal: giv
     stops.push(
       keepJoining({ ...parts, isJoined: () => others().length > 0, giveUp }, config.wan),
       rejoinWhenLost({ ...parts, isJoined: () => isEachDatacenterAlive(others()) }, config.wan),
+      rejoinWhileCutOff({ ...parts, isJoined: () => others().some(isAlive) }, config.wan),
     )
   }
   return stopAll(stops)
@@ -44,5 +45,7 @@ export function joinOthers({ config, tools, pools, servers, server, onFatal: giv
 /** A datacenter counts until its servers are pruned or reaped. */
 export function isEachDatacenterAlive(members: readonly PoolMember[]): boolean {
   const datacenters = Map.groupBy(members, ({ tags }) => tags['dc'])
-  return [...datacenters.values()].every((servers) => servers.some(({ status }) => status === 'alive'))
+  return [...datacenters.values()].every((servers) => servers.some(isAlive))
 }
+
+const isAlive = ({ status }: PoolMember): boolean => status === 'alive'

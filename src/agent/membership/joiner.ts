@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
+import { poll } from '../../base/poll.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import { isCloudSearch } from '../../config/clouds.ts'
 import type { Joining } from '../../config/joining.ts'
@@ -118,4 +119,18 @@ export function rejoinWhenLost(
     forget()
     stop()
   }
+}
+
+/**
+ * While its probes fail, Lifeguard slows an agent down to one probe in eight intervals. So in the WAN pool, a server that is cut off may
+ * count as joined for minutes, while the others forget it or are replaced. The returned function stops this.
+ */
+export function rejoinWhileCutOff(
+  { pool, isJoined, clock }: Pick<JoinerParts, 'pool' | 'isJoined' | 'clock'>,
+  joining: Joining,
+): () => void {
+  if (joining.retryJoin.length === 0) return () => {}
+  return poll(clock, joining.retryIntervalMs, async () => {
+    if (isJoined() && pool.stats()['health_score'] !== '0') await joinOnce(pool, joining)
+  })
 }
