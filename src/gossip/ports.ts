@@ -230,6 +230,8 @@ export interface PoolParts {
 export interface GossipPool {
   /** Includes this member. */
   members(): readonly PoolMember[]
+  /** Members that others have recently listed and we do not have, usually because they had failed before we joined. */
+  rumoredNames(): readonly string[]
   self(): PoolMember
   /** Reports events in the order in which they happened. The listener may call `members()`. */
   onEvent(listener: (event: MemberEvent) => void): () => void

@@ -48,6 +48,7 @@ export class FakePool {
         this.listed++
         return this.members
       },
+      rumoredNames: () => [],
       self: () => this.members.find(({ name }) => name === this.#self) as PoolMember,
       setTags: (tags) => this.tell('update', { ...(used.self as GossipPool['self'])(), tags }),
       fireEvent: ({ name }) => void this.orders.push(`fire ${name}`),

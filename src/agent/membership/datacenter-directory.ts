@@ -41,6 +41,7 @@ export class DatacenterDirectory {
       )
       duplicates.update(this.#servers)
       const others = [...byDatacenter.keys()].filter((name) => name !== this.here)
+      known.hear(pool.rumoredNames().flatMap((name) => /\.([\w-]+)$/.exec(name)?.[1] ?? []))
       known.update(
         others,
         pool.members().flatMap(({ tags }) => tags['dc'] ?? []),

@@ -1,4 +1,7 @@
-/** The datacenters that a server knew before it restarted. Gossip only reveals those that are reachable. */
+/**
+ * The datacenters that a server knew before it restarted, or that other servers know. A server that joins gets only the reachable
+ * ones as members.
+ */
 import { readFileSync } from 'node:fs'
 import type { Clock } from '../../base/clock.ts'
 import { replaceFile } from '../../base/files/replace-file.ts'
@@ -16,8 +19,9 @@ const retentionMs = 72 * 3_600_000
 
 export class KnownDatacenters {
   readonly #parts: Parts
-  /** The datacenters in the file that gossip has not reported since startup. */
+  /** The datacenters of which gossip has not reported a member since startup. */
   readonly #missing: Set<string>
+  readonly #seen = new Set<string>()
   readonly #untilMs: number
   #text: string
   #saving: Promise<void> = Promise.resolve()
@@ -34,10 +38,18 @@ export class KnownDatacenters {
     return this.#missing.has(name) && this.#parts.clock.nowMs() < this.#untilMs
   }
 
+  /** Another server lists members of these datacenters. It may not have heard yet of a removal that we have seen. */
+  hear(names: readonly string[]): void {
+    for (const name of names) if (!this.#seen.has(name)) this.#missing.add(name)
+  }
+
   /** `seen` also has the datacenters whose servers have all left. */
   update(present: readonly string[], seen: readonly string[]): void {
     const { file, log } = this.#parts
-    for (const name of seen) this.#missing.delete(name)
+    for (const name of seen) {
+      this.#missing.delete(name)
+      this.#seen.add(name)
+    }
     const names = [...present, ...[...this.#missing].filter((name) => this.isMissing(name))]
     const text = names.toSorted().join('\n')
     if (file === undefined || text === this.#text) return

@@ -65,6 +65,10 @@ export class Members {
     return this.#members.get(name)?.view
   }
 
+  rumoredNames(): string[] {
+    return [...this.#early].flatMap(([name, { leaving }]) => (leaving ? [] : name))
+  }
+
   statusLTimes(): Map<string, number> {
     return new Map(Array.from(this.#members, ([name, { statusLTime }]) => [name, statusLTime]))
   }

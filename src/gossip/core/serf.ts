@@ -108,6 +108,10 @@ export class Serf implements SwimListener {
     return this.#members.all()
   }
 
+  rumoredNames(): string[] {
+    return this.#members.rumoredNames()
+  }
+
   self(): PoolMember {
     return this.#members.get(this.swim.self.name) as PoolMember
   }

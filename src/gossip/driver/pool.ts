@@ -139,6 +139,10 @@ class Pool implements GossipPool {
     return this.#core.serf.members()
   }
 
+  rumoredNames(): readonly string[] {
+    return this.#core.serf.rumoredNames()
+  }
+
   self(): PoolMember {
     return this.#core.serf.self()
   }

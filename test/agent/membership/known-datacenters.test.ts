@@ -27,3 +27,11 @@ test('a restarted server misses the datacenters that it knew, until it sees them
   clock.advance(72 * 3_600_000)
   expect(missing()).toEqual([])
 })
+
+test('a datacenter that only other servers know is missing, unless this one has seen its removal', () => {
+  const known = new KnownDatacenters({ clock: new ManualClock(), log })
+  known.update(['north'], ['east', 'north'])
+  known.update([], ['east'])
+  known.hear(['east', 'north', 'west'])
+  expect(['east', 'north', 'west'].filter((name) => known.isMissing(name))).toEqual(['west'])
+})
