@@ -227,11 +227,14 @@ export interface PoolParts {
   readonly log: Logger
 }
 
+/** What others last said of members that we do not have, usually because they had failed before we joined. By name. */
+export type Rumors = ReadonlyMap<string, 'present' | 'left'>
+
 export interface GossipPool {
   /** Includes this member. */
   members(): readonly PoolMember[]
-  /** Members that others have recently listed and we do not have, usually because they had failed before we joined. */
-  rumoredNames(): readonly string[]
+  /** Changes without an event. */
+  rumors(): Rumors
   self(): PoolMember
   /** Reports events in the order in which they happened. The listener may call `members()`. */
   onEvent(listener: (event: MemberEvent) => void): () => void

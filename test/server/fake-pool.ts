@@ -26,6 +26,8 @@ export class FakePool {
   readonly silent = new Set<string>()
   /** By member. The others answer with an empty payload. */
   readonly answers = new Map<string, Buffer>()
+  readonly rumors = new Map<string, 'present' | 'left'>()
+  healthScore = 0
   refusal: Error | undefined
   readonly #self: string | undefined
   readonly #listeners = new Set<(event: MemberEvent) => void>()
@@ -48,7 +50,8 @@ export class FakePool {
         this.listed++
         return this.members
       },
-      rumoredNames: () => [],
+      rumors: () => this.rumors,
+      stats: () => ({ health_score: String(this.healthScore) }),
       self: () => this.members.find(({ name }) => name === this.#self) as PoolMember,
       setTags: (tags) => this.tell('update', { ...(used.self as GossipPool['self'])(), tags }),
       fireEvent: ({ name }) => void this.orders.push(`fire ${name}`),

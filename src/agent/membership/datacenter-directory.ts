@@ -32,7 +32,7 @@ export class DatacenterDirectory {
   follow(parts: DirectoryParts): void {
     const { pool } = parts
     const duplicates = new DuplicateDatacenters(this.here, parts)
-    const known = (this.#known = new KnownDatacenters(parts))
+    this.#known = new KnownDatacenters(parts)
     const read = (): void => {
       const members = pool.members().filter(({ status }) => status !== 'left')
       const byDatacenter = Map.groupBy(members, ({ tags }) => tags['dc'] ?? '')
@@ -40,12 +40,7 @@ export class DatacenterDirectory {
         [...byDatacenter].map(([name, found]) => [name, found.flatMap((member) => serverOf(member) ?? [])]),
       )
       duplicates.update(this.#servers)
-      const others = [...byDatacenter.keys()].filter((name) => name !== this.here)
-      known.hear(pool.rumoredNames().flatMap((name) => /\.([\w-]+)$/.exec(name)?.[1] ?? []))
-      known.update(
-        others,
-        pool.members().flatMap(({ tags }) => tags['dc'] ?? []),
-      )
+      this.#updateKnown()
     }
     this.#pool = pool
     this.#duplicates = duplicates
@@ -58,7 +53,10 @@ export class DatacenterDirectory {
    * have the same datacenter name. Undefined if the datacenter does not exist.
    */
   clusters(datacenter: string): readonly Cluster[] | undefined {
-    if (!this.#servers.has(datacenter)) return this.#known?.isMissing(datacenter) ? [] : undefined
+    if (!this.#servers.has(datacenter)) {
+      this.#updateKnown()
+      return this.#known?.isMissing(datacenter) ? [] : undefined
+    }
     return this.#duplicates?.inOrder(datacenter).map(({ id, servers }) => ({
       id,
       servers: this.#nearestFirst(servers.filter(({ status }) => status === 'alive')),
@@ -92,6 +90,15 @@ export class DatacenterDirectory {
         const coordinate = this.#pool?.coordinateOf(node)
         return coordinate ? [{ datacenter, node: node.slice(0, -datacenter.length - 1), coordinate }] : []
       }),
+    )
+  }
+
+  #updateKnown(): void {
+    if (!this.#pool || !this.#known) return
+    this.#known.hear(this.#pool.rumors())
+    this.#known.update(
+      [...this.#servers.keys()].filter((name) => name !== this.here),
+      this.#pool.members().flatMap(({ tags }) => tags['dc'] ?? []),
     )
   }
 

@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs'
 import type { Clock } from '../../base/clock.ts'
 import { replaceFile } from '../../base/files/replace-file.ts'
 import type { Logger } from '../../base/logger.ts'
+import type { GossipPool } from '../../gossip/index.ts'
 
 interface Parts {
   /** Undefined without a data directory. */
@@ -38,9 +39,13 @@ export class KnownDatacenters {
     return this.#missing.has(name) && this.#parts.clock.nowMs() < this.#untilMs
   }
 
-  /** Another server lists members of these datacenters. It may not have heard yet of a removal that we have seen. */
-  hear(names: readonly string[]): void {
-    for (const name of names) if (!this.#seen.has(name)) this.#missing.add(name)
+  /** Other servers may not have heard yet of a removal that we have seen. */
+  hear(rumors: ReturnType<GossipPool['rumors']>): void {
+    for (const [name, servers] of Map.groupBy(rumors, ([server]) => /\.([\w-]+)$/.exec(server)?.[1])) {
+      if (name === undefined || this.#seen.has(name)) continue
+      if (servers.every(([, status]) => status === 'left')) this.#missing.delete(name)
+      else this.#missing.add(name)
+    }
   }
 
   /** `seen` also has the datacenters whose servers have all left. */

@@ -3,7 +3,7 @@
  * that announced its leave has left, and one that stopped answering has failed.
  */
 import { parseDurationMs } from '../../base/duration.ts'
-import type { MemberEvent, PoolMember } from '../ports.ts'
+import type { MemberEvent, PoolMember, Rumors } from '../ports.ts'
 import type { JoinIntent, LeaveIntent } from '../wire/serf-messages.ts'
 import { describe } from './admission.ts'
 import type { Context } from './context.ts'
@@ -43,6 +43,8 @@ export class Members {
   readonly #parts: MembersParts
   readonly #members = new Map<string, Member>()
   readonly #early = new Map<string, EarlyIntent>()
+  /** Unlike early intents these do not expire, because a prune is announced only once. */
+  readonly #rumors = new Map<string, 'present' | 'left'>()
 
   constructor(parts: MembersParts) {
     this.#parts = parts
@@ -65,8 +67,8 @@ export class Members {
     return this.#members.get(name)?.view
   }
 
-  rumoredNames(): string[] {
-    return [...this.#early].flatMap(([name, { leaving }]) => (leaving ? [] : name))
+  rumors(): Rumors {
+    return this.#rumors
   }
 
   statusLTimes(): Map<string, number> {
@@ -79,6 +81,7 @@ export class Members {
     const known = this.#members.get(peer.name)
     const early = this.#early.get(peer.name)
     this.#early.delete(peer.name)
+    this.#rumors.delete(peer.name)
     const member: Member = known ?? {
       view: describe(peer, early?.leaving ? 'leaving' : 'alive'),
       statusLTime: early?.lTime ?? 0,
@@ -152,6 +155,8 @@ export class Members {
     const known = this.#early.get(node)
     if (known ? intent.lTime <= known.lTime : this.#early.size >= earlyIntentsMax) return false
     this.#early.set(node, { ...intent, atMs: this.#parts.context.timers.nowMs })
+    if (this.#rumors.has(node) || this.#rumors.size < earlyIntentsMax)
+      this.#rumors.set(node, intent.leaving ? 'left' : 'present')
     return true
   }
 

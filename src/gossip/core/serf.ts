@@ -1,6 +1,6 @@
 /** serf's layer above SWIM: tags, join and leave intents, user events, queries and coordinates. */
 import type { Address } from '../../base/net/address.ts'
-import type { PoolMember, PoolSettings, PoolStatus } from '../ports.ts'
+import type { PoolMember, PoolSettings, PoolStatus, Rumors } from '../ports.ts'
 import type { PushPull } from '../wire/frame.ts'
 import {
   asUserMessage,
@@ -108,8 +108,8 @@ export class Serf implements SwimListener {
     return this.#members.all()
   }
 
-  rumoredNames(): string[] {
-    return this.#members.rumoredNames()
+  rumors(): Rumors {
+    return this.#members.rumors()
   }
 
   self(): PoolMember {

@@ -20,6 +20,7 @@ import type {
   PoolSettings,
   Query,
   QueryListener,
+  Rumors,
   UserEvent,
 } from '../ports.ts'
 import { encodeError, type Frame } from '../wire/frame.ts'
@@ -139,8 +140,8 @@ class Pool implements GossipPool {
     return this.#core.serf.members()
   }
 
-  rumoredNames(): readonly string[] {
-    return this.#core.serf.rumoredNames()
+  rumors(): Rumors {
+    return this.#core.serf.rumors()
   }
 
   self(): PoolMember {

@@ -141,3 +141,14 @@ describe('when two clusters have the same name', () => {
     expect(warnings).toEqual([[sentence, { datacenter: 'dc2', asked: 'm (old.dc2)', ignored: 'p (x.dc2)' }]])
   })
 })
+
+test('a datacenter that only other servers know is unreachable until its last server is removed', () => {
+  const wan = new FakePool(serverMember('a.dc1', 'dc1'))
+  wan.rumors.set('b.dc2', 'present').set('c.dc2', 'present')
+  const directory = directoryOf(wan)
+  wan.rumors.set('c.dc2', 'left')
+  expect(directory.clusters('dc2')).toEqual([])
+  wan.rumors.set('b.dc2', 'left').set('d.dc3', 'present')
+  expect(directory.clusters('dc2')).toBeUndefined()
+  expect(directory.clusters('dc3')).toEqual([])
+})

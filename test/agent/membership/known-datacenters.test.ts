@@ -32,6 +32,6 @@ test('a datacenter that only other servers know is missing, unless this one has 
   const known = new KnownDatacenters({ clock: new ManualClock(), log })
   known.update(['north'], ['east', 'north'])
   known.update([], ['east'])
-  known.hear(['east', 'north', 'west'])
+  known.hear(new Map(['e.east', 'n.north', 'w.west'].map((name) => [name, 'present'])))
   expect(['east', 'north', 'west'].filter((name) => known.isMissing(name))).toEqual(['west'])
 })

@@ -147,6 +147,21 @@ test('a forced leave changes a failed member to left, and with prune removes it'
   expect(done).toBe(2)
 })
 
+test('a member that joins hears of those that failed before, and later of their removal', () => {
+  const network = new Network(5)
+  const [first, victim] = network.grow(2) as [Host, Host]
+  network.run(5_000)
+  victim.state = 'dead'
+  network.run(120_000)
+  const late = network.add('late')
+  network.join(late, first)
+  network.run(600_000)
+  expect([...late.core.serf.rumors()]).toEqual([[victim.name, 'present']])
+  first.core.serf.forceLeave({ name: victim.name, prune: true }, () => {})
+  network.run(600_000)
+  expect([...late.core.serf.rumors()]).toEqual([[victim.name, 'left']])
+})
+
 test('a live member overrules a forced leave', () => {
   const network = new Network(6)
   const hosts = network.grow(4)
