@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { isEachDatacenterAlive } from '../../../src/agent/membership/join-cluster.ts'
-import { keepJoining, rejoinWhenLost } from '../../../src/agent/membership/joiner.ts'
+import { keepJoining, rejoinWhenLost, rejoinWhileCutOff } from '../../../src/agent/membership/joiner.ts'
 import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
 import { silentLogger as log, type Logger } from '../../../src/base/logger.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
@@ -27,6 +27,33 @@ test('a client agent that has lost all servers tries the configured addresses un
   lan.tell('join', serverMember('b', 'dc1'))
   clock.advance(600_000)
   expect(lan.orders).toHaveLength(3)
+  stop()
+  expect(clock.pending).toBe(0)
+})
+
+test('a server that counts as joined tries the configured addresses only while its probes fail', async () => {
+  const wan = new FakePool()
+  const clock = new ManualClock()
+  let isJoined = true
+  const joining = { retryJoin: ['east.example'], retryIntervalMs: 30_000, retryMax: 1 }
+  const stop = rejoinWhileCutOff({ pool: wan.pool, isJoined: () => isJoined, clock }, joining)
+  const joinsInNextInterval = async (): Promise<string[]> => {
+    clock.advance(joining.retryIntervalMs)
+    await clock.advanceUntil(() => clock.pending === 1, 0)
+    return wan.orders.splice(0)
+  }
+
+  expect(await joinsInNextInterval()).toEqual([])
+  wan.healthScore = 1
+  wan.refusal = new Error('the link is cut')
+  expect(await joinsInNextInterval()).toEqual(['join east.example'])
+  expect(await joinsInNextInterval()).toEqual(['join east.example'])
+  wan.healthScore = 0
+  expect(await joinsInNextInterval()).toEqual([])
+  // Without a live member the score cannot fall, and `rejoinWhenLost` takes over.
+  wan.healthScore = 7
+  isJoined = false
+  expect(await joinsInNextInterval()).toEqual([])
   stop()
   expect(clock.pending).toBe(0)
 })
