@@ -120,6 +120,15 @@ async function replaceEarly(run: Run, old: Host, gapMs: number, tell: Tell): Pro
   end()
 }
 
+/** The only failed voter of an odd number keeps its place. */
+async function forceLeave(run: Run, { name }: Host, tell: Tell): Promise<void> {
+  tell(`an operator runs force-leave for ${name}`)
+  await run.until(timeoutMs, async () => {
+    await run.cluster.anyHost().ask(`PUT /v1/agent/force-leave/${name}`)
+    return run.cluster.isHealthy()
+  })
+}
+
 export const serverOperations = {
   'transfer-leadership': routine({
     draw: () => ({}),
@@ -178,6 +187,7 @@ export const serverOperations = {
           const successor = run.cluster.addServer(keepsAddress ? server.address : undefined)
           tell(`${successor.name} replaces it${keepsAddress ? ' at the same address' : ''}`)
           await control([successor], () => startServer(run, successor))
+          if (run.cluster.servers.length % 2 === 0) await forceLeave(run, server, tell)
         }),
       ),
   }),
