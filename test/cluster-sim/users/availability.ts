@@ -41,7 +41,10 @@ export class Availability {
     const { status } = await this.#host.ask('GET /v1/catalog/nodes')
     const isSilent = conditions && Object.keys(conditions).length === 0 && leader
     const stillFails = kind === 'DNS' ? this.#failingSinceMs.has(kind) && status === 200 : status !== 200
-    if (isSilent && stillFails && this.#run.disruptions.hasQuorum(this.#host.datacenter, conditionMs))
+    const { disruptions } = this.#run
+    // Between two faults, the agent may have worked too briefly for a reader to notice.
+    const isNew = disruptions.hasBegun([this.#host], conditionMs)
+    if (isSilent && stillFails && !isNew && disruptions.hasQuorum(this.#host.datacenter, conditionMs))
       this.#run.fail('has-condition', `${text}, and it has no condition`)
   }
 }
