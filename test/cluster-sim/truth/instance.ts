@@ -114,6 +114,7 @@ export class Instance {
     beliefs.add(this.#health)
     if (beliefs.has('healthy') || beliefs.has('failing'))
       for (const belief of this.#run.disruptions.mayShow(this.definition.host)) beliefs.add(belief)
+    if (beliefs.has('healthy') && this.#mayLoseHeartbeats) beliefs.add('failing')
     this.#allowRemoval()
     // A new check is critical until its first result.
     if (beliefs.has('absent') && beliefs.has('healthy')) beliefs.add('failing')
@@ -128,6 +129,15 @@ export class Instance {
     const { program, isRegistered, isInMaintenance } = this.#reality
     if (!isRegistered) return 'absent'
     return program === 'healthy' && !isInMaintenance ? 'healthy' : 'failing'
+  }
+
+  /** An agent that starts without servers cannot resolve the token of the heartbeats, so it rejects them. */
+  get #mayLoseHeartbeats(): boolean {
+    const { world, settings, disruptions } = this.#run
+    const { check, host } = this.definition
+    const uptimeMs = world.nowMs - host.runningSinceMs
+    if (check !== 'ttl' || !settings.hasAccessControl || uptimeMs < 0 || uptimeMs > ttlMs) return false
+    return !disruptions.hasQuorum(host.datacenter, 0)
   }
 
   #allowRemoval(): void {
