@@ -13,6 +13,8 @@ import type { Peer } from './roster.ts'
 /** How long to keep a join or leave intent that arrives before the member it is about. */
 const earlyIntentMs = 5 * 60_000
 const earlyIntentsMax = 4_096
+/** Well above the thirteen seconds that a member of Consul needs to leave. */
+const leavingMsMax = 30_000
 
 interface Member {
   view: PoolMember
@@ -32,6 +34,8 @@ interface MembersParts {
   readonly selfName: string
   /** Called when other members believe that this one is leaving. */
   readonly refuteLeave: () => void
+  /** Sends an intent to the member that it is about, and to no other. */
+  readonly sendLeave: (to: PoolMember, intent: LeaveIntent) => void
   /** Called when a member is removed from the list. */
   readonly forgotten: (name: string) => void
 }
@@ -85,7 +89,7 @@ export class Members {
     const member: Member = known ?? {
       view: describe(peer, early?.leaving ? 'leaving' : 'alive'),
       statusLTime: early?.lTime ?? 0,
-      sinceMs: 0,
+      sinceMs: this.#parts.context.timers.nowMs,
     }
     if (known) known.view = describe(peer, 'alive')
     else this.#members.set(peer.name, member)
@@ -133,8 +137,10 @@ export class Members {
     // Update this even if the status stays the same, or two members
     // would resend the intent to each other forever.
     member.statusLTime = lTime
-    if (member.view.status === 'alive') member.view = { ...member.view, status: 'leaving' }
-    else if (member.view.status === 'failed') this.#become(member, 'left')
+    if (member.view.status === 'alive') {
+      member.view = { ...member.view, status: 'leaving' }
+      member.sinceMs = this.#parts.context.timers.nowMs
+    } else if (member.view.status === 'failed') this.#become(member, 'left')
     // A leaving member still needs its own entry until it is stopped.
     if (prune && node !== this.#parts.selfName) this.#prune(member)
     return true
@@ -168,7 +174,11 @@ export class Members {
     }
     for (const member of this.#members.values()) {
       const { name, status, tags } = member.view
-      if (name === this.#parts.selfName || (status !== 'failed' && status !== 'left')) continue
+      if (name === this.#parts.selfName) continue
+      // It may have returned without learning of its own leave. It then refutes this with a newer join.
+      if (status === 'leaving' && timers.nowMs - member.sinceMs > leavingMsMax)
+        this.#parts.sendLeave(member.view, { node: name, lTime: member.statusLTime + 1, prune: false })
+      if (status !== 'failed' && status !== 'left') continue
       const ownMs = tags['rc_tm'] === undefined ? undefined : parseDurationMs(tags['rc_tm'])
       const retentionMs =
         ownMs ?? (status === 'failed' ? timing.reconnectTimeoutMs : timing.tombstoneTimeoutMs)

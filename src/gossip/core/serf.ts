@@ -80,6 +80,8 @@ export class Serf implements SwimListener {
       context,
       selfName: settings.name,
       refuteLeave: () => this.announceJoin(),
+      sendLeave: ({ host, port }, leave) =>
+        this.swim.send({ host, port }, asUserMessage(encodeSerf('leave', leave))),
       forgotten: (name) => this.coordinates.forget(name),
     })
     this.events = new UserEvents(context, this.#queues.event)

@@ -222,6 +222,47 @@ test('the record of an earlier leave does not remove a member that has returned 
   expect(network.opinions(leaver.name)).toEqual(['alive'])
 })
 
+test('a member that is wrongly taken to be leaving refutes that, so its crash is a failure', () => {
+  const network = new Network(7)
+  const [witness, leaver] = network.grow(2) as [Host, Host]
+  network.run(5_000)
+  const clocks = witness.core.serf.clocks()
+  leaver.core.serf.leave(() => (leaver.state = 'dead'))
+  network.run(5_000)
+  const [first, second, returned] = ['s1', 's2', leaver.name].map((name) => network.add(name)) as [
+    Host,
+    Host,
+    Host,
+  ]
+  for (const server of [first, second]) server.core.serf.resume(clocks)
+  // It returns through a server that missed its leave, so its join has the Lamport time of that leave.
+  network.join(returned, first)
+  network.run(3_000)
+  network.join(witness, second)
+  network.run(3_000)
+  network.join(second, first)
+  expect(statusOf(second, leaver.name)).toBe('leaving')
+  network.run(50_000)
+  expect(network.opinions(leaver.name)).toEqual(['alive'])
+  returned.state = 'dead'
+  network.run(30_000)
+  expect(network.opinions(leaver.name)).toEqual(['failed'])
+})
+
+test('a forced leave holds for a dead member, however long its failure goes unnoticed', () => {
+  const network = new Network(7)
+  const timing = { suspicionMult: 100 }
+  const [first, dead] = ['first', 'dead'].map((name) => network.add(name, { timing })) as [Host, Host]
+  network.join(dead, first)
+  network.run(5_000)
+  dead.state = 'dead'
+  first.core.serf.forceLeave({ name: dead.name, prune: false }, () => {})
+  network.run(90_000)
+  expect(statusOf(first, dead.name)).toBe('leaving')
+  network.run(60_000)
+  expect(statusOf(first, dead.name)).toBe('left')
+})
+
 test('a leave that arrives only in a state exchange soon takes effect, also at others that missed it', () => {
   const network = new Network(7)
   const [witness, leaver, ...others] = network.grow(10) as [Host, Host, ...Host[]]
