@@ -85,7 +85,10 @@ test('a program gets each event once', async () => {
   await client.put('/v1/event/fire/deploy', 'v2')
   await eventually('it was told', async () => (await told()).includes('deploy'))
   await client.put('/v1/event/fire/deploy', 'v3')
-  await eventually('it was told again', async () => (await told()).match(/"Name":"deploy"/g)?.length === 2)
+  await eventually(
+    'it was told again',
+    async () => (await told()).match(/"Name":"deploy".*\n/g)?.length === 2,
+  )
   expect(await told()).toMatch(/^1\n\[\]\n\d+\n\[\{.*\}\]\n\d+\n\[\{.*\}\]\n$/)
 })
 
@@ -167,7 +170,8 @@ test('the command prints the roots and a leaf of the mesh', async () => {
 test('watches of the configuration follow a service of the agent, and a rotation of the root', async () => {
   showOutput()
   const file = (name: string): string => join(folder, name)
-  const linesOf = (name: string): string[] => readFileSync(file(name), 'utf8').trim().split('\n')
+  // A handler may be in the middle of the last line.
+  const linesOf = (name: string): string[] => readFileSync(file(name), 'utf8').split('\n').slice(0, -1)
   const into = (name: string) => ({ args: ['sh', '-c', `cat >> ${file(name)}`] })
   await client.put('/v1/agent/service/register', { ID: 'db 1', Name: 'db', Port: 1 })
   const watches = [
