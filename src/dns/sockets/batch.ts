@@ -73,7 +73,7 @@ export async function openBatch(log: Logger): Promise<Batch | undefined> {
 }
 
 export class Batch {
-  readonly #system: System
+  readonly system: System
   /**
    * Everything that the kernel reads and writes. It must not be
    * moved or freed while there are pointers to it.
@@ -88,7 +88,7 @@ export class Batch {
   readonly #senders = new Map<number, { readonly words: Uint32Array; readonly address: string }>()
 
   constructor(system: System) {
-    this.#system = system
+    this.system = system
     this.#headers = system.getRawPointer(this.#memory)
     this.#base = Number(this.#headers)
     for (let index = 0; index < packetsMax; index++) {
@@ -101,11 +101,11 @@ export class Batch {
   }
 
   /**
-   * Opens a socket for Node.js to take over. Returns undefined on failure.
+   * Opens a nonblocking socket. Returns undefined on failure.
    * Node.js then tries itself and reports the reason.
    */
   bind(address: Address, isShared: boolean): number | undefined {
-    const system = this.#system
+    const system = this.system
     const name = socketName(address)
     if (!name) return undefined
     const file = system.socket(name.readUInt16LE(), datagrams + withoutWaiting + closedOnExec, 0)
@@ -128,7 +128,7 @@ export class Batch {
   exchange(file: number, { answer, answerLater, send }: Exchange): void {
     if (this.#isFull) return
     const route = { file, send }
-    const count = this.#system.recvmmsg(file, this.#headers, packetsMax, dontWait, 0n)
+    const count = this.system.recvmmsg(file, this.#headers, packetsMax, dontWait, 0n)
     /** The replies to packets from here on are not sent yet. */
     let first = 0
     let at = repliesAt
@@ -161,13 +161,13 @@ export class Batch {
 
   #set(file: number, option: number, value: number): void {
     const bytes = Buffer.from(Uint32Array.of(value).buffer)
-    this.#system.setsockopt(file, ofSockets, option, bytes, bytes.length)
+    this.system.setsockopt(file, ofSockets, option, bytes, bytes.length)
   }
 
   /** Sends the replies to the packets from `first` up to `end`. */
   #send({ file, send }: { file: number; send: Exchange['send'] }, first: number, end: number): void {
     for (let next = first; next < end;) {
-      const sent = this.#system.sendmmsg(file, this.#headers + BigInt(next * headerBytes), end - next, 0)
+      const sent = this.system.sendmmsg(file, this.#headers + BigInt(next * headerBytes), end - next, 0)
       // The network buffer is full. Node.js waits until there is space.
       if (sent <= 0) send(this.#replyTo(next), this.#senderOf(next))
       next += Math.max(sent, 1)
@@ -210,7 +210,7 @@ export class Batch {
   /** Returns the name of an interface, because Node.js does not accept its number. */
   #interfaceName(index: number): string {
     const name = Buffer.alloc(interfaceNameBytes)
-    this.#system.if_indextoname(index, name)
+    this.system.if_indextoname(index, name)
     return name.toString('latin1', 0, name.indexOf(0))
   }
 

@@ -6,6 +6,7 @@ type Call<Given extends unknown[]> = (...given: Given) => number
 export interface System {
   readonly socket: Call<[family: number, type: number, protocol: number]>
   readonly setsockopt: Call<[file: number, level: number, option: number, value: Buffer, bytes: number]>
+  readonly fcntl: Call<[file: number, command: number, value: number]>
   readonly bind: Call<[file: number, name: Buffer, bytes: number]>
   readonly recvmmsg: Call<[file: number, headers: bigint, count: number, flags: number, timeout: bigint]>
   readonly sendmmsg: Call<[file: number, headers: bigint, count: number, flags: number]>
@@ -19,6 +20,7 @@ export async function loadSystem(log: Logger): Promise<System> {
   const { functions } = dlopen(null, {
     socket: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
     setsockopt: { arguments: ['i32', 'i32', 'i32', 'buffer', 'u32'], return: 'i32' },
+    fcntl: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
     bind: { arguments: ['i32', 'buffer', 'u32'], return: 'i32' },
     recvmmsg: { arguments: ['i32', 'u64', 'u32', 'i32', 'u64'], return: 'i32' },
     sendmmsg: { arguments: ['i32', 'u64', 'u32', 'i32'], return: 'i32' },
@@ -43,6 +45,7 @@ export async function loadSystem(log: Logger): Promise<System> {
   return {
     socket: guard(functions.socket),
     setsockopt: guard(functions.setsockopt),
+    fcntl: guard(functions.fcntl),
     bind: guard(functions.bind),
     recvmmsg: guard(functions.recvmmsg),
     sendmmsg: guard(functions.sendmmsg),

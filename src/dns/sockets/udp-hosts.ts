@@ -13,9 +13,8 @@ interface Parts extends UdpParts {
 const pauseMs = 1_000
 
 /**
- * On a host with several addresses, a reply must come from the address that was queried. The kernel ensures
- * that only for sockets bound to a single address. The wildcard socket receives packets for all other
- * addresses, which means that the host has a new one.
+ * A reply must come from the address that was queried. The kernel ensures that for a socket bound to a single
+ * address, whereas the wildcard socket needs the slower `wildcard.ts`, which only works on Linux.
  */
 export function udpHosts(host: string): string[] {
   if (!isAnyAddress(host)) return [host]

@@ -5,6 +5,7 @@ import { formatAddress, isAnyAddress, type Address } from '../../base/net/addres
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Batch, Exchange, Sender } from './batch.ts'
+import { serveWildcard } from './wildcard.ts'
 import type { Responder } from '../responder.ts'
 import { system } from '../../base/system/system.ts'
 
@@ -48,6 +49,8 @@ export async function serveUdp(
   { host, port }: Address,
   isShared: boolean,
 ): Promise<(() => Promise<void>) | undefined> {
+  const close = batch && isAnyAddress(host) && serveWildcard(batch, responder, { host, port })
+  if (close) return async () => close()
   const socket = createSocket({
     type: isIPv6(host) ? 'udp6' : 'udp4',
     recvBufferSize,

@@ -10,7 +10,8 @@ import { UdpHosts } from '../../../src/dns/sockets/udp-hosts.ts'
 import { eventually } from '../../support/eventually.ts'
 
 const own = vi.hoisted((): string[] => ['127.0.0.1'])
-vi.mock('node:os', () => ({
+vi.mock('node:os', async (original) => ({
+  ...(await original<object>()),
   networkInterfaces: () => ({
     lo: own.map((address) => ({ address, family: 'IPv4' }) as NetworkInterfaceInfo),
   }),
@@ -45,7 +46,8 @@ const ways = [
 ] as const
 
 test.each(ways)('replies come from an address that the host got later, %s', async (_way, open) => {
-  await serveEverywhere(await open())
+  const batch = await open()
+  await serveEverywhere(batch)
   const client = createSocket('udp4')
   endings.push(() => client.close())
   client.bind(0, '127.0.0.1')
@@ -56,7 +58,7 @@ test.each(ways)('replies come from an address that the host got later, %s', asyn
   }
   own.push('127.0.87.9')
   nowMs = 1_000
-  expect(await senderOfReply()).toBe('127.0.0.1')
+  expect(await senderOfReply()).toBe(batch ? '127.0.87.9' : '127.0.0.1')
   await eventually('the new address responds', async () => (await senderOfReply()) === '127.0.87.9')
 })
 

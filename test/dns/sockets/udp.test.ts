@@ -73,6 +73,13 @@ async function openFull(): Promise<Batch | undefined> {
   )
 }
 
+/** Simulates a system without signal-driven I/O. */
+async function openWithoutSignals(): Promise<Batch | undefined> {
+  return (
+    (await openBatch(silentLogger)) && new Batch({ ...(await loadSystem(silentLogger)), fcntl: () => -1 })
+  )
+}
+
 /** Possible changes of the experimental module in other releases of Node.js. */
 const { dlopen, getRawPointer } = ffi
 type Functions = Record<string, (...given: unknown[]) => unknown>
@@ -173,14 +180,44 @@ const [linkLocal] = Object.entries(networkInterfaces()).flatMap(([name, addresse
   addresses.filter(({ scopeid }) => scopeid).map(({ address }) => `${address}%${name}`),
 )
 
-test.runIf(linkLocal).each(ways)(
+test.runIf(linkLocal).each([...ways, ['many at a time without signals', openWithoutSignals] as const])(
   'a client with a link-local address gets a reply, %s',
   async (_way, open) => {
     await serve(await open(), '::', 8687)
     const client = await connect(40, linkLocal, 8687)
     for (let sent = 0; sent < 40; sent++) client.send('later')
     await client.done
-    expect(new Set(client.received)).toEqual(new Set([`later from ${linkLocal}`]))
+    expect([...new Set(client.received)]).toEqual([
+      expect.stringContaining(`later from ${linkLocal?.split('%')[0]}`),
+    ])
+  },
+)
+
+test.runIf(process.platform === 'linux').each([
+  ['0.0.0.0', '127.0.0.1'],
+  ['::', '::ffff:127.0.0.1'],
+])('a socket on %s replies from any address that was queried', async (wildcard, sender) => {
+  await serve(await openBatch(silentLogger), wildcard, 8689)
+  // A connected socket ignores replies from other addresses.
+  const clients = await Promise.all(['127.0.87.7', '127.0.87.8'].map((to) => connect(40, to, 8689)))
+  for (let sent = 0; sent < 60; sent++)
+    for (const client of clients)
+      client.send(sent === 2 ? 'long' : (['none', 'later', 'short'][sent % 3] ?? ''))
+  for (const { received, done } of clients) {
+    await done
+    expect(new Set(received)).toEqual(new Set([`later from ${sender}`, 'short', 'long']))
+  }
+})
+
+test.runIf(process.platform === 'linux')(
+  'without signal-driven I/O, Node.js serves the wildcard',
+  async () => {
+    const listeners = process.listenerCount('SIGURG')
+    await serve(await openWithoutSignals(), '0.0.0.0', 8689)
+    const client = await connect(1, '127.0.0.1', 8689)
+    client.send('short')
+    await client.done
+    expect([client.received, process.listenerCount('SIGURG')]).toEqual([['short'], listeners])
   },
 )
 
