@@ -1,5 +1,5 @@
 /** Sidecars with real Envoy. During every test, calls flow that must not fail, and a TCP connection stays open. */
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
@@ -308,6 +308,24 @@ describe.skipIf(!findProgram('envoy'))('sidecars with Envoy', () => {
     await answersFrom('v2')
     await mesh.intend('db', { web: 'allow' })
     await eventually('the new intention holds', async () => (await greetingFor('newcomer')) === 'closed')
+  })
+
+  test('a route that is held back stays so after a restart of the agent', async () => {
+    const isHeldBack = async (): Promise<boolean> =>
+      JSON.stringify(await mesh.agent.get('/v1/agent/connect/xds')).includes(
+        'its new route cannot be followed',
+      )
+    await mesh.write({ Kind: 'service-resolver', Name: 'api', Redirect: { Datacenter: 'nowhere' } })
+    await eventually('the redirect is held back', isHeldBack)
+    await eventually('it is saved', () =>
+      readdirSync(join(mesh.folder, 'data/proxy-chains')).some((name) => name.endsWith('.json')),
+    )
+    await mesh.agent.kill()
+    await mesh.start()
+    await eventually('it is held back again', isHeldBack)
+    expect(await api()).toMatchObject({ status: 200, body: 'v2' })
+    await mesh.write(resolver)
+    await answersFrom('v1')
   })
 
   test('a denied caller gets nothing while the protocol changes', async () => {

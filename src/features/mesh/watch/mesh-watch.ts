@@ -23,7 +23,7 @@ import {
 import { chainQuery, entryQuery, leafQuery, registrationQuery, rootsQuery } from './queries.ts'
 import { readSidecar } from './sidecar.ts'
 import { keepIfSame, keepUnchanged } from './unchanged.ts'
-import { Reading, readUpstream } from './upstream.ts'
+import { Reading, readUpstream, type KeptChains } from './upstream.ts'
 
 /** The code for these gateway kinds is loaded on demand, because few agents serve them. */
 const loaded: { 'api-gateway'?: typeof readApiGateway; 'mesh-gateway'?: typeof readMeshGateway } =
@@ -41,6 +41,8 @@ export interface WatchParts extends FollowParts {
   readonly dnsDomains?: readonly string[]
   /** The address that the agent advertises. Exposed checks may come from there. */
   readonly agentAddress?: string
+  /** Without it, a new watch applies a chain that the last one held back. */
+  readonly keptChainsOf?: (owner: string) => KeptChains
 }
 
 export function createMeshWatch(parts: WatchParts): MeshWatch {
@@ -49,14 +51,21 @@ export function createMeshWatch(parts: WatchParts): MeshWatch {
     replicas: new SharedReplicas(follow, parts.log),
     lost: new LostDatacenters(follow, parts.log),
   }
-  const { dnsDomains = ['consul'], agentAddress } = parts
+  const { dnsDomains = ['consul'], agentAddress, keptChainsOf } = parts
   return {
-    watchProxy: (request) =>
-      derive<ProxyState>(sources, request, (read, previous) =>
-        readProxy(read, { proxy: request.proxy, dnsDomains, agentAddress }, previous),
-      ),
-    watchUpstream: (request) =>
-      derive<UpstreamState>(sources, request, (read, previous) => readOne(read, request, previous)),
+    watchProxy(request) {
+      const { proxy } = request
+      const keptChains = typeof proxy === 'string' ? keptChainsOf?.(`proxy ${proxy}`) : undefined
+      return derive<ProxyState>(sources, request, (read, previous) =>
+        readProxy(read, { proxy, dnsDomains, agentAddress, keptChains }, previous),
+      )
+    },
+    watchUpstream(request) {
+      const keptChains = keptChainsOf?.(`${request.instances} ${request.token ?? ''}`)
+      return derive<UpstreamState>(sources, request, (read, previous) =>
+        readOne(new Reading(read, keptChains), request, previous),
+      )
+    },
     watchIdentity: (request) =>
       derive<Identity>(sources, request, (read, previous) => {
         const [roots, leaf] = [required(read(rootsQuery)), required(read(leafQuery(request.service)))]
@@ -68,6 +77,7 @@ export function createMeshWatch(parts: WatchParts): MeshWatch {
 interface ProxyOptions extends Pick<ProxyRequest, 'proxy'> {
   readonly dnsDomains: readonly string[]
   readonly agentAddress: string | undefined
+  readonly keptChains: KeptChains | undefined
 }
 
 function readProxy(
@@ -82,7 +92,7 @@ function readProxy(
   if (!registration || !roots) return undefined
   const { kind } = registration
   if ((kind === 'api-gateway' || kind === 'mesh-gateway') && !loaded[kind]) return loadGatewayReader(kind)
-  const reading = new Reading(read)
+  const reading = new Reading(read, wanted.keptChains)
   const own = readKind(reading, { ...wanted, registration, roots: roots.value }, previous)
   // Only the first state waits for upstreams. Later, a new upstream must not delay an intention.
   if (!own || !mesh || !proxyDefaults || (reading.isPending && !previous)) return undefined
@@ -145,16 +155,16 @@ function readRegistration(
 }
 
 function readOne(
-  read: Read,
+  reading: Reading,
   { name, datacenter, instances }: UpstreamRequest,
   previous: UpstreamState | undefined,
 ): UpstreamState | undefined {
+  const { read } = reading
   const local = read({ ...chainQuery(name, {}), checksToken: true })
   const own = required(local)?.value.datacenter
   if (own === undefined) return undefined
   const chain = datacenter && datacenter !== own ? read(chainQuery(name, { datacenter })) : local
   required(chain)
-  const reading = new Reading(read)
   const discovery = { datacenter: own, instances, sendsNoSni: true } as const
   const state = readUpstream(reading, { name, chain, discovery, previous })
   if (!state || (reading.heldBack.length === 0 && !state.heldBack)) return state

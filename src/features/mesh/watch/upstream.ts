@@ -9,9 +9,17 @@ import { targetState, type DiscoveryContext } from './queries.ts'
 import { readChainInEffect, readTarget } from './through-gateways.ts'
 import { keepIfSame } from './unchanged.ts'
 
+/** Outlives a watch: the chain that stays in effect while `wanted` is held back. */
+export interface KeptChains {
+  get(wanted: Chain): Chain | undefined
+  set(wanted: Chain, kept: Chain): void
+  delete(wanted: Chain): void
+}
+
 /** One computation of a proxy state. It collects the problems reported by the parts that a proxy can do without. */
 export class Reading {
   readonly read: Read
+  readonly keptChains: KeptChains | undefined
   readonly problems = new Set<string>()
   readonly heldBack: HeldBack[] = []
   /** A response is missing but may still arrive in time. */
@@ -21,8 +29,9 @@ export class Reading {
   /** Something other than a target's endpoints is pending or late. */
   lacksServices = false
 
-  constructor(read: Read) {
+  constructor(read: Read, keptChains: KeptChains | undefined) {
     this.read = read
+    this.keptChains = keptChains
   }
 
   holdBack(service: string, reason: string): void {
@@ -65,15 +74,15 @@ interface UpstreamContext {
 }
 
 /** Until a new chain is usable, the previous one stays, and its endpoints are still followed. */
-export function readUpstream(reading: Reading, wanted: UpstreamContext): UpstreamState | undefined {
-  const { previous } = wanted
-  const chain = reading.optional(readChainInEffect(reading, wanted.chain, wanted.discovery))?.value
-  if (wanted.chain.is === 'denied') return undefined
-  return (
-    (chain && withTargets(reading, chain, wanted)) ??
-    (previous?.chain && withTargets(reading, previous.chain, wanted)) ??
-    previous
-  )
+export function readUpstream(reading: Reading, context: UpstreamContext): UpstreamState | undefined {
+  const chain = reading.optional(readChainInEffect(reading, context.chain, context.discovery))?.value
+  if (context.chain.is === 'denied') return undefined
+  const kept = chain && !context.previous ? reading.keptChains?.get(chain) : undefined
+  const previous = kept ? { name: context.name, chain: kept, targets: new Map() } : context.previous
+  const wanted = { ...context, previous }
+  const state = chain && withTargets(reading, chain, wanted)
+  if (state) reading.keptChains?.delete(chain)
+  return state ?? (previous?.chain && withTargets(reading, previous.chain, wanted)) ?? context.previous
 }
 
 /** The newest state of each chain, which all proxies with that chain share. */
@@ -106,6 +115,7 @@ function withTargets(reading: Reading, chain: Chain, wanted: UpstreamContext): U
   }
   if (previous && previous.chain !== chain && leadsNowhere(chain, unreachable)) {
     reading.holdBack(name, `its new route cannot be followed: ${problem}`)
+    if (previous.chain) reading.keptChains?.set(chain, previous.chain)
     return undefined
   }
   const isCurrent = (known: UpstreamState | undefined): boolean =>

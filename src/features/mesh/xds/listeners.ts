@@ -41,8 +41,8 @@ export async function openListeners(
 
   const serve = (socket: Socket): void => {
     loading ??= Promise.all([import('./server.ts'), proxies()]).then(
-      ([{ startXds }, { roster }]) =>
-        (server = startXds({ ...agent, tools: { ...tools, log } }, ports, roster)),
+      async ([{ startXds }, { roster }]) =>
+        (server = await startXds({ ...agent, tools: { ...tools, log } }, ports, roster)),
     )
     loading
       .then((loaded) => loaded.take(socket))

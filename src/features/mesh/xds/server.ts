@@ -20,6 +20,7 @@ import { encodeResponse, methodPath } from './messages.ts'
 import type { Dialect, Response } from './protocol.ts'
 import { readRequests, requestBytesMax } from './limits/requests.ts'
 import { rightsVersion } from './rights-version.ts'
+import { SavedChains } from './saved-chains.ts'
 import { SharedEncoder } from './shared-encoder.ts'
 import type { ProxyStatus } from './status/proxy-status.ts'
 import type { Roster } from './status/roster.ts'
@@ -42,17 +43,24 @@ const options = {
   'grpc.enable_channelz': 0,
 }
 
-export function startXds({ config, tools }: AgentBasics, ports: ServingPorts, roster: Roster): XdsServer {
+export async function startXds(
+  { config, tools }: AgentBasics,
+  ports: ServingPorts,
+  roster: Roster,
+): Promise<XdsServer> {
   const { api, callers, tokens, xdsObserver } = ports
   const { clock, log } = tools
   const dnsDomains = [config.dns.domain, config.dns.altDomain].flatMap((domain) =>
     domain ? domain.replace(/\.$/, '') : [],
   )
+  const savedChains = new SavedChains(config.dataDir, log)
+  await savedChains.load()
   const watch = createMeshWatch({
     ...tools,
     handler: unrecorded(api),
     dnsDomains,
     agentAddress: config.advertiseHost,
+    keptChainsOf: (owner) => savedChains.of(owner),
   })
   const defaultToken = (): string => tokens?.get('default') ?? ''
   const knowsRights = async (token: string | undefined): Promise<boolean> => {
