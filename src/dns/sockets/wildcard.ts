@@ -17,7 +17,7 @@ const signal = 'SIGURG'
 /** Constants of Linux. */
 const [setFlags, setOwner, setSignal] = [4, 8, 10]
 const [nonblocking, signalDriven] = [0o4000, 0o20000]
-const enabled = Buffer.from(Uint32Array.of(1).buffer)
+const [ofSockets, receiveBuffer] = [1, 8]
 
 /** For each family: the option for packet info, the position of its interface index, and that of a sender's address. */
 const families = {
@@ -31,6 +31,9 @@ const [receivedAt, partLengthAt] = [56, partAt + 8]
 const packetBytesMax = 65_536
 /** Number of packets per turn of the event loop. */
 const packetsMax = 32
+
+/** Each queued packet sends a signal, and Node.js drops all kinds of signals beyond about 4,000. This holds under 1,000 packets. */
+const receiveBufferBytes = 262_144
 
 type Answerer = Pick<Responder, 'answer' | 'answerLater'>
 
@@ -73,11 +76,17 @@ class WildcardSocket {
   /** Returns false if the system lacks a feature. */
   start(): boolean {
     const [system, file, { level, option }] = [this.#system, this.#file, this.#family]
+    const set = (at: number, name: number, value: number): boolean =>
+      system.setsockopt(file, at, name, Buffer.from(Uint32Array.of(value).buffer), 4) === 0
     process.on(signal, this.#wake)
     // Packets may have arrived already.
     this.#wake()
     return (
-      system.setsockopt(file, level, option, enabled, enabled.length) === 0 &&
+      // Node.js may refuse these calls, and can take over only now.
+      system.recvmmsg(file, this.#pointer, 0, 0, 0n) === 0 &&
+      system.sendmmsg(file, this.#pointer, 0, 0) === 0 &&
+      set(ofSockets, receiveBuffer, receiveBufferBytes) &&
+      set(level, option, 1) &&
       system.fcntl(file, setSignal, constants.signals[signal]) === 0 &&
       system.fcntl(file, setOwner, process.pid) === 0 &&
       system.fcntl(file, setFlags, nonblocking + signalDriven) === 0

@@ -209,11 +209,11 @@ test.runIf(process.platform === 'linux').each([
   }
 })
 
-test.runIf(process.platform === 'linux')(
-  'without signal-driven I/O, Node.js serves the wildcard',
-  async () => {
+test.runIf(process.platform === 'linux').each(['fcntl', 'recvmmsg', 'sendmmsg'])(
+  'without %s, Node.js serves the wildcard',
+  async (call) => {
     const listeners = process.listenerCount('SIGURG')
-    await serve(await openWithoutSignals(), '0.0.0.0', 8689)
+    await serve(new Batch({ ...(await loadSystem(silentLogger)), [call]: () => -1 }), '0.0.0.0', 8689)
     const client = await connect(1, '127.0.0.1', 8689)
     client.send('short')
     await client.done
