@@ -77,12 +77,26 @@ interface UpstreamContext {
 export function readUpstream(reading: Reading, context: UpstreamContext): UpstreamState | undefined {
   const chain = reading.optional(readChainInEffect(reading, context.chain, context.discovery))?.value
   if (context.chain.is === 'denied') return undefined
-  const kept = chain && !context.previous ? reading.keptChains?.get(chain) : undefined
-  const previous = kept ? { name: context.name, chain: kept, targets: new Map() } : context.previous
+  const previous = context.previous ?? (chain && restored(reading, chain, context))
   const wanted = { ...context, previous }
   const state = chain && withTargets(reading, chain, wanted)
   if (state) reading.keptChains?.delete(chain)
   return state ?? (previous?.chain && withTargets(reading, previous.chain, wanted)) ?? context.previous
+}
+
+/** What an earlier watch kept in place of `chain`. It is not used before `chain` has had its time, or if only `chain` leads anywhere. */
+function restored(
+  reading: Reading,
+  chain: Chain,
+  { name, discovery }: UpstreamContext,
+): UpstreamState | undefined {
+  const kept = reading.keptChains?.get(chain)
+  if (!kept) return undefined
+  const answersOf = ({ targets }: Chain): Set<Answer<unknown>['is']> =>
+    new Set(Object.values(targets).map((target) => readTarget(reading, target, discovery).is))
+  const [old, next] = [answersOf(kept), answersOf(chain)]
+  const isUseless = next.has('known') && !old.has('known') && !old.has('pending')
+  return next.has('pending') || isUseless ? undefined : { name, chain: kept, targets: new Map() }
 }
 
 /** The newest state of each chain, which all proxies with that chain share. */

@@ -97,7 +97,7 @@ function* resolverWarnings(entry: EntryData<'service-resolver'>, around: Warning
   const isUnknown = (name: string): boolean => name !== '' && !around.datacenters.includes(name)
   const target = entry.redirect?.datacenter ?? ''
   if (isUnknown(target))
-    yield `Redirect.Datacenter ${quoted(target)} is not a known datacenter. Until it joins, running proxies KEEP CALLING the former instances until they or their agents restart, and new ones reach none`
+    yield `Redirect.Datacenter ${quoted(target)} is not a known datacenter. Until it joins, running proxies KEEP CALLING the former instances, and new ones reach none`
   const failovers = Object.values(entry.failover)
   const named = failovers.flatMap((each) => [...each.datacenters, ...each.targets.map((to) => to.datacenter)])
   for (const name of new Set(named.filter(isUnknown)))

@@ -25,6 +25,8 @@ export class SavedChains {
   readonly #log: Logger
   /** One for each owner and upstream. */
   readonly #saved = new Map<string, Saved>()
+  /** The loaded records that no watch has asked for. Only these are evicted, because a watch would save its own again. */
+  #unclaimed = new Set<string>()
 
   constructor(dataDir: string | undefined, log: Logger) {
     this.#folder = dataDir === undefined ? undefined : new RecordFolder(join(dataDir, 'proxy-chains'), log)
@@ -38,6 +40,7 @@ export class SavedChains {
     } catch (error) {
       this.#log.warn('cannot read the saved discovery chains, so held-back routes take effect', { error })
     }
+    this.#unclaimed = new Set(this.#saved.keys())
   }
 
   /** `owner` may contain a token, and is only saved as a hash. */
@@ -45,13 +48,17 @@ export class SavedChains {
     const idOf = (wanted: Chain): string =>
       hashOf([owner, wanted.serviceName, wanted.datacenter, wanted.customizationHash])
     const get = (wanted: Chain): Chain | undefined => {
-      const saved = this.#saved.size > 0 ? this.#saved.get(idOf(wanted)) : undefined
+      if (this.#saved.size === 0) return undefined
+      const id = idOf(wanted)
+      this.#unclaimed.delete(id)
+      const saved = this.#saved.get(id)
       return saved && saved.insteadOf === contentHash(wanted) ? saved.kept : undefined
     }
     return {
       get,
       set: (wanted, kept) => {
-        if (!get(wanted)) this.#save(idOf(wanted), { insteadOf: contentHash(wanted), kept })
+        const id = idOf(wanted)
+        if (!get(wanted) && this.#makeRoom(id)) this.#save(id, { insteadOf: contentHash(wanted), kept })
       },
       delete: (wanted) => {
         if (this.#saved.size > 0) this.#save(idOf(wanted), undefined)
@@ -64,14 +71,20 @@ export class SavedChains {
     await this.#folder?.idle()
   }
 
+  #makeRoom(id: string): boolean {
+    if (this.#saved.has(id) || this.#saved.size < savedChainsMax) return true
+    const [unclaimed] = this.#unclaimed
+    if (unclaimed !== undefined) this.#save(unclaimed, undefined)
+    return unclaimed !== undefined
+  }
+
   #save(id: string, saved: Saved | undefined): void {
+    this.#unclaimed.delete(id)
     if (!this.#saved.delete(id) && !saved) return
     if (saved) this.#saved.set(id, saved)
     this.#folder
       ?.save(id, () => this.#recordOf(id))
       .catch((error: unknown) => this.#log.warn("could not save a proxy's discovery chain", { error }))
-    const [oldest = id] = this.#saved.keys()
-    if (this.#saved.size > savedChainsMax) this.#save(oldest, undefined)
   }
 
   #recordOf(id: string): object | undefined {

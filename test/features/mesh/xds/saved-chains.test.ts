@@ -6,18 +6,20 @@ import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { readChain } from '../../../../src/features/mesh/chain/chain.ts'
 import { defaultPolicyHeader } from '../../../../src/features/mesh/intentions/intention.ts'
+import { untilTurn } from '../../../../src/features/mesh/watch/derive.ts'
 import { createMeshWatch } from '../../../../src/features/mesh/watch/mesh-watch.ts'
 import type { SidecarState } from '../../../../src/features/mesh/watch/proxy-state.ts'
 import { SavedChains, savedChainsMax } from '../../../../src/features/mesh/xds/saved-chains.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
-import { chainJson, FakeAgent, rowJson, trustDomain } from '../watch/fake-agent.ts'
+import { chainJson, FakeAgent, idOf, rowJson, trustDomain } from '../watch/fake-agent.ts'
 
 const chainTo = (datacenter: string): object => chainJson('db', { service: 'db', datacenter })
 const token = 'the-secret'
 
 let folder: string
 let agent: FakeAgent
+let last: object | undefined
 let stop: () => Promise<void>
 
 beforeEach(() => {
@@ -69,7 +71,7 @@ describe.each(['a proxy', 'a gRPC channel'])('%s', (kind) => {
       clock,
       keptChainsOf: (owner) => saved.of(owner),
     })
-    let last: object | undefined
+    last = undefined
     const follow = async (): Promise<void> => {
       const states =
         kind === 'a proxy'
@@ -130,6 +132,31 @@ describe.each(['a proxy', 'a gRPC channel'])('%s', (kind) => {
     await has([1], ['db'])
   })
 
+  test('does not get it while the new chain may still be read in time', async () => {
+    await holdBack()
+    await restart()
+    for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate).then(untilTurn)
+    expect(last).toBeUndefined()
+  })
+
+  test('does not get it if only the new chain has a readable target', async () => {
+    const resolverFor = (name: string) => ({ Type: 'resolver', Resolver: { Target: name } })
+    const { Chain } = chainJson('db', { service: 'near' }, { service: 'far' }) as { Chain: object }
+    const Nodes = {
+      start: resolverFor(idOf({ service: 'near' })),
+      other: resolverFor(idOf({ service: 'far' })),
+    }
+    agent.set('/v1/health/connect/near', [rowJson(2)])
+    let has = await restart()
+    await has([1], [])
+    agent.set('/v1/discovery-chain/db', { Chain: { ...Chain, Nodes } })
+    await has([1], ['db'])
+    await stop()
+    agent.set('/v1/health/connect/db', '', { status: 500 })
+    has = await restart()
+    await has([2], [])
+  })
+
   test('does not use it in place of a chain that was written while it was away', async () => {
     await holdBack()
     await stop()
@@ -141,15 +168,23 @@ describe.each(['a proxy', 'a gRPC channel'])('%s', (kind) => {
   })
 })
 
-test('owners share no chains, and the oldest is dropped at the limit', () => {
+test('at the limit, only records that no watch has used are evicted', async () => {
   const [wanted, kept] = [readChain(chainTo('dc2')), readChain(chainTo('dc1'))]
-  const saved = new SavedChains(undefined, silentLogger)
-  for (let owner = 0; owner <= savedChainsMax; owner++) saved.of(String(owner)).set(wanted, kept)
-  expect(['0', '1', 'other'].map((owner) => saved.of(owner).get(wanted))).toEqual([
-    undefined,
-    kept,
-    undefined,
-  ])
+  const before = new SavedChains(folder, silentLogger)
+  await before.load()
+  for (const owner of ['gone', 'back']) before.of(owner).set(wanted, kept)
+  await before.idle()
+  const saved = new SavedChains(folder, silentLogger)
+  await saved.load()
+  saved.of('back').get(wanted)
+  const owners = Array.from({ length: savedChainsMax }, (_, at) => String(at))
+  for (const owner of owners) saved.of(owner).set(wanted, kept)
+  const lost = ['gone', 'back', ...owners].filter((owner) => !saved.of(owner).get(wanted))
+  expect(lost).toEqual(['gone', owners.at(-1)])
+  // They are deleted before they are written.
+  for (const owner of owners) saved.of(owner).delete(wanted)
+  await saved.idle()
+  expect(savedTexts()).toHaveLength(1)
 })
 
 test('a directory that cannot be read is reported, and stops nothing', async () => {
