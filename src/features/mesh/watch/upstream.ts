@@ -84,7 +84,7 @@ export function readUpstream(reading: Reading, context: UpstreamContext): Upstre
   return state ?? (previous?.chain && withTargets(reading, previous.chain, wanted)) ?? context.previous
 }
 
-/** What an earlier watch kept in place of `chain`. It is not used before `chain` has had its time, or if only `chain` leads anywhere. */
+/** What an earlier watch kept in place of `chain`. It is not used while `chain` is pending, or if only `chain` has healthy instances. */
 function restored(
   reading: Reading,
   chain: Chain,
@@ -92,12 +92,18 @@ function restored(
 ): UpstreamState | undefined {
   const kept = reading.keptChains?.get(chain)
   if (!kept) return undefined
-  const answersOf = ({ targets }: Chain): Set<Answer<unknown>['is']> =>
-    new Set(Object.values(targets).map((target) => readTarget(reading, target, discovery).is))
+  const answersOf = ({ targets }: Chain): Answer<TargetState>[] =>
+    Object.values(targets).map((target) => readTarget(reading, target, discovery))
   const [old, next] = [answersOf(kept), answersOf(chain)]
-  const isUseless = next.has('known') && !old.has('known') && !old.has('pending')
-  return next.has('pending') || isUseless ? undefined : { name, chain: kept, targets: new Map() }
+  const isUseless = serves(next) && !serves(old) && !isWaiting(old)
+  return isWaiting(next) || isUseless ? undefined : { name, chain: kept, targets: new Map() }
 }
+
+const isWaiting = (answers: readonly Answer<TargetState>[]): boolean =>
+  answers.some(({ is }) => is === 'pending')
+
+const serves = (answers: readonly Answer<TargetState>[]): boolean =>
+  answers.some((answer) => answer.is === 'known' && answer.value.endpoints.some(({ isHealthy }) => isHealthy))
 
 /** The newest state of each chain, which all proxies with that chain share. */
 const newest = new WeakMap<Chain, UpstreamState>()

@@ -139,22 +139,29 @@ describe.each(['a proxy', 'a gRPC channel'])('%s', (kind) => {
     expect(last).toBeUndefined()
   })
 
-  test('does not get it if only the new chain has a readable target', async () => {
+  test.each([
+    { old: 'unreadable', near: [2], ports: [2], heldBack: [] },
+    { old: 'empty', near: [2], ports: [2], heldBack: [] },
+    { old: 'unreadable', near: [], ports: [], heldBack: ['db'] },
+  ])('gives it up only for healthy instances: $old against $near', async ({ old, near, ports, heldBack }) => {
     const resolverFor = (name: string) => ({ Type: 'resolver', Resolver: { Target: name } })
     const { Chain } = chainJson('db', { service: 'near' }, { service: 'far' }) as { Chain: object }
     const Nodes = {
       start: resolverFor(idOf({ service: 'near' })),
       other: resolverFor(idOf({ service: 'far' })),
     }
-    agent.set('/v1/health/connect/near', [rowJson(2)])
+    agent.set(
+      '/v1/health/connect/near',
+      near.map((port) => rowJson(port)),
+    )
     let has = await restart()
     await has([1], [])
     agent.set('/v1/discovery-chain/db', { Chain: { ...Chain, Nodes } })
     await has([1], ['db'])
     await stop()
-    agent.set('/v1/health/connect/db', '', { status: 500 })
+    agent.set('/v1/health/connect/db', [], { status: old === 'empty' ? 200 : 500 })
     has = await restart()
-    await has([2], [])
+    await has(ports, heldBack)
   })
 
   test('does not use it in place of a chain that was written while it was away', async () => {
