@@ -17,7 +17,7 @@ import { readService, serviceJson } from '../../../consul-json/service.ts'
 import { checkDataJson, readCheck } from '../../../consul-json/check.ts'
 import { membersOf } from '../../../records/decode.ts'
 import { outerNodeJson, readNode } from '../../../consul-json/node.ts'
-import type { CatalogChange } from './core/compare.ts'
+import { ofLeader, type CatalogChange } from './core/compare.ts'
 import { isDenial, type Reading, type Refusal, type SentChange } from './core/types.ts'
 
 export interface NodeCatalogParts {
@@ -120,19 +120,27 @@ function refusalOf(reply: ApiReply): Refusal | undefined {
 function readingOf(services: ApiReply, checks: ApiReply): Reading | Refusal {
   try {
     const { Node, Services } = membersOf(JSON.parse(services.body.toString()))
+    const checkRows: unknown = JSON.parse(checks.body.toString())
+    const serfHealth = (Array.isArray(checkRows) ? checkRows : []).find(
+      (row) => membersOf(row)['CheckID'] === ofLeader.check,
+    )
+    const nodeIndex = modifyIndexOf(Node)
     return {
       contents: {
         node: readNode(Node),
         services: byId(Services, readService),
-        checks: byId(JSON.parse(checks.body.toString()), readCheck),
+        checks: byId(checkRows, readCheck),
       },
       isPartial: [services, checks].some(isPartial),
       indexes: { service: indexIn(services), check: indexIn(checks) },
+      nodeIndexes: { service: nodeIndex, check: Math.max(nodeIndex, modifyIndexOf(serfHealth)) },
     }
   } catch (error) {
     return { code: 'failed', reason: `the catalog's answer is not JSON: ${String(error)}` }
   }
 }
+
+const modifyIndexOf = (row: unknown): number => Number(membersOf(row)['ModifyIndex'] ?? 0)
 
 function byId<T extends { readonly id: string }>(
   values: unknown,

@@ -89,14 +89,16 @@ export class Removals {
     return true
   }
 
-  /** A confirmed removal is pending again if the catalog has returned to a state from before it. */
-  noteReading({ contents, isPartial, indexes }: Reading, nowMs: number): void {
+  /** A confirmed removal is pending again if the catalog has returned to a state from before it, or if a change of the node may hide that. */
+  noteReading({ contents, isPartial, indexes, nodeIndexes }: Reading, nowMs: number): void {
     if (isPartial || contents.services.size > 0) this.#mayMiss = isPartial
     for (const [key, removal] of new Map(this.#confirmed)) {
       const index = indexes[removal.kind]
       const stamped = { ...removal, goneAtIndex: removal.goneAtIndex ?? index }
+      const mayBeHidden = Math.min(index, nodeIndexes[removal.kind]) > stamped.goneAtIndex
       if (this.#mayMiss === false) this.#forget(key)
-      else if (index < stamped.goneAtIndex) this.add({ ...removal, goneAtIndex: undefined }, nowMs)
+      else if (index < stamped.goneAtIndex || mayBeHidden)
+        this.add({ ...removal, goneAtIndex: undefined }, nowMs)
       else {
         this.#confirmed.set(key, stamped)
         if (!this.#saved.has(key)) this.#save(key, stamped)

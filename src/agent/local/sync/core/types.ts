@@ -83,6 +83,8 @@ export interface Reading {
   readonly isPartial: boolean
   /** The indexes of this node's services and checks. They only decrease if the catalog reverts to an older state. */
   readonly indexes: Readonly<Record<Removal['kind'], number>>
+  /** When the node itself last changed, and for checks also its `serfHealth`. The leader corrects both right after a restore. */
+  readonly nodeIndexes: Readonly<Record<Removal['kind'], number>>
 }
 
 export type RefusalCode =

@@ -91,6 +91,8 @@ const commandsByName: Readonly<Record<string, (world: World, words: string[]) =>
     const service = { ...(world.catalog.services.get(id) ?? aService(id)), tags }
     world.write({ kind: 'register', service, checks: [] })
   },
+  /** As after a restore, at an index above all earlier ones. */
+  'leader-corrects-node': (world) => void (world.catalog.nodeIndex = world.catalog.index += 100),
   backup: (world) => void (world.backup = structuredClone(world.catalog)),
   restore: (world) => void (world.catalog = structuredClone(world.backup)),
 }

@@ -19,7 +19,7 @@ export class World {
   readonly local: KnownContents = { ...empty(), node: aNode() }
   readonly tokens = new Map<string, string>()
   readonly refusals: { readonly code: Refusal['code']; readonly words: readonly string[] }[] = []
-  catalog = { ...empty(), index: 1 }
+  catalog = { ...empty(), index: 1, nodeIndex: 0 }
   backup = this.catalog
   agents = 3
   hidesServices = false
@@ -145,11 +145,16 @@ export class World {
     }
     if (refusal) this.#say(`  ${refusal.reason}`)
     if (request.kind === 'write') return this.step({ kind: 'write-done', id: request.id, refusal })
-    const { index, ...all } = structuredClone(this.catalog)
+    const { index, nodeIndex, ...all } = structuredClone(this.catalog)
     const isPartial = this.hidesServices && all.services.size > 0
     if (isPartial && !refusal) this.#say('  partial answer')
     const contents = isPartial ? { ...empty(), node: all.node } : all
-    const result = refusal ?? { contents, isPartial, indexes: { service: index, check: index } }
+    const result = refusal ?? {
+      contents,
+      isPartial,
+      indexes: { service: index, check: index },
+      nodeIndexes: { service: nodeIndex, check: nodeIndex },
+    }
     this.step({ kind: 'read-done', result })
   }
 
