@@ -103,6 +103,18 @@ async function removeServers(run: Run, old: readonly Host[], tell: Tell): Promis
   })
 }
 
+/** No server can hand over its vote while others are stopped too. Then the operator keeps it, and tries again later. */
+async function stopBesideOthers(run: Run, old: Host, tell: Tell): Promise<void> {
+  const others = run.cluster.servers.filter((host) => host !== old)
+  const signalledMs = run.world.nowMs
+  await old.stop('SIGTERM')
+  if (others.every((host) => host.runningSinceMs <= signalledMs)) return
+  tell(`${old.name} starts again, until the other servers are back`)
+  old.start()
+  await run.until(timeoutMs, async () => others.every((host) => run.disruptions.isCalm(host, 0)))
+  return stopBesideOthers(run, old, tell)
+}
+
 async function replaceEarly(run: Run, old: Host, gapMs: number, tell: Tell): Promise<void> {
   const { cluster, disruptions } = run
   const successor = cluster.addServer()
@@ -114,7 +126,7 @@ async function replaceEarly(run: Run, old: Host, gapMs: number, tell: Tell): Pro
   await run.world.sleep(gapMs)
   tell(`${old.name} gets SIGTERM, and its host is removed`)
   const end = disruptions.begin([old], { aftermathMs: startMs, mayShow: ['failing', 'absent'] })
-  await old.stop('SIGTERM')
+  await stopBesideOthers(run, old, tell)
   await retire(run, old)
   cluster.publishServers()
   end()
