@@ -35,13 +35,22 @@ export class Witness {
   async confirm(): Promise<Confirmation<ReadonlySet<string>>> {
     const { clock, live, sync } = this.#parts
     this.#askedAtMs = clock.nowMs()
-    const due = [...live.values()].filter((check) => !check.isConfirmed).slice(0, probesMax)
-    const { promise, resolve } = Promise.withResolvers<unknown>()
-    const cancel = clock.after(probeMsMax, () => resolve(undefined))
-    await Promise.race([promise, Promise.all(due.map((check) => check.runNow()))])
-    cancel()
+    await this.#probe([...live.values()].filter((check) => !check.isConfirmed))
     const registered = new Set(sync.registrations().services.keys())
     return { isNew: sync.knownForMs() < newMs, registered, healthy: this.healthy() }
+  }
+
+  /**
+   * The leader queries nobody about a node that it has removed, so saved results that the catalog lacks need a new run too.
+   * Undefined if there are none.
+   */
+  recheckUnlisted(listed: ReadonlyMap<string, CheckData>): Promise<void> | undefined {
+    const due = [...this.#parts.live.values()].filter(
+      ({ held: { data }, hasSavedSuccess }) =>
+        hasSavedSuccess && data.serviceId !== '' && !listed.has(data.id),
+    )
+    if (due.length === 0) return undefined
+    return this.#probe(due).then(() => due.forEach((check) => check.discardSavedSuccess()))
   }
 
   /** A running agent proves that its host is up, so a node check only counts if it fails. */
@@ -83,6 +92,13 @@ export class Witness {
     if (published && published.status !== 'critical') return output !== '' || this.#hasResult(id)
     const startsLate = service.kind !== '' || ownerOf(service) !== undefined || type === 'alias'
     return output !== '' && !published?.output && !startsLate
+  }
+
+  async #probe(checks: readonly LiveCheck[]): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<unknown>()
+    const cancel = this.#parts.clock.after(probeMsMax, () => resolve(undefined))
+    await Promise.race([promise, Promise.all(checks.slice(0, probesMax).map((check) => check.runNow()))])
+    cancel()
   }
 
   #hasResult(checkId: string): boolean {

@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { bootOf, type Boot } from '../../../src/base/system/boot.ts'
 import type { CheckAction } from '../../../src/ports/local-services.ts'
 import { ownerKey } from '../../../src/state/container-marks.ts'
+import { eventually } from '../../support/eventually.ts'
 import { aDefinition, aService, aWorld, ttl, type World } from './builders.ts'
 import { MemoryCatalog } from './memory-catalog.ts'
 
@@ -25,6 +26,9 @@ async function aProbe(): Promise<CheckAction> {
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
   return { kind: 'tcp', address, intervalMs: 60_000, timeoutMs: 30_000, tls: undefined }
 }
+
+/** Nothing listens on port 1. */
+const aFailingProbe = async (): Promise<CheckAction> => ({ ...(await aProbe()), address: '127.0.0.1:1' })
 
 /** Runs an agent with a passing `web` and with `db`, which has no checks. */
 async function running(action: CheckAction, changes: Parameters<typeof aWorld>[1] = {}): Promise<World> {
@@ -54,6 +58,27 @@ test('a saved result of a probe is confirmed by running it at once', async () =>
   expect(await confirmation).toMatchObject({ isNew: true, healthy: new Set(['db', 'web']) })
   await agent.stop()
 })
+
+test.each([
+  ['passes', 'passing', aProbe],
+  ['fails', 'critical', aFailingProbe],
+])(
+  'a saved result that the catalog lacks is published only after a run that %s',
+  async (_, status, probe) => {
+    const before = await aWorld(dataDir)
+    const check = { ...aDefinition(await probe(), { status: 'passing' }), failuresBeforeCritical: 3 }
+    await before.agent.registerService(aService('web'), [check], false)
+    await before.agent.stop()
+    const { agent, clock, catalog } = await aWorld(dataDir)
+    agent.start()
+    await eventually('it is registered', () => {
+      clock.advance(0)
+      return statusIn(catalog) !== undefined
+    })
+    expect(statusIn(catalog)).toBe(status)
+    await agent.stop()
+  },
+)
 
 test.each([
   ['a heartbeat is confirmed by the next one', 30_000, false],

@@ -36,7 +36,7 @@ const nothing = (): void => {}
 export class LiveCheck {
   readonly held: HeldCheck
   readonly #parts: LiveCheckParts
-  readonly #results: ResultCounter
+  #results: ResultCounter
   #stopped = false
   /** The agent started without a result for this check, and no run has produced one since. */
   #lacksResult = false
@@ -44,6 +44,7 @@ export class LiveCheck {
   #hasReported = false
   /** The check's status dates from before the agent started. */
   #isResumed = false
+  #wasHealthy = false
   #cancelNext = nothing
   #abortRun = nothing
   #cancelGivingUp: (() => void) | undefined
@@ -62,6 +63,20 @@ export class LiveCheck {
   get isConfirmed(): boolean {
     const { action } = this.held
     return !this.#isResumed || this.#hasReported || (action?.kind === 'ttl' && action.ttlMs > heartbeatMsMax)
+  }
+
+  /** Whether a probe counts as healthy only because it did before the agent restarted. */
+  get hasSavedSuccess(): boolean {
+    const { action } = this.held
+    return this.#isResumed && this.#wasHealthy && action !== undefined && 'intervalMs' in action
+  }
+
+  /** The check starts over as a new one does, unless a run has confirmed its status. */
+  discardSavedSuccess(): void {
+    if (this.#stopped || !this.hasSavedSuccess) return
+    this.#isResumed = false
+    this.#results = new ResultCounter(this.held)
+    this.#parts.onResult({ status: 'critical', output: '' })
   }
 
   /** `ttlLeftMs`: what remained of the application's TTL before a restart. */
@@ -152,7 +167,8 @@ export class LiveCheck {
   resume(status: CheckStatus | undefined): void {
     this.#lacksResult = status === undefined
     this.#isResumed = true
-    if (status !== undefined && status !== 'critical') this.#results.forgetFailures()
+    this.#wasHealthy = status !== undefined && status !== 'critical'
+    if (this.#wasHealthy) this.#results.forgetFailures()
   }
 
   /**

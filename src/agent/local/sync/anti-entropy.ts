@@ -18,6 +18,8 @@ export interface AntiEntropyParts extends SyncInputs {
   readonly files: RemovalFiles | undefined
   readonly onTagsOverridden: (serviceId: string, tags: readonly string[]) => void
   readonly onEarlierResult: (check: CheckData) => void
+  /** Gets the first reading, if it hides nothing. The first writes wait for a promise. */
+  readonly onFirstRead: (found: NodeContents) => Promise<void> | undefined
 }
 
 /** The sync state, for code that serves reads about this node while the catalog is unavailable. */
@@ -140,10 +142,13 @@ export class AntiEntropy implements CatalogSync {
   }
 
   #perform(effect: SyncEffect): void {
-    const { catalog, files, log, onEarlierResult, onTagsOverridden } = this.#parts
+    const { catalog, files, log, onEarlierResult, onFirstRead, onTagsOverridden } = this.#parts
     switch (effect.kind) {
       case 'read':
-        return void catalog.read().then((result) => {
+        return void catalog.read().then(async (result) => {
+          const isFirst = !this.#machine.known && !('code' in result) && !result.isPartial
+          const preparation = isFirst ? onFirstRead(result.contents) : undefined
+          if (preparation) await preparation
           this.#step({ kind: 'read-done', result })
           // The writes only wait for the effects of the read. A turn later, the leader may have created the node without its addresses.
           this.#step({ kind: 'timer' })
