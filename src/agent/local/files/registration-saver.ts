@@ -25,6 +25,7 @@ export class RegistrationSaver {
   readonly #parts: SaverParts
   /** Only records that are in memory or on disk, so these cannot grow with the length of an outage. */
   readonly #unsaved = { service: new Set<string>(), check: new Set<string>() }
+  readonly #inProgress = new Set<Promise<void>>()
   #cancelRetry: (() => void) | undefined
   #isStopped = false
 
@@ -33,7 +34,13 @@ export class RegistrationSaver {
   }
 
   /** Rejects with `api.failed` if the change is not on disk. It is then written as soon as possible. */
-  async save({ services = [], checks = [], dropped = [] }: Changed): Promise<void> {
+  save(changed: Changed): Promise<void> {
+    const saving = this.#saveInOrder(changed).finally(() => this.#inProgress.delete(saving))
+    this.#inProgress.add(saving)
+    return saving
+  }
+
+  async #saveInOrder({ services = [], checks = [], dropped = [] }: Changed): Promise<void> {
     try {
       // Checks are saved before their service and removed after it: a service restored without them would count as healthy.
       await this.#saveAll('check', checks)
@@ -53,10 +60,11 @@ export class RegistrationSaver {
     this.save({ [`${kind}s`]: [id] }).catch(() => {})
   }
 
-  /** Makes a last attempt at what is unsaved. */
+  /** Finishes the saves in progress, and makes a last attempt at what is unsaved. */
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#cancelRetry?.()
+    await Promise.allSettled(this.#inProgress)
     await this.#retry()
   }
 
