@@ -103,12 +103,13 @@ async function removeServers(run: Run, old: readonly Host[], tell: Tell): Promis
   })
 }
 
-/** No server can hand over its vote while others are stopped too. Then the operator keeps it, and tries again later. */
+/** No server can hand over its vote while others are stopped too. If that leaves no leader, the operator keeps it, and tries again later. */
 async function stopBesideOthers(run: Run, old: Host, tell: Tell): Promise<void> {
   const others = run.cluster.servers.filter((host) => host !== old)
   const signalledMs = run.world.nowMs
   await old.stop('SIGTERM')
   if (others.every((host) => host.runningSinceMs <= signalledMs)) return
+  if (await run.cluster.raftServers()) return
   tell(`${old.name} starts again, until the other servers are back`)
   old.start()
   await run.until(timeoutMs, async () => others.every((host) => run.disruptions.isCalm(host, 0)))
