@@ -7,6 +7,7 @@ import type { CheckData, ServiceData } from '../../state/records.ts'
 import type { Confirmation } from '../membership/confirmation.ts'
 import type { LiveCheck } from './checks/live-check.ts'
 import type { AntiEntropy } from './sync/anti-entropy.ts'
+import type { Reading } from './sync/core/types.ts'
 
 interface Parts {
   readonly clock: Clock
@@ -44,13 +45,19 @@ export class Witness {
    * The leader queries nobody about a node that it has removed, so saved results that the catalog lacks need a new run too.
    * Undefined if there are none.
    */
-  recheckUnlisted(listed: ReadonlyMap<string, CheckData>): Promise<void> | undefined {
-    const due = [...this.#parts.live.values()].filter(
+  recheckUnlisted({ contents, isPartial }: Reading): Promise<void> | undefined {
+    const { clock, live } = this.#parts
+    const due = [...live.values()].filter(
       ({ held: { data }, hasSavedSuccess }) =>
-        hasSavedSuccess && data.serviceId !== '' && !listed.has(data.id),
+        hasSavedSuccess && data.serviceId !== '' && !contents.checks.has(data.id),
     )
     if (due.length === 0) return undefined
-    return this.#probe(due).then(() => due.forEach((check) => check.discardSavedSuccess()))
+    return this.#probe(due).then((outputs) => {
+      // A hidden check may be serving traffic, so only its run may change it.
+      for (const check of isPartial ? [] : due) check.discardSavedSuccess(outputs.get(check) ?? '')
+      // The aliases of sidecars follow in the next turn.
+      return new Promise((resolve) => clock.soon(resolve))
+    })
   }
 
   /** A running agent proves that its host is up, so a node check only counts if it fails. */
@@ -94,11 +101,16 @@ export class Witness {
     return output !== '' && !published?.output && !startsLate
   }
 
-  async #probe(checks: readonly LiveCheck[]): Promise<void> {
+  /** Resolves with the outputs of the runs that finished in time. */
+  async #probe(checks: readonly LiveCheck[]): Promise<ReadonlyMap<LiveCheck, string | undefined>> {
+    const outputs = new Map<LiveCheck, string | undefined>()
+    const run = async (check: LiveCheck): Promise<unknown> =>
+      outputs.set(check, (await check.runNow())?.output)
     const { promise, resolve } = Promise.withResolvers<unknown>()
     const cancel = this.#parts.clock.after(probeMsMax, () => resolve(undefined))
-    await Promise.race([promise, Promise.all(checks.slice(0, probesMax).map((check) => check.runNow()))])
+    await Promise.race([promise, Promise.all(checks.slice(0, probesMax).map(run))])
     cancel()
+    return outputs
   }
 
   #hasResult(checkId: string): boolean {

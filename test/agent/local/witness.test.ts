@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { bootOf, type Boot } from '../../../src/base/system/boot.ts'
 import type { CheckAction } from '../../../src/ports/local-services.ts'
 import { ownerKey } from '../../../src/state/container-marks.ts'
@@ -19,7 +19,7 @@ afterEach(() => rm(dataDir, { recursive: true, force: true }))
 
 const boot = (kernelId: string, uptimeSeconds = 30): Boot => bootOf({ kernelId, uptimeSeconds, wallNowMs: 0 })
 
-async function aProbe(): Promise<CheckAction> {
+async function aProbe(): Promise<Extract<CheckAction, { kind: 'tcp' }>> {
   const server = createServer((socket) => socket.end())
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   onTestFinished(() => void server.close())
@@ -62,23 +62,24 @@ test('a saved result of a probe is confirmed by running it at once', async () =>
 test.each([
   ['passes', 'passing', aProbe],
   ['fails', 'critical', aFailingProbe],
-])(
-  'a saved result that the catalog lacks is published only after a run that %s',
-  async (_, status, probe) => {
-    const before = await aWorld(dataDir)
-    const check = { ...aDefinition(await probe(), { status: 'passing' }), failuresBeforeCritical: 3 }
-    await before.agent.registerService(aService('web'), [check], false)
-    await before.agent.stop()
-    const { agent, clock, catalog } = await aWorld(dataDir)
-    agent.start()
-    await eventually('it is registered', () => {
-      clock.advance(0)
-      return statusIn(catalog) !== undefined
-    })
-    expect(statusIn(catalog)).toBe(status)
-    await agent.stop()
-  },
-)
+])('a saved result that the catalog lacks awaits a run that %s', async (_, status, probe) => {
+  const before = await aWorld(dataDir)
+  const check = aDefinition(await probe(), { status: 'passing', failuresBeforeCritical: 3 })
+  const alias = aDefinition({ kind: 'alias', node: '', service: 'web' }, { status: 'passing' })
+  await before.agent.registerService(aService('web'), [check], false)
+  await before.agent.registerService(aService('sidecar'), [alias], false)
+  await before.agent.stop()
+  const { agent, clock, catalog } = await aWorld(dataDir)
+  const set = vi.spyOn(catalog.checks, 'set')
+  agent.start()
+  await eventually('both are registered', () => {
+    clock.advance(0)
+    return catalog.checks.has('service:web') && catalog.checks.has('service:sidecar')
+  })
+  expect(new Set(set.mock.calls.map(([, each]) => each['Status']))).toEqual(new Set([status]))
+  expect(catalog.checks.get('service:web')?.['Output']).toContain('127.0.0.1')
+  await agent.stop()
+})
 
 test.each([
   ['a heartbeat is confirmed by the next one', 30_000, false],

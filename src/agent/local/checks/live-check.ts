@@ -72,11 +72,11 @@ export class LiveCheck {
   }
 
   /** The check starts over as a new one does, unless a run has confirmed its status. */
-  discardSavedSuccess(): void {
+  discardSavedSuccess(output: string): void {
     if (this.#stopped || !this.hasSavedSuccess) return
     this.#isResumed = false
     this.#results = new ResultCounter(this.held)
-    this.#parts.onResult({ status: 'critical', output: '' })
+    this.#parts.onResult({ status: 'critical', output })
   }
 
   /** `ttlLeftMs`: what remained of the application's TTL before a restart. */
