@@ -146,7 +146,7 @@ const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
       failure.settings.hasAccessControl &&
       failure.settings.hasNarrowAgentTokens &&
       failure.breaks('unlisted') &&
-      (failure.follows(['restore', 'rebuild', 'recover-with-peers', ...cuts]) ||
+      (failure.follows(['restore', 'rebuild', 'recover-with-peers', 'replace-server', ...cuts]) ||
         failure.followsLine({ text: /^back: / })),
   },
   'renamed-agent': {
