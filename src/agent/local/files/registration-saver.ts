@@ -2,12 +2,12 @@ import type { Clock } from '../../../base/clock.ts'
 import { failure } from '../../../base/failure.ts'
 import { writeRetryMs } from '../../../base/files/write-queue.ts'
 import type { Kind } from '../registration-tokens.ts'
-import type { RecordFolder } from './record-folder.ts'
+import type { RegistrationFiles } from './registration-files.ts'
 
 interface SaverParts {
   readonly clock: Clock
   /** Undefined if nothing is saved. */
-  readonly files: { readonly services: RecordFolder; readonly checks: RecordFolder } | undefined
+  readonly files: Pick<RegistrationFiles, 'services' | 'checks' | 'removals'> | undefined
   /** The current content of a file; undefined if there must be none. */
   readonly compose: (kind: Kind, id: string) => unknown
 }
@@ -91,6 +91,9 @@ export class RegistrationSaver {
   async #saveAll(kind: Kind, ids: readonly string[]): Promise<void> {
     const { files, compose } = this.#parts
     const save = async (id: string): Promise<void> => {
+      // A removal is saved before its registration is deleted, or a crash could leave the entry in the catalog.
+      const removal = files?.removals.writeOf({ kind, id })
+      if (removal) await removal
       try {
         await files?.[`${kind}s`].save(id, () => compose(kind, id))
       } catch (error) {

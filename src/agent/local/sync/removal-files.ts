@@ -2,12 +2,14 @@ import type { Logger } from '../../../base/logger.ts'
 import { endingCauses, isExitCode } from '../../../base/rules/ending.ts'
 import { membersOf, text } from '../../../records/decode.ts'
 import type { RecordFolder } from '../files/record-folder.ts'
+import { keyOf } from './core/removals.ts'
 import type { Removal } from './core/types.ts'
 
 /** Persists removals across restarts. Release 0.5.0 also reads the file of a service that has a cause. */
 export class RemovalFiles {
   readonly #log: Logger
   readonly #folder: RecordFolder
+  readonly #writes = new Map<string, Promise<void>>()
   #loaded: Removal[] = []
 
   constructor(log: Logger, folder: RecordFolder) {
@@ -25,11 +27,18 @@ export class RemovalFiles {
 
   /** Undefined deletes the file. */
   save(key: string, removal: Removal | undefined): void {
-    this.#folder
+    const write = this.#folder
       .save(key, () => removal && removalRecord(removal))
       .catch((error: unknown) => {
         this.#log.warn('could not save a removal that the catalog has yet to confirm', { id: key, error })
       })
+      .finally(() => this.#writes.get(key) === write && this.#writes.delete(key))
+    this.#writes.set(key, write)
+  }
+
+  /** The write in progress, if any. It never rejects. */
+  writeOf(entry: Pick<Removal, 'kind' | 'id'>): Promise<void> | undefined {
+    return this.#writes.get(keyOf(entry))
   }
 }
 

@@ -1,14 +1,27 @@
 import { expect, test } from 'vitest'
 import { RegistrationSaver } from '../../../../src/agent/local/files/registration-saver.ts'
-import type { RecordFolder } from '../../../../src/agent/local/files/record-folder.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
+
+function aSaver(written: string[], removal?: Promise<void>): RegistrationSaver {
+  const save = (id: string): Promise<void> => new Promise(setImmediate).then(() => void written.push(id))
+  const files = { services: { save }, checks: { save }, removals: { writeOf: () => removal } } as never
+  return new RegistrationSaver({ clock: new ManualClock(), files, compose: () => undefined })
+}
+
+test('a registration is deleted only after its removal is on disk', async () => {
+  const written: string[] = []
+  const removal = Promise.withResolvers<void>()
+  const saving = aSaver(written, removal.promise).save({ services: ['web'] })
+  for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate)
+  expect(written).toEqual([])
+  removal.resolve()
+  await saving
+  expect(written).toEqual(['web'])
+})
 
 test('a stop waits for every step of a save in progress', async () => {
   const written: string[] = []
-  const save = (id: string): Promise<void> => new Promise(setImmediate).then(() => void written.push(id))
-  const folder = { save } as unknown as RecordFolder
-  const files = { services: folder, checks: folder }
-  const saver = new RegistrationSaver({ clock: new ManualClock(), files, compose: () => undefined })
+  const saver = aSaver(written)
   void saver.save({ services: ['web'], dropped: ['disk'] })
   await saver.stop()
   expect(written).toEqual(['web', 'disk'])

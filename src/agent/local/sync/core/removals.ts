@@ -26,6 +26,7 @@ export class Removals {
   readonly #unsaved = new Set<string>()
   /** Whether some services may be hidden from the agent's token. Undefined while there is no evidence either way. */
   #mayMiss: boolean | undefined
+  #hasRead = false
 
   constructor(emit: Emit, saved: readonly Removal[]) {
     this.#emit = emit
@@ -42,8 +43,9 @@ export class Removals {
     this.#forget(key)
     if (removal.id === ofLeader[removal.kind]) return
     this.#pending.set(key, removal)
-    // Save it now, because nothing else records why the service ended.
-    if (removal.kind === 'service' && removal.ending) return this.#save(key, removal)
+    // Nothing else records why a service ended, and no read would find a hidden entry again.
+    const mayBeHidden = (this.#mayMiss ?? !this.#hasRead) && !this.#goesWithService(removal)
+    if (mayBeHidden || (removal.kind === 'service' && removal.ending)) return this.#save(key, removal)
     this.#unsaved.add(key)
     this.saveAtMs = Math.min(this.saveAtMs, nowMs + saveAfterMs)
   }
@@ -91,13 +93,14 @@ export class Removals {
 
   /** A confirmed removal is pending again if the catalog has returned to a state from before it, or if a change of the node may hide that. */
   noteReading({ contents, isPartial, indexes, nodeIndexes }: Reading, nowMs: number): void {
+    this.#hasRead = true
     if (isPartial || contents.services.size > 0) this.#mayMiss = isPartial
     for (const [key, removal] of new Map(this.#confirmed)) {
       const index = indexes[removal.kind]
       const stamped = { ...removal, goneAtIndex: removal.goneAtIndex ?? index }
-      const mayBeHidden = Math.min(index, nodeIndexes[removal.kind]) > stamped.goneAtIndex
+      const mayBeMasked = Math.min(index, nodeIndexes[removal.kind]) > stamped.goneAtIndex
       if (this.#mayMiss === false) this.#forget(key)
-      else if (index < stamped.goneAtIndex || mayBeHidden)
+      else if (index < stamped.goneAtIndex || mayBeMasked)
         this.add({ ...removal, goneAtIndex: undefined }, nowMs)
       else {
         this.#confirmed.set(key, stamped)
