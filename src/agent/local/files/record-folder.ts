@@ -20,7 +20,7 @@ export class RecordFolder {
   readonly #log: Logger
   /** By ID: the write in progress, and the one waiting behind it. */
   readonly #running = new Map<string, Promise<void>>()
-  readonly #waiting = new Map<string, Promise<void>>()
+  readonly #waiting = new Map<string, { readonly saved: Promise<void>; compose: () => unknown }>()
   /** The known content of each file. Many applications constantly re-register without changing anything. */
   readonly #written = new Map<string, string>()
   /** The files that exist, or may exist after a failed write. */
@@ -74,12 +74,15 @@ export class RecordFolder {
 
   #enqueue(id: string, compose: () => unknown): Promise<void> {
     const waiting = this.#waiting.get(id)
-    if (waiting) return waiting
+    if (waiting) {
+      waiting.compose = compose
+      return waiting.saved
+    }
     const write = async (): Promise<void> => {
       this.#waiting.delete(id)
       this.#running.set(id, saved)
       try {
-        await this.#replace(this.#fileOf(id), compose)
+        await this.#replace(this.#fileOf(id), next.compose)
       } finally {
         if (this.#running.get(id) === saved) this.#running.delete(id)
       }
@@ -87,13 +90,17 @@ export class RecordFolder {
     const before = this.#running.get(id) ?? Promise.resolve()
     // The caller of the earlier write handles its failure.
     const saved = before.then(write, write)
-    this.#waiting.set(id, saved)
+    const next = { saved, compose }
+    this.#waiting.set(id, next)
     return saved
   }
 
   /** Resolves when no writes are pending, whether they succeeded or not. */
   async idle(): Promise<void> {
-    await Promise.allSettled([...this.#running.values(), ...this.#waiting.values()])
+    await Promise.allSettled([
+      ...this.#running.values(),
+      ...Array.from(this.#waiting.values(), ({ saved }) => saved),
+    ])
   }
 
   #fileOf(id: string): string {
