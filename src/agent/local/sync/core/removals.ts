@@ -45,7 +45,8 @@ export class Removals {
     this.#pending.set(key, removal)
     // Nothing else records why a service ended, and no read would find a hidden entry again.
     const mayBeHidden = (this.#mayMiss ?? !this.#hasRead) && !this.#goesWithService(removal)
-    if (mayBeHidden || (removal.kind === 'service' && removal.ending)) return this.#save(key, removal)
+    if (mayBeHidden || (removal.kind === 'service' && removal.ending)) this.#save(key, removal)
+    // The later save also retries that one, after deleting the registration has freed space on a full disk.
     this.#unsaved.add(key)
     this.saveAtMs = Math.min(this.saveAtMs, nowMs + saveAfterMs)
   }
