@@ -92,7 +92,8 @@ const faultsOfLastRelease: Readonly<Record<string, Fault>> = {
     fault: 'A follower that hears its leader again calls its state fresh before it has caught up.',
     matches: (failure) =>
       failure.breaks(aboutAnswers, /claimed age of \d{1,4} ms/) &&
-      failure.follows([...cuts, 'pause'], { withinMs: 6_000, hasEnded: true, text: /\bs\d/ }),
+      (failure.follows([...cuts, 'pause'], { withinMs: 6_000, hasEnded: true, text: /\bs\d/ }) ||
+        failure.followsLine({ text: /^back: s\d/, withinMs: 6_000, onSameHost })),
   },
   'deposed-leader': {
     fault:
