@@ -66,7 +66,8 @@ export class Removals {
     const changes = [...differences]
     for (const [key, removal] of this.#pending) {
       const { kind, id } = removal
-      if (has(local, removal) || (isExact && !has(known, removal))) this.#forget(key)
+      if (has(local, removal)) this.#forget(key)
+      else if (isExact && !has(known, removal)) this.#settle(key, removal)
       else if (!has(known, removal) && !this.#goesWithService(removal))
         changes.push({ kind: `deregister-${kind}`, id })
     }
@@ -83,7 +84,11 @@ export class Removals {
     if (change.kind !== 'deregister-service' && change.kind !== 'deregister-check') return false
     const key = keyOf({ kind: change.kind === 'deregister-service' ? 'service' : 'check', id: change.id })
     const removal = this.#pending.get(key)
-    if (!removal) return false
+    return removal !== undefined && this.#settle(key, removal)
+  }
+
+  /** The entry is gone. Returns true if its removal is retained. */
+  #settle(key: string, removal: Removal): boolean {
     this.#forget(key)
     for (const [other, each] of removal.kind === 'service' ? this.#pending : [])
       if (each.kind === 'check' && each.serviceId === removal.id) this.#forget(other)
