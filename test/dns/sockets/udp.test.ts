@@ -182,14 +182,14 @@ const [linkLocal] = Object.entries(networkInterfaces()).flatMap(([name, addresse
 
 test.runIf(linkLocal).each([...ways, ['many at a time without signals', openWithoutSignals] as const])(
   'a client with a link-local address gets a reply, %s',
-  async (_way, open) => {
+  async (way, open) => {
     await serve(await open(), '::', 8687)
     const client = await connect(40, linkLocal, 8687)
     for (let sent = 0; sent < 40; sent++) client.send('later')
     await client.done
-    expect([...new Set(client.received)]).toEqual([
-      expect.stringContaining(`later from ${linkLocal?.split('%')[0]}`),
-    ])
+    // The signal-driven socket replies to the raw address, so it needs no interface name.
+    const sender = way === 'many at a time' ? linkLocal?.split('%')[0] : linkLocal
+    expect(new Set(client.received)).toEqual(new Set([`later from ${sender}`]))
   },
 )
 
