@@ -83,12 +83,7 @@ export class SavedChains {
     if (!this.#saved.delete(id) && !saved) return
     if (saved) this.#saved.set(id, saved)
     this.#folder
-      ?.save(id, () => this.#recordOf(id))
+      ?.save(id, () => saved && { ID: id, InsteadOf: saved.insteadOf, Chain: chainRecord.toJson(saved.kept) })
       .catch((error: unknown) => this.#log.warn("could not save a proxy's discovery chain", { error }))
-  }
-
-  #recordOf(id: string): object | undefined {
-    const saved = this.#saved.get(id)
-    return saved && { ID: id, InsteadOf: saved.insteadOf, Chain: chainRecord.toJson(saved.kept) }
   }
 }
