@@ -108,7 +108,7 @@ export class LocalServices implements LocalAgent {
       confirmed: () => this.witness.healthy(),
       hasLostData: files?.wereAbsent ?? false,
       onEarlierResult: (check) => this.#states.mayInherit && this.#live.get(check.id)?.inherit(check),
-      onFirstRead: (reading) => this.witness.recheckUnlisted(reading),
+      onFirstRead: (result) => this.witness.recheckUnlisted(result),
       onTagsOverridden: (id, tags) => {
         this.table.setTags(id, tags)
         this.#saver.saveLater('service', id)

@@ -7,7 +7,7 @@ import type { CheckData, ServiceData } from '../../state/records.ts'
 import type { Confirmation } from '../membership/confirmation.ts'
 import type { LiveCheck } from './checks/live-check.ts'
 import type { AntiEntropy } from './sync/anti-entropy.ts'
-import type { Reading } from './sync/core/types.ts'
+import { isDenial, type Reading, type Refusal } from './sync/core/types.ts'
 
 interface Parts {
   readonly clock: Clock
@@ -27,6 +27,7 @@ const returnedMs = 70_000
 export class Witness {
   readonly #parts: Parts
   #askedAtMs = -Infinity
+  #wasDenied = false
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -45,16 +46,22 @@ export class Witness {
    * The leader queries nobody about a node that it has removed, so saved results that the catalog lacks need a new run too.
    * Undefined if there are none.
    */
-  recheckUnlisted({ contents, isPartial }: Reading): Promise<void> | undefined {
+  recheckUnlisted(result: Reading | Refusal): Promise<void> | undefined {
     const { clock, live } = this.#parts
-    const due = [...live.values()].filter(
-      ({ held: { data }, hasSavedSuccess }) =>
-        hasSavedSuccess && data.serviceId !== '' && !contents.checks.has(data.id),
+    const saved = [...live.values()].filter(
+      (check) => check.hasSavedSuccess && check.held.data.serviceId !== '',
     )
+    if ('code' in result) {
+      // The agent starts writing only after seconds of denials, so these runs need no wait.
+      if (isDenial(result) && !this.#wasDenied) void this.#probe(saved)
+      this.#wasDenied ||= isDenial(result)
+      return undefined
+    }
+    const due = saved.filter(({ held }) => !result.contents.checks.has(held.data.id))
     if (due.length === 0) return undefined
     return this.#probe(due).then((outputs) => {
       // A hidden check may be serving traffic, so only its run may change it.
-      for (const check of isPartial ? [] : due) check.discardSavedSuccess(outputs.get(check) ?? '')
+      for (const check of result.isPartial ? [] : due) check.discardSavedSuccess(outputs.get(check) ?? '')
       // The aliases of sidecars follow in the next turn.
       return new Promise((resolve) => clock.soon(resolve))
     })

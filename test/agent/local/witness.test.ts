@@ -81,6 +81,21 @@ test.each([
   await agent.stop()
 })
 
+test('a saved result awaits a run if the agent may not read the catalog', async () => {
+  const before = await aWorld(dataDir)
+  const check = aDefinition(await aFailingProbe(), { status: 'passing' })
+  await before.agent.registerService(aService('web'), [check], false, 'of-web')
+  await before.agent.stop()
+  const { agent, catalog, clock } = await aWorld(dataDir)
+  catalog.isAgentTokenGone = true
+  agent.start()
+  await eventually('the probe has run', () => {
+    clock.advance(0)
+    return agent.checks().get('service:web')?.status === 'critical'
+  })
+  await agent.stop()
+})
+
 test.each([
   ['a heartbeat is confirmed by the next one', 30_000, false],
   ['a TTL of hours counts until it ends', 7_200_000, true],

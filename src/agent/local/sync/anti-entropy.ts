@@ -6,7 +6,7 @@ import type { Stop } from '../../../base/stop.ts'
 import type { CheckData } from '../../../state/records.ts'
 import type { NodeContents } from './core/compare.ts'
 import { SyncMachine } from './core/sync-machine.ts'
-import type { Reading, Removal, SyncEffect, SyncEvent, SyncInputs } from './core/types.ts'
+import type { Reading, Refusal, Removal, SyncEffect, SyncEvent, SyncInputs } from './core/types.ts'
 import type { NodeCatalog } from './node-catalog.ts'
 import type { RemovalFiles } from './removal-files.ts'
 
@@ -18,8 +18,8 @@ export interface AntiEntropyParts extends SyncInputs {
   readonly files: RemovalFiles | undefined
   readonly onTagsOverridden: (serviceId: string, tags: readonly string[]) => void
   readonly onEarlierResult: (check: CheckData) => void
-  /** If it returns a promise, the first writes wait for it. */
-  readonly onFirstRead: (reading: Reading) => Promise<void> | undefined
+  /** Also called for each failed attempt. If it returns a promise, the first writes wait for it. */
+  readonly onFirstRead: (result: Reading | Refusal) => Promise<void> | undefined
 }
 
 /** The sync state, for code that serves reads about this node while the catalog is unavailable. */
@@ -146,7 +146,7 @@ export class AntiEntropy implements CatalogSync {
     switch (effect.kind) {
       case 'read':
         return void catalog.read().then(async (result) => {
-          const preparation = this.#machine.known || 'code' in result ? undefined : onFirstRead(result)
+          const preparation = this.#machine.known ? undefined : onFirstRead(result)
           if (preparation) await preparation
           this.#step({ kind: 'read-done', result })
           // The writes only wait for the effects of the read. A turn later, the leader may have created the node without its addresses.
