@@ -313,3 +313,17 @@ test('the Raft configuration names every server', async () => {
     Index: 3,
   })
 })
+
+test.each([
+  ['11', { ServiceID: 'web' }, 200, false],
+  ['10', { ServiceID: 'web' }, 200, true],
+  ['soon', { ServiceID: 'web' }, 400, true],
+  ['10', {}, 400, true],
+])('a deregistration with max-create-index=%s and %j', async (index, fields, status, stays) => {
+  const { api, registry } = registryWorld()
+  const body = { Node: 'n1', Address: '10.0.0.1' }
+  await ask(api, 'PUT /v1/catalog/register', { body: { ...body, Service: { Service: 'web' } } })
+  const target = `PUT /v1/catalog/deregister?max-create-index=${index}`
+  expect((await ask(api, target, { body: { ...body, ...fields } })).status).toBe(status)
+  expect(registry.state.catalog.service('n1', 'web')?.createIndex).toBe(stays ? 11 : undefined)
+})

@@ -1,12 +1,15 @@
 /** Writes to the catalog, for nodes without an agent. */
 import { gates } from '../../base/format-level.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
-import { failure, type RegistryError } from '../../base/failure.ts'
+import { badRequest, failure, type RegistryError } from '../../base/failure.ts'
 import { exactHeader } from '../../ports/route.ts'
 import { levelOf } from '../../state/commands/core-commands.ts'
 import type { DeregisterCommand, RegisterCommand } from '../../state/commands/command.ts'
+import type { StateReader } from '../../state/reader.ts'
 import type { CheckData, ServiceData } from '../../state/records.ts'
 import type { Call } from '../call.ts'
+import type { QueryString } from '../query-string.ts'
+import { jsonReply } from '../replies.ts'
 import { registrationAsSent } from '../reading/exact-records.ts'
 import { checkBodyFields, checkOf, parseStatus } from '../../consul-json/check.ts'
 import {
@@ -187,10 +190,27 @@ export function deregister(context: RegistryContext, { request, query, rights }:
   const what = { node: body.Node, serviceId: body.ServiceID, checkId: body.CheckID }
   requireDeregistration(rights, context.registry.state, what)
   const ending = endingOf(query, what.serviceId)
+  if (isCreatedLater(context.registry.state, what, query)) return Promise.resolve(jsonReply(false))
   // The instance must be deregistered even while older servers cannot record the cause.
   if (ending && context.registry.state.formatLevel >= levelOf('deregister-with-cause'))
     return writeOnNode(context, request, { type: 'deregister-with-cause', ...what, ending })
   return writeOnNode(context, request, { type: 'deregister', ...what })
+}
+
+/** An agent that repeats a removal must not remove an entry that has reused the ID. */
+function isCreatedLater(
+  { catalog }: StateReader,
+  { node, serviceId, checkId }: Omit<DeregisterCommand, 'type'>,
+  query: QueryString,
+): boolean {
+  const indexMax = query.first('max-create-index')
+  if (indexMax === undefined) return false
+  if (!/^\d+$/.test(indexMax) || (serviceId === '' && checkId === ''))
+    throw badRequest(
+      `invalid max-create-index ${JSON.stringify(indexMax)}; give a whole number, and a ServiceID or CheckID`,
+    )
+  const entry = serviceId === '' ? catalog.check(node, checkId) : catalog.service(node, serviceId)
+  return entry !== undefined && entry.createIndex > Number(indexMax)
 }
 
 function refuseBadNode({ ID, Node, Address, SkipNodeUpdate }: Registration): void {

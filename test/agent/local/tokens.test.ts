@@ -295,3 +295,29 @@ test('tags that others have set outlast a restart with an agent token that is re
   expect(agent.services().get('web')?.tags).toEqual(['theirs'])
   await agent.stop()
 })
+
+test('a repeated removal spares the entries that others have since registered under its ID', async () => {
+  control.set('both', `${ofNode} ${ofWeb}`)
+  const register = (fields: object): Promise<unknown> =>
+    ask(registry.api, 'PUT /v1/catalog/register', {
+      headers: { 'x-consul-token': 'both' },
+      body: { Node: 'web-1', Address: '10.0.0.1', ...fields },
+    })
+  const { agent } = await agentWith({ catalog: withToken(registry.api, () => 'node') })
+  await agent.registerService(aService('web-a', { name: 'web' }), [], false, 'web')
+  await agent.registerService(aService('web-b', { name: 'web' }), [], false, 'web')
+  await agent.registerCheck(aDefinition(ttl(10_000), { id: 'alive', serviceId: 'web-b' }), 'web')
+  await agent.syncAll()
+  await agent.deregisterService('web-a')
+  await agent.deregisterCheck('alive')
+  await agent.syncAll()
+  const Check = { CheckID: 'alive', Name: 'alive', ServiceID: 'web-a' }
+  await register({ SkipNodeUpdate: true, Service: { ID: 'web-a', Service: 'web' }, Check })
+  for (const rack of ['1', '2']) {
+    await register({ NodeMeta: { rack } })
+    for (let pass = 0; pass < 2; pass++) await agent.syncAll()
+    expect(await servicesInCatalog()).toEqual(['web-a', 'web-b'])
+    expect(registry.registry.state.catalog.check('web-1', 'alive')).toBeDefined()
+  }
+  await agent.stop()
+})

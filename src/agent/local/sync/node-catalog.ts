@@ -57,13 +57,9 @@ export class NodeCatalog {
   }
 
   /** Undefined when the catalog accepted the change. */
-  async write({ change, token, isResults }: SentChange): Promise<Refusal | undefined> {
-    const deregisters = change.kind === 'deregister-service' || change.kind === 'deregister-check'
-    const ending = change.kind === 'deregister-service' && change.ending
-    const query = ending ? `?${endingQuery(ending)}` : isResults ? '?results' : ''
-    const target = `/v1/catalog/${deregisters ? 'deregister' : 'register'}${query}`
-    const headers = token === '' ? {} : { 'x-consul-token': token }
-    return refusalOf(await this.#ask('PUT', target, { body: this.#bodyOf(change), headers }))
+  async write(sent: SentChange): Promise<Refusal | undefined> {
+    const headers = sent.token === '' ? {} : { 'x-consul-token': sent.token }
+    return refusalOf(await this.#ask('PUT', targetOf(sent), { body: this.#bodyOf(sent.change), headers }))
   }
 
   #bodyOf(change: CatalogChange): unknown {
@@ -99,6 +95,16 @@ export class NodeCatalog {
     const stop = stopAll([this.#stopped.onCancel(cancel), clock.after(replyMsMax, cancel)])
     return Promise.race([catalog(request), cancelled]).finally(stop)
   }
+}
+
+function targetOf({ change, isResults }: SentChange): string {
+  if (change.kind === 'register' || change.kind === 'register-node')
+    return `/v1/catalog/register${isResults ? '?results' : ''}`
+  const query = [
+    change.kind === 'deregister-service' && change.ending && endingQuery(change.ending),
+    change.createIndexMax !== undefined && `max-create-index=${change.createIndexMax}`,
+  ].filter(Boolean)
+  return `/v1/catalog/deregister${query.length > 0 ? `?${query.join('&')}` : ''}`
 }
 
 const byErrorCode: Readonly<Record<string, Refusal['code']>> = {

@@ -43,20 +43,23 @@ export class RemovalFiles {
 }
 
 function removalRecord(removal: Removal): unknown {
-  const { id, goneAtIndex } = removal
+  const { id, goneAtIndex, createIndexMax } = removal
   return {
     id,
     goneAtIndex,
+    createIndexMax,
     ...(removal.kind === 'service' ? removal.ending : { checkOf: removal.serviceId }),
   }
 }
 
 function readRemoval(json: unknown): Removal | undefined {
-  const { id, goneAtIndex, checkOf, cause: given, output, exitCode } = membersOf(json)
+  const { id, goneAtIndex, createIndexMax, checkOf, cause: given, output, exitCode } = membersOf(json)
   if (typeof id !== 'string') return undefined
-  const common = { id, goneAtIndex: typeof goneAtIndex === 'number' ? goneAtIndex : undefined }
+  const common = { id, goneAtIndex: readIndex(goneAtIndex), createIndexMax: readIndex(createIndexMax) }
   if (typeof checkOf === 'string') return { ...common, kind: 'check', serviceId: checkOf }
   const cause = endingCauses.find((each) => each === given)
   const ending = cause && { cause, output: text(output), ...(isExitCode(exitCode) && { exitCode }) }
   return { ...common, kind: 'service', ending }
 }
+
+const readIndex = (json: unknown): number | undefined => (typeof json === 'number' ? json : undefined)

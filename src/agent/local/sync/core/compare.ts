@@ -18,8 +18,14 @@ export type CatalogChange =
       readonly service: ServiceData | undefined
       readonly checks: readonly CheckData[]
     }
-  | { readonly kind: 'deregister-service'; readonly id: string; readonly ending?: Ending }
-  | { readonly kind: 'deregister-check'; readonly id: string }
+  | ({ readonly kind: 'deregister-service'; readonly ending?: Ending } & Deregistration)
+  | ({ readonly kind: 'deregister-check' } & Deregistration)
+
+interface Deregistration {
+  readonly id: string
+  /** The catalog keeps an entry that was created after this index. */
+  readonly createIndexMax?: number | undefined
+}
 
 /** The leader maintains these entries, based on gossip. */
 export const ofLeader = { service: 'consul', check: 'serfHealth' } as const

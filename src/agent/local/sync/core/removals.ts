@@ -65,11 +65,11 @@ export class Removals {
   ): CatalogChange[] {
     const changes = [...differences]
     for (const [key, removal] of this.#pending) {
-      const { kind, id } = removal
+      const { kind, id, createIndexMax } = removal
       if (has(local, removal)) this.#forget(key)
       else if (isExact && !has(known, removal)) this.#settle(key, removal)
       else if (!has(known, removal) && !this.#goesWithService(removal))
-        changes.push({ kind: `deregister-${kind}`, id })
+        changes.push({ kind: `deregister-${kind}`, id, createIndexMax })
     }
     return changes.map((change) => {
       const removal = change.kind === 'deregister-service' ? this.#pending.get(change.id) : undefined
@@ -105,9 +105,10 @@ export class Removals {
       const index = indexes[removal.kind]
       const stamped = { ...removal, goneAtIndex: removal.goneAtIndex ?? index }
       const mayBeMasked = Math.min(index, nodeIndexes[removal.kind]) > stamped.goneAtIndex
+      const { createIndexMax = stamped.goneAtIndex } = removal
       if (this.#mayMiss === false) this.#forget(key)
       else if (index < stamped.goneAtIndex || mayBeMasked)
-        this.add({ ...removal, goneAtIndex: undefined }, nowMs)
+        this.add({ ...removal, goneAtIndex: undefined, createIndexMax }, nowMs)
       else {
         this.#confirmed.set(key, stamped)
         if (!this.#saved.has(key)) this.#save(key, stamped)

@@ -127,6 +127,8 @@ export type Removal = {
   readonly id: string
   /** Once the catalog has confirmed the removal: an index at which the entry was gone. */
   readonly goneAtIndex?: number | undefined
+  /** Once it has been repeated: its first `goneAtIndex`. An entry that was created later is somebody else's. */
+  readonly createIndexMax?: number | undefined
 } & (
   | { readonly kind: 'service'; readonly ending?: Ending | undefined }
   | { readonly kind: 'check'; readonly serviceId: string }

@@ -166,7 +166,14 @@ export class World {
 function describe(request: Request): string {
   if (request.kind === 'read') return 'read'
   const { change, token, isResults } = request.sent
-  return ['write', ...wordsOf(change), isResults && 'results', `token=${token || 'agent'}`]
+  const indexMax = 'id' in change && change.createIndexMax
+  return [
+    'write',
+    ...wordsOf(change),
+    indexMax && `created<=${indexMax}`,
+    isResults && 'results',
+    `token=${token || 'agent'}`,
+  ]
     .filter(Boolean)
     .join(' ')
 }
