@@ -60,26 +60,34 @@ test('a saved result of a probe is confirmed by running it at once', async () =>
 })
 
 test.each([
-  ['passes', 'passing', aProbe],
-  ['fails', 'critical', aFailingProbe],
-])('a saved result that the catalog lacks awaits a run that %s', async (_, status, probe) => {
-  const before = await aWorld(dataDir)
-  const check = aDefinition(await probe(), { status: 'passing', failuresBeforeCritical: 3 })
-  const alias = aDefinition({ kind: 'alias', node: '', service: 'web' }, { status: 'passing' })
-  await before.agent.registerService(aService('web'), [check], false)
-  await before.agent.registerService(aService('sidecar'), [alias], false)
-  await before.agent.stop()
-  const { agent, clock, catalog } = await aWorld(dataDir)
-  const set = vi.spyOn(catalog.checks, 'set')
-  agent.start()
-  await eventually('both are registered', () => {
-    clock.advance(0)
-    return catalog.checks.has('service:web') && catalog.checks.has('service:sidecar')
-  })
-  expect(new Set(set.mock.calls.map(([, each]) => each['Status']))).toEqual(new Set([status]))
-  expect(catalog.checks.get('service:web')?.['Output']).toContain('127.0.0.1')
-  await agent.stop()
-})
+  ['passes', 'passing', aProbe, 0],
+  ['fails', 'critical', aFailingProbe, 0],
+  ['fails with a warning', 'critical', aFailingProbe, 1],
+])(
+  'a saved result that the catalog lacks awaits a run that %s',
+  async (_, status, probe, failuresBeforeWarning) => {
+    const before = await aWorld(dataDir)
+    const check = aDefinition(await probe(), {
+      status: 'passing',
+      failuresBeforeWarning,
+      failuresBeforeCritical: 3,
+    })
+    const alias = aDefinition({ kind: 'alias', node: '', service: 'web' }, { status: 'passing' })
+    await before.agent.registerService(aService('web'), [check], false)
+    await before.agent.registerService(aService('sidecar'), [alias], false)
+    await before.agent.stop()
+    const { agent, clock, catalog } = await aWorld(dataDir)
+    const set = vi.spyOn(catalog.checks, 'set')
+    agent.start()
+    await eventually('both are registered', () => {
+      clock.advance(0)
+      return catalog.checks.has('service:web') && catalog.checks.has('service:sidecar')
+    })
+    expect(new Set(set.mock.calls.map(([, each]) => each['Status']))).toEqual(new Set([status]))
+    expect(catalog.checks.get('service:web')?.['Output']).toContain('127.0.0.1')
+    await agent.stop()
+  },
+)
 
 test('a saved result awaits a run if the agent may not read the catalog', async () => {
   const before = await aWorld(dataDir)

@@ -50,6 +50,8 @@ export class LiveCheck {
   #cancelGivingUp: (() => void) | undefined
   #ttlEndsAtMs: number | undefined
   #lastRunAtMs = -Infinity
+  /** Spreads checks that start together over the interval. */
+  #phaseMs = 0
   /** Callers of `runNow` share the result of the next run. */
   #requested: PromiseWithResolvers<ProbeResult | undefined> | undefined
 
@@ -90,10 +92,9 @@ export class LiveCheck {
         onResult(result)
       })
     } else if (action && 'intervalMs' in action) {
-      // Spreads checks that start together over the interval.
-      const ownMs = random.next() * action.intervalMs
-      const firstMs = ownMs % firstRunMsMax
-      this.#runAfter(firstMs, { pauseMs: ownMs - firstMs || action.intervalMs })
+      this.#phaseMs = random.next() * action.intervalMs
+      const firstMs = this.#phaseMs % firstRunMsMax
+      this.#runAfter(firstMs, { pauseMs: this.#phaseMs - firstMs || action.intervalMs })
     }
     this.follow(status)
   }
@@ -118,7 +119,8 @@ export class LiveCheck {
     this.#requested = Promise.withResolvers()
     if (this.#abortRun === nothing) {
       this.#cancelNext()
-      this.#runAfter(this.#minimumDelayMs(), { pauseMs: action.intervalMs })
+      // After a restart, all checks are run together, and must not stay in lockstep.
+      this.#runAfter(this.#minimumDelayMs(), { pauseMs: this.#isResumed ? this.#phaseMs : action.intervalMs })
     }
     return this.#requested.promise
   }
@@ -234,7 +236,8 @@ export class LiveCheck {
       this.#runAfter(delayMs, { pauseMs: action.intervalMs })
       const news = result.isInconclusive ? undefined : this.#results.weigh(result)
       if (!result.isInconclusive) this.#lacksResult = false
-      if (news || result.status === 'passing') this.#isResumed = false
+      // A failure below `FailuresBeforeCritical` may be published as a warning, which confirms nothing.
+      if (news?.status === result.status || result.status === 'passing') this.#isResumed = false
       if (news) onResult(news)
       requested?.resolve(result)
     })

@@ -138,3 +138,26 @@ test('a stopped check breaks off its run and reports nothing more', async () => 
   expect(results).toEqual([])
   expect(clock.pending).toBe(0)
 })
+
+test('a resumed check that is run early returns to its own phase', async () => {
+  let runs = 0
+  const probe: Probe = (done) => {
+    runs += 1
+    clock.soon(() => done({ status: 'passing', output: '' }))
+    return () => {}
+  }
+  const action = { kind: 'tcp', address: '', tls: undefined, intervalMs: 10_000, timeoutMs: 1_000 } as const
+  const random = { next: () => 0.3, below: () => 0 }
+  const parts = { clock, random, probe, onResult() {}, onExpired() {}, onGivenUp() {} }
+  const check = new LiveCheck(parts, holdCheck(aDefinition(action, { name: 'web' })))
+  check.resume('passing')
+  check.start('passing')
+  const run = check.runNow()
+  clock.advance(0)
+  await run
+  clock.advance(2_999)
+  expect(runs).toBe(1)
+  clock.advance(1)
+  expect(runs).toBe(2)
+  check.stop()
+})
