@@ -57,8 +57,9 @@ export class SavedChains {
     return {
       get,
       set: (wanted, kept) => {
-        const id = idOf(wanted)
-        if (!get(wanted) && this.#makeRoom(id)) this.#save(id, { insteadOf: contentHash(wanted), kept })
+        const [id, saved] = [idOf(wanted), get(wanted)]
+        if (saved && contentHash(saved) === contentHash(kept)) return
+        if (this.#makeRoom(id)) this.#save(id, { insteadOf: contentHash(wanted), kept })
       },
       delete: (wanted) => {
         if (this.#saved.size > 0) this.#save(idOf(wanted), undefined)

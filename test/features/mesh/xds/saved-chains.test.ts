@@ -194,6 +194,13 @@ test('at the limit, only records that no watch has used are evicted', async () =
   expect(savedTexts()).toHaveLength(1)
 })
 
+test('a record follows the chain in effect, if the same chain is held back again', () => {
+  const [wanted, older, newer] = ['dc2', 'dc1', 'dc3'].map((each) => readChain(chainTo(each)))
+  const chains = new SavedChains(undefined, silentLogger).of('proxy')
+  for (const kept of [older, newer]) chains.set(wanted!, kept!)
+  expect(chains.get(wanted!)).toBe(newer)
+})
+
 test('a directory that cannot be read is reported, and stops nothing', async () => {
   writeFileSync(join(folder, 'proxy-chains'), '')
   const warnings: string[] = []
