@@ -197,8 +197,13 @@ test.each(['node', ''])(
     expect(await servicesInCatalog()).toEqual(['web'])
     const { agent } = await agentWith({ catalog }, folder)
     await agent.settled()
+    expect(await servicesInCatalog()).toEqual([])
+    await agent.syncAll()
     await agent.stop()
-    expect([await servicesInCatalog(), readdirSync(join(folder, 'endings'))]).toEqual([[], []])
+    const saved = readdirSync(join(folder, 'endings')).map((name) =>
+      JSON.parse(readFileSync(join(folder, 'endings', name), 'utf8')),
+    )
+    expect(saved).toEqual([{ id: 'web', goneAtIndex: expect.any(Number) }])
   },
 )
 

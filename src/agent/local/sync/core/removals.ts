@@ -1,6 +1,6 @@
 /**
- * Tracks local removals until the catalog confirms them. A comparison alone cannot find an entry that the token may not read. With
- * such a token, confirmed removals are retained too, because a restore may bring their entries back.
+ * Tracks local removals until the catalog confirms them. A comparison alone cannot find an entry that the token may not read. The
+ * removal of such an entry is retained after that too, because a restore may bring the entry back.
  */
 import { BoundedMap } from '../../../../base/bounded-map.ts'
 import { type CatalogChange, type NodeContents, ofLeader } from './compare.ts'
@@ -24,9 +24,10 @@ export class Removals {
   readonly #confirmed = this.#bounded(confirmedMax)
   readonly #saved = new Set<string>()
   readonly #unsaved = new Set<string>()
-  /** Whether some services may be hidden from the agent's token. Undefined while there is no evidence either way. */
-  #mayMiss: boolean | undefined
-  #hasRead = false
+  /** The keys of the entries in the last read, which the agent's token can therefore see. */
+  #visible: ReadonlySet<string> | undefined
+  /** Whether there is evidence of access control, which may hide any other entry. */
+  #mayMiss = false
 
   constructor(emit: Emit, saved: readonly Removal[]) {
     this.#emit = emit
@@ -44,8 +45,8 @@ export class Removals {
     if (removal.id === ofLeader[removal.kind]) return
     this.#pending.set(key, removal)
     // Nothing else records why a service ended, and no read would find a hidden entry again.
-    const mayBeHidden = (this.#mayMiss ?? !this.#hasRead) && !this.#goesWithService(removal)
-    if (mayBeHidden || (removal.kind === 'service' && removal.ending)) this.#save(key, removal)
+    const mayBeLost = (!this.#visible || this.#mayBeHidden(key)) && !this.#goesWithService(removal)
+    if (mayBeLost || (removal.kind === 'service' && removal.ending)) this.#save(key, removal)
     // The later save also retries that one, after deleting the registration has freed space on a full disk.
     this.#unsaved.add(key)
     this.saveAtMs = Math.min(this.saveAtMs, nowMs + saveAfterMs)
@@ -64,10 +65,10 @@ export class Removals {
     { local, known, isExact }: { local: NodeContents; known: NodeContents; isExact: boolean },
   ): CatalogChange[] {
     const changes = [...differences]
+    for (const [key, removal] of this.#pending) if (has(local, removal)) this.#forget(key)
     for (const [key, removal] of this.#pending) {
       const { kind, id, createIndexMax } = removal
-      if (has(local, removal)) this.#forget(key)
-      else if (isExact && !has(known, removal)) this.#settle(key, removal)
+      if (isExact && !has(known, removal)) this.#settle(key, removal)
       else if (!has(known, removal) && !this.#goesWithService(removal))
         changes.push({ kind: `deregister-${kind}`, id, createIndexMax })
     }
@@ -80,7 +81,7 @@ export class Removals {
   /** The catalog has accepted the change. Returns true if the next read should determine its index. */
   confirm({ change, token }: SentChange): boolean {
     // The agent's own token can read whatever it has written.
-    if (token !== '') this.#mayMiss ??= true
+    this.#mayMiss ||= token !== ''
     if (change.kind !== 'deregister-service' && change.kind !== 'deregister-check') return false
     const key = keyOf({ kind: change.kind === 'deregister-service' ? 'service' : 'check', id: change.id })
     const removal = this.#pending.get(key)
@@ -89,29 +90,34 @@ export class Removals {
 
   /** The entry is gone. Returns true if its removal is retained. */
   #settle(key: string, removal: Removal): boolean {
-    this.#forget(key)
     for (const [other, each] of removal.kind === 'service' ? this.#pending : [])
       if (each.kind === 'check' && each.serviceId === removal.id) this.#forget(other)
-    if (!this.#mayMiss) return false
+    if (!this.#mayBeHidden(key)) {
+      this.#forget(key)
+      return false
+    }
+    // Its file stays, so that a restart before the next read repeats it.
+    this.#pending.delete(key)
+    this.#dropUnsaved(key)
     this.#confirmed.set(key, removal)
     return true
   }
 
   /** A confirmed removal is pending again if the catalog has returned to a state from before it, or if a change of the node may hide that. */
   noteReading({ contents, isPartial, indexes, nodeIndexes }: Reading, nowMs: number): void {
-    this.#hasRead = true
-    if (isPartial || contents.services.size > 0) this.#mayMiss = isPartial
+    const checkKeys = Array.from(contents.checks.keys(), (id) => keyOf({ kind: 'check', id }))
+    this.#visible = new Set([...contents.services.keys(), ...checkKeys])
+    this.#mayMiss ||= isPartial
     for (const [key, removal] of new Map(this.#confirmed)) {
       const index = indexes[removal.kind]
       const stamped = { ...removal, goneAtIndex: removal.goneAtIndex ?? index }
       const mayBeMasked = Math.min(index, nodeIndexes[removal.kind]) > stamped.goneAtIndex
       const { createIndexMax = stamped.goneAtIndex } = removal
-      if (this.#mayMiss === false) this.#forget(key)
-      else if (index < stamped.goneAtIndex || mayBeMasked)
+      if (index < stamped.goneAtIndex || mayBeMasked)
         this.add({ ...removal, goneAtIndex: undefined, createIndexMax }, nowMs)
-      else {
+      else if (removal.goneAtIndex === undefined) {
         this.#confirmed.set(key, stamped)
-        if (!this.#saved.has(key)) this.#save(key, stamped)
+        this.#save(key, stamped)
       }
     }
   }
@@ -120,6 +126,10 @@ export class Removals {
   repeatLatest(nowMs: number): void {
     for (const removal of this.#confirmed.values())
       if (removal.goneAtIndex === undefined) this.add(removal, nowMs)
+  }
+
+  #mayBeHidden(key: string): boolean {
+    return this.#mayMiss && !this.#visible?.has(key)
   }
 
   #goesWithService(removal: Removal): boolean {

@@ -83,7 +83,8 @@ const commandsByName: Readonly<Record<string, (world: World, words: string[]) =>
   /** Requests stay in flight until `release`. */
   hold: (world) => void (world.isHolding = true),
   release: (world) => void (world.isHolding = false),
-  'hide-services': (world) => void (world.hidesServices = true),
+  /** `hide-services`, or only those with a prefix: `hide-services web` */
+  'hide-services': (world, [prefix = '']) => void (world.hiddenPrefix = prefix),
   'catalog-loses': (world, [id = '']) => world.write({ kind: 'deregister-service', id }),
   /** `catalog-gets web tags=a` */
   'catalog-gets'(world, [id = '', ...words]) {

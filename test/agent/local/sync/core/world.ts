@@ -22,7 +22,8 @@ export class World {
   catalog = { ...empty(), index: 1, nodeIndex: 0 }
   backup = this.catalog
   agents = 3
-  hidesServices = false
+  /** The prefix of the service IDs that the agent may not read. */
+  hiddenPrefix: string | undefined
   losesAnswer = false
   isHolding = false
   readonly #disk = new Map<string, Removal>()
@@ -145,10 +146,15 @@ export class World {
     }
     if (refusal) this.#say(`  ${refusal.reason}`)
     if (request.kind === 'write') return this.step({ kind: 'write-done', id: request.id, refusal })
-    const { index, nodeIndex, ...all } = structuredClone(this.catalog)
-    const isPartial = this.hidesServices && all.services.size > 0
+    const { index, nodeIndex, ...contents } = structuredClone(this.catalog)
+    const isHidden = (id: string): boolean =>
+      this.hiddenPrefix !== undefined && id.startsWith(this.hiddenPrefix)
+    const hidden = [...contents.services.keys()].filter(isHidden)
+    for (const id of hidden) contents.services.delete(id)
+    for (const { id, serviceId } of contents.checks.values())
+      if (hidden.includes(serviceId)) contents.checks.delete(id)
+    const isPartial = hidden.length > 0
     if (isPartial && !refusal) this.#say('  partial answer')
-    const contents = isPartial ? { ...empty(), node: all.node } : all
     const result = refusal ?? {
       contents,
       isPartial,
