@@ -223,7 +223,6 @@ export class LiveCheck {
     if (!action || !('intervalMs' in action)) return
     const { clock, onResult } = this.#parts
     this.#lastRunAtMs = clock.nowMs()
-    const nextAtMs = this.#lastRunAtMs + pauseMs
     const requested = this.#requested
     this.#requested = undefined
     let over = false
@@ -232,6 +231,9 @@ export class LiveCheck {
       over = true
       cancelTimeout()
       this.#abortRun = nothing
+      // A short pause would count one outage as two consecutive failures.
+      const hasFailedEarly = requested !== undefined && result.status === 'critical'
+      const nextAtMs = this.#lastRunAtMs + (hasFailedEarly ? action.intervalMs : pauseMs)
       const delayMs = this.#requested ? this.#minimumDelayMs() : nextAtMs - clock.nowMs()
       this.#runAfter(delayMs, { pauseMs: action.intervalMs })
       const news = result.isInconclusive ? undefined : this.#results.weigh(result)

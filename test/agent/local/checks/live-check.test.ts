@@ -139,11 +139,14 @@ test('a stopped check breaks off its run and reports nothing more', async () => 
   expect(clock.pending).toBe(0)
 })
 
-test('a resumed check that is run early returns to its own phase', async () => {
+test.each([
+  ['passing', 3_000],
+  ['critical', 10_000],
+] as const)('after an early run that is %s, a resumed check runs again in %i ms', async (status, pauseMs) => {
   let runs = 0
   const probe: Probe = (done) => {
     runs += 1
-    clock.soon(() => done({ status: 'passing', output: '' }))
+    clock.soon(() => done({ status, output: '' }))
     return () => {}
   }
   const action = { kind: 'tcp', address: '', tls: undefined, intervalMs: 10_000, timeoutMs: 1_000 } as const
@@ -155,7 +158,7 @@ test('a resumed check that is run early returns to its own phase', async () => {
   const run = check.runNow()
   clock.advance(0)
   await run
-  clock.advance(2_999)
+  clock.advance(pauseMs - 1)
   expect(runs).toBe(1)
   clock.advance(1)
   expect(runs).toBe(2)
