@@ -203,7 +203,7 @@ test.each(['node', ''])(
     const saved = readdirSync(join(folder, 'endings')).map((name) =>
       JSON.parse(readFileSync(join(folder, 'endings', name), 'utf8')),
     )
-    expect(saved).toEqual([{ id: 'web', goneAtIndex: expect.any(Number) }])
+    expect(saved).toContainEqual({ id: 'web', goneAtIndex: expect.any(Number) })
   },
 )
 

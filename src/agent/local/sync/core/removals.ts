@@ -34,6 +34,7 @@ export class Removals {
     for (const removal of saved) {
       const key = keyOf(removal)
       const all = removal.goneAtIndex === undefined ? this.#pending : this.#confirmed
+      this.#mayMiss ||= all === this.#confirmed
       this.#saved.add(key)
       all.set(key, removal)
     }
@@ -65,7 +66,8 @@ export class Removals {
     { local, known, isExact }: { local: NodeContents; known: NodeContents; isExact: boolean },
   ): CatalogChange[] {
     const changes = [...differences]
-    for (const [key, removal] of this.#pending) if (has(local, removal)) this.#forget(key)
+    for (const all of [this.#pending, this.#confirmed])
+      for (const [key, removal] of all) if (has(local, removal)) this.#forget(key)
     for (const [key, removal] of this.#pending) {
       const { kind, id, createIndexMax } = removal
       if (isExact && !has(known, removal)) this.#settle(key, removal)
@@ -91,7 +93,7 @@ export class Removals {
   /** The entry is gone. Returns true if its removal is retained. */
   #settle(key: string, removal: Removal): boolean {
     for (const [other, each] of removal.kind === 'service' ? this.#pending : [])
-      if (each.kind === 'check' && each.serviceId === removal.id) this.#forget(other)
+      if (each.kind === 'check' && each.serviceId === removal.id) this.#settle(other, each)
     if (!this.#mayBeHidden(key)) {
       this.#forget(key)
       return false
