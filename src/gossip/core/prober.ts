@@ -18,6 +18,9 @@ const streamPingVersion = 3
 const relaysMax = 1_024
 
 /** A probe that waits for the acknowledgement with a certain number. */
+/** How many unknown members a new process asks for their state, during its first push/pull interval. */
+const strangersMax = 3
+
 interface PendingProbe {
   acked(payload: Buffer): void
   nacked(): void
@@ -45,6 +48,8 @@ export class Prober {
   #nextSuspect: Peer | undefined
   #probing = false
   #seqNo = 0
+  #askAtMs = -Infinity
+  #askUntilMs = -Infinity
 
   constructor(parts: ProberParts) {
     this.#parts = parts
@@ -52,6 +57,7 @@ export class Prober {
 
   start(): void {
     const { timers, timing, random } = this.#parts.context
+    this.#askUntilMs = timers.nowMs + timing.pushPullIntervalMs
     timers.after(random.next() * timing.probeIntervalMs, this.#round)
   }
 
@@ -127,6 +133,20 @@ export class Prober {
     if (ping.node !== '' && ping.node !== self.name) return
     const ack = { seqNo: ping.seqNo, payload: listener.ackPayload() }
     sender.send(replyAddress(from, ping), encodeSwim('ack', ack))
+    this.#askStranger(from, ping)
+  }
+
+  /**
+   * A process that restarts without its data may be back before its failure is detected, and then nobody tells it about the pool.
+   * It requests the state from an unknown member that probes it. The limits matter while thousands of members join.
+   */
+  #askStranger(from: Address, ping: Ping): void {
+    const { context, roster } = this.#parts
+    const { timers, timing, effects } = context
+    if (timers.nowMs < this.#askAtMs || timers.nowMs >= this.#askUntilMs) return
+    if (ping.node === '' || ping.sourceNode === '' || roster.get(ping.sourceNode)) return
+    this.#askAtMs = timers.nowMs + timing.pushPullIntervalMs / strangersMax
+    effects.exchanges.push({ to: replyAddress(from, ping), join: false })
   }
 
   onIndirectPing(from: Address, request: IndirectPing): void {
