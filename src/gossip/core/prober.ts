@@ -16,11 +16,10 @@ const streamPingVersion = 3
  * ignored, since the requester asks several members.
  */
 const relaysMax = 1_024
-
-/** A probe that waits for the acknowledgement with a certain number. */
 /** How many unknown members a new process asks for their state, during its first push/pull interval. */
 const strangersMax = 3
 
+/** A probe that waits for the acknowledgement with a certain number. */
 interface PendingProbe {
   acked(payload: Buffer): void
   nacked(): void

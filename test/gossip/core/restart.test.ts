@@ -33,3 +33,38 @@ describe.each([3, 30])('in a pool of %i', (count) => {
     expect(network.opinions(away.name)).toEqual(['alive'])
   })
 })
+
+describe('a member that is probed by unknown members', () => {
+  /** Returns when it requested a state, out of one ping per second. */
+  function requestsAtMs(node: string, sourceNode: string): number[] {
+    const network = new Network(1)
+    const { core } = network.add('new')
+    const from = { host: '10.9.9.9', port: 8301 }
+    const ping = encodeSwim('ping', {
+      seqNo: 1,
+      node,
+      sourceNode,
+      sourceAddr: Buffer.alloc(0),
+      sourcePort: 0,
+    })
+    const times: number[] = []
+    for (; network.nowMs < 60_000; network.run(1_000)) {
+      core.packet(from, ping)
+      if (core.takeEffects().exchanges.some(({ to }) => to.host === from.host)) times.push(network.nowMs)
+    }
+    return times
+  }
+
+  test('requests their state, but only three times after its start', () => {
+    expect(requestsAtMs('new', 'stranger')).toEqual([0, 10_000, 20_000])
+  })
+
+  test.each([
+    ['other', 'stranger'],
+    ['', 'stranger'],
+    ['new', ''],
+    ['new', 'new'],
+  ])('does not for a ping to %j from %j', (node, sourceNode) => {
+    expect(requestsAtMs(node, sourceNode)).toEqual([])
+  })
+})
