@@ -84,9 +84,8 @@ export class Cluster {
     return host
   }
 
-  /** Points the names in `retry_join` at the present servers. */
-  publishServers(): void {
-    const { servers } = this
+  /** Points the names in `retry_join` at the first of these servers. */
+  publishServers(servers: readonly Host[] = this.servers): void {
     for (const [at, name] of joinNames.entries())
       this.world.network.addressByName.set(name, (servers[at % servers.length] as Host).address)
   }

@@ -97,6 +97,8 @@ async function removeServers(run: Run, old: readonly Host[], tell: Tell): Promis
       cluster.publishServers()
     } else {
       tell(`${listOf(old)} start again`)
+      // Servers that have left remember no members, and must not find only each other.
+      cluster.publishServers([...rest, ...old])
       for (const host of old) host.start()
     }
     end()
