@@ -7,7 +7,7 @@
  *     node scripts/run.mjs bench/soak.ts [--minutes=60] [--rate=10] [--kill-every=5]
  */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { loadavg, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
@@ -70,7 +70,10 @@ function noteFailure(operation: string, fromMs: number, error: Error): void {
     untilMs: nowMs(),
     error: error.message.replaceAll(/\s+/g, ' ').slice(0, 300),
   }
-  console.log(outcomes.noteFailure(failure) ? 'expected' : 'UNEXPLAINED', describe(failure))
+  if (outcomes.noteFailure(failure)) return console.log('expected', describe(failure))
+  console.log('UNEXPLAINED', describe(failure))
+  // Distinguishes an overloaded machine from one agent's fault.
+  console.log(`  ${running.size} operations are running, at a load average of ${loadavg()[0]?.toFixed(1)}`)
 }
 
 function track<T>(work: Promise<T>, among: Set<Promise<unknown>>): Promise<T> {
