@@ -203,7 +203,12 @@ test.each(['node', ''])(
     const saved = readdirSync(join(folder, 'endings')).map((name) =>
       JSON.parse(readFileSync(join(folder, 'endings', name), 'utf8')),
     )
-    expect(saved).toContainEqual({ id: 'web', goneAtIndex: expect.any(Number) })
+    expect(new Set(saved)).toEqual(
+      new Set([
+        { id: 'web', goneAtIndex: expect.any(Number) },
+        { id: 'service:web', goneAtIndex: expect.any(Number), checkOf: 'web' },
+      ]),
+    )
   },
 )
 
