@@ -86,8 +86,19 @@ export class Disruptions {
 
   mayShow(host: Host): Health[] {
     const own = this.#episodes.filter((episode) => this.#disturbs(episode, host, 0))
+    const shown = own.flatMap(({ mayShow = [] }) => mayShow)
     const mayBeUnknown = own.some((episode) => this.#mayBeUnknown(episode)) || this.#hasLedAlone(host)
-    return [...own.flatMap(({ mayShow = [] }) => mayShow), ...(mayBeUnknown ? ['absent' as const] : [])]
+    const mayBeRemoved = shown.includes('failing') && this.#isExpendable(host)
+    return mayBeUnknown || mayBeRemoved ? [...shown, 'absent'] : shown
+  }
+
+  /** Autopilot removes a failed server unless it is the only one of an odd number of voters. Its node then leaves the catalog, as in Consul. */
+  #isExpendable(host: Host): boolean {
+    const servers = new Set([...this.#cluster.voters('east'), ...this.#cluster.servers])
+    if (!servers.has(host) || servers.size <= 3) return false
+    const isSteady = (server: Host): boolean =>
+      this.#cluster.group.has(server) && (server === host || this.isCalm(server, 0))
+    return servers.size % 2 === 0 || ![...servers].every(isSteady)
   }
 
   /** The same from the other side: the only server was out of reach from its start until a minute later, in one fault or several. */
