@@ -73,7 +73,9 @@ export const serviceOperations = {
       tell(`an operator removes ${instance.name} from the catalog, but not from its agent`)
       instance.requests++
       instance.recall(['absent'])
-      await host.ask('PUT /v1/catalog/deregister', { body: { Node: host.name, ServiceID: id } })
+      const body = { Node: host.name, ServiceID: id }
+      const { status } = await host.ask('PUT /v1/catalog/deregister', { body })
+      if (status !== 200) instance.hasRemovalInDoubt = true
       instance.requests--
       instance.recall(['absent'])
     },

@@ -37,6 +37,8 @@ export class Instance {
   hasPassed = false
   /** Its agent may have removed it for failing, so its program must register again. */
   mayBeRemoved = false
+  /** A removal from the catalog has an unknown outcome. A paused server may still carry it out when it resumes. */
+  hasRemovalInDoubt = false
   /** A successor has its ID, and sends heartbeats before the agent has accepted the new registration. */
   isReplaced = false
   /** Requests to its agent that have not succeeded yet. */
@@ -145,7 +147,8 @@ export class Instance {
     this.#mayFailSinceMs = this.#beliefs.has('failing') ? Math.min(this.#mayFailSinceMs, nowMs) : Infinity
     // Two ticks early, since this is only called once a second.
     this.mayBeRemoved ||= this.definition.isRemovable && nowMs > this.#mayFailSinceMs + removalMs - 2_000
-    if (this.mayBeRemoved) this.#beliefs.add('absent')
+    this.hasRemovalInDoubt &&= !this.#run.disruptions.isEverythingCalm(0)
+    if (this.mayBeRemoved || this.hasRemovalInDoubt) this.#beliefs.add('absent')
   }
 
   get #detectionMs(): number {
