@@ -19,6 +19,8 @@ interface Holder {
 
 export class Lock {
   holder: Holder | undefined
+  /** The last acquisition that took effect or is in doubt. Its session may hold the lock for as long as its renewals arrive. */
+  acquiredMs = 0
   /** The greatest `LockIndex` so far, and when it was read. */
   fence = { index: 0, readMs: 0 }
 }
@@ -103,9 +105,12 @@ class Turn {
   }
 
   async #acquire(): Promise<void> {
-    const { world, lock, backups } = this.#run
+    const { world, lock, backups, disruptions } = this.#run
     const reply = await this.#ask(`PUT /v1/kv/lock?acquire=${this.#session}`)
-    if (reply.status !== 200 || !jsonOf<boolean>(reply)) return this.#checkHandover()
+    const isAcquired = reply.status === 200 && jsonOf<boolean>(reply)
+    const isInDoubt = reply.status !== 200 && !disruptions.isConnected(this.#host, 0)
+    if (isAcquired || isInDoubt) lock.acquiredMs = world.nowMs
+    if (!isAcquired) return this.#checkHandover()
     const untilMs = this.#renewedMs + Math.min(ttlMs, lockDelayMs)
     if (untilMs <= world.nowMs) return
     const { holder } = lock
@@ -133,7 +138,7 @@ class Turn {
 
   #checkHandover(): void {
     const { world, lock, cluster, disruptions } = this.#run
-    const waitingSinceMs = Math.max(this.#createdMs, lock.holder?.sinceMs ?? 0, cluster.transferredMs)
+    const waitingSinceMs = Math.max(this.#createdMs, lock.acquiredMs, cluster.transferredMs)
     const isCalm = cluster.voters('east').every((server) => disruptions.isCalm(server, handoverMs))
     if (world.nowMs > waitingSinceMs + handoverMs && isCalm && disruptions.isCalm(this.#host, handoverMs))
       this.#run.fail(
