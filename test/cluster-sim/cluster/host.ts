@@ -28,6 +28,7 @@ export class Host {
   /** Settings of this host alone. */
   readonly config: Record<string, unknown> = {}
   readonly tokens: { agent?: string | undefined; dns?: string | undefined } = {}
+  wasRenamed = false
   /** It is off for good. */
   isRetired = false
   /** An operation controls its process. */

@@ -2,6 +2,7 @@
 import { dataDir, type Host } from '../cluster/host.ts'
 import type { Signal } from '../host/world.ts'
 import type { Run } from '../run.ts'
+import { propagationMs } from '../truth/disruptions.ts'
 import {
   control,
   drawClient,
@@ -162,6 +163,8 @@ export const hostOperations = {
     }),
     perform: async (run, { host, forMs, tokenAfterMs }, tell) =>
       control([await run.cluster.find(host)], async (agent) => {
+        // With neither its name nor its ID in the catalog, it would be a new node, and the old one would stay as failed.
+        if (agent.wasRenamed && !run.disruptions.isConnected(agent, propagationMs)) return
         const lateMs = run.settings.hasAccessControl ? tokenAfterMs : 0
         tell(
           `${agent.name} dies, and is installed again without its services after ${seconds(forMs)}; its token comes ${seconds(lateMs)} later`,
@@ -190,6 +193,7 @@ export const hostOperations = {
         const name = `${agent.name[0]}${Number(agent.name.slice(1) || 1) + 1}`
         tell(`${agent.name} gets ${signal}, and starts as ${name}`, agent)
         const end = run.disruptions.begin([agent], { aftermathMs: startMs, mayShow: ['failing', 'absent'] })
+        agent.wasRenamed = true
         await restart(run, [agent], signal, forMs, () => (agent.name = name))
         end()
       }),
