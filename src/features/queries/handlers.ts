@@ -186,7 +186,8 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   await runSteps(before.prepare?.() ?? [])
   const { index: known, value: waitMsMax } = before.run()
   if (options.index > 0 && known <= options.index) {
-    const waitMs = Math.min(options.waitMs, waitMsMax)
+    // A server that is behind the caller does not know yet whether the query fails over, and catching up wakes nobody.
+    const waitMs = Math.min(options.waitMs, known < options.index ? pollIntervalMs : waitMsMax)
     await waitForChange(context, call, before, { ...options, waitMs, present: known })
     await call.rights.renew()
   }

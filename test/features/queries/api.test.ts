@@ -279,3 +279,14 @@ test('a follower of a query is only notified of changes to its definition or its
   await ask(api, `DELETE /v1/query/${id}`)
   expect(await told).toMatchObject({ status: 404 })
 })
+
+test('a follower of a query is polled again if the server was behind it, and the query now fails over', async () => {
+  await create({ Name: 'q', Service: { Service: 'shop', Tags: ['old'], Failover: { NearestN: 1 } } })
+  const index = String(world.registry.index + 1)
+  const told = ask(api, `GET /v1/internal/query/q?stale&index=${index}`)
+  await new Promise((resume) => setImmediate(resume))
+  register(world, 'b', { tags: ['old'] }, 'critical')
+  world.clock.advance(1_100)
+  const reply = await Promise.race([told, new Promise((resume) => setImmediate(resume, 'still waiting'))])
+  expect(reply).toMatchObject({ headers: { 'X-Consul-Index': index }, json: { Nodes: [] } })
+})
