@@ -17,6 +17,7 @@ import { checkTemplate, rendered } from './template.ts'
 import { protectedHeader } from '../../api/reading/protected-instances.ts'
 import { readOptions, refuseForeign, type ReadOptions } from '../../api/reading/read-options.ts'
 import { freshness, read, waitForChange, type RegistryContext } from '../../api/reading/registry-context.ts'
+import { visibleInstances } from '../../api/reading/visibility.ts'
 import { hasName, visibleQueries, visibleQuery, withoutToken } from './visibility.ts'
 import { tokenHeader, type Rights } from '../../api/rights.ts'
 import { emptyReply, encodedReply, errorReply, jsonReply, notAllowed } from '../../api/replies.ts'
@@ -173,8 +174,8 @@ async function explain(context: RegistryContext, call: Call, name: string): Prom
 
 /** Changes in other datacenters are not reported to us. */
 const pollIntervalMs = 1_000
-/** We are also not notified when a failover datacenter joins. */
-const joinPollIntervalMs = 10_000
+/** We are also not notified when a failover datacenter joins, or when the query's own token changes. */
+const slowPollIntervalMs = 10_000
 
 /** The same as `/execute`, but supports blocking queries. For agents that serve DNS. */
 export async function followQuery(context: RegistryContext, call: Call): Promise<ApiReply> {
@@ -182,7 +183,7 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   const { state } = registry
   const options = readOptions(call, context)
   await catchUp(context, call, options)
-  const before = sourceOf(context, call.rest)
+  const before = sourceOf(context, call)
   await runSteps(before.prepare?.() ?? [])
   const { index: known, value: waitMsMax } = before.run()
   if (options.index > 0 && known <= options.index) {
@@ -191,7 +192,7 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
     await waitForChange(context, call, before, { ...options, waitMs, present: known })
     await call.rights.renew()
   }
-  const headers = { ...freshness(registry, sourceOf(context, call.rest).run().index), ...options.headers }
+  const headers = { ...freshness(registry, sourceOf(context, call).run().index), ...options.headers }
   if (!preparedQueryFor(state, call.rest).run().value) return errorReply(unknownQuery(), headers)
   const query = queryFor(state, call.rest)
   const near = nearOf(context, call, query)
@@ -209,18 +210,21 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   })
 }
 
-/** Everything that the result for a name depends on. Its value is the interval at which other datacenters are polled. */
-function sourceOf({ registry }: RegistryContext, name: string): Query<number> {
+/** Everything in the state that the result for a name depends on. Its value is the interval at which the rest is polled. */
+function sourceOf({ registry }: RegistryContext, { rest: name, rights }: Call): Query<number> {
   const { state } = registry
   const kept = preparedQueryFor(state, name)
   const query = kept.run().value
   if (!query) return { ...kept, run: () => ({ index: kept.run().index, value: Infinity }) }
   const { search } = rendered(query, name)
+  const [viewer, localMs] =
+    query.token === '' ? [rights.authorizer, Infinity] : [undefined, slowPollIntervalMs]
   const isFederated = datacentersToSearch(registry.datacenters(), search).length > 0
-  const failoverMs = isFederated ? pollIntervalMs : hasFailover(search) ? joinPollIntervalMs : Infinity
-  return joined('', [kept, instancesOf(state, search)], ([, instances]) =>
-    instances.filter(wanted(search)).some(healthy(search)) ? Infinity : failoverMs,
-  )
+  const failoverMs = isFederated ? pollIntervalMs : hasFailover(search) ? slowPollIntervalMs : localMs
+  return joined('', [kept, instancesOf(state, search)], ([, instances]) => {
+    const usable = instances.filter(wanted(search)).filter(healthy(search))
+    return usable.some((each) => !viewer || visibleInstances.isShown(each, viewer)) ? localMs : failoverMs
+  })
 }
 
 interface ReplyOptions {

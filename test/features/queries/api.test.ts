@@ -4,6 +4,7 @@ import type { ClassifiedHandler } from '../../../src/ports/route.ts'
 import { fromNode } from '../../../src/api/index.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { aPreparedQuery, aCheck, aNode, aService } from '../../state/builders.ts'
+import { tokens } from '../../support/access-control.ts'
 import { ask, registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 
 let world: RegistryWorld
@@ -280,13 +281,63 @@ test('a follower of a query is only notified of changes to its definition or its
   expect(await told).toMatchObject({ status: 404 })
 })
 
-test('a follower of a query is polled again if the server was behind it, and the query now fails over', async () => {
-  await create({ Name: 'q', Service: { Service: 'shop', Tags: ['old'], Failover: { NearestN: 1 } } })
-  const index = String(world.registry.index + 1)
-  const told = ask(api, `GET /v1/internal/query/q?stale&index=${index}`)
-  await new Promise((resume) => setImmediate(resume))
-  register(world, 'b', { tags: ['old'] }, 'critical')
-  world.clock.advance(1_100)
-  const reply = await Promise.race([told, new Promise((resume) => setImmediate(resume, 'still waiting'))])
-  expect(reply).toMatchObject({ headers: { 'X-Consul-Index': index }, json: { Nodes: [] } })
+describe('a follower of a query gets a change that raises no index', () => {
+  const Failover = { NearestN: 1 }
+  const turn = () => new Promise((resume) => setImmediate(resume))
+
+  /** Makes the change while a query waits. Returns the reply that has arrived `withinMs` later. */
+  async function replyAfter(
+    change: () => void,
+    { index = world.registry.index, token = '', withinMs = 1_100 },
+  ) {
+    let reply
+    const headers = { 'x-consul-token': token }
+    void ask(world.api, `GET /v1/internal/query/q?stale&index=${index}`, { headers }).then(
+      (it) => (reply = it),
+    )
+    await turn()
+    change()
+    world.clock.advance(withinMs)
+    await turn()
+    return reply
+  }
+
+  async function createWithAcls(query: object) {
+    const acls = tokens()
+    acls.set('root', 'query_prefix "" { policy = "write" }')
+    acls.set('all', 'service "shop" { policy = "read" } node_prefix "" { policy = "read" }')
+    acls.set('far', 'service "shop" { policy = "read" } node "far" { policy = "read" }')
+    world = registryWorld({}, acls.access)
+    register(world, 'a', {})
+    const body = { Name: 'q', ...query }
+    await ask(world.api, 'POST /v1/query', { body, headers: { 'x-consul-token': 'root' } })
+    return acls
+  }
+
+  test('if the server was behind it, and the query now fails over', async () => {
+    await create({ Name: 'q', Service: { Service: 'shop', Tags: ['old'], Failover } })
+    const fail = () => register(world, 'b', { tags: ['old'] }, 'critical')
+    expect(await replyAfter(fail, { index: world.registry.index + 1 })).toMatchObject({ json: { Nodes: [] } })
+  })
+
+  test.each([
+    ['far', { json: { Datacenter: 'dc2', Nodes: [{ Node: { Node: 'far' } }] } }],
+    ['all', undefined],
+  ])(
+    'in another datacenter, only if its token cannot read the local instances: %s',
+    async (token, expected) => {
+      await createWithAcls({ Service: { Service: 'shop', Failover } })
+      const far = registryWorld()
+      world.registry.others.set('dc2', far.api)
+      expect({ reply: await replyAfter(() => register(far, 'far', {}), { token }) }).toMatchObject({
+        reply: expected,
+      })
+    },
+  )
+
+  test("in the permissions of the query's own token", async () => {
+    const acls = await createWithAcls({ Service: { Service: 'shop' }, Token: 'all' })
+    const reply = await replyAfter(() => acls.set('all', ''), { token: 'far', withinMs: 11_000 })
+    expect(reply).toMatchObject({ json: { Nodes: [] } })
+  })
 })
