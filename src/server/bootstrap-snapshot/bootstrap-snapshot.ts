@@ -27,8 +27,8 @@ const lookEveryMs = 250
 /** Server tags differ briefly while servers start, and when the restore ends. */
 const warningDelayMs = 3_000
 const retryDelayMs = exponentialBackoff({ min: 1_000, max: 30_000 })
-/** Client agents that have lost all servers try to join every 30 s by default. */
-const rejoinMs = 60_000
+/** Client agents that have lost all servers try to join every 30 s by default. This covers two attempts. */
+const rejoinMs = 70_000
 
 interface Parts {
   /** Undefined without the setting. Such a server still waits if others have it. */

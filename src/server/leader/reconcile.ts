@@ -55,7 +55,7 @@ export class CatalogReconciler implements Job {
   readonly #fresh = new Set<string>()
   /** Members that are alive, but whose node ID is registered in the catalog under another name. */
   readonly #displaced = new Set<string>()
-  /** Members that seem to have failed or to be gone, while gossip cannot be relied on. */
+  /** Members that seem to have failed or to be gone, while gossip cannot be relied on or agents are still expected. */
   readonly #postponed = new Set<string>()
   #cancelRetry: Stop | undefined
   #wake = (): void => {}
@@ -149,7 +149,8 @@ export class CatalogReconciler implements Job {
     if (isAlive && !(await this.#confirm(member))) return
     const hasJustReturned = !isAlive && this.#returning.forget(member?.name ?? name) < returnedMs
     const isReaped = this.#reaped.delete(name)
-    if (!member && !isReaped && (pass.isStarting() || this.#isExpected(name))) return
+    if (!member && !isReaped && pass.isStarting()) return
+    if (!member && !isReaped && this.#isExpected(name)) return this.#retryLater(name)
     const gone = isReaped || clock.nowMs() >= this.#informedSinceMs + fullPassMs
     const command = member
       ? catalogCommand(registry.state, member)
@@ -192,12 +193,15 @@ export class CatalogReconciler implements Job {
   }
 
   #postpone(name: string): void {
-    const { clock } = this.#parts
-    this.#informedSinceMs = clock.nowMs()
+    this.#informedSinceMs = this.#parts.clock.nowMs()
     // This server's gossip pool has dropped the member for no good reason.
     this.#reaped.delete(name)
+    this.#retryLater(name)
+  }
+
+  #retryLater(name: string): void {
     this.#postponed.add(name)
-    this.#cancelRetry ??= clock.after(postponeMs, () => {
+    this.#cancelRetry ??= this.#parts.clock.after(postponeMs, () => {
       this.#cancelRetry = undefined
       for (const each of this.#postponed) this.#pending.add(each)
       this.#postponed.clear()

@@ -249,6 +249,20 @@ test('after a start from a snapshot, absent hosts keep their health for a while,
   expect(await healthAfter(60_000)).toEqual([undefined, undefined])
 })
 
+test('a leader that was elected meanwhile fails such a host without waiting for a full pass', async () => {
+  const clock = new ManualClock()
+  const log = lead(new FakePool(serverMember('server', 'dc1')), clock, () => clock.nowMs() < 15_000)
+  const checks = [aCheck({ id: 'serfHealth', status: 'passing' })]
+  log.register({ node: aNode({ id: 'dead', name: 'dead' }), checks })
+  start()
+  for (const status of ['passing', 'critical']) {
+    await settled(log)
+    clock.advance(10_000)
+    await settled(log)
+    expect(log.store.catalog.check('dead', 'serfHealth')?.status).toBe(status)
+  }
+})
+
 const agent = (name: string, id = name): PoolMember => ({ ...client(name), tags: { id, proconsul: '0.6.0' } })
 const questionsIn = ({ orders }: FakePool): string[] =>
   orders.splice(0).filter((each) => each.startsWith('ask'))
