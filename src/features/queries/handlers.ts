@@ -222,8 +222,11 @@ function sourceOf({ registry }: RegistryContext, { rest: name, rights }: Call): 
   const isFederated = datacentersToSearch(registry.datacenters(), search).length > 0
   const failoverMs = isFederated ? pollIntervalMs : hasFailover(search) ? slowPollIntervalMs : localMs
   return joined('', [kept, instancesOf(state, search)], ([, instances]) => {
-    const usable = instances.filter(wanted(search)).filter(healthy(search))
-    return usable.some((each) => !viewer || visibleInstances.isShown(each, viewer)) ? localMs : failoverMs
+    const [isWanted, isHealthy] = [wanted(search), healthy(search)]
+    const hasLocal = instances.some(
+      (each) => isWanted(each) && isHealthy(each) && (!viewer || visibleInstances.isShown(each, viewer)),
+    )
+    return hasLocal ? localMs : failoverMs
   })
 }
 
