@@ -1,6 +1,9 @@
 /** Prepared queries: saved searches, which DNS names can refer to. */
-import type { Permission } from '../../ports/access.ts'
+import type { Authorizer, Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
+import { findToken } from '../../access/token-policies.ts'
+import { Cancellation } from '../../base/cancellation.ts'
+import { pause } from '../../base/pause.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { preparedQuery, type PreparedQueryData, type PreparedQueryRecord } from './record.ts'
 import { preparedQueries, preparedQueryFor, type SetPreparedQueryCommand } from './table.ts'
@@ -183,16 +186,25 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   const { state } = registry
   const options = readOptions(call, context)
   await catchUp(context, call, options)
-  const before = sourceOf(context, call)
+  const viewer = await viewerOf(context, call)
+  const before = sourceOf(context, call.rest, viewer)
   await runSteps(before.prepare?.() ?? [])
-  const { index: known, value: waitMsMax } = before.run()
+  const { index, value: waitMsMax } = before.run()
+  const known = Math.max(index, tokenIndexOf(context, call))
   if (options.index > 0 && known <= options.index) {
     // A server that is behind the caller does not know yet whether the query fails over, and catching up wakes nobody.
     const waitMs = Math.min(options.waitMs, known < options.index ? pollIntervalMs : waitMsMax)
-    await waitForChange(context, call, before, { ...options, waitMs, present: known })
+    const cancellation = pollToken(context, call, viewer)
+    const waiting = { ...call, request: { ...call.request, cancellation } }
+    try {
+      await waitForChange(context, waiting, before, { ...options, waitMs, present: known })
+    } finally {
+      cancellation.cancel()
+    }
     await call.rights.renew()
   }
-  const headers = { ...freshness(registry, sourceOf(context, call).run().index), ...options.headers }
+  const latest = Math.max(sourceOf(context, call.rest).run().index, tokenIndexOf(context, call))
+  const headers = { ...freshness(registry, latest), ...options.headers }
   if (!preparedQueryFor(state, call.rest).run().value) return errorReply(unknownQuery(), headers)
   const query = queryFor(state, call.rest)
   const near = nearOf(context, call, query)
@@ -210,23 +222,63 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
   })
 }
 
+/** The permissions that the query runs with. Rejects if its own token is unknown. */
+async function viewerOf({ registry }: RegistryContext, call: Call): Promise<Authorizer | undefined> {
+  const query = preparedQueryFor(registry.state, call.rest).run().value
+  return (query ? await withTokenOf(query, call) : call).rights.authorizer
+}
+
+/** Cancelled with the request, and when the query's own token no longer resolves to `viewer`. Cancel it to stop polling. */
+function pollToken(context: RegistryContext, call: Call, viewer: Authorizer | undefined): Cancellation {
+  const ended = new Cancellation()
+  ended.onCancel(call.request.cancellation.onCancel(() => ended.cancel()))
+  const poll = async (): Promise<void> => {
+    do await pause(context.clock, slowPollIntervalMs, ended)
+    while (!ended.cancelled && (await viewerOf(context, call))?.id === viewer?.id)
+  }
+  // Running the query reports the error.
+  const end = (): void => ended.cancel()
+  if (ownTokenOf(context, call)) poll().then(end, end)
+  return ended
+}
+
+/** When the query's own token may have last changed, so that a change between two requests is noticed. It wakes nobody. */
+function tokenIndexOf(context: RegistryContext, call: Call): number {
+  const secret = ownTokenOf(context, call)
+  if (!secret) return 0
+  const { registry } = context
+  const { access } = registry.state
+  const token = findToken(access, secret, {
+    hashOf: (text) => registry.hashOf(text),
+    nowMs: registry.nowMs(),
+  })
+  return Math.max(
+    token?.modifyIndex ?? 0,
+    access.all('policies').run().index,
+    access.all('roles').run().index,
+  )
+}
+
+/** Tokens have no effect while ACLs are disabled. */
+function ownTokenOf({ registry }: RegistryContext, { rest, rights }: Call): string | undefined {
+  return rights.authorizer && preparedQueryFor(registry.state, rest).run().value?.token
+}
+
 /** Everything in the state that the result for a name depends on. Its value is the interval at which the rest is polled. */
-function sourceOf({ registry }: RegistryContext, { rest: name, rights }: Call): Query<number> {
+function sourceOf({ registry }: RegistryContext, name: string, viewer?: Authorizer): Query<number> {
   const { state } = registry
   const kept = preparedQueryFor(state, name)
   const query = kept.run().value
   if (!query) return { ...kept, run: () => ({ index: kept.run().index, value: Infinity }) }
   const { search } = rendered(query, name)
-  const [viewer, localMs] =
-    query.token === '' ? [rights.authorizer, Infinity] : [undefined, slowPollIntervalMs]
   const isFederated = datacentersToSearch(registry.datacenters(), search).length > 0
-  const failoverMs = isFederated ? pollIntervalMs : hasFailover(search) ? slowPollIntervalMs : localMs
+  const failoverMs = isFederated ? pollIntervalMs : hasFailover(search) ? slowPollIntervalMs : Infinity
   return joined('', [kept, instancesOf(state, search)], ([, instances]) => {
     const [isWanted, isHealthy] = [wanted(search), healthy(search)]
     const hasLocal = instances.some(
       (each) => isWanted(each) && isHealthy(each) && (!viewer || visibleInstances.isShown(each, viewer)),
     )
-    return hasLocal ? localMs : failoverMs
+    return hasLocal ? Infinity : failoverMs
   })
 }
 

@@ -2,8 +2,9 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { type ApiHandler, replyOf } from '../../../src/ports/request.ts'
 import type { ClassifiedHandler } from '../../../src/ports/route.ts'
 import { fromNode } from '../../../src/api/index.ts'
+import { Cancellation } from '../../../src/base/cancellation.ts'
 import { failure } from '../../../src/base/failure.ts'
-import { aPreparedQuery, aCheck, aNode, aService } from '../../state/builders.ts'
+import { aPreparedQuery, aCheck, aNode, aPolicy, aRole, aService, aToken } from '../../state/builders.ts'
 import { tokens } from '../../support/access-control.ts'
 import { ask, registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 
@@ -297,7 +298,10 @@ describe('a follower of a query gets a change that raises no index', () => {
     )
     await turn()
     change()
-    world.clock.advance(withinMs)
+    for (let leftMs = withinMs; leftMs > 0; leftMs -= 1_000) {
+      world.clock.advance(Math.min(leftMs, 1_000))
+      await turn()
+    }
     await turn()
     return reply
   }
@@ -320,13 +324,17 @@ describe('a follower of a query gets a change that raises no index', () => {
     expect(await replyAfter(fail, { index: world.registry.index + 1 })).toMatchObject({ json: { Nodes: [] } })
   })
 
+  const fromFar = { json: { Datacenter: 'dc2', Nodes: [{ Node: { Node: 'far' } }] } }
+
   test.each([
-    ['far', { json: { Datacenter: 'dc2', Nodes: [{ Node: { Node: 'far' } }] } }],
-    ['all', undefined],
+    ['far', '', fromFar],
+    ['all', '', undefined],
+    ['all', 'far', fromFar],
+    ['far', 'all', undefined],
   ])(
-    'in another datacenter, only if its token cannot read the local instances: %s',
-    async (token, expected) => {
-      await createWithAcls({ Service: { Service: 'shop', Failover } })
+    'in another datacenter, only if the local instances cannot be read: caller %j, query %j',
+    async (token, Token, expected) => {
+      await createWithAcls({ Service: { Service: 'shop', Failover }, Token })
       const far = registryWorld()
       world.registry.others.set('dc2', far.api)
       expect({ reply: await replyAfter(() => register(far, 'far', {}), { token }) }).toMatchObject({
@@ -335,9 +343,62 @@ describe('a follower of a query gets a change that raises no index', () => {
     },
   )
 
-  test("in the permissions of the query's own token", async () => {
-    const acls = await createWithAcls({ Service: { Service: 'shop' }, Token: 'all' })
-    const reply = await replyAfter(() => acls.set('all', ''), { token: 'far', withinMs: 11_000 })
-    expect(reply).toMatchObject({ json: { Nodes: [] } })
+  const withToken = { Service: { Service: 'shop' }, Token: 'all' }
+
+  test.each([
+    ['loses its permissions', '', { json: { Nodes: [] } }],
+    ['is deleted', undefined, { status: 403 }],
+  ])("if the query's own token %s", async (_, rules, expected) => {
+    const acls = await createWithAcls(withToken)
+    const change = () => world.clock.after(25_000, () => acls.set('all', rules))
+    expect(await replyAfter(change, { withinMs: 36_000 })).toMatchObject(expected)
   })
+
+  test("but no reply before its time is up while the query's own token stays the same", async () => {
+    await createWithAcls(withToken)
+    expect(await replyAfter(() => {}, { withinMs: 290_000 })).toBeUndefined()
+    expect(await replyAfter(() => {}, { withinMs: 320_000 })).toMatchObject({ json: { Nodes: [{}] } })
+  })
+
+  test('and, with such a token, also a change that raises the index', async () => {
+    await createWithAcls(withToken)
+    const reply = await replyAfter(() => register(world, 'b', {}), { withinMs: 1 })
+    expect(reply).toMatchObject({ json: { Nodes: [{}, {}] } })
+  })
+
+  test.each(['cancellation', 'change'])('and its token is no longer polled after a %s', async (end) => {
+    await createWithAcls(withToken)
+    const cancellation = new Cancellation()
+    const reply = ask(world.api, `GET /v1/internal/query/q?stale&index=${world.registry.index}`, {
+      cancellation,
+    })
+    await turn()
+    if (end === 'change') register(world, 'b', {})
+    else cancellation.cancel()
+    await reply
+    expect(world.clock.pending).toBe(0)
+  })
+
+  test("if the query's own token was deleted between two requests", async () => {
+    const acls = await createWithAcls(withToken)
+    acls.set('all', undefined)
+    expect(await replyAfter(() => {}, { withinMs: 1 })).toMatchObject({ status: 403 })
+  })
+
+  test.each(['tokens', 'policies', 'roles'] as const)(
+    "if the query's own token changed between two requests, once: %s",
+    async (kind) => {
+      const acls = await createWithAcls(withToken)
+      const { index } = world.registry
+      const token = aToken({ secretHash: world.registry.hashOf('all') })
+      const records = { tokens: token, policies: aPolicy(), roles: aRole() }
+      world.registry.apply({ type: 'change-access', set: { [kind]: [records[kind]] }, remove: {} })
+      acls.set('all', '')
+      expect(await replyAfter(() => {}, { index, withinMs: 1 })).toMatchObject({
+        headers: { 'X-Consul-Index': String(index + 1) },
+        json: { Nodes: [] },
+      })
+      expect(await replyAfter(() => {}, { withinMs: 30_000 })).toBeUndefined()
+    },
+  )
 })
