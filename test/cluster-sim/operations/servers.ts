@@ -19,6 +19,8 @@ import {
 const needs = { servers: 3 } as const
 const timeoutMs = 90_000
 const serversMax = 6
+/** A stopping server waits this long for a leader. */
+const leaderlessMs = 5_000
 
 /** The operator makes one change at a time, and only to a healthy cluster. Then they wait until it is healthy again. */
 export async function change(run: Run, work: () => Promise<void>): Promise<void> {
@@ -105,12 +107,13 @@ async function removeServers(run: Run, old: readonly Host[], tell: Tell): Promis
   })
 }
 
-/** No server can hand over its vote while others are stopped too. If that leaves no leader, the operator keeps it, and tries again later. */
+/** No server can hand over its vote while others are stopped too, or cut off. If that leaves no leader, the operator keeps it, and tries again later. */
 async function stopBesideOthers(run: Run, old: Host, tell: Tell): Promise<void> {
   const others = run.cluster.servers.filter((host) => host !== old)
   const signalledMs = run.world.nowMs
   await old.stop('SIGTERM')
-  if (others.every((host) => host.runningSinceMs <= signalledMs)) return
+  const haveRun = others.every((host) => host.runningSinceMs <= signalledMs)
+  if (haveRun && !run.disruptions.isOngoing(others, leaderlessMs)) return
   if (await run.cluster.raftServers()) return
   tell(`${old.name} starts again, until the other servers are back`)
   old.start()

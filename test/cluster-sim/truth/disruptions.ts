@@ -63,6 +63,17 @@ export class Disruptions {
     )
   }
 
+  /** Whether a fault at one of these subjects has lasted that long, and is not over. The start of a new server is no fault. */
+  isOngoing(subjects: readonly Subject[], forMs: number): boolean {
+    return this.#episodes.some(
+      (each) =>
+        each.mayShow !== undefined &&
+        each.endMs === Infinity &&
+        each.fromMs <= this.#nowMs - forMs &&
+        subjects.some((one) => this.#disturbs(each, one, 0)),
+    )
+  }
+
   isEverythingCalm(forMs: number): boolean {
     return this.#cluster.hosts.every((host) => this.isCalm(host, forMs))
   }
