@@ -25,6 +25,8 @@ interface RouterParts {
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
   /** Whether this is the secret of a valid token that only this datacenter knows. */
   readonly isLocalToken: (secret: string) => boolean
+  /** Until then, this server may not have met any other, and cannot tell that a datacenter does not exist. */
+  readonly isCaughtUp: () => boolean
 }
 
 export class DatacenterRouter {
@@ -44,10 +46,10 @@ export class DatacenterRouter {
 
   /** Requests from another datacenter are never forwarded to a third. */
   async send(datacenter: string, request: ClassifiedRequest): Promise<ApiReply> {
-    const { datacenters } = this.#parts
-    const isRouted = request.headers[routedHeader] !== undefined
-    const clusters = isRouted ? undefined : datacenters.clusters(datacenter)
-    if (!clusters) return replyOf(failure('dc.unknown'))
+    const { datacenters, isCaughtUp } = this.#parts
+    if (request.headers[routedHeader] !== undefined) return replyOf(failure('dc.unknown'))
+    const clusters = datacenters.clusters(datacenter)
+    if (!clusters) return replyOf(failure(isCaughtUp() ? 'dc.unknown' : 'dc.unreachable'))
     const routed = { ...request, headers: this.#headersFor(request) }
     for (const { id, servers } of clusters) {
       const reply = await this.#ask(servers, routed, datacenter)

@@ -23,10 +23,11 @@ interface RouterParts {
   readonly network: Pick<Network, 'link' | 'credentials' | 'datacenters'>
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
   readonly state: Pick<StateReader, 'access'>
+  readonly raft: Pick<RaftServer, 'isCaughtUp'>
 }
 
 export function openRouter(
-  { datacenter, tools: { clock, log }, network, elsewhere, state }: RouterParts,
+  { datacenter, tools: { clock, log }, network, elsewhere, state, raft }: RouterParts,
   shutdown: Shutdown,
 ): DatacenterRouter {
   const { link, credentials, datacenters } = network
@@ -36,7 +37,8 @@ export function openRouter(
   const hashOf = (text: string): string => hash('sha256', text, 'base64')
   const isLocalToken = (secret: string): boolean =>
     findToken(state.access, secret, { hashOf, nowMs: Date.now() })?.isLocal ?? false
-  return new DatacenterRouter({ datacenters, link, reachability, elsewhere, isLocalToken })
+  const isCaughtUp = (): boolean => raft.isCaughtUp()
+  return new DatacenterRouter({ datacenters, link, reachability, elsewhere, isLocalToken, isCaughtUp })
 }
 
 interface RequestParts {

@@ -94,7 +94,10 @@ async function open<Api extends ServerApi>(
   const state = new StateStore(parts.tables)
   const group = await openGroup({ ...parts, grpc, state }, shutdown)
   const { raft } = group
-  const router = openRouter({ datacenter: config.datacenter, tools, network, elsewhere, state }, shutdown)
+  const router = openRouter(
+    { datacenter: config.datacenter, tools, network, elsewhere, state, raft },
+    shutdown,
+  )
   const snapshot = bootstrapSnapshot(parts, { raft, state, log })
   const gossip = Promise.withResolvers<Pools>()
   const pools = gossip.promise

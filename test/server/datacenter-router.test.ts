@@ -23,6 +23,7 @@ let lastHeaders: ApiRequest['headers']
 /** Servers of another cluster that has the same name. */
 let namesakes: string[]
 let noted: string[]
+let isCaughtUp: boolean
 let clock: ManualClock
 let router: DatacenterRouter
 let handler: ReturnType<DatacenterRouter['around']>
@@ -57,6 +58,7 @@ beforeEach(() => {
   asked = []
   namesakes = []
   noted = []
+  isCaughtUp = true
   clock = new ManualClock()
   const servers = (...addresses: string[]) => addresses.map((address) => ({ address }))
   const link = fakeLink((address, headers) => {
@@ -78,6 +80,7 @@ beforeEach(() => {
     reachability: new Reachability({ link, probes: fakeLink(() => {}), clock }),
     elsewhere: ({ query }) => query || undefined,
     isLocalToken: (secret) => secret === 'local',
+    isCaughtUp: () => isCaughtUp,
   })
   handler = router.around(async () => text('here'))
 })
@@ -99,6 +102,12 @@ test('the nearest server in the other datacenter is used', async () => {
   expect(await ask('GET /a')).toBe('here')
   expect(await ask('GET /a?dc2')).toBe('near')
   expect(await ask('GET /a?dc3')).toBe('No path to datacenter')
+})
+
+test('a server that has not caught up does not deny that a datacenter exists', async () => {
+  isCaughtUp = false
+  expect(await ask('GET /a?dc2')).toBe('near')
+  expect(await ask('GET /a?dc3')).toBe('Remote DC has no server currently reachable')
 })
 
 test('a request is routed between datacenters once', async () => {
@@ -204,6 +213,7 @@ test('a server that is there may take its time', async () => {
     link,
     reachability,
     isLocalToken: () => false,
+    isCaughtUp: () => true,
     elsewhere: () => 'dc2',
   })
   const reply = patient.send('dc2', classify(apiRequest('GET', '/a?index=1')))
