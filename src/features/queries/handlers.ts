@@ -1,9 +1,6 @@
 /** Prepared queries: saved searches, which DNS names can refer to. */
 import type { Authorizer, Permission } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
-import { findToken } from '../../access/token-policies.ts'
-import { Cancellation } from '../../base/cancellation.ts'
-import { pause } from '../../base/pause.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import { preparedQuery, type PreparedQueryData, type PreparedQueryRecord } from './record.ts'
 import { preparedQueries, preparedQueryFor, type SetPreparedQueryCommand } from './table.ts'
@@ -15,6 +12,7 @@ import { lookupFault } from '../../consul-json/uuid.ts'
 import { joined } from '../../api/reading/narrowing.ts'
 import { healthy, wanted } from './choice.ts'
 import { datacentersToSearch, hasFailover } from './failover.ts'
+import { pollToken, tokenIndexOf, viewerOf, withTokenOf } from './own-token.ts'
 import { instancesOf, run, type Found } from './run.ts'
 import { checkTemplate, rendered } from './template.ts'
 import { protectedHeader } from '../../api/reading/protected-instances.ts'
@@ -22,7 +20,7 @@ import { readOptions, refuseForeign, type ReadOptions } from '../../api/reading/
 import { freshness, read, waitForChange, type RegistryContext } from '../../api/reading/registry-context.ts'
 import { visibleInstances } from '../../api/reading/visibility.ts'
 import { hasName, visibleQueries, visibleQuery, withoutToken } from './visibility.ts'
-import { tokenHeader, type Rights } from '../../api/rights.ts'
+import type { Rights } from '../../api/rights.ts'
 import { emptyReply, encodedReply, errorReply, jsonReply, notAllowed } from '../../api/replies.ts'
 import { runSteps } from '../../base/steps.ts'
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
@@ -153,13 +151,6 @@ function wantsConnect({ query }: Call): boolean {
   })
 }
 
-/** A query that was saved with a token uses the permissions of that token, whoever runs it. */
-async function withTokenOf({ token }: PreparedQueryRecord, call: Call): Promise<Call> {
-  if (token === '') return call
-  const request = { ...call.request, headers: { ...call.request.headers, [tokenHeader]: token } }
-  return { ...call, request, rights: await call.rights.of(request) }
-}
-
 async function explain(context: RegistryContext, call: Call, name: string): Promise<ApiReply> {
   const { registry } = context
   const { rights } = call
@@ -177,7 +168,7 @@ async function explain(context: RegistryContext, call: Call, name: string): Prom
 
 /** Changes in other datacenters are not reported to us. */
 const pollIntervalMs = 1_000
-/** We are also not notified when a failover datacenter joins, or when the query's own token changes. */
+/** We are also not notified when a failover datacenter joins. */
 const slowPollIntervalMs = 10_000
 
 /** The same as `/execute`, but supports blocking queries. For agents that serve DNS. */
@@ -220,48 +211,6 @@ export async function followQuery(context: RegistryContext, call: Call): Promise
       IsForCaller: query.search.near === '_ip',
     },
   })
-}
-
-/** The permissions that the query runs with. Rejects if its own token is unknown. */
-async function viewerOf({ registry }: RegistryContext, call: Call): Promise<Authorizer | undefined> {
-  const query = preparedQueryFor(registry.state, call.rest).run().value
-  return (query ? await withTokenOf(query, call) : call).rights.authorizer
-}
-
-/** Cancelled with the request, and when the query's own token no longer resolves to `viewer`. Cancel it to stop polling. */
-function pollToken(context: RegistryContext, call: Call, viewer: Authorizer | undefined): Cancellation {
-  const ended = new Cancellation()
-  ended.onCancel(call.request.cancellation.onCancel(() => ended.cancel()))
-  const poll = async (): Promise<void> => {
-    do await pause(context.clock, slowPollIntervalMs, ended)
-    while (!ended.cancelled && (await viewerOf(context, call))?.id === viewer?.id)
-  }
-  // Running the query reports the error.
-  const end = (): void => ended.cancel()
-  if (ownTokenOf(context, call)) poll().then(end, end)
-  return ended
-}
-
-/** When the query's own token may have last changed, so that a change between two requests is noticed. It wakes nobody. */
-function tokenIndexOf(context: RegistryContext, call: Call): number {
-  const secret = ownTokenOf(context, call)
-  if (!secret) return 0
-  const { registry } = context
-  const { access } = registry.state
-  const token = findToken(access, secret, {
-    hashOf: (text) => registry.hashOf(text),
-    nowMs: registry.nowMs(),
-  })
-  return Math.max(
-    token?.modifyIndex ?? 0,
-    access.all('policies').run().index,
-    access.all('roles').run().index,
-  )
-}
-
-/** Tokens have no effect while ACLs are disabled. */
-function ownTokenOf({ registry }: RegistryContext, { rest, rights }: Call): string | undefined {
-  return rights.authorizer && preparedQueryFor(registry.state, rest).run().value?.token
 }
 
 /** Everything in the state that the result for a name depends on. Its value is the interval at which the rest is polled. */
