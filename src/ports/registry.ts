@@ -62,6 +62,8 @@ export interface RegistryWriter {
 export interface OtherServers {
   /** Returns all known datacenters: first this one, then the others by distance. */
   datacenters(): readonly string[]
+  /** Returns the others that are known to exist, but of which no server is known. */
+  missingDatacenters(): readonly string[]
   /** Sends the request to a server of that datacenter. */
   inDatacenter(name: string, request: ApiRequest): Promise<ApiReply>
   /** Whether none of the datacenter's servers responded recently. */

@@ -130,6 +130,10 @@ export class ServerRegistry implements Registry {
     return this.#parts.network.datacenters.names()
   }
 
+  missingDatacenters(): readonly string[] {
+    return this.#parts.network.datacenters.missing()
+  }
+
   inDatacenter(name: string, request: ApiRequest): Promise<ApiReply> {
     const { router, classify } = this.#parts
     return router.send(name, classify(request))

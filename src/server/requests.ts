@@ -24,10 +24,11 @@ interface RouterParts {
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
   readonly state: Pick<StateReader, 'access'>
   readonly raft: Pick<RaftServer, 'isCaughtUp'>
+  readonly snapshot: Pick<BootstrapSnapshot, 'isAwaited'>
 }
 
 export function openRouter(
-  { datacenter, tools: { clock, log }, network, elsewhere, state, raft }: RouterParts,
+  { datacenter, tools: { clock, log }, network, elsewhere, state, raft, snapshot }: RouterParts,
   shutdown: Shutdown,
 ): DatacenterRouter {
   const { link, credentials, datacenters } = network
@@ -37,7 +38,7 @@ export function openRouter(
   const hashOf = (text: string): string => hash('sha256', text, 'base64')
   const isLocalToken = (secret: string): boolean =>
     findToken(state.access, secret, { hashOf, nowMs: Date.now() })?.isLocal ?? false
-  const isCaughtUp = (): boolean => raft.isCaughtUp()
+  const isCaughtUp = (): boolean => raft.isCaughtUp() && !snapshot.isAwaited()
   return new DatacenterRouter({ datacenters, link, reachability, elsewhere, isLocalToken, isCaughtUp })
 }
 

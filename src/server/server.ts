@@ -94,11 +94,11 @@ async function open<Api extends ServerApi>(
   const state = new StateStore(parts.tables)
   const group = await openGroup({ ...parts, grpc, state }, shutdown)
   const { raft } = group
+  const snapshot = bootstrapSnapshot(parts, { raft, state, log })
   const router = openRouter(
-    { datacenter: config.datacenter, tools, network, elsewhere, state, raft },
+    { datacenter: config.datacenter, tools, network, elsewhere, state, raft, snapshot },
     shutdown,
   )
-  const snapshot = bootstrapSnapshot(parts, { raft, state, log })
   const gossip = Promise.withResolvers<Pools>()
   const pools = gossip.promise
   const registry = new ServerRegistry(

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { ask, registryWorld, type RegistryWorld } from '../support/api-world.ts'
 
 const weights = { Passing: 1, Warning: 1 }
@@ -326,4 +326,13 @@ test.each([
   const target = `PUT /v1/catalog/deregister?max-create-index=${index}`
   expect((await ask(api, target, { body: { ...body, ...fields } })).status).toBe(status)
   expect(registry.state.catalog.service('n1', 'web')?.createIndex).toBe(stays ? 11 : undefined)
+})
+
+test('the complete list of datacenters has the missing ones too, and needs the state', async () => {
+  const { api, registry } = registryWorld()
+  vi.spyOn(registry, 'missingDatacenters').mockReturnValue(['west'])
+  expect((await ask(api, 'GET /v1/catalog/datacenters?complete')).json).toEqual(['dc1', 'west'])
+  vi.spyOn(registry, 'isCaughtUp').mockReturnValue(false)
+  expect(await ask(api, 'GET /v1/catalog/datacenters?complete')).toMatchObject({ status: 500 })
+  expect((await ask(api, 'GET /v1/catalog/datacenters')).json).toEqual(['dc1'])
 })

@@ -29,7 +29,7 @@ function start(translateWanAddrs: boolean): void {
   there = registryWorld()
   /** Routes requests like the servers of dc1: dc2 answers itself, unless it is down. */
   const handler: ApiHandler = async (request) => {
-    if (request.path === '/v1/catalog/datacenters')
+    if (request.path === '/v1/catalog/datacenters' && request.query.startsWith('complete'))
       return { status: 200, headers: {}, body: Buffer.from('["dc1", "dc2"]') }
     if (!/(^|&)dc=dc2\b/.test(request.query)) return replyOf(failure('dc.unknown'))
     if (isDown) return replyOf(failure('dc.unreachable'))

@@ -52,6 +52,10 @@ export class LocalRegistry implements Registry {
     return [this.datacenter, ...this.others.keys()]
   }
 
+  missingDatacenters(): readonly string[] {
+    return []
+  }
+
   inDatacenter(name: string, request: ApiRequest): Promise<ApiReply> {
     return this.others.get(name)?.(request) ?? Promise.resolve(replyOf(failure('dc.unknown')))
   }

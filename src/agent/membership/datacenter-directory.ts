@@ -83,6 +83,12 @@ export class DatacenterDirectory {
     return [this.here, ...others.map(({ name }) => name)]
   }
 
+  /** The datacenters that are known to exist, but of which gossip has reported no server yet. */
+  missing(): string[] {
+    this.#updateKnown()
+    return this.#known?.missing() ?? []
+  }
+
   /** Servers that reported a coordinate, including this agent, by their names in their own datacenter. */
   coordinates(): (NodeCoordinate & { readonly datacenter: string })[] {
     return [...this.#servers].flatMap(([datacenter, servers]) =>

@@ -39,6 +39,10 @@ export class KnownDatacenters {
     return this.#missing.has(name) && this.#parts.clock.nowMs() < this.#untilMs
   }
 
+  missing(): string[] {
+    return [...this.#missing].filter((name) => this.isMissing(name))
+  }
+
   /** Other servers may not have heard yet of a removal that we have seen. */
   hear(rumors: ReturnType<GossipPool['rumors']>): void {
     for (const [name, servers] of Map.groupBy(rumors, ([server]) => /\.([\w-]+)$/.exec(server)?.[1])) {
@@ -55,7 +59,7 @@ export class KnownDatacenters {
       this.#missing.delete(name)
       this.#seen.add(name)
     }
-    const names = [...present, ...[...this.#missing].filter((name) => this.isMissing(name))]
+    const names = [...present, ...this.missing()]
     const text = names.toSorted().join('\n')
     if (file === undefined || text === this.#text) return
     this.#text = text

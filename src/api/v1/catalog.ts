@@ -29,10 +29,16 @@ import {
 import { jsonReply } from '../replies.ts'
 
 /** Every server can respond without the leader. In Consul the response may come from a cache. */
-export function listDatacenters({ registry }: RegistryContext, { request: { scope } }: Call): ApiReply {
+export function listDatacenters(
+  { registry }: RegistryContext,
+  { request: { scope }, query }: Call,
+): ApiReply {
   if (scope.refusal !== undefined) throw failure('api.bad-request', { reason: scope.refusal })
   const headers = scope.isCached ? cachedRead(scope, registry).headers : {}
-  return jsonReply(registry.datacenters(), 200, headers)
+  if (!query.has('complete')) return jsonReply(registry.datacenters(), 200, headers)
+  // DNS denies the names of all datacenters that are not listed.
+  if (!registry.isCaughtUp()) throw failure('raft.no-leader')
+  return jsonReply([...registry.datacenters(), ...registry.missingDatacenters()], 200, headers)
 }
 
 export function listNodes(context: RegistryContext, call: Call): Promise<ApiReply> {

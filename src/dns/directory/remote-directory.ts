@@ -87,7 +87,7 @@ export class RemoteDirectory implements Directory {
   }
 
   datacenters(): Query<readonly string[] | Pending> {
-    return this.#query('/v1/catalog/datacenters', readDatacenters)
+    return this.#query('/v1/catalog/datacenters?complete', readDatacenters)
   }
 
   addressOwner(address: string): Query<AddressOwner | undefined | Pending> {
