@@ -1,6 +1,7 @@
 /** Names of other datacenters, as answered by a server. */
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { type ApiHandler, replyOf } from '../../src/ports/request.ts'
+import { jsonReply } from '../../src/api/replies.ts'
 import { failure } from '../../src/base/failure.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
 import { RemoteDirectory } from '../../src/dns/directory/remote-directory.ts'
@@ -17,6 +18,7 @@ let here: DnsWorld
 let there: RegistryWorld
 let far: RemoteDirectory
 let isDown = false
+let hasState = true
 
 beforeEach(() => start(false))
 afterEach(async () => {
@@ -29,8 +31,10 @@ function start(translateWanAddrs: boolean): void {
   there = registryWorld()
   /** Routes requests like the servers of dc1: dc2 answers itself, unless it is down. */
   const handler: ApiHandler = async (request) => {
-    if (request.path === '/v1/catalog/datacenters' && request.query.startsWith('complete'))
-      return { status: 200, headers: {}, body: Buffer.from('["dc1", "dc2"]') }
+    if (request.path === '/v1/catalog/datacenters') {
+      if (!request.query.startsWith('complete')) return jsonReply(['dc1', 'dc2'])
+      return hasState ? jsonReply(['dc1', 'dc2', 'unseen']) : replyOf(failure('raft.no-leader'))
+    }
     if (!/(^|&)dc=dc2\b/.test(request.query)) return replyOf(failure('dc.unknown'))
     if (isDown) return replyOf(failure('dc.unreachable'))
     return there.api({ ...request, query: request.query.replace('dc=dc2', '') })
@@ -132,6 +136,20 @@ test('names between a datacenter and its services exist if the datacenter does',
     expect([name, (await ask(name)).code]).toEqual([name, 0])
   for (const name of ['dc3.consul', 'service.dc3.consul'])
     expect([name, (await ask(name)).code]).toEqual([name, noSuchName])
+})
+
+test('so do those of a datacenter that the server has not seen yet', async () => {
+  expect((await ask('service.unseen.consul')).code).toBe(0)
+})
+
+test('a server without the state confirms the datacenters that it sees, and denies none', async () => {
+  hasState = false
+  onTestFinished(() => void (hasState = true))
+  const [seen, unknown] = [ask('service.dc2.consul'), ask('service.dc3.consul')]
+  await new Promise((resume) => setImmediate(resume))
+  here.clock.advance(5_000)
+  const serverFailure = 2
+  expect([(await seen).code, (await unknown).code]).toEqual([0, serverFailure])
 })
 
 test('names in an unreachable datacenter fail immediately, until it returns', async () => {

@@ -202,7 +202,10 @@ export class Lookup {
   }
 
   #isDatacenter(name: string | undefined): boolean {
-    return name === undefined || this.#read(this.#directory.datacenters())?.includes(name) === true
+    if (name === undefined) return true
+    const isIn = (list: 'seen' | 'complete'): boolean =>
+      this.#read(this.#directory.datacenters(list))?.includes(name) === true
+    return isIn('seen') || isIn('complete')
   }
 
   /**

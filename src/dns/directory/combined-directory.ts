@@ -31,8 +31,8 @@ export class CombinedDirectory implements Directory {
     return datacenter === undefined && this.#isLocalComplete() ? this.#local : this.#remote
   }
 
-  datacenters(): ReturnType<Directory['datacenters']> {
-    return this.#remote.datacenters()
+  datacenters(...query: Parameters<Directory['datacenters']>): ReturnType<Directory['datacenters']> {
+    return this.#remote.datacenters(...query)
   }
 
   declared(...query: Parameters<Directory['declared']>): ReturnType<Directory['declared']> {

@@ -44,8 +44,11 @@ export interface Scope {
 export interface Directory {
   instances(service: string, datacenter?: string): Query<readonly Instance[] | Pending>
   node(name: string, datacenter?: string): Query<{ readonly node: Node } | undefined | Pending>
-  /** The names of all known datacenters, in lower case. */
-  datacenters(): Query<readonly string[] | Pending>
+  /**
+   * The names of datacenters, in lower case. Any server lists the `seen` ones. Only the `complete` list shows that a datacenter does not
+   * exist, but it needs a server with the cluster state.
+   */
+  datacenters(list: 'seen' | 'complete'): Query<readonly string[] | Pending>
   declared(declaration: DeclaredName, name: string, scope: Scope): Query<Declared | undefined | Pending>
   /**
    * `address` consists of hexadecimal digits. If the query has no topics, its result may change at any time.

@@ -86,8 +86,8 @@ export class RemoteDirectory implements Directory {
     return this.#query(`${target}#${declaration.label}`, read)
   }
 
-  datacenters(): Query<readonly string[] | Pending> {
-    return this.#query('/v1/catalog/datacenters?complete', readDatacenters)
+  datacenters(list: 'seen' | 'complete'): Query<readonly string[] | Pending> {
+    return this.#query(`/v1/catalog/datacenters${list === 'complete' ? '?complete' : ''}`, readDatacenters)
   }
 
   addressOwner(address: string): Query<AddressOwner | undefined | Pending> {

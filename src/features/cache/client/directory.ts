@@ -75,7 +75,7 @@ export function cachedDirectory(parts: DirectoryParts): Directory {
       }
       return queryOf(held, found === pending ? nodeOfInstance(held, parts, foldCase(name)) : found)
     },
-    datacenters: () => remote.datacenters(),
+    datacenters: (list) => remote.datacenters(list),
     declared: (declaration, name, scope) => remote.declared(declaration, name, scope),
     addressOwner: (address) => remote.addressOwner(address),
     watch: (topics, run) => watch(parts, topics, run),
