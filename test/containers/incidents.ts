@@ -1,4 +1,6 @@
 /** Containers die in every way beside a client agent, and a receiver gets the messages. One of the ways takes a minute. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -156,12 +158,26 @@ async function kill(scene: Scene): Promise<void> {
   expect((await announced(scene, 'killed', 'gone')).Text).toContain('was killed (exit code 137)')
 }
 
+async function untilEvent(id: string, event: string): Promise<void> {
+  const filters = [`--filter=container=${id}`, `--filter=event=${event}`]
+  const events = spawn('docker', ['events', '--since=5m', ...filters])
+  try {
+    await once(events.stdout, 'data', { signal: AbortSignal.timeout(timeoutMs) })
+  } finally {
+    events.kill()
+  }
+}
+
+/** containerd can drop or delay the `oom` event of a container that exits immediately, so the shell outlives its child. */
 async function runOutOfMemory(scene: Scene): Promise<void> {
-  const script =
-    'until [ -e /tmp/ill ]; do busybox sleep 0.1; done; exec busybox dd if=/dev/zero of=/dev/null bs=64M count=1'
+  const untilFile = (name: string): string => `until [ -e /tmp/${name} ]; do busybox sleep 0.1; done`
+  const allocate = 'busybox dd if=/dev/zero of=/dev/null bs=64M count=1'
+  const script = `${untilFile('ill')}; ${allocate}; code=$?; ${untilFile('reported')}; exit $code`
   const id = await start('hungry', ['--memory=16m', '--memory-swap=16m'], script)
   await reaches(scene, 'hungry', 'State == passing')
   await docker('exec', '--detach', id, 'busybox', 'touch', '/tmp/ill')
+  await untilEvent(id, 'oom')
+  await docker('exec', '--detach', id, 'busybox', 'touch', '/tmp/reported')
   expect((await announced(scene, 'hungry', 'gone')).Text).toContain('ran out of memory (exit code 137)')
 }
 
