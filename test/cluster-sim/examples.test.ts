@@ -17,18 +17,16 @@ const worker = simulator.newWorker()
 /** Any change of the agent shifts the timing of a seed, and most faults need some luck. */
 const seedsMax = 60
 
-test.each(Object.keys(expectedFailures))(
-  'the expected failure %s still occurs',
-  { timeout: 600_000 },
-  async (name) => {
-    const plan = planOf(name)
-    for (let seed = plan.seed; seed < plan.seed + seedsMax; seed++)
-      if (expectedFailureOf(await worker.attempt({ plan: { ...plan, seed }, bundles })) === name) return
-    expect.fail(`${seedsMax} seeds do not show it; if it is fixed, move its entry in expected-failures.ts`)
-  },
-)
+const unfixed = Object.keys(expectedFailures).filter((name) => !expectedFailures[name]?.fixedIn)
 
-test.each(names.filter((name) => !Object.hasOwn(expectedFailures, name)))(
+test.each(unfixed)('the expected failure %s still occurs', { timeout: 600_000 }, async (name) => {
+  const plan = planOf(name)
+  for (let seed = plan.seed; seed < plan.seed + seedsMax; seed++)
+    if (expectedFailureOf(await worker.attempt({ plan: { ...plan, seed }, bundles })) === name) return
+  expect.fail(`${seedsMax} seeds do not show it; if it is fixed, set fixedIn in expected-failures.ts`)
+})
+
+test.each(names.filter((name) => !unfixed.includes(name)))(
   'the fault %s stays fixed',
   { timeout: 120_000 },
   async (name) => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect } from 'vitest'
 import { buildBundles } from './host/bundle.ts'
-import type { Bundles, SourceEdit } from './host/world.ts'
+import { lastRelease, type Bundles, type SourceEdit } from './host/world.ts'
 import { Search } from './search/search.ts'
 import { commandFor, storyOf } from './search/story.ts'
 import { Worker } from './search/workers.ts'
@@ -23,7 +23,7 @@ export function useSimulator(): Fixture {
     rmSync(folder, { recursive: true })
   })
   return {
-    build: (edit) => buildBundles(folder, { releases: ['current', '0.5.0'], ...(edit && { edit }) }),
+    build: (edit) => buildBundles(folder, { releases: ['current', lastRelease], ...(edit && { edit }) }),
     newWorker: () => workers[workers.push(new Worker()) - 1] as Worker,
   }
 }

@@ -5,12 +5,15 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { expectedFailureOf } from './expected-failures.ts'
 import { buildBundles } from './host/bundle.ts'
+import { lastRelease, type Release } from './host/world.ts'
 import { mutations } from './mutations.ts'
 import { operations } from './operations/operations.ts'
 import type { Plan } from './plan.ts'
+import { Comparison } from './scores/comparison.ts'
 import type { Outcome } from './search/attempt.ts'
 import { loadPlan, savePlan } from './search/plan-file.ts'
 import { Search } from './search/search.ts'
+import { distribute, plansWithin } from './search/seeds.ts'
 import { select, shrink, type Selection } from './search/shrink.ts'
 import { commandFor, storyOf } from './search/story.ts'
 import { Worker } from './search/workers.ts'
@@ -35,6 +38,8 @@ Replay:  npm run simulate -- --seed=N
   --log            print the logs of all agents too
 
 Both:
+  --compare        score each plan on ${lastRelease} and on the current code, and print the plans that got worse
+  --against=0.5.0  compare with that release instead
   --mutation=NAME  plant a bug of test/cluster-sim/mutations.ts`
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const
@@ -53,6 +58,8 @@ const options = {
   shrink: flag,
   save: text,
   log: flag,
+  compare: flag,
+  against: text,
   mutation: text,
   help: flag,
 }
@@ -115,6 +122,8 @@ if (values.help) {
   console.log(usage)
   process.exit(0)
 }
+for (const name of ['shrink', 'save'] as const)
+  if (values[name] && values.compare) refuse(`--${name} does not work with --compare; leave out one of them`)
 if (values.plan && values.shrink) refuse('--shrink needs --seed, not --plan')
 for (const name of ['keep', 'plain', 'shrink'] as const)
   if (values[name] && values.seed === undefined) refuse(`--${name} needs --seed`)
@@ -141,13 +150,14 @@ process.on('exit', () => {
 })
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130))
 
-const needsOldRelease = replayed?.settings.oldRelease !== 'none'
+const baseline = (values.against ?? lastRelease) as Release
+const needsOldRelease = values.compare || replayed?.settings.oldRelease !== 'none'
 const bundles = await buildBundles(folder, {
-  releases: needsOldRelease ? ['current', '0.5.0'] : ['current'],
+  releases: needsOldRelease ? [...new Set<Release>(['current', lastRelease, baseline])] : ['current'],
   ...(edit && { edit }),
 })
 try {
-  process.exit((await (replayed ? replay(replayed) : search())) ? 0 : 1)
+  process.exit((await (values.compare ? compare() : replayed ? replay(replayed) : search())) ? 0 : 1)
 } catch (error) {
   console.error(`The simulator has failed with ${(error as Error).message}`)
   process.exit(2)
@@ -168,6 +178,18 @@ async function search(): Promise<boolean> {
   const [first] = running.unexpected
   if (first && !bounds.keepsGoing) await explain(first)
   return !first
+}
+
+/** Resolves with whether no plan got worse. */
+async function compare(): Promise<boolean> {
+  if (!replayed) console.log(`Comparing with ${baseline} from seed ${bounds.firstSeed} …`)
+  const comparison = new Comparison(bundles, baseline, values.log)
+  await distribute(replayed ? [replayed].values() : plansWithin(bounds), workers, async (plan, own) => {
+    const result = await comparison.add(plan, own)
+    if (result.isWorse || replayed) await write(`${comparison.describe(result)}\n`)
+  })
+  if (!replayed) await write(comparison.summary())
+  return comparison.worseSeeds.length === 0
 }
 
 async function replay(plan: Plan): Promise<boolean> {
@@ -199,6 +221,10 @@ async function print(outcome: Outcome): Promise<void> {
     ...(expected ? [`It matches the expected failure "${expected}".`] : []),
     `Hash: ${outcome.hash}`,
   ]
-  // A pipe must have taken all of it before the process exits.
-  await new Promise((written) => process.stdout.write(`${report.join('\n')}\n`, written))
+  await write(report.join('\n'))
+}
+
+/** A pipe must have taken all of it before the process exits. */
+async function write(lines: string): Promise<void> {
+  await new Promise((written) => process.stdout.write(`${lines}\n`, written))
 }

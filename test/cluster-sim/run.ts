@@ -1,16 +1,20 @@
-/** One life of a cluster: its set-up, the overlapping steps of a plan, and the healing. It ends at the first broken promise. */
+/** One life of a cluster: its set-up, the overlapping steps of a plan, and the healing. */
 import { Cluster } from './cluster/cluster.ts'
 import { outside } from './cluster/config.ts'
 import type { Host } from './cluster/host.ts'
 import { setUp } from './cluster/set-up.ts'
 import { Tokens } from './cluster/tokens.ts'
-import type { World } from './host/world.ts'
+import type { Release, World } from './host/world.ts'
 import { reconnectMs } from './operations/operation.ts'
 import { operations, perform } from './operations/operations.ts'
 import type { Plan, Step } from './plan.ts'
+import { formatLine, type Action, type Line, type Report } from './report.ts'
+import { keepScores } from './scores/keeper.ts'
+import { noScores } from './scores/scores.ts'
 import type { Settings } from './settings.ts'
 import { differenceIn } from './truth/convergence.ts'
 import { Disruptions } from './truth/disruptions.ts'
+import { noJudgements } from './truth/judgements.ts'
 import type { PromiseName } from './truth/promises.ts'
 import { Backups } from './users/backups.ts'
 import { watchClocks } from './users/clocks.ts'
@@ -20,31 +24,12 @@ import { handoverMs, Lock } from './users/locks.ts'
 import { Programs } from './users/programs.ts'
 import { Receiver } from './users/receiver.ts'
 
-/** A step that had an effect. Its times count from the end of the set-up. */
-export interface Action {
-  readonly step: Step
-  /** Its first line in the story. */
-  readonly line: Line
-  /** Undefined if it lasted until the end of the run. */
-  untilMs?: number
-}
-
-export interface Line {
-  readonly atMs: number
-  readonly text: string
-  /** The hosts that it is about, by numbers that outlast a rename. */
-  readonly hosts: readonly number[]
-}
-
-export const formatLine = ({ atMs, text }: Line): string =>
-  `${(atMs / 1_000).toFixed(1).padStart(6)} s  ${text}`
-
-export interface Report {
-  readonly violation: (Line & { readonly promise: PromiseName }) | undefined
-  readonly story: readonly Line[]
-  readonly actions: readonly Action[]
-  readonly answers: number
-  readonly log: readonly string[]
+export interface RunOptions {
+  /** Of all hosts that the plan does not start with the last release. */
+  readonly release?: Release
+  /** The run measures its scores, and goes on after a broken promise. */
+  readonly isScored?: boolean
+  readonly keepsLog?: boolean
 }
 
 /** No step needs longer, unless the cluster is stuck. */
@@ -57,6 +42,7 @@ export class Run {
   readonly world: World
   readonly seed: number
   readonly settings: Settings
+  readonly release: Release
   readonly cluster: Cluster
   readonly disruptions: Disruptions
   readonly tokens = new Tokens(this)
@@ -67,6 +53,9 @@ export class Run {
   readonly receiver: Receiver
   /** How many were judged. */
   answers = 0
+  readonly judgements = noJudgements()
+  readonly scores = noScores()
+  readonly #isScored: boolean
   readonly #steps: readonly Step[]
   readonly #story: Line[] = []
   readonly #actions: Action[] = []
@@ -78,12 +67,14 @@ export class Run {
   #isExclusive = false
   #isAbandoned = false
 
-  constructor(world: World, { seed, settings, steps }: Plan, keepsLog: boolean) {
+  constructor(world: World, { seed, settings, steps }: Plan, options: RunOptions) {
     this.world = world
     this.seed = seed
     this.settings = settings
     this.#steps = steps
-    this.#log = keepsLog ? [] : undefined
+    this.release = options.release ?? 'current'
+    this.#isScored = options.isScored ?? false
+    this.#log = options.keepsLog ? [] : undefined
     world.addMachine(outside.address)
     this.cluster = new Cluster(this)
     this.disruptions = new Disruptions(this.cluster)
@@ -97,9 +88,12 @@ export class Run {
     const log = this.#log ?? []
     return {
       violation: this.#violation,
+      isAbandoned: this.#isAbandoned,
       story: this.#story,
       actions: this.#actions,
       answers: this.answers,
+      judgements: this.judgements,
+      scores: this.scores,
       log,
     }
   }
@@ -109,8 +103,19 @@ export class Run {
   }
 
   fail(promise: PromiseName, text: string, hosts: readonly Host[] = []): void {
-    if (this.#isAbandoned) return
-    this.#violation ??= { promise, ...this.#lineOf(text, hosts) }
+    if (this.#isAbandoned || this.#violation) return
+    const old = this.cluster.everyHost.filter(({ hasRunLastRelease }) => hasRunLastRelease)
+    const onLastRelease = {
+      agents: old.some((host) => hosts.includes(host)),
+      servers: old.some(({ isServer }) => isServer),
+    }
+    this.#violation = { promise, onLastRelease, ...this.#lineOf(text, hosts) }
+    if (!this.#isScored) this.#ended.resolve()
+  }
+
+  /** The cluster is stuck, so even a scored run ends. */
+  giveUp(text: string): void {
+    this.fail('converges', text)
     this.#ended.resolve()
   }
 
@@ -150,9 +155,9 @@ export class Run {
   /** An empty server that reaches no other cannot know of the cluster. Nothing is promised from then on. */
   #onSecondCluster(host: Host): void {
     if (this.isOnlyFault()) return
-    this.tell(`${host.name} may have reached no other server, and founds a cluster; the run ends`, host)
+    this.tell(`${host.name} may have reached no other server, and founds a cluster`, host)
     this.#isAbandoned = true
-    this.#ended.resolve()
+    if (!this.#isScored) this.#ended.resolve()
   }
 
   hasHappened(type: Step['type']): boolean {
@@ -188,6 +193,7 @@ export class Run {
     this.cluster.expectsFounding = false
     watchConditions(this)
     watchClocks(this)
+    if (this.#isScored) keepScores(this)
     await Promise.all(this.#steps.map((step) => this.#take(step)))
     await this.world.sleep(Math.max(0, this.disruptions.overAtMs - this.world.nowMs))
     this.tell('all faults are over')
@@ -210,7 +216,7 @@ export class Run {
     if (isFault) this.#runningFaults++
     let action: Action | undefined
     const deadline = setTimeout(async () => {
-      this.fail('converges', `the step ${step.type} does not end: ${await differenceIn(this)}`)
+      this.giveUp(`the step ${step.type} does not end: ${await differenceIn(this)}`)
     }, stepMsMax)
     await perform(this, step, (text, ...hosts) => {
       if (!action) this.#actions.push((action = { step, line: this.#lineOf(text, hosts) }))

@@ -10,7 +10,7 @@ export interface Settings {
   /** The token of an agent may write its node, but read no service. */
   readonly hasNarrowAgentTokens: boolean
   readonly hasSecondDatacenter: boolean
-  /** The hosts that start with 0.5.0. */
+  /** The hosts that start with the last release. */
   readonly oldRelease: 'none' | 'clients' | 'some' | 'all'
   readonly leavesOnTerminate: boolean
   /** Each new server happens to get a higher ID than all before it. */

@@ -1,9 +1,9 @@
 /** A machine with its agent, which a service manager restarts on failure. */
 import { Agent } from 'node:http'
-import type { AgentProcess, Machine, Release, Signal } from '../host/world.ts'
+import { lastRelease, type AgentProcess, type Machine, type Release, type Signal } from '../host/world.ts'
 import type { Run } from '../run.ts'
 import { configOf } from './config.ts'
-import { jsonOf, send, type Reply, type Sending } from './http.ts'
+import { isFailure, jsonOf, send, type Reply, type Sending } from './http.ts'
 import { secrets } from './tokens.ts'
 
 export type Datacenter = 'east' | 'west'
@@ -24,7 +24,9 @@ export class Host {
   readonly isServer: boolean
   readonly datacenter: Datacenter
   readonly machine: Machine
-  release: Release = 'current'
+  /** It runs the last release, whichever release the run tests. */
+  isOld = false
+  hasRunLastRelease = false
   /** Settings of this host alone. */
   readonly config: Record<string, unknown> = {}
   readonly tokens: { agent?: string | undefined; dns?: string | undefined } = {}
@@ -56,6 +58,15 @@ export class Host {
     return this.machine.address
   }
 
+  /** Its agent has started, and is not paused. */
+  get isServing(): boolean {
+    return Math.max(this.runningSinceMs, this.readySinceMs) < Infinity
+  }
+
+  get release(): Release {
+    return this.isOld ? lastRelease : this.#run.release
+  }
+
   start(): void {
     this.#isWanted = true
     if (this.#process) return
@@ -66,6 +77,7 @@ export class Host {
       this.#run.log(this, line)
     })
     this.#process = process
+    this.hasRunLastRelease ||= this.release === lastRelease
     this.runningSinceMs = this.#run.world.nowMs
     if (this.isServer) this.#run.cluster.serverStartsMs.push(this.runningSinceMs)
     void process.exited.then(({ crash }) => this.#onExit(crash))
@@ -102,10 +114,12 @@ export class Host {
   }
 
   /** As an operator on this host, unless another token is given. */
-  ask(line: string, sending: Sending = {}): Promise<Reply> {
-    if (!this.machine.isOn)
-      return Promise.resolve({ status: 0, headers: {}, body: Buffer.from('the host is off') })
-    return send(this.#connections, this.address, line, { token: secrets.management, ...sending })
+  async ask(line: string, sending: Sending = {}): Promise<Reply> {
+    if (!this.machine.isOn) return { status: 0, headers: {}, body: Buffer.from('the host is off') }
+    const isCounted = sending.token === secrets.programs && this.isServing
+    const reply = await send(this.#connections, this.address, line, { token: secrets.management, ...sending })
+    if (isCounted && isFailure(reply)) this.#run.scores.failedCalls++
+    return reply
   }
 
   /** Undefined unless the status is 200. */

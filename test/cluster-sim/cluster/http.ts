@@ -47,5 +47,12 @@ export function send(agent: Agent, address: string, line: string, sending: Sendi
 
 export const jsonOf = <T>({ body }: Reply): T => JSON.parse(body.toString() || 'null') as T
 
+/** The status is 500, as in Consul, but this is a regular answer. */
+export const namesEndedSession = ({ body }: Reply): boolean => body.includes('invalid session')
+
+/** Programs have a valid token and stay below all limits, so 403 and 429 are failures too. */
+export const isFailure = (reply: Reply): boolean =>
+  ![200, 404, 409].includes(reply.status) && !namesEndedSession(reply)
+
 export const describeReply = ({ status, body }: Reply): string =>
   `${status} ${body.toString().trim().slice(0, 200)}`

@@ -9,7 +9,7 @@ const setUpMs = 60_000
 
 export async function setUp(run: Run): Promise<void> {
   const { cluster, settings, world, programs } = run
-  const deadline = setTimeout(() => run.fail('converges', 'the cluster does not form'), setUpMs)
+  const deadline = setTimeout(() => run.giveUp('the cluster does not form'), setUpMs)
   world.network.latencyMs = settings.latencyMs
   const servers = Array.from({ length: settings.servers }, () => cluster.addServer())
   const clients = ['a', 'b'].map((name) => cluster.add(name, { isServer: false, datacenter: 'east' }))
@@ -19,7 +19,7 @@ export async function setUp(run: Run): Promise<void> {
   const old = { none: [], clients, some: [servers.at(-1), clients[0]], all: cluster.hosts }[
     settings.oldRelease
   ]
-  for (const host of old) if (host) host.release = '0.5.0'
+  for (const host of old) if (host) host.isOld = true
   for (const server of servers) cluster.group.add(server)
   cluster.publishServers()
   for (const server of servers) server.start()

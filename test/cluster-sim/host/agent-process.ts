@@ -55,7 +55,7 @@ class Agent implements AgentProcess {
 
   async #main(bundle: string): Promise<void> {
     const { flags, release } = this.#launch
-    const isIsolated = release !== 'current' || this.#machine.host.simulation.isolatesModules === true
+    const isIsolated = release === '0.5.0' || this.#machine.host.simulation.isolatesModules === true
     const program = loadProgram(release, bundle, isIsolated)
     const cli: CliEnvironment & { complain(line: string): void } = {
       program: 'proconsul',

@@ -19,6 +19,7 @@ const exported = {
 
 const cliErrors: Readonly<Record<Release, readonly [name: string, file: string]>> = {
   current: ['CliError', 'src/cli/cli-error.ts'],
+  '0.6.0': ['CliError', 'src/cli/cli-error.ts'],
   '0.5.0': ['Refusal as CliError', 'src/cli/refusal.ts'],
 }
 

@@ -93,9 +93,9 @@ export const hostOperations = {
     draw: (dice, settings) => ({ host: drawTarget(dice, settings) }),
     perform: async (run, { host }, tell) =>
       control([await run.cluster.find(host)], async (agent) => {
-        if (agent.release === 'current') return
+        if (!agent.isOld) return
         tell(`${agent.name} is upgraded from ${agent.release}`)
-        await restart(run, [agent], 'SIGUSR2', 500, () => (agent.release = 'current'))
+        await restart(run, [agent], 'SIGUSR2', 500, () => (agent.isOld = false))
       }),
   }),
 

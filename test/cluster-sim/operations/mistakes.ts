@@ -13,16 +13,13 @@ export async function repair(run: Run, emptied: readonly Host[]): Promise<boolea
   return hasLeader
 }
 
-export const isAllCurrent = (run: Run): boolean =>
-  run.cluster.hosts.every(({ release }) => release === 'current')
-
-/** Recovers with the mistake if all agents have this release and nothing else is wrong, and otherwise without it. */
+/** Recovers with the mistake if nothing else is wrong, and otherwise without it. */
 export async function withMistake<Mistake extends string>(
   run: Run,
   mistake: Mistake | undefined,
   recover: (mistake?: Mistake) => Promise<void>,
 ): Promise<void> {
-  if (!(mistake && isAllCurrent(run) && (await run.exclusively(() => recover(mistake))))) await recover()
+  if (!(mistake && (await run.exclusively(() => recover(mistake))))) await recover()
 }
 
 /** The operator reads the log from now on. */

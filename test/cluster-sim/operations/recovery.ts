@@ -2,15 +2,7 @@
 import { dataDir, nodeIdFile, peersFile, type Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 import { restart } from './hosts.ts'
-import {
-  expectAdvice,
-  isAllCurrent,
-  timeoutMs,
-  repair,
-  startReading,
-  stopAndEmpty,
-  withMistake,
-} from './mistakes.ts'
+import { expectAdvice, timeoutMs, repair, startReading, stopAndEmpty, withMistake } from './mistakes.ts'
 import { control, drawDuration, drawServer, fault, listOf, reconnectMs, seconds } from './operation.ts'
 import { change } from './servers.ts'
 
@@ -94,7 +86,7 @@ export const recoveryOperations = {
     perform: (run, { host, forMs, path }, tell) =>
       change(run, async () =>
         control([await run.cluster.find(host)], async (server) => {
-          if (run.cluster.servers.length < 3 || server.release !== 'current') return
+          if (run.cluster.servers.length < 3) return
           tell(`${server.name} loses ${path}, and starts again after ${seconds(forMs)}`)
           await whileReplaced(run, server, async () => {
             startReading([server])
@@ -130,10 +122,10 @@ export const recoveryOperations = {
   }),
 }
 
-/** The survivor must be among the join addresses, which have three servers. With 0.5.0, an emptied first server founds a cluster. */
+/** The survivor must be among the join addresses, which have three servers. */
 function survivorFirst(run: Run, losesFirst = false): Host[] {
   const { servers } = run.cluster
-  return losesFirst && servers.length === 3 && isAllCurrent(run) ? servers.toReversed() : servers
+  return losesFirst && servers.length === 3 ? servers.toReversed() : servers
 }
 
 const nodeIdOf = async (host: Host): Promise<string | undefined> =>
@@ -177,14 +169,11 @@ async function recoverAll(run: Run, loss: Loss): Promise<void> {
     host.machine.disk.write(nodeIdFile, ids[at] as string)
     host.start()
   }
-  const startedMs = run.world.nowMs
   await run.world.sleep(15_000)
   const isRefused = ({ output }: Host): boolean =>
     output.some((line) => /no Raft data.*remove the file here/.test(line))
-  const [isCalm, isCurrent] = [run.isOnlyFault(), lost.every(({ release }) => release === 'current')]
-  if (isCalm && isCurrent && !lost.every(isRefused))
+  if (run.isOnlyFault() && !lost.every(isRefused))
     run.fail('next-step', `${listOf(lost)} do not refuse peers.json`, lost)
-  if (!isCurrent && lost.every(({ runningSinceMs }) => runningSinceMs <= startedMs)) return survivor.start()
   await stopAndEmpty(lost)
   await recoverSurvivor(run, loss)
 }
@@ -215,8 +204,7 @@ async function foundSecondCluster(run: Run, server: Host, forMs: number, unnotic
   const hasFounded = hasLogged('cluster formed') && !hasLogged('leader lost')
   await run.world.sleep(unnoticedMs)
   await run.cluster.servers[1]?.ask(`PUT /v1/agent/join/${server.address}`)
-  if (hasFounded)
-    await expectAdvice(run, server, /(refuses|rejects) requests; stop it, remove bootstrap_expect = 1/)
+  if (hasFounded) await expectAdvice(run, server, /rejects requests; stop it, remove bootstrap_expect = 1/)
   await run.world.sleep(unnoticedMs / 2)
   await stopAndEmpty([server])
   for (const setting of [...Object.keys(mistaken), 'bootstrap_expect']) delete server.config[setting]

@@ -227,8 +227,6 @@ export const serverOperations = {
         const { cluster, disruptions } = run
         if (cluster.servers.length !== 3 || !cluster.servers.every((host) => disruptions.isCalm(host, 0)))
           return
-        // Servers of 0.5.0 stop before their successors vote.
-        if (run.settings.oldRelease === 'all') return
         // A fault that met the rollout would be the operator's to repair.
         await control(cluster.servers, async (...servers) => {
           for (const old of servers.slice(0, count)) await replaceEarly(run, old, gapMs, tell)

@@ -66,9 +66,7 @@ export const serviceOperations = {
 
   'remove-from-catalog': onInstance(
     () => ({}),
-    async (run, instance, _, tell) => {
-      // Agents of the last release only notice at their next periodic read.
-      if (run.settings.oldRelease !== 'none') return
+    async (_run, instance, _, tell) => {
       const { id, host } = instance.definition
       tell(`an operator removes ${instance.name} from the catalog, but not from its agent`)
       instance.requests++

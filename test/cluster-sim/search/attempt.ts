@@ -2,12 +2,12 @@
 import { simulate } from '../host/simulate.ts'
 import type { Bundles } from '../host/world.ts'
 import type { Plan } from '../plan.ts'
-import { Run, type Report } from '../run.ts'
+import type { Report } from '../report.ts'
+import { Run, type RunOptions } from '../run.ts'
 
-export interface Attempt {
+export interface Attempt extends RunOptions {
   readonly plan: Plan
   readonly bundles: Bundles
-  readonly keepsLog?: boolean
 }
 
 export interface Outcome extends Report {
@@ -17,10 +17,10 @@ export interface Outcome extends Report {
 }
 
 /** Throws if the simulator itself fails. */
-export async function attempt({ plan, bundles, keepsLog = false }: Attempt): Promise<Outcome> {
+export async function attempt({ plan, bundles, ...options }: Attempt): Promise<Outcome> {
   let run: Run | undefined
   const { outcome, hash, simulatedMs } = await simulate({ seed: plan.seed, bundles }, (world) => {
-    run = new Run(world, plan, keepsLog)
+    run = new Run(world, plan, options)
     return run.live()
   })
   if ('error' in outcome && outcome.error.name !== 'BusyLoop')

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Action } from '../run.ts'
+import type { Action } from '../report.ts'
 import { Coverage } from './coverage.ts'
 
 const action = (type: string, atMs: number, untilMs: number) =>

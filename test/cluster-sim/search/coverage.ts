@@ -1,6 +1,6 @@
 /** Which operations a search has carried out, and which pairs of them overlapped in time. */
 import { operations, type OperationName } from '../operations/operations.ts'
-import type { Action } from '../run.ts'
+import type { Action } from '../report.ts'
 
 /** An operation that begins this soon after another still meets its effects. */
 const aftermathMs = 10_000

@@ -1,7 +1,7 @@
 /** The questions by which an expected failure recognizes a failed run. */
 import type { OperationName } from '../operations/operations.ts'
 import type { Step } from '../plan.ts'
-import type { Line } from '../run.ts'
+import type { Line } from '../report.ts'
 import type { Settings } from '../settings.ts'
 import type { PromiseName } from '../truth/promises.ts'
 import type { Outcome } from './attempt.ts'
@@ -17,8 +17,6 @@ interface LineFilter {
 }
 
 interface StepFilter<Name> extends LineFilter {
-  /** It was over at the failure. */
-  readonly hasEnded?: boolean
   readonly where?: (step: Step & { readonly type: Name }) => boolean
 }
 
@@ -52,9 +50,9 @@ export class Failure {
   }
 
   follows<Name extends OperationName>(types: Name | readonly Name[], filter: StepFilter<Name> = {}): boolean {
-    const { hasEnded = false, where = () => true } = filter
+    const { where = () => true } = filter
     return this.#outcome.actions.some(
-      ({ step, line, untilMs = hasEnded ? -Infinity : Infinity }) =>
+      ({ step, line, untilMs = Infinity }) =>
         ([types].flat() as string[]).includes(step.type) &&
         this.#fits(line, untilMs, filter) &&
         where(step as Step & { readonly type: Name }),
@@ -64,6 +62,7 @@ export class Failure {
   #fits(line: Line, untilMs: number, { withinMs = Infinity, text = /./, onSameHost }: LineFilter): boolean {
     const { atMs, hosts } = this.#violation
     return (
+      line.atMs <= atMs &&
       untilMs + withinMs >= atMs &&
       text.test(line.text) &&
       (!onSameHost || line.hosts.some((host) => hosts.includes(host)))

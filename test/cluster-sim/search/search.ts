@@ -1,19 +1,15 @@
 /** Runs one seed after another on some workers. */
 import { expectedFailureOf } from '../expected-failures.ts'
 import type { Bundles } from '../host/world.ts'
-import { planOf, type Plan } from '../plan.ts'
+import { addJudgements, describeJudgements, noJudgements } from '../truth/judgements.ts'
 import type { Outcome } from './attempt.ts'
 import { Coverage } from './coverage.ts'
+import { distribute, plansWithin, type Bounds } from './seeds.ts'
 import type { Worker } from './workers.ts'
 
-export interface Bounds {
-  readonly firstSeed: number
-  readonly runs: number
-  readonly minutes: number
+interface SearchBounds extends Bounds {
   /** It goes on after an unexpected failure. */
   readonly keepsGoing: boolean
-  /** Seeds without any of these operations are skipped. */
-  readonly operations?: readonly string[] | undefined
 }
 
 export interface Sighting {
@@ -29,16 +25,15 @@ export class Search {
   /** By the name of the expected failure. */
   readonly expected = new Map<string, Sighting>()
   readonly unexpected: Outcome[] = []
+  readonly abandonedSeeds: number[] = []
+  readonly judgements = noJudgements()
   readonly #startMs = performance.now()
   readonly #bundles: Bundles
-  readonly #bounds: Bounds
-  #begun = 0
-  #nextSeed: number
+  readonly #bounds: SearchBounds
 
-  constructor(bundles: Bundles, bounds: Bounds) {
+  constructor(bundles: Bundles, bounds: SearchBounds) {
     this.#bundles = bundles
     this.#bounds = bounds
-    this.#nextSeed = bounds.firstSeed
   }
 
   get elapsedMs(): number {
@@ -46,32 +41,14 @@ export class Search {
   }
 
   async run(workers: readonly Worker[], onUnexpected: (outcome: Outcome) => void): Promise<void> {
-    const { runs, minutes, keepsGoing } = this.#bounds
-    const work = async (worker: Worker): Promise<void> => {
-      while (
-        this.#begun < runs &&
-        this.elapsedMs < minutes * 60_000 &&
-        (keepsGoing || this.unexpected.length === 0)
-      ) {
-        const outcome = await worker.attempt({
-          plan: this.#nextPlan(),
-          bundles: this.#bundles,
-        })
-        if (!this.#count(outcome)) continue
-        this.unexpected.push(outcome)
-        onUnexpected(outcome)
-      }
-    }
-    await Promise.all(workers.map(work))
-  }
-
-  #nextPlan(): Plan {
-    const { operations } = this.#bounds
-    this.#begun++
-    for (;;) {
-      const plan = planOf(this.#nextSeed++)
-      if (!operations || plan.steps.some(({ type }) => operations.includes(type))) return plan
-    }
+    const plans = plansWithin(this.#bounds)
+    await distribute(plans, workers, async (plan, worker) => {
+      const outcome = await worker.attempt({ plan, bundles: this.#bundles })
+      if (!this.#count(outcome)) return
+      this.unexpected.push(outcome)
+      onUnexpected(outcome)
+      if (!this.#bounds.keepsGoing) plans.return()
+    })
   }
 
   summary(): string {
@@ -81,7 +58,10 @@ export class Search {
       ([name, { count, seed, afterMs }]) =>
         `  ${name}: ${count} times, first with seed ${seed} after ${seconds(afterMs)}`,
     )
+    const abandoned = this.abandonedSeeds
     return [
+      describeJudgements(this.judgements),
+      `Abandoned runs: ${abandoned.length}${abandoned.length > 0 ? `, with the seeds ${abandoned.join(', ')}` : ''}`,
       ...(sightings.length > 0 ? ['Expected failures:', ...sightings] : []),
       `${runs} runs, ${steps} steps, ${answers} answers, ${(simulatedMs / 3_600_000).toFixed(1)} simulated hours in ${seconds(this.elapsedMs)}; ${this.unexpected.length} unexpected failures`,
     ].join('\n')
@@ -95,6 +75,8 @@ export class Search {
     this.totals.steps += actions.length
     this.totals.answers += answers
     this.totals.simulatedMs += simulatedMs
+    addJudgements(this.judgements, outcome.judgements)
+    if (outcome.isAbandoned) this.abandonedSeeds.push(plan.seed)
     const name = expectedFailureOf(outcome)
     if (name === undefined) return violation !== undefined
     const first = this.expected.get(name) ?? { count: 0, seed: plan.seed, afterMs: this.elapsedMs }

@@ -1,17 +1,17 @@
 /** A run, as its reader wants it. */
-import { formatLine } from '../run.ts'
+import { formatLine } from '../report.ts'
 import { promises } from '../truth/promises.ts'
 import type { Outcome } from './attempt.ts'
 import { unusualSettings, type Selection } from './shrink.ts'
 
-export function storyOf({ plan, story, violation }: Outcome): string {
+export function storyOf({ plan, story, violation, isAbandoned }: Outcome): string {
   const settings = unusualSettings(plan.settings).map((name) => `${name} = ${plan.settings[name]}`)
   const ending = violation
     ? [
         formatLine({ ...violation, text: `BROKEN: ${violation.text}` }),
         `Promise "${violation.promise}": ${promises[violation.promise]}`,
       ]
-    : ['Every promise holds.']
+    : [isAbandoned ? 'The run is abandoned without a verdict.' : 'Every promise holds.']
   return [
     `Seed ${plan.seed}, with ${settings.join(', ') || 'plain settings'}:`,
     ...story.map(formatLine),

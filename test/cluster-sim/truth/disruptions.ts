@@ -78,6 +78,12 @@ export class Disruptions {
     return this.#cluster.hosts.every((host) => this.isCalm(host, forMs))
   }
 
+  /** No host, voter or network was disturbed for that time. */
+  isQuiet(forMs: number): boolean {
+    const others = [...this.#cluster.group, 'wan'] as const
+    return this.isEverythingCalm(forMs) && others.every((subject) => this.isCalm(subject, forMs))
+  }
+
   /** The same majority of the voters was undisturbed for all that time. */
   hasQuorum(datacenter: Datacenter, forMs: number): boolean {
     const voters = this.#cluster.voters(datacenter)

@@ -4,6 +4,7 @@ import type { Run } from '../run.ts'
 import type { Claim, InstanceClaim, KeyClaim } from '../users/questions.ts'
 import type { Health } from './disruptions.ts'
 import type { Fact } from './fact.ts'
+import { countJudgement } from './judgements.ts'
 import type { PromiseName, Violation } from './promises.ts'
 
 export interface Answer {
@@ -17,18 +18,19 @@ export interface Answer {
 /** `text` says what the answer has, and what it should have. */
 export function verdictOn(run: Run, answer: Answer): Violation | undefined {
   for (const claim of answer.claims) {
-    const violation = 'key' in claim ? onKey(run, claim, answer) : onInstance(claim, answer)
+    const violation = 'key' in claim ? onKey(run, claim, answer) : onInstance(run, claim, answer)
     if (violation) return violation
   }
   return undefined
 }
 
 function onKey(
-  { keys }: Run,
+  { keys, judgements }: Run,
   { key, version }: KeyClaim,
   { host, oldestMs, kind }: Answer,
 ): Violation | undefined {
   const fact = keys.facts.get(key) as Fact<number | 'absent'>
+  countJudgement(judgements.keys, fact.since(oldestMs).length > 1)
   const heldMs = fact.lastHeldMs((each) => each === version || (version === 'any' && each !== 'absent'))
   if (heldMs > -Infinity && heldMs >= oldestMs) return undefined
   const promise = ({ default: 'durable', stale: 'fresh', waiting: 'wakes' } as const)[kind]
@@ -41,6 +43,7 @@ function onKey(
 }
 
 function onInstance(
+  { judgements, disruptions }: Run,
   { instance, states }: InstanceClaim,
   { host, oldestMs, kind }: Answer,
 ): Violation | undefined {
@@ -48,6 +51,11 @@ function onInstance(
   // Without servers, an agent answers for its own node from its registrations.
   const own = instance.definition.host === host ? instance.beliefs : []
   const possible = [...new Set([...instance.fact.since(oldestMs), ...own])]
+  if (instance.reality.isRegistered)
+    countJudgement(
+      disruptions.isQuiet(0) ? judgements.calm : judgements.disturbed,
+      possible.includes('healthy') && possible.length > 1,
+    )
   if (states.some((state) => possible.includes(state))) return undefined
   const late = lateness(
     instance.fact.lastHeldMs((state) => states.includes(state)),

@@ -26,7 +26,6 @@ function isOutvoted({ cluster, disruptions }: Run, host: Host, sinceMs: number):
   return (
     servers.length >= 3 &&
     servers.includes(host) &&
-    servers.every(({ release }) => release === 'current') &&
     !cluster.isChanging &&
     cluster.serverStartsMs.every((startMs) => startMs < sinceMs) &&
     disruptions.count([...cluster.group, 'clocks'], sinceMs) === 1
@@ -83,6 +82,6 @@ export async function followLeaf(run: Run, host: Host, forMs: number): Promise<v
     if (status === 200) indexes.add((index = String(headers['x-consul-index'])))
     else await world.sleep(2_000)
   }
-  if (indexes.size > 20 + forMs / 2_000 && host.release === 'current')
+  if (indexes.size > 20 + forMs / 2_000)
     run.fail('no-crash', `${host.name} spins: it got ${indexes.size} leaves for one service`, [host])
 }

@@ -23,7 +23,7 @@ export function watchConditions(run: Run): void {
   const unknownSinceMs = new Map<Host, ReadonlyMap<string, number>>()
   const judge = async (host: Host): Promise<void> => {
     const [before, { nowMs }] = [unknownSinceMs.get(host), run.world]
-    const since = new Map((await unknownCodes(run, host)).map((code) => [code, before?.get(code) ?? nowMs]))
+    const since = new Map((await unknownCodes(host)).map((code) => [code, before?.get(code) ?? nowMs]))
     unknownSinceMs.set(host, since)
     for (const [code, sinceMs] of since) {
       const isLate = nowMs > Math.max(sinceMs, host.runningSinceMs) + reportedMs
@@ -46,14 +46,13 @@ export async function expectStalledReplication(run: Run, west: Host, cutMs: numb
   if (!run.settings.hasAccessControl || cutMs <= stalledMs) return
   await run.world.sleep(stalledMs)
   const conditions = await west.conditions()
-  const isJudged = west.release === 'current' && run.disruptions.isCalm(west, stalledMs)
+  const isJudged = run.disruptions.isCalm(west, stalledMs)
   if (isJudged && conditions && !conditions['replication-stalled'])
     run.fail('has-condition', `${west.name} cannot replicate, and has no condition for that`, [west])
 }
 
 /** Empty unless the agent reaches a leader for which its node is alive. */
-async function unknownCodes({ cluster }: Run, host: Host): Promise<string[]> {
-  if ([host, ...cluster.servers].some(({ release }) => release !== 'current')) return []
+async function unknownCodes(host: Host): Promise<string[]> {
   const codes = Object.keys((await host.conditions()) ?? {})
   if (codes.length === 0) return []
   const checks = await host.get<{ CheckID: string; Status: string }[]>(

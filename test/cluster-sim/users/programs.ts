@@ -2,7 +2,7 @@
 import { createServer } from 'node:http'
 import { Dice } from '../../model/run/dice.ts'
 import { outside } from '../cluster/config.ts'
-import type { Host } from '../cluster/host.ts'
+import type { Datacenter, Host } from '../cluster/host.ts'
 import { secrets } from '../cluster/tokens.ts'
 import type { Run } from '../run.ts'
 import {
@@ -47,6 +47,14 @@ export class Programs {
   registered(host?: Host): Instance[] {
     return this.instances.filter(
       ({ reality, definition }) => reality.isRegistered && (!host || definition.host === host),
+    )
+  }
+
+  /** Also those that have ended. */
+  of(datacenter: Datacenter, service?: string): Instance[] {
+    return this.instances.filter(
+      ({ definition }) =>
+        definition.host.datacenter === datacenter && definition.service === (service ?? definition.service),
     )
   }
 

@@ -37,12 +37,6 @@ interface HealthRow {
   readonly Checks: readonly { readonly Status: string }[]
 }
 
-const instancesOf = ({ programs }: Run, datacenter: Datacenter, service?: Service): Instance[] =>
-  programs.instances.filter(
-    ({ definition }) =>
-      definition.host.datacenter === datacenter && definition.service === (service ?? definition.service),
-  )
-
 const offers = (instances: Instance[], addresses: readonly string[]): Claim[] =>
   instances.map((instance) => ({
     instance,
@@ -67,7 +61,7 @@ function healthOf(instances: Instance[], rows: readonly HealthRow[]): Claim[] {
 
 /** The query fails over if the primary datacenter has no healthy instance, and skips a datacenter that does not answer. */
 function failsOver(run: Run, addresses: readonly string[]): Claim[] {
-  const [east, west] = [instancesOf(run, 'east', 'web'), instancesOf(run, 'west', 'web')]
+  const [east, west] = [run.programs.of('east', 'web'), run.programs.of('west', 'web')]
   const isLocal = east.some(({ definition }) => addresses.includes(definition.address))
   const maySkip = addresses.length === 0 && !run.disruptions.hasWan(30_000)
   return offers(isLocal || maySkip ? east : [...east, ...west], addresses)
@@ -89,7 +83,7 @@ const followed = <Answer>(target: string, claims: Question<Answer>['claims']): Q
 })
 
 function aboutService(datacenter: Datacenter, service: Service): Question[] {
-  const of = (run: Run): Instance[] => instancesOf(run, datacenter, service)
+  const of = (run: Run): Instance[] => run.programs.of(datacenter, service)
   return [
     followed<HealthRow[]>(`/v1/health/service/${service}?`, (run, rows) => healthOf(of(run), rows)),
     followed<HealthRow[]>(`/v1/health/service/${service}?passing`, (run, rows) =>
@@ -107,7 +101,7 @@ function aboutService(datacenter: Datacenter, service: Service): Question[] {
 const aboutCatalog = (datacenter: Datacenter): Question[] => [
   ...services.flatMap((service) => aboutService(datacenter, service)),
   followed<Record<string, string[]>>('/v1/catalog/services?', (run, tags) =>
-    lists(instancesOf(run, datacenter), Object.values(tags).flat()),
+    lists(run.programs.of(datacenter), Object.values(tags).flat()),
   ),
 ]
 
@@ -140,7 +134,7 @@ const remote = (question: Question, target: string): Question => ({
 
 const nameOf = (datacenter: Datacenter, service: Service): Question =>
   followed<string[]>(`${service}.service.consul`, (run, addresses) =>
-    offers(instancesOf(run, datacenter, service), addresses),
+    offers(run.programs.of(datacenter, service), addresses),
   )
 
 export function httpQuestions(datacenter: Datacenter, hasWest: boolean): Question[] {

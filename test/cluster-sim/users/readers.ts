@@ -1,7 +1,7 @@
 /** The programs on a host that read over HTTP and DNS. Each answer is judged when it arrives, and a blocking query also while it waits. */
 import { Dice } from '../../model/run/dice.ts'
 import { modes, type Mode } from '../../model/spec/answers.ts'
-import { decodeReply, encodeQuestion } from '../../support/dns-client.ts'
+import { lookUp } from '../cluster/dns.ts'
 import type { Host } from '../cluster/host.ts'
 import { describeReply, jsonOf, type Reply } from '../cluster/http.ts'
 import { secrets } from '../cluster/tokens.ts'
@@ -22,7 +22,6 @@ const failoverMs = 2 * propagationMs
 const moveMs = 40_000
 
 const watchersPerHost = 4
-const [noError, nameError] = [0, 3]
 
 export function followAnswers(run: Run, host: Host): void {
   new Readers(run, host).start()
@@ -71,18 +70,11 @@ class Readers {
   }
 
   async #resolve(question: Question): Promise<void> {
-    const { world } = this.#run
-    const { machine, address } = this.#host
-    const askedMs = world.nowMs
-    const query = encodeQuestion({ name: question.target, type: 'A', ednsBytes: 4_096 })
-    const bytes = await world.exchange(machine, { host: address, port: 8600 }, query, 6_000)
-    const reply = bytes && decodeReply(bytes)
-    const isAnswer = reply?.code === noError || reply?.code === nameError
-    if (!question.crossesWan)
-      this.#availability.note('DNS', askedMs, isAnswer ? undefined : `code ${reply?.code}`)
-    if (!isAnswer) return
-    const addresses = reply.answers.map(({ data }) => data)
-    const label = `DNS for ${question.target}${reply.code === nameError ? ' (NXDOMAIN)' : ''}`
+    const askedMs = this.#run.world.nowMs
+    const { addresses, status } = await lookUp(this.#run.world, this.#host, question.target)
+    if (!question.crossesWan) this.#availability.note('DNS', askedMs, addresses ? undefined : status)
+    if (!addresses) return
+    const label = `DNS for ${question.target} (${status})`
     if (this.#mayBeOwnOnly(question, addresses)) return
     const oldestMs = Math.max(this.#promisedMs(question, askedMs), this.#movedMs(question))
     this.#judge(label, question, addresses, oldestMs, 'stale')
@@ -162,8 +154,8 @@ class Readers {
 
   /** A query that a client agent has forwarded leaves a server that is cut off, so it has had everything up to then. */
   #movedMs({ crossesWan }: Question): number {
-    const { disruptions, settings, world } = this.#run
-    const moves = !crossesWan && !this.#host.isServer && settings.oldRelease === 'none'
+    const { disruptions, world } = this.#run
+    const moves = !crossesWan && !this.#host.isServer
     return moves && disruptions.isConnected(this.#host, moveMs) ? world.nowMs - moveMs : -Infinity
   }
 

@@ -27,6 +27,8 @@ type Told = 'out' | 'up' | 'flapping'
 export class Receiver {
   /** How many faults make it answer with status 503. */
   faults = 0
+  /** Called for each service that a message names. */
+  onMessage: ((service: string, healthy: number, isAlarm: boolean) => void) | undefined
   readonly #run: Run
   readonly #ids = new Set<string>()
   /** The service of each open row. */
@@ -65,13 +67,13 @@ export class Receiver {
 
   /** The service was in a restart loop from then until now. */
   async expectAlarm(service: Service, sinceMs: number): Promise<void> {
-    const { world, disruptions, settings } = this.#run
+    const { world, disruptions } = this.#run
     await world.sleep(announceMs)
     const forMs = world.nowMs - sinceMs
     const isCalm = disruptions.isEverythingCalm(forMs) && disruptions.isCalm('receiver', forMs)
     const isHeard =
       [...this.#open.values()].includes(service) || (this.#lastTold.get(service)?.atMs ?? 0) > sinceMs
-    if (isCalm && !isHeard && settings.oldRelease === 'none')
+    if (isCalm && !isHeard)
       this.#run.fail(
         'outage-announced',
         `no message names the restart loop of ${service}`,
@@ -96,6 +98,8 @@ export class Receiver {
     if (isCondition && Event === 'failure' && isCalm)
       this.#run.fail('true-message', `"${Title}" comes although nothing was disturbed`, [])
     for (const { Name, Healthy } of Services) {
+      const isAlarm = Event !== 'recovery' && Event !== 'reminder'
+      this.onMessage?.(Name, Healthy, isAlarm)
       this.#lastTold.set(Name, {
         told: Event === 'flapping' ? Event : Healthy === 0 ? 'out' : 'up',
         title: Title,
@@ -104,10 +108,7 @@ export class Receiver {
       // A service is gone, or flaps, because of earlier failures.
       const sinceMs = Event === 'gone' || Event === 'flapping' ? -Infinity : this.#informedMs
       const past = this.#instancesOf(Name).flatMap(({ fact }) => fact.since(sinceMs))
-      const isUntrue =
-        Event === 'recovery' || Event === 'reminder'
-          ? Healthy > 0 && !past.includes('healthy')
-          : !past.includes('failing')
+      const isUntrue = isAlarm ? !past.includes('failing') : Healthy > 0 && !past.includes('healthy')
       if (isUntrue && past.length > 0)
         this.#run.fail('true-message', `"${Title}" is not true of ${Name}`, this.#hostsOf(Name))
     }
@@ -128,7 +129,7 @@ export class Receiver {
   }
 
   async #openOverview(): Promise<void> {
-    const { world, disruptions, cluster, settings } = this.#run
+    const { world, disruptions, cluster } = this.#run
     const limitMs = disruptions.isEverythingCalm(announceMs) ? announceMs : noticedMs
     const outage = (): Service | undefined =>
       services.find((service) => {
@@ -136,7 +137,7 @@ export class Receiver {
         return state === 'out' && !this.#forgotten.has(service) && world.nowMs > sinceMs + limitMs
       })
     const service = outage()
-    if (!service || settings.oldRelease !== 'none') return
+    if (!service) return
     const host = cluster.anyHost()
     if ((await saysAllIsWell(host)) && outage() === service)
       this.#run.fail(
@@ -156,9 +157,7 @@ export class Receiver {
       state === 'out'
         ? (!hasOpenRow || told !== 'out') && !this.#forgotten.has(service)
         : hasOpenRow && (state === 'well' || (state === 'up' && told === 'out'))
-    // The last release says nothing more while a service flaps.
-    const isExcusable =
-      this.#run.settings.oldRelease !== 'none' || (state === 'out' ? told === 'flapping' : told !== 'out')
+    const isExcusable = state === 'out' ? told === 'flapping' : told !== 'out'
     if (!isUntold || (hasOpenRow && isExcusable && (await this.#mayFlap(service, state)))) return
     if (this.#lastTold.get(service)?.title !== title) return
     const [promise, truth] =
@@ -175,7 +174,7 @@ export class Receiver {
   /** While a service flaps, its rows stay open, and its outages are no news. */
   async #mayFlap(service: Service, state: State): Promise<boolean> {
     const isAnnounced = [...this.#open.keys()].some((row) => row.endsWith('/_flapping'))
-    if (isAnnounced && (state !== 'out' || this.#run.settings.oldRelease !== 'none')) return true
+    if (isAnnounced && state !== 'out') return true
     const timelines = await this.#run.cluster
       .anyHost()
       .get<{ ServiceName: string; State: string; Flapping?: unknown }[]>(
@@ -200,9 +199,7 @@ export class Receiver {
   }
 
   #instancesOf(service: string): Instance[] {
-    return this.#run.programs.instances.filter(
-      ({ definition }) => definition.service === service && definition.host.datacenter === 'east',
-    )
+    return this.#run.programs.of('east', service)
   }
 }
 

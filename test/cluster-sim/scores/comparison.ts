@@ -1,0 +1,101 @@
+/** Runs the same plans on an earlier release and on the current code. */
+import { expectedFailureOf } from '../expected-failures.ts'
+import type { Bundles, Release } from '../host/world.ts'
+import type { Plan } from '../plan.ts'
+import type { Outcome } from '../search/attempt.ts'
+import { storyOf } from '../search/story.ts'
+import type { Worker } from '../search/workers.ts'
+import { formatScores, sumOf, worseScores, type ScoreName, type Scores } from './scores.ts'
+
+type Pair = readonly [before: Outcome, after: Outcome]
+type ScorePair = readonly [before: Scores, after: Scores]
+
+export interface PlanResult {
+  /** The runs with the plan's own seed, then those with other timings. */
+  readonly pairs: readonly [Pair, ...Pair[]]
+  readonly worse: readonly ScoreName[]
+  /** A score is clearly worse, or the current code alone has an unexpected failure. */
+  readonly isWorse: boolean
+}
+
+/** Two releases never have the same timing, so a plan that looks worse runs up to this often. */
+const timingsMax = 3
+
+const scoresOf = ([before, after]: Pair): ScorePair => [before.scores, after.scores]
+const failsUnexpectedly = (outcome: Outcome): boolean => !!outcome.violation && !expectedFailureOf(outcome)
+
+export class Comparison {
+  readonly worseSeeds: number[] = []
+  /** Without the repetitions, which would bias the sums. */
+  readonly #scores: ScorePair[] = []
+  readonly #failingSeeds: number[] = []
+  readonly #bundles: Bundles
+  readonly #release: Release
+  readonly #keepsLog: boolean
+
+  constructor(bundles: Bundles, release: Release, keepsLog = false) {
+    this.#bundles = bundles
+    this.#release = release
+    this.#keepsLog = keepsLog
+  }
+
+  async add(plan: Plan, worker: Pick<Worker, 'attempt'>): Promise<PlanResult> {
+    const runBoth = async (seed: number): Promise<Pair> => {
+      const attempt = {
+        plan: { ...plan, seed },
+        bundles: this.#bundles,
+        isScored: true,
+        keepsLog: this.#keepsLog,
+      }
+      return [await worker.attempt({ ...attempt, release: this.#release }), await worker.attempt(attempt)]
+    }
+    const first = await runBoth(plan.seed)
+    const pairs: [Pair, ...Pair[]] = [first]
+    let worse = worseScores([scoresOf(first)])
+    for (let isOpen = worse.length > 0; isOpen; isOpen = worse.length === 0 && pairs.length < timingsMax) {
+      pairs.push(await runBoth(plan.seed + pairs.length))
+      worse = worseScores(pairs.map(scoresOf))
+    }
+    const [failedBefore, fails] = [failsUnexpectedly(first[0]), failsUnexpectedly(first[1])]
+    const isWorse = worse.length > 0 || (fails && !failedBefore)
+    this.#scores.push(scoresOf(first))
+    if (isWorse) this.worseSeeds.push(plan.seed)
+    if (fails) this.#failingSeeds.push(plan.seed)
+    return { pairs, worse, isWorse }
+  }
+
+  /** The stories of both releases, and their scores. */
+  describe({ pairs, worse }: PlanResult): string {
+    const [[before, after]] = pairs
+    return [
+      `=== On ${this.#release}`,
+      ...before.log,
+      storyOf(before),
+      '=== On the current code',
+      ...after.log,
+      storyOf(after),
+      `=== Scores of seed ${after.plan.seed}${pairs.length > 1 ? `, summed over ${pairs.length} timings` : ''}`,
+      this.#table(pairs.map(scoresOf), worse),
+    ].join('\n')
+  }
+
+  summary(): string {
+    return [
+      `Sums over ${this.#scores.length} plans:`,
+      this.#table(this.#scores),
+      `Seeds with an unexpected failure on the current code: ${this.#failingSeeds.join(', ') || 'none'}`,
+      `Seeds that got worse: ${this.worseSeeds.join(', ') || 'none'}`,
+    ].join('\n')
+  }
+
+  #table(scores: readonly ScorePair[], worse?: readonly ScoreName[]): string {
+    const sum = (side: 0 | 1): Scores => sumOf(scores.map((pair) => pair[side]))
+    return formatScores(
+      [
+        [this.#release, sum(0)],
+        ['current', sum(1)],
+      ],
+      worse,
+    )
+  }
+}
