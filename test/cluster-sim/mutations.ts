@@ -6,6 +6,24 @@ export interface Mutation extends SourceEdit {
 }
 
 export const mutations: Readonly<Record<string, Mutation>> = {
+  'leader-skips-read-barrier': {
+    file: 'src/server/registry.ts',
+    find: `return mode === 'stale' ? undefined`,
+    replace: `return mode === 'stale' || this.#raft.status().role === 'leader' ? undefined`,
+    effect: 'A leader that is new or deposed answers default reads without the latest writes.',
+  },
+  'lock-delay-skipped': {
+    file: 'src/server/leader/session-keeper.ts',
+    find: `msOf: ({ delayMs }) => delayMs`,
+    replace: `msOf: () => 1`,
+    effect: 'A lock passes on at once when its session ends, while its holder may still be working.',
+  },
+  'cas-always-succeeds': {
+    file: 'src/state/tables/kv-table.ts',
+    find: `cas !== undefined && cas !== (old?.modifyIndex ?? 0)`,
+    replace: `cas === 0 && old`,
+    effect: 'A check-and-set with an outdated index overwrites a later write.',
+  },
   'restored-lock-never-released': {
     file: 'src/state/tables/kv-table.ts',
     find: `this.#locks.set(lockSlot(record.session, record.key), record.key)`,

@@ -19,10 +19,12 @@ import type { PromiseName } from './truth/promises.ts'
 import { Backups } from './users/backups.ts'
 import { watchClocks } from './users/clocks.ts'
 import { watchConditions } from './users/conditions.ts'
+import { Creations } from './users/creations.ts'
 import { Keys } from './users/keys.ts'
 import { handoverMs, Lock } from './users/locks.ts'
 import { Programs } from './users/programs.ts'
 import { Receiver } from './users/receiver.ts'
+import { StoreClients } from './users/store/clients.ts'
 
 export interface RunOptions {
   /** Of all hosts that the plan does not start with the last release. */
@@ -48,7 +50,9 @@ export class Run {
   readonly tokens = new Tokens(this)
   readonly backups = new Backups(this)
   readonly lock = new Lock()
+  readonly creations = new Creations(this)
   readonly keys: Keys
+  readonly store: StoreClients
   readonly programs: Programs
   readonly receiver: Receiver
   /** How many were judged. */
@@ -79,6 +83,7 @@ export class Run {
     this.cluster = new Cluster(this)
     this.disruptions = new Disruptions(this.cluster)
     this.keys = new Keys(this)
+    this.store = new StoreClients(this)
     this.programs = new Programs(this)
     this.every(1_000, () => this.programs.instances.forEach((instance) => instance.update()))
     this.receiver = new Receiver(this)
@@ -129,6 +134,8 @@ export class Run {
     this.#log?.push(`${(this.#elapsedMs / 1_000).toFixed(3).padStart(8)} ${host.name}  ${line.trimEnd()}`)
     if (/(^|\\n) {4}at /.test(line))
       this.fail('no-crash', `${host.name} logs a stack trace: ${line.slice(0, 600)}`)
+    if (line.includes('leader found') && host.datacenter === 'east' && this.#startMs > 0)
+      this.#onElection(host)
     if (line.includes('cluster formed') && host.datacenter === 'east' && !this.cluster.expectsFounding)
       this.#onSecondCluster(host)
   }
@@ -150,6 +157,11 @@ export class Run {
     const isRecent = ({ step, untilMs = Infinity }: Action): boolean =>
       operations[step.type].isFault && untilMs > this.#elapsedMs - reconnectMs
     return this.#actions.filter(isRecent).length < 2
+  }
+
+  #onElection(server: Host): void {
+    this.cluster.electedMs = this.world.nowMs
+    this.store.onElection(server)
   }
 
   /** An empty server that reaches no other cannot know of the cluster. Nothing is promised from then on. */
@@ -193,6 +205,7 @@ export class Run {
     this.cluster.expectsFounding = false
     watchConditions(this)
     watchClocks(this)
+    this.store.start()
     if (this.#isScored) keepScores(this)
     await Promise.all(this.#steps.map((step) => this.#take(step)))
     await this.world.sleep(Math.max(0, this.disruptions.overAtMs - this.world.nowMs))
@@ -234,7 +247,9 @@ export class Run {
       this.world.nowMs < untilMs;
       await this.world.sleep(5_000)
     )
-      if (!(difference = await differenceIn(this))) return
-    this.fail('converges', String(difference))
+      if (!(difference = await differenceIn(this))) break
+    if (difference) return this.fail('converges', difference)
+    this.store.judge()
+    await this.creations.judge()
   }
 }

@@ -1,5 +1,6 @@
 /** The behavior of a linearizable key/value store. */
-import { linearize, type Impasse, type Model, type Operation } from './linz.ts'
+import { explain } from './explain.ts'
+import { linearize, type Model, type Operation } from './linz.ts'
 
 /** Every write in a history must have a unique value. Flags can be part of it. */
 export type KvInput =
@@ -124,21 +125,4 @@ function closeIfSeen(operation: KvOperation, sightings: ReadonlyMap<string, Sigh
   return sighting
     ? { ...operation, output: true, returnedAt: sighting.returnedAt }
     : { ...operation, input: { ...input, value: unseen } }
-}
-
-const shownMax = 12
-
-function explain(key: string, { order, state, stuck }: Impasse<KvState, KvInput, KvOutput>): string {
-  const lines = [
-    `${key} is not linearizable. ${order.length} operations fit, the last ones in this order:`,
-    ...order.slice(-shownMax).map(tell),
-    `Then it is ${JSON.stringify(state)}, and none of these can come next:`,
-    ...stuck.slice(0, shownMax).map(tell),
-  ]
-  return lines.join('\n  ')
-}
-
-function tell({ input, output, calledAt, returnedAt }: Operation<KvInput, KvOutput>): string {
-  const answer = output === undefined ? 'no answer' : JSON.stringify(output)
-  return `${calledAt} to ${returnedAt}: ${JSON.stringify(input)} -> ${answer}`
 }

@@ -26,6 +26,8 @@ export class Cluster {
   readonly serverStartsMs: number[] = []
   /** When an operator last transferred the leadership. */
   transferredMs = Number.NEGATIVE_INFINITY
+  /** When a server last learned of a new leader. */
+  electedMs = Number.NEGATIVE_INFINITY
   /** The operator is changing the set of servers, or their state. */
   isChanging = false
   /** The operator knows that empty servers may found a cluster now. */

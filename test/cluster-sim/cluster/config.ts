@@ -6,6 +6,9 @@ import { secrets } from './tokens.ts'
 /** A machine that no fault touches. It has the receiver of the watch, and the endpoints that checks probe. */
 export const outside = { address: '10.9.0.1', receiverPort: 9093, healthPort: 8080 }
 
+/** In the catalog without an agent, so that no fault ends its sessions. */
+export const externalNode = { Node: 'outside', Address: outside.address }
+
 /** They follow the servers when those are replaced. */
 export const joinNames = ['first', 'second', 'third'].map((name) => `${name}.servers.example`)
 

@@ -54,5 +54,11 @@ export const namesEndedSession = ({ body }: Reply): boolean => body.includes('in
 export const isFailure = (reply: Reply): boolean =>
   ![200, 404, 409].includes(reply.status) && !namesEndedSession(reply)
 
+/** The manual promises that such a request has changed nothing, and never will. */
+export const hadNoEffect = ({ status, headers, body }: Reply): boolean =>
+  headers['x-proconsul-error'] === 'raft.no-leader' ||
+  status === 403 ||
+  (status === 0 && /ECONNREFUSED|the host is off/.test(body.toString()))
+
 export const describeReply = ({ status, body }: Reply): string =>
   `${status} ${body.toString().trim().slice(0, 200)}`

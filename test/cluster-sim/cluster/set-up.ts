@@ -3,6 +3,7 @@ import type { Run } from '../run.ts'
 import { followAnswers } from '../users/readers.ts'
 import { contend } from '../users/locks.ts'
 import { queryName } from '../users/questions.ts'
+import { externalNode } from './config.ts'
 import type { Host } from './host.ts'
 
 const setUpMs = 60_000
@@ -29,6 +30,7 @@ export async function setUp(run: Run): Promise<void> {
 
   const query = { Name: queryName, Service: { Service: 'web', Failover: { Datacenters: ['west'] } } }
   await cluster.insist('POST /v1/query', { body: query })
+  await cluster.insist('PUT /v1/catalog/register', { body: externalNode })
   await run.keys.setUp()
   for (let count = 0; count < settings.instances; count++)
     programs.deploy('web', clients[count % 2] as Host, 0)

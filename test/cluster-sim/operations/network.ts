@@ -2,6 +2,7 @@
 import type { Host } from '../cluster/host.ts'
 import type { Undo } from '../host/world.ts'
 import type { Run } from '../run.ts'
+import { stallMs } from '../truth/disruptions.ts'
 import {
   drawDuration,
   drawHostFault,
@@ -34,6 +35,14 @@ export function separate({ world, cluster }: Run, some: readonly Host[]): Undo {
     cluster.onNewHost.delete(cutNewHosts)
     for (const undo of [...undos.values()].flat()) undo()
   }
+}
+
+/** A leader goes on leading, because the answers of its followers are small. But a large write stalls its connection. */
+async function stallForwarding(run: Run, server: Host, forMs: number): Promise<void> {
+  const untilMs = run.world.nowMs + forMs
+  if (!(await run.until(forMs, async () => (await run.cluster.find('leader')) === server))) return
+  run.tell(`${server.name} leads without large packets`, server)
+  await sustain(run, ['forwarding'], { aftermathMs: stallMs }, untilMs - run.world.nowMs)
 }
 
 export const networkOperations = {
@@ -129,12 +138,10 @@ export const networkOperations = {
       // TCP repeats a lost segment with growing pauses.
       const aftermathMs = Math.max(reconnectMs, forMs)
       const undo = run.world.network.dropLargePackets(agent.machine)
-      const lasting = sustain(run, [agent], { aftermathMs, mayShow: whileSilent(run, forMs) }, forMs, undo)
-      // A leader goes on leading, because the answers of its followers are small. But no large write reaches it.
-      const leads = agent.isServer && (await run.cluster.find('leader')) === agent
-      const end = leads ? run.disruptions.begin(['all'], { aftermathMs }) : undefined
-      await lasting
-      end?.()
+      await Promise.all([
+        sustain(run, [agent], { aftermathMs, mayShow: whileSilent(run, forMs) }, forMs, undo),
+        agent.isServer && stallForwarding(run, agent, forMs),
+      ])
     },
   }),
 
@@ -145,7 +152,7 @@ export const networkOperations = {
       // Gossip also probes over TCP, so nobody may fail.
       return sustain(
         run,
-        ['all'],
+        ['gossip'],
         { aftermathMs: reconnectMs },
         forMs,
         run.world.network.dropDatagrams(share),

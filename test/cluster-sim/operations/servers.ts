@@ -1,4 +1,5 @@
 /** How operators change the set of servers, by docs/operating.md. */
+import type { RaftServer } from '../cluster/cluster.ts'
 import { dataDir, type Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 import { followAnswers } from '../users/readers.ts'
@@ -19,8 +20,6 @@ import {
 const needs = { servers: 3 } as const
 const timeoutMs = 90_000
 const serversMax = 6
-/** A stopping server waits this long for a leader. */
-const leaderlessMs = 5_000
 
 /** The operator makes one change at a time, and only to a healthy cluster. Then they wait until it is healthy again. */
 export async function change(run: Run, work: () => Promise<void>): Promise<void> {
@@ -107,18 +106,32 @@ async function removeServers(run: Run, old: readonly Host[], tell: Tell): Promis
   })
 }
 
-/** No server can hand over its vote while others are stopped too, or cut off. If that leaves no leader, the operator keeps it, and tries again later. */
+/**
+ * No server can hand over its vote while another fault takes the majority. The operator waits for the end of that fault. Only if the
+ * others are then too few for a majority does the server start again, as the manual advises, and stop later.
+ */
 async function stopBesideOthers(run: Run, old: Host, tell: Tell): Promise<void> {
-  const others = run.cluster.servers.filter((host) => host !== old)
-  const signalledMs = run.world.nowMs
+  const { cluster, disruptions, world } = run
+  const others = cluster.servers.filter((host) => host !== old)
+  const signalledMs = world.nowMs
   await old.stop('SIGTERM')
-  const haveRun = others.every((host) => host.runningSinceMs <= signalledMs)
-  if (haveRun && !run.disruptions.isOngoing(others, leaderlessMs)) return
-  if (await run.cluster.raftServers()) return
-  tell(`${old.name} starts again, until the other servers are back`)
+  if (!disruptions.hasFault(others, world.nowMs - signalledMs)) return
+  const hasLeader = async (): Promise<boolean> => (await cluster.raftServers()) !== undefined
+  await run.until(2 * timeoutMs, async () => (await hasLeader()) || !disruptions.hasFault(others, 0))
+  const views = await Promise.all(others.map((host) => lacksMajority(host, others)))
+  if (!views.includes(true)) return
+  tell(`${old.name} starts again, because the others are no majority`)
   old.start()
-  await run.until(timeoutMs, async () => others.every((host) => run.disruptions.isCalm(host, 0)))
+  await run.until(timeoutMs, async () => others.every((host) => disruptions.isCalm(host, 0)) && hasLeader())
   return stopBesideOthers(run, old, tell)
+}
+
+/** By the Raft configuration that `host` has. */
+async function lacksMajority(host: Host, running: readonly Host[]): Promise<boolean> {
+  const configuration = await host.get<{ Servers: RaftServer[] }>('/v1/operator/raft/configuration?stale')
+  const voters = configuration?.Servers.filter(({ Voter }) => Voter) ?? []
+  const present = voters.filter(({ Address }) => running.some(({ address }) => Address === `${address}:8300`))
+  return voters.length > 0 && 2 * present.length <= voters.length
 }
 
 async function replaceEarly(run: Run, old: Host, gapMs: number, tell: Tell): Promise<void> {

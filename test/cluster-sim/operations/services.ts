@@ -66,7 +66,7 @@ export const serviceOperations = {
 
   'remove-from-catalog': onInstance(
     () => ({}),
-    async (_run, instance, _, tell) => {
+    async (run, instance, _, tell) => {
       const { id, host } = instance.definition
       tell(`an operator removes ${instance.name} from the catalog, but not from its agent`)
       instance.requests++
@@ -74,6 +74,8 @@ export const serviceOperations = {
       const body = { Node: host.name, ServiceID: id }
       const { status } = await host.ask('PUT /v1/catalog/deregister', { body })
       if (status !== 200) instance.hasRemovalInDoubt = true
+      // The leader asks for a sync over gossip.
+      if (!run.disruptions.isCalm('gossip', 0)) run.disruptions.begin([host], { aftermathMs: 0 })()
       instance.requests--
       instance.recall(['absent'])
     },

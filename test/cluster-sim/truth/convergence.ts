@@ -1,6 +1,7 @@
 /** What must be true of a cluster in which nothing has happened for a while. */
+import { externalNode } from '../cluster/config.ts'
 import type { Host } from '../cluster/host.ts'
-import { describeReply } from '../cluster/http.ts'
+import { describeReply, jsonOf } from '../cluster/http.ts'
 import type { Run } from '../run.ts'
 import { reportedFor } from '../users/conditions.ts'
 
@@ -63,7 +64,7 @@ async function inNodes(run: Run, host: Host): Promise<string | undefined> {
   const reply = await host.ask('GET /v1/internal/ui/nodes')
   if (reply.status !== 200) return `a default read gets ${describeReply(reply)}`
   type Node = { Node: string; Address: string; Checks: { CheckID: string; Status: string }[] }
-  const nodes = JSON.parse(reply.body.toString()) as Node[]
+  const nodes = jsonOf<Node[]>(reply).filter(({ Node }) => Node !== externalNode.Node)
   const unchecked = nodes.find(({ Checks }) => !Checks.some(({ CheckID }) => CheckID === 'serfHealth'))
   if (unchecked) return `the node ${unchecked.Node} has no serfHealth`
   const healthy = nodes.filter(({ Checks }) =>

@@ -5,8 +5,11 @@ import type { Undo } from '../host/world.ts'
 
 export type Health = 'absent' | 'failing' | 'healthy'
 
-/** `all` disturbs every host, and `wan` the way between the datacenters. */
-export type Subject = Host | 'all' | 'wan' | 'receiver' | 'clocks'
+/**
+ * `all` disturbs every host, `wan` the way between the datacenters, and `forwarding` the requests that agents pass to the leader.
+ * `gossip` disturbs no host, but delays the recovery from other faults.
+ */
+export type Subject = Host | 'all' | 'wan' | 'forwarding' | 'gossip' | 'receiver' | 'clocks'
 
 export interface Disruption {
   /** How long the cluster may need to recover from it, such as the longest back-off. */
@@ -25,10 +28,16 @@ interface Episode extends Disruption {
 
 /** How long a host and a majority must be undisturbed before a change has reached everybody. */
 export const propagationMs = 10_000
+/** The same while nothing at all is disturbed. */
+export const quietPropagationMs = 2_000
+
+/** An agent gives up a stalled connection within this time. */
+export const stallMs = 13_000
 
 export class Disruptions {
   readonly #cluster: Cluster
   readonly #episodes: Episode[] = []
+  readonly #gossipEpisodes: Episode[] = []
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
@@ -37,6 +46,7 @@ export class Disruptions {
   begin(subjects: readonly Subject[], disruption: Disruption): Undo {
     const episode = { ...disruption, subjects, fromMs: this.#nowMs, endMs: Infinity }
     this.#episodes.push(episode)
+    if (subjects.includes('gossip')) this.#gossipEpisodes.push(episode)
     return () => void (episode.endMs = Math.min(episode.endMs, this.#nowMs))
   }
 
@@ -63,14 +73,11 @@ export class Disruptions {
     )
   }
 
-  /** Whether a fault at one of these subjects has lasted that long, and is not over. The start of a new server is no fault. */
-  isOngoing(subjects: readonly Subject[], forMs: number): boolean {
+  /** Whether one of these hosts was stopped or cut off within that time. The start of a new server is no fault. */
+  hasFault(hosts: readonly Host[], forMs: number): boolean {
     return this.#episodes.some(
-      (each) =>
-        each.mayShow !== undefined &&
-        each.endMs === Infinity &&
-        each.fromMs <= this.#nowMs - forMs &&
-        subjects.some((one) => this.#disturbs(each, one, 0)),
+      ({ mayShow, endMs, subjects }) =>
+        mayShow && endMs >= this.#nowMs - forMs && hosts.some((host) => subjects.includes(host)),
     )
   }
 
@@ -78,9 +85,11 @@ export class Disruptions {
     return this.#cluster.hosts.every((host) => this.isCalm(host, forMs))
   }
 
-  /** No host, voter or network was disturbed for that time. */
+  /** No host, voter or network was disturbed for that time, and the leader has stayed. */
   isQuiet(forMs: number): boolean {
-    const others = [...this.#cluster.group, 'wan'] as const
+    const { group, electedMs, transferredMs } = this.#cluster
+    if (Math.max(electedMs, transferredMs) + propagationMs > this.#nowMs - forMs) return false
+    const others = [...group, 'wan', 'gossip'] as const
     return this.isEverythingCalm(forMs) && others.every((subject) => this.isCalm(subject, forMs))
   }
 
@@ -93,7 +102,8 @@ export class Disruptions {
   /** The host had all that it needs from others. A secondary datacenter gets its tokens from the primary. */
   isConnected(host: Host, forMs: number): boolean {
     if (!this.isCalm(host, forMs) || !this.hasQuorum(host.datacenter, forMs)) return false
-    return host.datacenter === 'east' || !this.#cluster.settings.hasAccessControl || this.hasWan(forMs)
+    if (host.datacenter === 'east') return this.isCalm('forwarding', forMs)
+    return !this.#cluster.settings.hasAccessControl || this.hasWan(forMs)
   }
 
   hasWan(forMs: number): boolean {
@@ -153,8 +163,18 @@ export class Disruptions {
     return lasting.flatMap(({ silence }) => silence ?? [])
   }
 
-  #disturbs({ subjects, endMs, aftermathMs }: Episode, subject: Subject, forMs: number): boolean {
-    if (endMs + aftermathMs < this.#nowMs - forMs) return false
+  /** A recovery that meets a loss of datagrams may take until gossip has recovered too. */
+  #overMs({ fromMs, endMs, aftermathMs }: Episode): number {
+    let overMs = endMs + aftermathMs
+    for (const loss of this.#gossipEpisodes)
+      if (loss.fromMs <= overMs && loss.endMs >= fromMs)
+        overMs = Math.max(overMs, loss.endMs + loss.aftermathMs)
+    return overMs
+  }
+
+  #disturbs(episode: Episode, subject: Subject, forMs: number): boolean {
+    const { subjects } = episode
+    if (this.#overMs(episode) < this.#nowMs - forMs) return false
     return subjects.includes(subject) || (subject !== 'receiver' && subjects.includes('all'))
   }
 

@@ -5,10 +5,17 @@ interface Candidate<T> {
   untilMs: number
 }
 
+export interface Proposal {
+  /** The write is acknowledged. That ends the values which were acknowledged before it began. */
+  confirm(): void
+  /** The write certainly had no effect. */
+  withdraw(): void
+}
+
 /** The values that one thing may have had in the cluster, each with the last moment at which it may have been current. */
 export class Fact<T> {
   readonly #clock: { readonly nowMs: number }
-  readonly #candidates: Candidate<T>[]
+  #candidates: Candidate<T>[]
 
   constructor(clock: { readonly nowMs: number }, first: T) {
     this.#clock = clock
@@ -29,17 +36,17 @@ export class Fact<T> {
     return Math.max(...this.#candidates.filter(({ value }) => accepts(value)).map(({ untilMs }) => untilMs))
   }
 
-  /**
-   * A write begins that gives one of these values. Call the result when it is acknowledged: that ends the values which were
-   * acknowledged before it began. A write without an answer may take effect at any later time.
-   */
-  propose(...values: readonly T[]): () => void {
+  /** A write begins that gives one of these values. Without an answer, it may take effect at any later time. */
+  propose(...values: readonly T[]): Proposal {
     const earlier = this.#candidates.filter(({ confirmedMs }) => confirmedMs <= this.#clock.nowMs)
     const own = values.map((value) => ({ value, confirmedMs: Infinity, untilMs: Infinity }))
     this.#candidates.push(...own)
-    return () => {
-      for (const each of own) each.confirmedMs = this.#clock.nowMs
-      for (const each of earlier) each.untilMs = Math.min(each.untilMs, this.#clock.nowMs)
+    return {
+      confirm: () => {
+        for (const each of own) each.confirmedMs = this.#clock.nowMs
+        for (const each of earlier) each.untilMs = Math.min(each.untilMs, this.#clock.nowMs)
+      },
+      withdraw: () => void (this.#candidates = this.#candidates.filter((each) => !own.includes(each))),
     }
   }
 
@@ -47,6 +54,6 @@ export class Fact<T> {
   assume(values: readonly T[]): void {
     const { now } = this
     if (now.length !== values.length || values.some((value) => !now.includes(value)))
-      this.propose(...values)()
+      this.propose(...values).confirm()
   }
 }

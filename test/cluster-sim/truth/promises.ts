@@ -4,7 +4,9 @@ import type { Host } from '../cluster/host.ts'
 export const promises = {
   'no-crash': 'No agent crashes, logs a stack trace, or spins.',
   durable: 'A default read has every acknowledged write.',
-  once: 'A write takes effect at most once.',
+  once: 'A write takes effect at most once, and a refused one never.',
+  linearizable:
+    'One order of all calls explains the results of keys, transactions and locks, and keeps each lock delay.',
   fresh: 'An answer is as fresh as it claims, and as the manual promises.',
   wakes: 'A blocking query ends when its answer is outdated.',
   listed: 'A registered instance is never reported as absent.',

@@ -28,7 +28,7 @@ export class Availability {
     const text = `at ${this.#host.name}, ${kind} have failed for ${Math.round(forMs / 1_000)} s, last with ${failure}`
     const calmMs = outageMsMax + this.#run.world.nowMs - askedMs
     if (forMs > outageMsMax && this.#run.disruptions.isConnected(this.#host, calmMs))
-      this.#run.fail('available', text)
+      this.#run.fail('available', text, [this.#host])
     else if (forMs > conditionMs) void this.#expectCondition(kind, text)
   }
 
@@ -40,11 +40,13 @@ export class Availability {
     ])
     const { status } = await this.#host.ask('GET /v1/catalog/nodes')
     const isSilent = conditions && Object.keys(conditions).length === 0 && leader
-    const stillFails = kind === 'DNS' ? this.#failingSinceMs.has(kind) && status === 200 : status !== 200
+    const stillFails =
+      kind === 'writes' ||
+      (kind === 'DNS' ? this.#failingSinceMs.has(kind) && status === 200 : status !== 200)
     const { disruptions } = this.#run
     // Between two faults, the agent may have worked too briefly for a reader to notice.
     const isNew = disruptions.hasBegun([this.#host], conditionMs)
     if (isSilent && stillFails && !isNew && disruptions.hasQuorum(this.#host.datacenter, conditionMs))
-      this.#run.fail('has-condition', `${text}, and it has no condition`)
+      this.#run.fail('has-condition', `${text}, and it has no condition`, [this.#host])
   }
 }

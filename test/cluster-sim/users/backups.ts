@@ -26,6 +26,10 @@ export class Backups {
     this.#run = run
   }
 
+  get mayRewind(): boolean {
+    return this.rewoundMs === Infinity
+  }
+
   pastSince(oldestMs: number): Past {
     return new Map([...this.#run.keys.facts.values()].map((fact) => [fact, fact.since(oldestMs)]))
   }
@@ -40,12 +44,13 @@ export class Backups {
   /** Until agents have corrected it, the catalog may show each instance as it ever was. */
   rewind(past: Past): Rewind {
     const { programs, disruptions, world } = this.#run
-    const confirmations = [...past].map(([fact, values]) => fact.propose(...values))
+    this.#run.store.judge()
+    const proposals = [...past].map(([fact, values]) => fact.propose(...values))
     const end = disruptions.begin(['all'], { aftermathMs: 20_000, mayShow: ['absent', 'failing', 'healthy'] })
     for (const instance of programs.instances) instance.recall(instance.fact.since(-Infinity))
     this.rewoundMs = Infinity
     return {
-      confirm: () => confirmations.forEach((confirm) => confirm()),
+      confirm: () => proposals.forEach(({ confirm }) => confirm()),
       end: () => {
         this.rewoundMs = world.nowMs
         programs.bereft.clear()

@@ -1,10 +1,11 @@
 /** A program that keeps writing keys through changing agents. */
 import { Dice } from '../../model/run/dice.ts'
 import type { Host } from '../cluster/host.ts'
-import { jsonOf } from '../cluster/http.ts'
+import { describeReply, hadNoEffect, jsonOf } from '../cluster/http.ts'
 import { secrets } from '../cluster/tokens.ts'
 import type { Run } from '../run.ts'
 import { Fact } from '../truth/fact.ts'
+import { Availability } from './availability.ts'
 
 /** `k/constant` is written only once. */
 export const keyNames = ['k/constant', 'k/1', 'k/2', 'k/deep/3'] as const
@@ -18,6 +19,7 @@ export class Keys {
   readonly facts: ReadonlyMap<KeyName, Fact<number | 'absent'>>
   readonly #run: Run
   readonly #dice: Dice
+  readonly #retrying = new Set<Host>()
   #writes = 0
   #creations = 0
 
@@ -37,8 +39,9 @@ export class Keys {
 
   /** Resolves while these writes are still on their way, so that a fault can hit them anywhere. */
   startWrites(): Promise<void> {
-    const { cluster, settings, world } = this.#run
-    for (const host of cluster.hosts) void this.#create(host)
+    const { cluster, settings, world, creations, store } = this.#run
+    for (const host of cluster.hosts) void Promise.all([this.#create(host), creations.create(host)])
+    store.work(this.#dice.some(cluster.hosts, 3))
     return world.sleep(Math.random() * (1 + 6 * settings.latencyMs))
   }
 
@@ -69,8 +72,28 @@ export class Keys {
         'delete-tree': [`DELETE /v1/kv/${key}?recurse`, ''],
       } as const
     )[verb]
-    const confirm = this.facts.get(key)?.propose(version)
-    const { status } = await host.ask(line, { body, token: secrets.programs })
-    if (status === 200) confirm?.()
+    const proposal = this.facts.get(key)?.propose(version)
+    const reply = await host.ask(line, { body, token: secrets.programs })
+    if (reply.status === 200) return proposal?.confirm()
+    if (hadNoEffect(reply)) proposal?.withdraw()
+    void this.#retryWrites(host, value)
+  }
+
+  /** Measures for how long writes of this size fail at that agent. */
+  async #retryWrites(host: Host, body: string): Promise<void> {
+    if (this.#retrying.has(host)) return
+    this.#retrying.add(host)
+    const { world } = this.#run
+    const availability = new Availability(this.#run, host)
+    for (; !host.isRetired; await world.sleep(2_000)) {
+      const askedMs = world.nowMs
+      const reply = await host.ask('PUT /v1/kv/retried', {
+        body: body.slice(0, 3_000),
+        token: secrets.programs,
+      })
+      if (reply.status === 200) break
+      availability.note('writes', askedMs, describeReply(reply))
+    }
+    this.#retrying.delete(host)
   }
 }

@@ -15,6 +15,8 @@ interface Holder {
   readonly sinceMs: number
   /** It counts on the lock until then. */
   untilMs: number
+  /** It has ended without a release. Nobody gets the lock before `untilMs`, if its host has been undisturbed since `sinceMs`. */
+  delay?: { readonly sinceMs: number; readonly untilMs: number }
 }
 
 export class Lock {
@@ -80,7 +82,11 @@ class Turn {
   }
 
   async end(how: 'release' | 'destroy' | 'hang'): Promise<void> {
-    if (how === 'hang' || !this.#holder) return
+    if (!this.#holder) return
+    const expiresMs = this.#renewedMs + 2 * ttlMs
+    const endsMs = how === 'hang' ? expiresMs : Math.min(expiresMs, this.#run.world.nowMs)
+    if (how !== 'release') this.#holder.delay = { sinceMs: this.#connectedMs, untilMs: endsMs + lockDelayMs }
+    if (how === 'hang') return
     this.#holder.untilMs = Math.min(this.#holder.untilMs, this.#run.world.nowMs)
     if (how === 'release') await this.#ask(`PUT /v1/kv/lock?release=${this.#session}`)
     await this.#ask(`PUT /v1/session/destroy/${this.#session}`)
@@ -119,8 +125,20 @@ class Turn {
         'one-holder',
         `${this.#host.name} gets the lock while ${holder.host.name} still holds it`,
       )
+    if (holder) this.#checkDelay(holder)
     lock.holder = this.#holder = { host: this.#host, sinceMs: world.nowMs, untilMs }
     await this.#checkFence()
+  }
+
+  #checkDelay({ host, delay }: Holder): void {
+    const { world, disruptions } = this.#run
+    if (!delay || world.nowMs >= delay.untilMs || !disruptions.isCalm(host, world.nowMs - delay.sinceMs))
+      return
+    const earlyMs = Math.ceil(delay.untilMs - world.nowMs)
+    this.#run.fail(
+      'one-holder',
+      `${this.#host.name} gets the lock ${earlyMs} ms before its lock delay is over`,
+    )
   }
 
   async #checkFence(): Promise<void> {

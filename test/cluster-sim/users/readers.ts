@@ -6,15 +6,15 @@ import type { Host } from '../cluster/host.ts'
 import { describeReply, jsonOf, type Reply } from '../cluster/http.ts'
 import { secrets } from '../cluster/tokens.ts'
 import type { Run } from '../run.ts'
-import { propagationMs } from '../truth/disruptions.ts'
+import { propagationMs, quietPropagationMs, stallMs } from '../truth/disruptions.ts'
 import { verdictOn, type Answer } from '../truth/verdict.ts'
 import { Availability } from './availability.ts'
 import { dnsQuestions, httpQuestions, type Question } from './questions.ts'
 
 /** Ages are whole seconds, and a follower applies an entry a little after it hears of it. */
 const slackMs = 2_500
-/** Within this time, a default blocking query gives up. The longest case is a server that loses its leader, and then two stalled connections of 13 s each. */
-const abandonMs = 33_000
+/** `rpc_hold_timeout`, and the longest election timeout for each unit of `raft_multiplier`. */
+const [holdMs, electionMs] = [7_000, 800]
 /** Within this time, a copy notices that its server is disturbed, and has moved to another. */
 const failoverMs = 2 * propagationMs
 
@@ -61,7 +61,9 @@ class Readers {
     ))
       void this.#watch(question, dice.pick(modes.slice(0, 4)))
     run.every(1_000, () => {
-      if (run.disruptions.isConnected(host, failoverMs)) this.#syncedMs = run.world.nowMs - failoverMs
+      if (run.disruptions.isQuiet(propagationMs)) this.#syncedMs = run.world.nowMs - quietPropagationMs
+      else if (run.disruptions.isConnected(host, failoverMs))
+        this.#syncedMs = Math.max(this.#syncedMs, run.world.nowMs - failoverMs)
       if (this.#isAllCalm(failoverMs)) this.#allSyncedMs = run.world.nowMs - failoverMs
       if (host.runningSinceMs === Infinity) return
       if (dice.chance(0.5)) void this.#resolve(dice.pick(overDns))
@@ -144,12 +146,23 @@ class Readers {
   #judgeWait(question: Question, mode: Mode, answer: unknown, sinceMs: number): void {
     const { world, backups } = this.#run
     const waitedMs = world.nowMs - Math.max(sinceMs, this.#host.runningSinceMs, backups.rewoundMs)
+    const abandonMs = this.#abandonMs(question)
     if (waitedMs < abandonMs) return
     const oldestMs =
       mode.ageMaxMs === 0
         ? world.nowMs - abandonMs
         : Math.max(this.#promisedMs(question, world.nowMs, mode), this.#movedMs(question))
     this.#judge(`the waiting ${labelOf(question, mode)}`, question, answer, oldestMs, 'waiting')
+  }
+
+  /** Within this time, a default blocking query ends. Its server may lose the leader, and each fault may stall a connection. */
+  #abandonMs({ crossesWan }: Question): number {
+    const { disruptions, settings, cluster, world } = this.#run
+    if (disruptions.isQuiet(quietPropagationMs)) return quietPropagationMs
+    const lostLeaderMs = holdMs + electionMs * settings.raftMultiplier + 1_000
+    const isForwarded = crossesWan || !this.#host.isServer
+    const faults = disruptions.count([this.#host, 'wan', ...cluster.group], world.nowMs - lostLeaderMs)
+    return lostLeaderMs + (isForwarded ? stallMs * Math.min(2, faults) : 0)
   }
 
   /** A query that a client agent has forwarded leaves a server that is cut off, so it has had everything up to then. */

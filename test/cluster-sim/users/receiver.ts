@@ -94,7 +94,9 @@ export class Receiver {
     const { disruptions, settings } = this.#run
     if (settings.expectsNoMessage) this.#run.fail('true-message', `"${Title}" comes without a cause`)
     const isCondition = Checks.some(({ CheckID }) => CheckID.startsWith('_condition:'))
-    const isCalm = disruptions.isEverythingCalm(120_000) && disruptions.isCalm('wan', 120_000)
+    const isCalm =
+      disruptions.isEverythingCalm(120_000) &&
+      disruptions.count(['wan', 'gossip'], this.#run.world.nowMs - 120_000) === 0
     if (isCondition && Event === 'failure' && isCalm)
       this.#run.fail('true-message', `"${Title}" comes although nothing was disturbed`, [])
     for (const { Name, Healthy } of Services) {
