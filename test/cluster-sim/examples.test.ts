@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { expect, test } from 'vitest'
-import { expectedFailureOf, expectedFailures } from './expected-failures.ts'
+import { expectedFailures } from './expected-failures.ts'
 import { useSimulator } from './fixture.ts'
 import { loadPlan } from './search/plan-file.ts'
 import { storyOf } from './search/story.ts'
@@ -22,7 +22,7 @@ const unfixed = Object.keys(expectedFailures).filter((name) => !expectedFailures
 test.each(unfixed)('the expected failure %s still occurs', { timeout: 600_000 }, async (name) => {
   const plan = planOf(name)
   for (let seed = plan.seed; seed < plan.seed + seedsMax; seed++)
-    if (expectedFailureOf(await worker.attempt({ plan: { ...plan, seed }, bundles })) === name) return
+    if ((await worker.attempt({ plan: { ...plan, seed }, bundles })).expected.includes(name)) return
   expect.fail(`${seedsMax} seeds do not show it; if it is fixed, set fixedIn in expected-failures.ts`)
 })
 
@@ -33,7 +33,7 @@ test.each(names.filter((name) => !unfixed.includes(name)))(
     const plan = planOf(name)
     for (const seed of [plan.seed, plan.seed + 1]) {
       const outcome = await worker.attempt({ plan: { ...plan, seed }, bundles })
-      expect(outcome.violation ? storyOf(outcome) : '').toBe('')
+      expect(outcome.violation || outcome.expected.length > 0 ? storyOf(outcome) : '').toBe('')
     }
   },
 )

@@ -1,23 +1,113 @@
 /** Known faults that a later issue fixes. Each has a plan in `examples/` that shows it. */
-import type { Outcome } from './search/attempt.ts'
-import { Failure } from './search/failure.ts'
+import { aboutAnswers, type Failure } from './search/failure.ts'
 
 export interface Fault {
   readonly fault: string
   readonly issue: number
   /** Set it with the fix. The example must then pass, and the entry only applies where these run the last release. */
   readonly fixedIn?: 'agents' | 'servers'
+  /** Its consequences break other promises, so the run ends. Otherwise it goes on, and can still find other faults. */
+  readonly endsRun?: boolean
   /** As narrow as possible, because it hides every other failure that it matches. */
   matches(failure: Failure): boolean
 }
 
-export const expectedFailures: Readonly<Record<string, Fault>> = {}
+const onSameHost = true
+const poolsMerge = /gossip pools have merged/
+const reloads = ['reload', 'rotate-token', 'delete-token'] as const
 
-export function expectedFailureOf(outcome: Outcome, faults = expectedFailures): string | undefined {
-  const { violation } = outcome
-  if (!violation) return undefined
-  const failure = new Failure(outcome, violation)
+export const expectedFailures: Readonly<Record<string, Fault>> = {
+  'cluster-service-keeps-old-role': {
+    fault: 'With EnableTagOverride, the registration of a cluster service does not change its tags.',
+    issue: 86,
+    matches: (failure) =>
+      failure.breaks('latest-tags') &&
+      failure.settings.database === 'cluster' &&
+      failure.follows('switch-over', { text: /register with/ }),
+  },
+  'reload-drops-overridden-tags': {
+    fault: 'A reload brings back the tags of an unchanged file.',
+    issue: 86,
+    matches: (failure) =>
+      failure.breaks('latest-tags', /orders-1 .* tag primary|orders-2 .* tag standby/) &&
+      failure.settings.database === 'file' &&
+      failure.follows(reloads, { onSameHost }),
+  },
+  'agent-undoes-tag-override': {
+    fault: 'An agent writes back the tags that it has just read, over a later change in the catalog.',
+    issue: 86,
+    matches: (failure) =>
+      failure.breaks('latest-tags', /tag standby, but is primary since a tool changed it twice/) &&
+      failure.settings.database !== 'cluster',
+  },
+  'reload-renews-ttl': {
+    fault: 'A reload counts as a heartbeat for the TTL checks in the files.',
+    issue: 86,
+    matches: (failure) =>
+      failure.breaks('withheld', /orders-.* is dead/) &&
+      failure.settings.database === 'file' &&
+      failure.follows(reloads, { withinMs: 12_000, onSameHost }),
+  },
+  'heartbeat-after-removal': {
+    fault: 'An instance that its TTL has removed stays away when its heartbeats return.',
+    issue: 86,
+    matches: (failure) => failure.breaks('heartbeat-restores'),
+  },
+  'restarted-host-loses-healthy-instance': {
+    fault: 'The probes that confirm a restarted agent count as failures, so the removal timer starts early.',
+    issue: 86,
+    endsRun: true,
+    matches: (failure) =>
+      failure.breaks(['listed', 'wakes'], / as absent, but it was (failing|healthy)/) &&
+      failure.settings.probes !== 'quick' &&
+      failure.settings.hasRemovableInstances &&
+      failure.followsLine({ text: /^back: /, withinMs: 100_000, onSameHost }) &&
+      !failure.followsLine({ text: /^back: /, withinMs: 60_000, onSameHost }),
+  },
+  'lost-host-after-restore': {
+    fault: 'After a start from a backup, the services of a host that never returns vanish without an alarm.',
+    issue: 86,
+    matches: (failure) => failure.breaks('outage-announced', /^no message names the loss/),
+  },
+  'forwarding-stalls': {
+    fault:
+      'Writes keep failing on their way to a leader that gets no large packets, and no condition says so.',
+    issue: 85,
+    matches: (failure) =>
+      failure.breaks('has-condition', /writes have failed/) &&
+      failure.follows('lose-large-packets', { withinMs: 15_000 }) &&
+      failure.followsLine({ text: /leads without large packets/ }),
+  },
+  'established-server-rejects-requests': {
+    fault: 'A single server stops serving when it hears of an older cluster.',
+    issue: 87,
+    endsRun: true,
+    matches: (failure) =>
+      failure.breaks([...aboutAnswers, 'available']) &&
+      failure.settings.servers === 1 &&
+      failure.settings.isNeighbourOlder &&
+      failure.followsLine({ text: poolsMerge }),
+  },
+  'merged-pools-share-nodes': {
+    fault: 'When two gossip pools have merged, a leader registers the hosts of the other cluster.',
+    issue: 87,
+    endsRun: true,
+    matches: (failure) => failure.breaks('converges', /healthy nodes still have neighbour-/),
+  },
+  'flapping-hides-outage': {
+    fault: 'After a message that an instance flaps, a restart loop of all instances is not announced.',
+    issue: 89,
+    matches: (failure) => failure.breaks('outage-announced', /in a crash loop, .* was "\[FLAPPING\]/),
+  },
+  'crash-loop-stays-starting': {
+    fault: 'While replicas crash out of step, one is always starting, so their service never counts as down.',
+    issue: 89,
+    matches: (failure) => failure.breaks(['outage-announced', 'outage-shown'], /in a crash loop/),
+  },
+}
+
+export function expectedFailureOf(failure: Failure, faults = expectedFailures): string | undefined {
   const applies = ({ fixedIn, matches }: Fault): boolean =>
-    (!fixedIn || violation.onLastRelease[fixedIn]) && matches(failure)
+    (!fixedIn || failure.violation.onLastRelease[fixedIn]) && matches(failure)
   return Object.entries(faults).find(([, fault]) => applies(fault))?.[0]
 }

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { expectedFailureOf } from './expected-failures.ts'
 import { buildBundles } from './host/bundle.ts'
 import { lastRelease, type Release } from './host/world.ts'
 import { mutations } from './mutations.ts'
@@ -196,14 +195,14 @@ async function replay(plan: Plan): Promise<boolean> {
   const outcome = await worker.attempt({ plan, bundles, keepsLog: values.log })
   if (values.log) process.stdout.write(`${outcome.log.join('\n')}\n`)
   if (!values.shrink) await print(outcome)
-  else if (outcome.violation) await explain(outcome)
+  else if (outcome.violation || outcome.expected.length > 0) await explain(outcome)
   else console.log(`Seed ${plan.seed} keeps every promise, so there is nothing to shrink or save.`)
   return !outcome.violation
 }
 
 async function explain(failure: Outcome): Promise<void> {
   console.log(`\nShrinking seed ${failure.plan.seed} …`)
-  const kindOf = (outcome: Outcome): string => `${outcome.violation?.promise} ${expectedFailureOf(outcome)}`
+  const kindOf = (outcome: Outcome): string | undefined => outcome.violation?.promise ?? outcome.expected[0]
   const fails = async (plan: Plan): Promise<boolean> =>
     kindOf(await worker.attempt({ plan, bundles })) === kindOf(failure)
   const shortest = await shrink(failure.plan.seed, failure.violation?.atMs ?? Infinity, fails)
@@ -214,14 +213,8 @@ async function explain(failure: Outcome): Promise<void> {
 }
 
 async function print(outcome: Outcome): Promise<void> {
-  const expected = expectedFailureOf(outcome)
   if (values.save) savePlan(values.save, outcome.plan)
-  const report = [
-    storyOf(outcome),
-    ...(expected ? [`It matches the expected failure "${expected}".`] : []),
-    `Hash: ${outcome.hash}`,
-  ]
-  await write(report.join('\n'))
+  await write(`${storyOf(outcome)}\nHash: ${outcome.hash}`)
 }
 
 /** A pipe must have taken all of it before the process exits. */

@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { expectedFailureOf } from './expected-failures.ts'
 import { useSimulator } from './fixture.ts'
 import { mutations } from './mutations.ts'
 import { loadPlan } from './search/plan-file.ts'
@@ -24,7 +23,7 @@ test.each(names.filter((name) => existsSync(planFileOf(name))))(
     for (let seed = saved.seed; seed < saved.seed + seedsMax; seed++) {
       const plan = { ...saved, seed }
       const outcome = await worker.attempt({ plan, bundles })
-      if (!outcome.violation || expectedFailureOf(outcome)) continue
+      if (!outcome.violation) continue
       const without = await worker.attempt({ plan, bundles: unedited })
       return expect(without.violation?.promise).not.toBe(outcome.violation.promise)
     }

@@ -36,5 +36,12 @@ export function planOf(seed: number): Plan {
     atMs += dice.pick([0, 300, 2_000, 5_000, 10_000, 20_000, 40_000]) + dice.pick([0, 7, 130, 610])
     add(dice.pick(dice.chance(0.45) ? kinds.faults : kinds.routines), atMs)
   }
-  return { seed, settings, steps }
+  const mayAdd = (type: OperationName): void => {
+    if (dice.chance(0.5)) add(type, Math.round(atMs * dice.pick([0, 0.2, 0.4, 0.6, 0.8])))
+  }
+  // These are so common in real clusters that they should meet every other kind.
+  if (settings.servers > 1) mayAdd('fail-over')
+  if (settings.database !== 'none')
+    for (const type of ['switch-over', 'freeze-member', 'reload'] as const) mayAdd(type)
+  return { seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) }
 }

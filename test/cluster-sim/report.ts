@@ -30,8 +30,10 @@ export interface BrokenPromise extends Line {
 }
 
 export interface Report {
-  /** The first one. */
+  /** The first one that is no expected failure. */
   readonly violation: BrokenPromise | undefined
+  /** The names of the expected failures that occurred. */
+  readonly expected: readonly string[]
   /** The run reached a state for which nothing is promised. */
   readonly isAbandoned: boolean
   readonly story: readonly Line[]

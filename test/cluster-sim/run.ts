@@ -2,8 +2,10 @@
 import { Cluster } from './cluster/cluster.ts'
 import { outside } from './cluster/config.ts'
 import type { Host } from './cluster/host.ts'
+import { Neighbour } from './cluster/neighbour.ts'
 import { setUp } from './cluster/set-up.ts'
 import { Tokens } from './cluster/tokens.ts'
+import { expectedFailureOf, expectedFailures } from './expected-failures.ts'
 import type { Release, World } from './host/world.ts'
 import { reconnectMs } from './operations/operation.ts'
 import { operations, perform } from './operations/operations.ts'
@@ -11,6 +13,7 @@ import type { Plan, Step } from './plan.ts'
 import { formatLine, type Action, type Line, type Report } from './report.ts'
 import { keepScores } from './scores/keeper.ts'
 import { noScores } from './scores/scores.ts'
+import { Failure } from './search/failure.ts'
 import type { Settings } from './settings.ts'
 import { differenceIn } from './truth/convergence.ts'
 import { Disruptions } from './truth/disruptions.ts'
@@ -20,6 +23,7 @@ import { Backups } from './users/backups.ts'
 import { watchClocks } from './users/clocks.ts'
 import { watchConditions } from './users/conditions.ts'
 import { Creations } from './users/creations.ts'
+import { Database } from './users/database/database.ts'
 import { Keys } from './users/keys.ts'
 import { handoverMs, Lock } from './users/locks.ts'
 import { Programs } from './users/programs.ts'
@@ -51,6 +55,8 @@ export class Run {
   readonly backups = new Backups(this)
   readonly lock = new Lock()
   readonly creations = new Creations(this)
+  readonly database = new Database(this)
+  readonly neighbour = new Neighbour(this)
   readonly keys: Keys
   readonly store: StoreClients
   readonly programs: Programs
@@ -65,6 +71,8 @@ export class Run {
   readonly #actions: Action[] = []
   readonly #log: string[] | undefined
   readonly #ended = Promise.withResolvers<void>()
+  readonly #expected = new Set<string>()
+  #isJudged = true
   #violation: Report['violation']
   #startMs = 0
   #runningFaults = 0
@@ -93,6 +101,7 @@ export class Run {
     const log = this.#log ?? []
     return {
       violation: this.#violation,
+      expected: [...this.#expected],
       isAbandoned: this.#isAbandoned,
       story: this.#story,
       actions: this.#actions,
@@ -108,13 +117,24 @@ export class Run {
   }
 
   fail(promise: PromiseName, text: string, hosts: readonly Host[] = []): void {
-    if (this.#isAbandoned || this.#violation) return
+    if (!this.#isJudged) return
     const old = this.cluster.everyHost.filter(({ hasRunLastRelease }) => hasRunLastRelease)
     const onLastRelease = {
       agents: old.some((host) => hosts.includes(host)),
       servers: old.some(({ isServer }) => isServer),
     }
-    this.#violation = { promise, onLastRelease, ...this.#lineOf(text, hosts) }
+    const violation = { promise, onLastRelease, ...this.#lineOf(text, hosts) }
+    const name = expectedFailureOf(new Failure(this.settings, this.report, violation))
+    if (name === undefined) this.#violation = violation
+    else if (!this.#expected.has(name)) {
+      this.#expected.add(name)
+      this.tell(`EXPECTED FAILURE ${name}: ${text}`)
+    }
+    if (name === undefined || expectedFailures[name]?.endsRun) this.#stopJudging()
+  }
+
+  #stopJudging(): void {
+    this.#isJudged = false
     if (!this.#isScored) this.#ended.resolve()
   }
 
@@ -132,6 +152,7 @@ export class Run {
 
   log(host: Host, line: string): void {
     this.#log?.push(`${(this.#elapsedMs / 1_000).toFixed(3).padStart(8)} ${host.name}  ${line.trimEnd()}`)
+    this.neighbour.noteOutput(line)
     if (/(^|\\n) {4}at /.test(line))
       this.fail('no-crash', `${host.name} logs a stack trace: ${line.slice(0, 600)}`)
     if (line.includes('leader found') && host.datacenter === 'east' && this.#startMs > 0)
@@ -169,7 +190,7 @@ export class Run {
     if (this.isOnlyFault()) return
     this.tell(`${host.name} may have reached no other server, and founds a cluster`, host)
     this.#isAbandoned = true
-    if (!this.#isScored) this.#ended.resolve()
+    this.#stopJudging()
   }
 
   hasHappened(type: Step['type']): boolean {

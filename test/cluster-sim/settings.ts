@@ -1,5 +1,6 @@
 /** How the cluster of a run is set up. */
 import type { Dice } from '../model/run/dice.ts'
+import type { probeSchedules } from './truth/check.ts'
 import type { Definition } from './truth/instance.ts'
 
 export interface Settings {
@@ -22,7 +23,17 @@ export interface Settings {
   /** Of `web`, at the start. `db` has one. */
   readonly instances: number
   readonly check: Definition['check'] | 'mixed'
+  readonly probes: keyof typeof probeSchedules
   readonly hasRemovableInstances: boolean
+  /** Instances register when they are deployed, but neither at a later start nor after a removal. */
+  readonly registersOnce: boolean
+  /** How the members of `orders` are registered: with their agents, in their files, or at one server as cluster services. */
+  readonly database: 'none' | 'agent' | 'file' | 'cluster'
+  /** Who changes their role tags. With `file`, it is always a tool. */
+  readonly rolesSetBy: 'application' | 'tool'
+  /** An independent cluster with one server shares the network and the name of the datacenter. */
+  readonly hasNeighbour: boolean
+  readonly isNeighbourOlder: boolean
   readonly hasLocks: boolean
   readonly writeEveryMs: number
   /** After healing, another server becomes the leader, and all must agree once more. */
@@ -48,7 +59,13 @@ export const plainSettings: Settings = {
   latencyMs: 0.2,
   instances: 2,
   check: 'http',
+  probes: 'quick',
   hasRemovableInstances: false,
+  registersOnce: false,
+  database: 'none',
+  rolesSetBy: 'application',
+  hasNeighbour: false,
+  isNeighbourOlder: true,
   hasLocks: false,
   writeEveryMs: 4_000,
   endsWithElection: false,
@@ -71,10 +88,15 @@ export function drawSettings(dice: Dice): Settings {
     latencyMs: dice.pick([0.2, 0.2, 4]),
     instances: dice.pick([1, 2, 2, 6]),
     check: dice.pick(['ttl', 'http', 'http-by-name', 'mixed']),
-    hasRemovableInstances: dice.chance(0.3),
+    hasRemovableInstances: dice.chance(0.4),
     hasLocks: dice.chance(0.4),
     writeEveryMs: dice.pick([1_000, 4_000, 20_000]),
     endsWithElection: dice.chance(0.3),
     hasAscendingIds: dice.chance(0.5),
+    probes: dice.pick(['quick', 'quick', 'tolerant', 'slow']),
+    registersOnce: dice.chance(0.35),
+    database: dice.pick(['none', 'agent', 'agent', 'file', 'cluster', 'cluster']),
+    rolesSetBy: dice.pick(['application', 'tool']),
+    isNeighbourOlder: dice.chance(0.75),
   }
 }

@@ -4,7 +4,7 @@ import type { Host } from './host.ts'
 import { secrets } from './tokens.ts'
 
 /** A machine that no fault touches. It has the receiver of the watch, and the endpoints that checks probe. */
-export const outside = { address: '10.9.0.1', receiverPort: 9093, healthPort: 8080 }
+export const outside = { address: '10.9.0.1', receiverPort: 9093, healthPort: 8080, databasePort: 8008 }
 
 /** In the catalog without an agent, so that no fault ends its sessions. */
 export const externalNode = { Node: 'outside', Address: outside.address }
@@ -44,6 +44,9 @@ function server({ datacenter, release }: Host, settings: Settings): object {
   return {
     server: true,
     leave_on_terminate: settings.leavesOnTerminate,
+    ...(settings.database === 'cluster' && {
+      cluster_services: { enabled: true, allowed_cidrs: ['10.7.0.0/24', `${outside.address}/32`] },
+    }),
     ...(!settings.hasSecondDatacenter && { ports: { serf_wan: -1 } }),
     ...(datacenter === 'east'
       ? { watches: [watch] }

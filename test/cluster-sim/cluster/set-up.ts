@@ -6,7 +6,7 @@ import { queryName } from '../users/questions.ts'
 import { externalNode } from './config.ts'
 import type { Host } from './host.ts'
 
-const setUpMs = 60_000
+const setUpMs = 90_000
 
 export async function setUp(run: Run): Promise<void> {
   const { cluster, settings, world, programs } = run
@@ -23,6 +23,8 @@ export async function setUp(run: Run): Promise<void> {
   for (const host of old) if (host) host.isOld = true
   for (const server of servers) cluster.group.add(server)
   cluster.publishServers()
+  run.database.install(clients)
+  if (settings.hasNeighbour && settings.isNeighbourOlder) await run.neighbour.found()
   for (const server of servers) server.start()
   if (settings.hasAccessControl) await run.tokens.setUp()
   for (const client of [...clients, ...idle]) client.start()
@@ -32,6 +34,8 @@ export async function setUp(run: Run): Promise<void> {
   await cluster.insist('POST /v1/query', { body: query })
   await cluster.insist('PUT /v1/catalog/register', { body: externalNode })
   await run.keys.setUp()
+  await run.database.start()
+  if (settings.hasNeighbour && !settings.isNeighbourOlder) await run.neighbour.found()
   for (let count = 0; count < settings.instances; count++)
     programs.deploy('web', clients[count % 2] as Host, 0)
   programs.deploy('db', clients[1] as Host, 0)
@@ -44,6 +48,6 @@ export async function setUp(run: Run): Promise<void> {
 }
 
 async function isFormed({ cluster }: Run): Promise<boolean> {
-  const nodes = await cluster.anyHost().get<unknown[]>('/v1/health/state/passing')
+  const nodes = await cluster.anyHost().get<unknown[]>('/v1/health/state/passing?filter=CheckID==serfHealth')
   return nodes?.length === cluster.hosts.length && cluster.isHealthy()
 }

@@ -12,6 +12,7 @@ import {
   fault,
   listOf,
   reconnectMs,
+  routine,
   seconds,
   startMs,
   sustain,
@@ -61,6 +62,7 @@ export async function reboot(run: Run, host: Host, forMs: number, meanwhile?: ()
   for (const instance of run.programs.registered(host)) instance.change({ program: 'dead' })
   await host.powerOff()
   await run.world.sleep(forMs)
+  for (const instance of run.programs.registered(host)) instance.noteReboot()
   meanwhile?.()
   run.tell(`back: ${host.name}`, host)
   host.machine.powerOn()
@@ -71,6 +73,16 @@ export async function reboot(run: Run, host: Host, forMs: number, meanwhile?: ()
 async function startPrograms({ programs, world }: Run, host: Host, afterMs: number): Promise<void> {
   await world.sleep(afterMs)
   for (const instance of programs.registered(host)) if (host.machine.isOn) void programs.start(instance, 0)
+}
+
+async function changeAddress(run: Run, host: Host, address: string, forMs: number): Promise<void> {
+  const end = run.disruptions.begin([host], { aftermathMs: reconnectMs, mayShow: whileSilent(run) })
+  await reboot(run, host, forMs, () => {
+    host.machine.address = address
+    run.cluster.publishServers()
+  })
+  end()
+  await startPrograms(run, host, 0)
 }
 
 const signalled = (signal: Signal, verb: string) =>
@@ -128,6 +140,40 @@ export const hostOperations = {
       }),
   }),
 
+  /** As when a host runs out of memory. It does not reboot, so the agent has its saved results. */
+  'kill-with-programs': fault({
+    needs: { hasRemovableInstances: true, probes: 'slow' },
+    draw: (dice) => ({
+      host: drawClient(dice),
+      forMs: drawDuration(dice),
+      programsAfterMs: dice.pick([0, 40_000, 70_000]),
+    }),
+    perform: async (run, { host, forMs, programsAfterMs }, tell) =>
+      control([await run.cluster.find(host)], async (agent) => {
+        tell(
+          `${agent.name} and its programs are killed; the agent starts after ${seconds(forMs)}, and they ${seconds(programsAfterMs)} later`,
+          agent,
+        )
+        for (const instance of run.programs.registered(agent)) instance.change({ program: 'dead' })
+        await restart(run, [agent], 'SIGKILL', forMs)
+        await startPrograms(run, agent, programsAfterMs)
+      }),
+  }),
+
+  /** As a tool does that renews certificates. The files have not changed. */
+  reload: routine({
+    draw: (dice, settings) => ({
+      host: dice.chance(0.6) ? drawClient(dice) : drawTarget(dice, settings),
+      count: dice.pick([1, 1, 8]),
+    }),
+    async perform(run, { host, count }, tell) {
+      const agent = await run.cluster.find(host)
+      if (!agent) return
+      tell(`${agent.name} reloads ${count === 1 ? 'once' : `${count} times, every 5 s`}`, agent)
+      for (let done = 0; done < count; done++) await Promise.all([agent.reload(), run.world.sleep(5_000)])
+    },
+  }),
+
   blackout: fault({
     draw: (dice) => ({ forMs: drawDuration(dice), spreadMs: dice.pick([0, 3_000, 15_000]) }),
     perform: (run, { forMs, spreadMs }, tell) =>
@@ -173,6 +219,7 @@ export const hostOperations = {
         await reboot(run, agent, forMs, () => {
           agent.machine.disk.remove(dataDir)
           for (const instance of run.programs.registered(agent)) run.programs.noteEnd(instance, false)
+          run.database.registerAgain(agent)
           if (lateMs > 0) agent.tokens.agent = undefined
         })
         const end = run.disruptions.begin([agent], { aftermathMs: startMs, mayShow: ['failing', 'absent'] })
@@ -212,13 +259,26 @@ export const hostOperations = {
           return
         const address = cluster.newAddress(agent.datacenter)
         tell(`${agent.name} reboots, and has the address ${address} after ${seconds(forMs)}`)
-        const end = run.disruptions.begin([agent], { aftermathMs: reconnectMs, mayShow: whileSilent(run) })
-        await reboot(run, agent, forMs, () => {
-          agent.machine.address = address
-          cluster.publishServers()
-        })
-        end()
-        await startPrograms(run, agent, 0)
+        await changeAddress(run, agent, address, forMs)
+      }),
+  }),
+
+  /** The other cluster still gossips to that address for a while, as soon as it has any news. */
+  'reuse-address': fault({
+    needs: { hasNeighbour: true },
+    draw: (dice) => ({ host: drawClient(dice), forMs: dice.pick([2_000, 15_000, 15_000, 70_000]) }),
+    perform: async (run, { host, forMs }, tell) =>
+      control([await run.cluster.find(host)], async (agent) => {
+        const address = run.neighbour.loseClient()
+        if (!address) return
+        tell(
+          `a host of the other cluster dies; ${agent.name} reboots, and has its address after ${seconds(forMs)}`,
+          agent,
+        )
+        await changeAddress(run, agent, address, forMs)
+        await run.world.sleep(2_000)
+        tell('a new host joins the other cluster')
+        run.neighbour.addClient()
       }),
   }),
 

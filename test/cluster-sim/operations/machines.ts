@@ -89,6 +89,7 @@ export const machineOperations = {
 }
 
 /** An agent that restarts before it could save its registrations has earlier ones. */
-function registerAgain({ programs }: Run, host: Host): void {
+function registerAgain({ programs, database }: Run, host: Host): void {
+  database.registerAgain(host)
   for (const instance of programs.instances) if (instance.definition.host === host) programs.publish(instance)
 }

@@ -1,5 +1,6 @@
 /** Everything that happens in the life of a cluster. */
 import type { Run } from '../run.ts'
+import { databaseOperations } from './database.ts'
 import { datacenterOperations } from './datacenters.ts'
 import { hostOperations } from './hosts.ts'
 import { machineOperations } from './machines.ts'
@@ -7,6 +8,7 @@ import { networkOperations } from './network.ts'
 import type { Operation, Tell } from './operation.ts'
 import { rebuildOperations } from './rebuild.ts'
 import { recoveryOperations } from './recovery.ts'
+import { replicaOperations } from './replicas.ts'
 import { serverOperations } from './servers.ts'
 import { serviceOperations } from './services.ts'
 import { tokenOperations } from './tokens.ts'
@@ -21,6 +23,8 @@ export const operations = {
   ...tokenOperations,
   ...datacenterOperations,
   ...serviceOperations,
+  ...replicaOperations,
+  ...databaseOperations,
 }
 
 export type OperationName = keyof typeof operations

@@ -2,6 +2,7 @@
 import { backupFile, dataDir, type Host } from '../cluster/host.ts'
 import { describeReply } from '../cluster/http.ts'
 import type { Run } from '../run.ts'
+import { services, type Instance } from '../truth/instance.ts'
 import { restart } from './hosts.ts'
 import { expectAdvice, repair, startReading, stopAndEmpty, withMistake } from './mistakes.ts'
 import { control, drawDuration, fault, routine, seconds } from './operation.ts'
@@ -66,10 +67,21 @@ export const rebuildOperations = {
             await run.world.sleep(40_000)
             if (mistake === 'old-server-returns') await returnWithOldData(run, servers.at(-1) as Host)
             rewind.end()
+            await expectLosses(run, latest.healthy)
           }),
         ),
       ),
   }),
+}
+
+async function expectLosses(
+  { programs, receiver }: Run,
+  healthyInBackup: readonly Instance[],
+): Promise<void> {
+  const isLost = (instance: Instance): boolean =>
+    instance.definition.host.isRetired && healthyInBackup.includes(instance)
+  const lost = services.filter((service) => programs.of('east', service).every(isLost))
+  await Promise.all(lost.map((service) => receiver.expectLoss(service)))
 }
 
 interface Rebuild {

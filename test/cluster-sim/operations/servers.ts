@@ -4,6 +4,7 @@ import { dataDir, type Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
 import { followAnswers } from '../users/readers.ts'
 import { restart } from './hosts.ts'
+import { separate } from './network.ts'
 import {
   control,
   drawDuration,
@@ -14,6 +15,8 @@ import {
   routine,
   seconds,
   startMs,
+  sustain,
+  whileSilent,
   type Tell,
 } from './operation.ts'
 
@@ -169,6 +172,25 @@ export const serverOperations = {
       tell('an operator transfers the leadership')
       await cluster.anyHost().ask('POST /v1/operator/raft/transfer-leader')
     },
+  }),
+
+  'fail-over': fault({
+    needs,
+    draw: (dice) => ({ how: dice.pick(['killed', 'paused', 'cut off']) }),
+    perform: async (run, { how }, tell) =>
+      control([await run.cluster.find('leader')], async (leader) => {
+        if (run.cluster.servers.length < 3) return
+        const forMs = 2_000 * run.settings.raftMultiplier
+        tell(`the leader ${leader.name} is ${how} for ${seconds(forMs)}`, leader)
+        if (how === 'killed') return restart(run, [leader], 'SIGKILL', forMs)
+        const disruption = {
+          aftermathMs: reconnectMs,
+          mayShow: whileSilent(run),
+          silence: 'unreachable',
+        } as const
+        if (how === 'cut off') return sustain(run, [leader], disruption, forMs, separate(run, [leader]))
+        await Promise.all([leader.pause(forMs), sustain(run, [leader], disruption, forMs)])
+      }),
   }),
 
   'stop-servers': fault({

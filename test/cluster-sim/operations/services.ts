@@ -1,7 +1,7 @@
 /** What happens to the instances of services, and to the receiver of their alarms. */
 import type { Dice } from '../../model/run/dice.ts'
 import type { Run } from '../run.ts'
-import { intervalMs, services, ttlMs, type Instance, type Service } from '../truth/instance.ts'
+import { services, type Instance, type Service } from '../truth/instance.ts'
 import { drawDuration, fault, routine, seconds, sustain, type Operation, type Tell } from './operation.ts'
 
 interface Choice {
@@ -30,13 +30,41 @@ function onInstance<Own extends object>(
   })
 }
 
-const canRun = ({ reality, definition }: Instance): boolean =>
+export const canRun = ({ reality, definition }: Instance): boolean =>
   reality.isRegistered && definition.host.machine.isOn
 
 async function crash(run: Run, instance: Instance, forMs: number, warmUpMs: number): Promise<void> {
   instance.change({ program: 'dead' })
   await run.world.sleep(forMs)
   if (canRun(instance)) await run.programs.start(instance, warmUpMs)
+}
+
+/** Resolves with whether its agent reports it as critical. */
+export function awaitFailure(run: Run, { definition: { id, host } }: Instance): Promise<boolean> {
+  return run.until(
+    20_000,
+    async () => (await host.ask(`GET /v1/agent/health/service/id/${id}`)).status === 503,
+  )
+}
+
+/** Resolves with whether that was acknowledged. */
+export async function removeFromCatalog(
+  { disruptions }: Run,
+  instance: Instance,
+  query = '',
+): Promise<boolean> {
+  const { id, host } = instance.definition
+  instance.requests++
+  instance.recall(['absent'])
+  const { status } = await host.ask(`PUT /v1/catalog/deregister${query}`, {
+    body: { Node: host.name, ServiceID: id },
+  })
+  if (status !== 200) instance.hasRemovalInDoubt = true
+  // The leader asks for a sync over gossip.
+  if (!disruptions.isCalm('gossip', 0)) disruptions.begin([host], { aftermathMs: 0 })()
+  instance.requests--
+  instance.recall(['absent'])
+  return status === 200
 }
 
 export const serviceOperations = {
@@ -67,17 +95,8 @@ export const serviceOperations = {
   'remove-from-catalog': onInstance(
     () => ({}),
     async (run, instance, _, tell) => {
-      const { id, host } = instance.definition
       tell(`an operator removes ${instance.name} from the catalog, but not from its agent`)
-      instance.requests++
-      instance.recall(['absent'])
-      const body = { Node: host.name, ServiceID: id }
-      const { status } = await host.ask('PUT /v1/catalog/deregister', { body })
-      if (status !== 200) instance.hasRemovalInDoubt = true
-      // The leader asks for a sync over gossip.
-      if (!run.disruptions.isCalm('gossip', 0)) run.disruptions.begin([host], { aftermathMs: 0 })()
-      instance.requests--
-      instance.recall(['absent'])
+      await removeFromCatalog(run, instance)
     },
   ),
 
@@ -143,19 +162,18 @@ export const serviceOperations = {
   'replace-loop': onInstance(
     () => ({}),
     async (run, { definition: { service, host } }, _, tell) => {
+      if (run.settings.probes === 'slow') return
       tell(
         `a scheduler starts ${service} on ${host.name} four times under new IDs, and removes each instance when it fails`,
       )
+      const { intervalMs } = run.programs.schedule
       const startMs = run.world.nowMs
       let losses = 0
       for (let round = 0; round < 4 && host.machine.isOn; round++) {
         const instance = run.programs.deploy(service, host, 0)
         await run.world.sleep(intervalMs + 1_000)
         instance.change({ program: 'dead' })
-        const path = `/v1/agent/health/service/id/${instance.definition.id}`
-        const fails = async (): Promise<boolean> => (await host.ask(`GET ${path}`)).status === 503
-        for (let waited = 0; waited < 2 * ttlMs && !(await fails()); waited += 1_000)
-          await run.world.sleep(1_000)
+        await awaitFailure(run, instance)
         await run.world.sleep(2_000)
         if (!canRun(instance)) return
         if (!instance.reality.isInMaintenance) losses++

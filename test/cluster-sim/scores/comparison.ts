@@ -1,5 +1,4 @@
 /** Runs the same plans on an earlier release and on the current code. */
-import { expectedFailureOf } from '../expected-failures.ts'
 import type { Bundles, Release } from '../host/world.ts'
 import type { Plan } from '../plan.ts'
 import type { Outcome } from '../search/attempt.ts'
@@ -22,7 +21,6 @@ export interface PlanResult {
 const timingsMax = 3
 
 const scoresOf = ([before, after]: Pair): ScorePair => [before.scores, after.scores]
-const failsUnexpectedly = (outcome: Outcome): boolean => !!outcome.violation && !expectedFailureOf(outcome)
 
 export class Comparison {
   readonly worseSeeds: number[] = []
@@ -56,7 +54,7 @@ export class Comparison {
       pairs.push(await runBoth(plan.seed + pairs.length))
       worse = worseScores(pairs.map(scoresOf))
     }
-    const [failedBefore, fails] = [failsUnexpectedly(first[0]), failsUnexpectedly(first[1])]
+    const [failedBefore, fails] = [first[0].violation !== undefined, first[1].violation !== undefined]
     const isWorse = worse.length > 0 || (fails && !failedBefore)
     this.#scores.push(scoresOf(first))
     if (isWorse) this.worseSeeds.push(plan.seed)

@@ -2,6 +2,8 @@
 import { lookUp } from '../cluster/dns.ts'
 import type { Run } from '../run.ts'
 import { services, type Instance, type Service } from '../truth/instance.ts'
+import { nameOfRole } from '../users/database/database.ts'
+import { roles } from '../users/database/member.ts'
 import { Pager, type ServiceState } from './pager.ts'
 
 /** Until then, a resolver of Linux waits for an answer. */
@@ -22,6 +24,14 @@ export function keepScores(run: Run): void {
   run.receiver.onMessage = (service, healthy, isAlarm) =>
     pagers.get(service as Service)?.hear(healthy, isAlarm)
   run.every(1_000, () => {
+    const { members } = run.database
+    for (const role of members.length > 0 ? roles : []) {
+      const serving = members.filter((member) => member.isHealthy && member.role === role)
+      void score(
+        nameOfRole(role),
+        serving.map(({ address }) => address),
+      )
+    }
     for (const [service, pager] of pagers) {
       const instances = run.programs.of('east', service)
       pager.passSecond(stateOf(instances))

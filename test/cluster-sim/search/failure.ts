@@ -1,12 +1,11 @@
-/** The questions by which an expected failure recognizes a failed run. */
+/** The questions by which an expected failure recognizes a broken promise. */
 import type { OperationName } from '../operations/operations.ts'
 import type { Step } from '../plan.ts'
-import type { Line } from '../report.ts'
+import type { BrokenPromise, Line, Report } from '../report.ts'
 import type { Settings } from '../settings.ts'
 import type { PromiseName } from '../truth/promises.ts'
-import type { Outcome } from './attempt.ts'
 
-type Violation = NonNullable<Outcome['violation']>
+type Past = Pick<Report, 'story' | 'actions'>
 
 interface LineFilter {
   /** How long before the failure at most. By default at any time. */
@@ -32,26 +31,26 @@ export const aboutAnswers: PromiseName[] = [
 
 export class Failure {
   readonly settings: Settings
-  readonly #outcome: Outcome
-  readonly #violation: Violation
+  readonly violation: BrokenPromise
+  readonly #past: Past
 
-  constructor(outcome: Outcome, violation: Violation) {
-    this.settings = outcome.plan.settings
-    this.#outcome = outcome
-    this.#violation = violation
+  constructor(settings: Settings, past: Past, violation: BrokenPromise) {
+    this.settings = settings
+    this.#past = past
+    this.violation = violation
   }
 
   breaks(promises: PromiseName | readonly PromiseName[], text = /./): boolean {
-    return [promises].flat().includes(this.#violation.promise) && text.test(this.#violation.text)
+    return [promises].flat().includes(this.violation.promise) && text.test(this.violation.text)
   }
 
   followsLine(filter: LineFilter): boolean {
-    return this.#outcome.story.some((line) => this.#fits(line, line.atMs, filter))
+    return this.#past.story.some((line) => this.#fits(line, line.atMs, filter))
   }
 
   follows<Name extends OperationName>(types: Name | readonly Name[], filter: StepFilter<Name> = {}): boolean {
     const { where = () => true } = filter
-    return this.#outcome.actions.some(
+    return this.#past.actions.some(
       ({ step, line, untilMs = Infinity }) =>
         ([types].flat() as string[]).includes(step.type) &&
         this.#fits(line, untilMs, filter) &&
@@ -60,9 +59,8 @@ export class Failure {
   }
 
   #fits(line: Line, untilMs: number, { withinMs = Infinity, text = /./, onSameHost }: LineFilter): boolean {
-    const { atMs, hosts } = this.#violation
+    const { atMs, hosts } = this.violation
     return (
-      line.atMs <= atMs &&
       untilMs + withinMs >= atMs &&
       text.test(line.text) &&
       (!onSameHost || line.hosts.some((host) => hosts.includes(host)))

@@ -1,5 +1,4 @@
 /** Runs one seed after another on some workers. */
-import { expectedFailureOf } from '../expected-failures.ts'
 import type { Bundles } from '../host/world.ts'
 import { addJudgements, describeJudgements, noJudgements } from '../truth/judgements.ts'
 import type { Outcome } from './attempt.ts'
@@ -77,10 +76,10 @@ export class Search {
     this.totals.simulatedMs += simulatedMs
     addJudgements(this.judgements, outcome.judgements)
     if (outcome.isAbandoned) this.abandonedSeeds.push(plan.seed)
-    const name = expectedFailureOf(outcome)
-    if (name === undefined) return violation !== undefined
-    const first = this.expected.get(name) ?? { count: 0, seed: plan.seed, afterMs: this.elapsedMs }
-    this.expected.set(name, { ...first, count: first.count + 1 })
-    return false
+    for (const name of outcome.expected) {
+      const first = this.expected.get(name) ?? { count: 0, seed: plan.seed, afterMs: this.elapsedMs }
+      this.expected.set(name, { ...first, count: first.count + 1 })
+    }
+    return violation !== undefined
   }
 }

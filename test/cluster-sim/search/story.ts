@@ -4,14 +4,18 @@ import { promises } from '../truth/promises.ts'
 import type { Outcome } from './attempt.ts'
 import { unusualSettings, type Selection } from './shrink.ts'
 
-export function storyOf({ plan, story, violation, isAbandoned }: Outcome): string {
+export function storyOf({ plan, story, violation, expected, isAbandoned }: Outcome): string {
   const settings = unusualSettings(plan.settings).map((name) => `${name} = ${plan.settings[name]}`)
   const ending = violation
     ? [
         formatLine({ ...violation, text: `BROKEN: ${violation.text}` }),
         `Promise "${violation.promise}": ${promises[violation.promise]}`,
       ]
-    : [isAbandoned ? 'The run is abandoned without a verdict.' : 'Every promise holds.']
+    : [
+        isAbandoned
+          ? 'The run is abandoned without a verdict.'
+          : `Every ${expected.length > 0 ? 'other ' : ''}promise holds.`,
+      ]
   return [
     `Seed ${plan.seed}, with ${settings.join(', ') || 'plain settings'}:`,
     ...story.map(formatLine),

@@ -2,6 +2,7 @@
 import { externalNode } from '../cluster/config.ts'
 import type { Host } from '../cluster/host.ts'
 import { describeReply, jsonOf } from '../cluster/http.ts'
+import { isNeighbour } from '../cluster/neighbour.ts'
 import type { Run } from '../run.ts'
 import { reportedFor } from '../users/conditions.ts'
 
@@ -20,7 +21,7 @@ export async function differenceIn(run: Run): Promise<string | undefined> {
       (await inNodes(run, host)) ??
       (await inWrites(run, host)) ??
       (await inTokens(run, host)) ??
-      (await inConditions(host))
+      (await inConditions(run, host))
     if (difference) return `at ${host.name}, ${difference}`
   }
   if (await cluster.isHealthy()) return undefined
@@ -51,7 +52,9 @@ async function inMembers(run: Run, host: Host): Promise<string | undefined> {
   type Member = { Name: string; Addr: string; Status: number }
   const reply = await host.ask('GET /v1/agent/members')
   if (reply.status !== 200) return `the list of members gets ${describeReply(reply)}`
-  const members = (JSON.parse(reply.body.toString()) as Member[]).filter(({ Status }) => Status === alive)
+  const members = (JSON.parse(reply.body.toString()) as Member[]).filter(
+    ({ Name, Status }) => Status === alive && !isNeighbour(Name),
+  )
   return compare(
     'alive members',
     members.map(({ Name, Addr }) => `${Name} ${Addr}`),
@@ -64,7 +67,8 @@ async function inNodes(run: Run, host: Host): Promise<string | undefined> {
   const reply = await host.ask('GET /v1/internal/ui/nodes')
   if (reply.status !== 200) return `a default read gets ${describeReply(reply)}`
   type Node = { Node: string; Address: string; Checks: { CheckID: string; Status: string }[] }
-  const nodes = jsonOf<Node[]>(reply).filter(({ Node }) => Node !== externalNode.Node)
+  const agentless = [externalNode.Node, ...run.database.members.map(({ address }) => address)]
+  const nodes = jsonOf<Node[]>(reply).filter(({ Node }) => !agentless.includes(Node))
   const unchecked = nodes.find(({ Checks }) => !Checks.some(({ CheckID }) => CheckID === 'serfHealth'))
   if (unchecked) return `the node ${unchecked.Node} has no serfHealth`
   const healthy = nodes.filter(({ Checks }) =>
@@ -98,9 +102,10 @@ async function inTokens({ settings }: Run, host: Host): Promise<string | undefin
   return different && `only ${original.has(different) ? 'east' : 'west'} has the token ${different}`
 }
 
-async function inConditions(host: Host): Promise<string | undefined> {
+async function inConditions(run: Run, host: Host): Promise<string | undefined> {
+  const lasting = [...lastingConditions, ...(run.neighbour.hasMerged ? ['two-clusters'] : [])]
   const [remaining] = Object.entries((await host.conditions()) ?? {}).filter(
-    ([code]) => !lastingConditions.includes(code) && !leafConditions.includes(code),
+    ([code]) => !lasting.includes(code) && !leafConditions.includes(code),
   )
   if (remaining) return `the condition ${remaining[0]} remains: ${remaining[1].slice(0, 200)}`
   const codes = host.isServer ? [] : await reportedFor(host)

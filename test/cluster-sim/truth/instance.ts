@@ -1,17 +1,18 @@
 /** One instance of a service: what its program does, and what the catalog may therefore say of it. */
 import type { Host } from '../cluster/host.ts'
 import type { Run } from '../run.ts'
-import { propagationMs, type Health } from './disruptions.ts'
+import { heartbeatMs, ProbeLog, probeSchedules, removalMs, ttlMs, type checkKinds } from './check.ts'
+import { propagationMs, quietPropagationMs, type Health } from './disruptions.ts'
 import { Fact } from './fact.ts'
 
 export const services = ['web', 'db'] as const
 export type Service = (typeof services)[number]
 
-export const checkKinds = ['ttl', 'http', 'http-by-name'] as const
-export const [ttlMs, intervalMs, removalMs] = [10_000, 5_000, 60_000]
-
 /** Gossip finds a silent agent within that time, also one that has announced a restart. */
 const failureDetectionMs = 45_000
+
+/** For a sync that has failed to be repeated. */
+const syncRetryMs = 5_000
 
 export interface Definition {
   readonly service: Service
@@ -46,6 +47,8 @@ export class Instance {
   /** What its agent or the catalog may still believe. */
   readonly #beliefs = new Set<Health>(['absent'])
   readonly #run: Run
+  /** Undefined for a TTL check. */
+  readonly #probes: ProbeLog | undefined
   #reality: Reality = { program: 'dead', isRegistered: false, isInMaintenance: false }
   #changedMs = 0
   #mayFailSinceMs = Infinity
@@ -54,6 +57,7 @@ export class Instance {
     this.#run = run
     this.definition = definition
     this.fact = new Fact<Health>(run.world, 'absent')
+    this.#probes = definition.check === 'ttl' ? undefined : new ProbeLog(probeSchedules[run.settings.probes])
   }
 
   get name(): string {
@@ -99,6 +103,25 @@ export class Instance {
     this.change({})
   }
 
+  /** Its agent starts the check as critical. */
+  noteReboot(): void {
+    this.#probes?.allowCritical(this.#run.world.nowMs)
+  }
+
+  noteProbe(): void {
+    this.#probes?.add(this.#reality.program === 'healthy', this.#run.world.nowMs)
+    this.noteContact()
+  }
+
+  /** Its agent has probed it, or accepted its heartbeat, and so has not removed it. */
+  noteContact(): void {
+    if (this.mayBeRemoved && this.#health === 'healthy' && this.#isKnownInCatalog()) {
+      this.mayBeRemoved = false
+      this.#mayFailSinceMs = Infinity
+    }
+    this.update()
+  }
+
   /** The catalog or the agent may have these again, as after a restore. */
   recall(beliefs: readonly Health[]): void {
     for (const belief of beliefs) this.#beliefs.add(belief)
@@ -106,14 +129,16 @@ export class Instance {
   }
 
   update(): void {
-    const { silences } = this
     const beliefs = this.#beliefs
+    if (!this.#reality.isRegistered && beliefs.size === 1 && beliefs.has('absent')) return
+    const { silences } = this
+    this.#followCheck()
     // An agent that has not yet accepted the maintenance gets a passing result, and rightly reports it.
     const mayPassAgain = this.requests > 0 && (this.#reality.program === 'healthy' || this.isReplaced)
     if (this.#isKnownInCatalog()) beliefs.clear()
     // Once its node has failed, only a new result can make it healthy again.
     else if (silences.includes('dead') && !mayPassAgain && beliefs.delete('healthy')) beliefs.add('failing')
-    beliefs.add(this.#health)
+    if (!this.#isTolerated) beliefs.add(this.#health)
     if (beliefs.has('healthy') || beliefs.has('failing'))
       for (const belief of this.#run.disruptions.mayShow(this.definition.host)) beliefs.add(belief)
     if (beliefs.has('healthy') && this.#mayLoseHeartbeats) beliefs.add('failing')
@@ -133,6 +158,24 @@ export class Instance {
     return program === 'healthy' && !isInMaintenance ? 'healthy' : 'failing'
   }
 
+  #followCheck(): void {
+    const { world, disruptions } = this.#run
+    const { host } = this.definition
+    const isKnown = this.#isKnownAtAgent(0)
+    if (!this.#probes) return
+    if (isKnown && this.#reality.program === 'healthy') this.#probes.toleratedUntilMs = Infinity
+    // A node that has left or was removed returns with critical checks.
+    else if (isKnown || disruptions.mayShow(host).includes('absent')) this.#probes.allowCritical(world.nowMs)
+  }
+
+  /** Its program fails, but too few probes have seen that. */
+  get #isTolerated(): boolean {
+    const { world, disruptions } = this.#run
+    const { program, isRegistered, isInMaintenance } = this.#reality
+    if (program === 'healthy' || !isRegistered || isInMaintenance) return false
+    return world.nowMs < (this.#probes?.toleratedUntilMs ?? 0) && disruptions.isCalm(this.definition.host, 0)
+  }
+
   /** An agent that starts without servers cannot resolve the token of the heartbeats, so it rejects them. */
   get #mayLoseHeartbeats(): boolean {
     const { world, settings, disruptions } = this.#run
@@ -145,26 +188,36 @@ export class Instance {
   #allowRemoval(): void {
     const { nowMs } = this.#run.world
     this.#mayFailSinceMs = this.#beliefs.has('failing') ? Math.min(this.#mayFailSinceMs, nowMs) : Infinity
+    const criticalMs = Math.max(this.#mayFailSinceMs, this.#probes?.toleratedUntilMs ?? 0)
     // Two ticks early, since this is only called once a second.
-    this.mayBeRemoved ||= this.definition.isRemovable && nowMs > this.#mayFailSinceMs + removalMs - 2_000
+    this.mayBeRemoved ||= this.definition.isRemovable && nowMs > criticalMs + removalMs - 2_000
     this.hasRemovalInDoubt &&= !this.#run.disruptions.isEverythingCalm(0)
     if (this.mayBeRemoved || this.hasRemovalInDoubt) this.#beliefs.add('absent')
   }
 
+  /** The time that its check needs at most to follow the program. A deregistration needs none. */
   get #detectionMs(): number {
-    return this.definition.check === 'ttl' ? ttlMs : intervalMs
+    const { program, isRegistered } = this.#reality
+    if (!isRegistered) return 0
+    return this.#probes?.detectionMs(program === 'healthy') ?? (program === 'dead' ? ttlMs : heartbeatMs)
   }
 
-  #isKnownAtAgent(extraMs: number): boolean {
-    const forMs = this.#detectionMs + 1_000 + extraMs
-    const isSteady = this.requests === 0 && this.#run.world.nowMs >= this.#changedMs + forMs
-    return isSteady && this.#run.disruptions.isCalm(this.definition.host, forMs)
+  /** Whether its agent has known the present state for that long. */
+  #isKnownAtAgent(forMs: number): boolean {
+    const { world, disruptions } = this.#run
+    const knownMs = world.nowMs - forMs - 1_000
+    const decision = this.#probes?.decision(this.#reality.program === 'healthy')
+    const fromMs = Math.max(
+      knownMs - this.#detectionMs,
+      decision && decision.atMs <= knownMs ? decision.fromMs : -Infinity,
+    )
+    const isSteady = this.requests === 0 && this.#changedMs <= fromMs
+    return isSteady && disruptions.isCalm(this.definition.host, world.nowMs - fromMs)
   }
 
   #isKnownInCatalog(): boolean {
-    const forMs = this.#detectionMs + propagationMs
-    return (
-      this.#isKnownAtAgent(propagationMs) && this.#run.disruptions.isConnected(this.definition.host, forMs)
-    )
+    const { disruptions } = this.#run
+    if (!disruptions.isConnected(this.definition.host, syncRetryMs + propagationMs)) return false
+    return this.#isKnownAtAgent(disruptions.isQuiet(propagationMs) ? quietPropagationMs : propagationMs)
   }
 }

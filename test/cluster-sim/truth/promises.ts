@@ -13,6 +13,8 @@ export const promises = {
   unlisted: 'A deregistered instance leaves every answer.',
   offered: 'A healthy instance on an undisturbed host gets traffic.',
   withheld: 'A failing or unreachable instance gets no traffic.',
+  'latest-tags': 'An instance has the tags of their last acknowledged change.',
+  'heartbeat-restores': 'An instance that was removed for missing heartbeats returns with them.',
   available: 'An undisturbed agent answers while a majority of the servers is undisturbed.',
   'one-holder': 'A lock has one holder at a time, and its fencing token grows.',
   'session-lasts': 'A session that is renewed on an undisturbed host does not end.',

@@ -1,5 +1,6 @@
 /** Judges how long the requests of one kind keep failing at an agent. */
 import type { Host } from '../cluster/host.ts'
+import type { Reply } from '../cluster/http.ts'
 import type { Run } from '../run.ts'
 
 /** Longer than an election, or the move to another server. */
@@ -10,9 +11,12 @@ const conditionMs = 45_000
 export class Availability {
   readonly #run: Run
   readonly #host: Host
+  readonly #repeat: () => Promise<Reply>
   readonly #failingSinceMs = new Map<string, number>()
 
-  constructor(run: Run, host: Host) {
+  /** `repeat` shows whether the agent still fails after it has reported its conditions. */
+  constructor(run: Run, host: Host, repeat = (): Promise<Reply> => host.ask('GET /v1/catalog/nodes')) {
+    this.#repeat = repeat
     this.#run = run
     this.#host = host
   }
@@ -38,11 +42,9 @@ export class Availability {
       this.#host.conditions(),
       this.#host.get<string>('/v1/status/leader'),
     ])
-    const { status } = await this.#host.ask('GET /v1/catalog/nodes')
+    const { status } = await this.#repeat()
     const isSilent = conditions && Object.keys(conditions).length === 0 && leader
-    const stillFails =
-      kind === 'writes' ||
-      (kind === 'DNS' ? this.#failingSinceMs.has(kind) && status === 200 : status !== 200)
+    const stillFails = kind === 'DNS' ? this.#failingSinceMs.has(kind) && status === 200 : status !== 200
     const { disruptions } = this.#run
     // Between two faults, the agent may have worked too briefly for a reader to notice.
     const isNew = disruptions.hasBegun([this.#host], conditionMs)

@@ -4,6 +4,7 @@ import { describeReply } from '../cluster/http.ts'
 import type { Undo } from '../host/world.ts'
 import type { Run } from '../run.ts'
 import type { Fact } from '../truth/fact.ts'
+import type { Instance } from '../truth/instance.ts'
 
 type KeyFact = Fact<number | 'absent'>
 
@@ -17,7 +18,7 @@ export interface Rewind {
 }
 
 export class Backups {
-  latest: { readonly bytes: Buffer; readonly past: Past } | undefined
+  latest: { readonly bytes: Buffer; readonly past: Past; readonly healthy: readonly Instance[] } | undefined
   /** When the cluster last went back, or `Infinity` while it does. Sessions and tokens from before may have ended or returned. */
   rewoundMs = -Infinity
   readonly #run: Run
@@ -37,7 +38,10 @@ export class Backups {
   async take(host: Host): Promise<void> {
     const askedMs = this.#run.world.nowMs
     const reply = await host.ask('GET /v1/snapshot')
-    if (reply.status === 200) this.latest = { bytes: reply.body, past: this.pastSince(askedMs) }
+    const healthy = this.#run.programs.instances.filter(
+      ({ fact }) => fact.since(askedMs).join() === 'healthy',
+    )
+    if (reply.status === 200) this.latest = { bytes: reply.body, past: this.pastSince(askedMs), healthy }
     else this.#run.tell(`the backup fails with ${describeReply(reply)}`)
   }
 
@@ -54,6 +58,8 @@ export class Backups {
       end: () => {
         this.rewoundMs = world.nowMs
         programs.bereft.clear()
+        programs.crashLooping.clear()
+        this.#run.database.afterRewind()
         end()
       },
     }

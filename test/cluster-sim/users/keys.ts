@@ -1,7 +1,7 @@
 /** A program that keeps writing keys through changing agents. */
 import { Dice } from '../../model/run/dice.ts'
 import type { Host } from '../cluster/host.ts'
-import { describeReply, hadNoEffect, jsonOf } from '../cluster/http.ts'
+import { describeReply, hadNoEffect, jsonOf, type Reply } from '../cluster/http.ts'
 import { secrets } from '../cluster/tokens.ts'
 import type { Run } from '../run.ts'
 import { Fact } from '../truth/fact.ts'
@@ -84,13 +84,12 @@ export class Keys {
     if (this.#retrying.has(host)) return
     this.#retrying.add(host)
     const { world } = this.#run
-    const availability = new Availability(this.#run, host)
+    const write = (): Promise<Reply> =>
+      host.ask('PUT /v1/kv/retried', { body: body.slice(0, 3_000), token: secrets.programs })
+    const availability = new Availability(this.#run, host, write)
     for (; !host.isRetired; await world.sleep(2_000)) {
       const askedMs = world.nowMs
-      const reply = await host.ask('PUT /v1/kv/retried', {
-        body: body.slice(0, 3_000),
-        token: secrets.programs,
-      })
+      const reply = await write()
       if (reply.status === 200) break
       availability.note('writes', askedMs, describeReply(reply))
     }

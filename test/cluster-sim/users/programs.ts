@@ -7,13 +7,13 @@ import { secrets } from '../cluster/tokens.ts'
 import type { Run } from '../run.ts'
 import {
   checkKinds,
-  Instance,
-  intervalMs,
+  heartbeatMs,
+  probeSchedules,
   removalMs,
   ttlMs,
-  type Definition,
-  type Service,
-} from '../truth/instance.ts'
+  type ProbeSchedule,
+} from '../truth/check.ts'
+import { Instance, type Definition, type Service } from '../truth/instance.ts'
 
 /** Answers that have no address identify an instance by its tag. */
 export const tagOf = (address: string): string => `at-${address.replaceAll('.', '-')}`
@@ -21,6 +21,8 @@ export const tagOf = (address: string): string => `at-${address.replaceAll('.', 
 export class Programs {
   /** Also those that have ended. */
   readonly instances: Instance[] = []
+  /** Services that have lost instances which were healthy, and whose replacements all crash while they start. */
+  readonly crashLooping = new Set<Service>()
   /** Services whose last change was the loss of a failing instance. */
   readonly bereft = new Set<Service>()
   readonly #run: Run
@@ -30,18 +32,22 @@ export class Programs {
   /** The latest start of each program. */
   readonly #starts = new Map<Instance, object>()
 
-  readonly #delayToldMs = new Map<Host, number>()
-
   constructor(run: Run) {
     this.#run = run
     this.#dice = new Dice(run.seed + 1)
     createServer((request, response) => {
-      const program = this.instances.find(({ definition }) => request.url === `/${definition.address}`)
-        ?.reality.program
+      const instance = this.instances.find(({ definition }) => request.url === `/${definition.address}`)
+      const program = instance?.reality.program
+      instance?.noteProbe()
       if (program === 'dead') request.socket.destroy()
-      else response.writeHead(program === 'healthy' ? 200 : 503).end()
+      else if (program === 'healthy') setTimeout(() => response.end(), this.schedule.responseMs)
+      else response.writeHead(503).end()
     }).listen(outside.healthPort, outside.address)
-    run.every(ttlMs / 3, () => this.registered().forEach((instance) => void this.#keepRegistered(instance)))
+    run.every(heartbeatMs, () => this.registered().forEach((instance) => void this.#keepRegistered(instance)))
+  }
+
+  get schedule(): ProbeSchedule {
+    return probeSchedules[this.#run.settings.probes]
   }
 
   registered(host?: Host): Instance[] {
@@ -58,8 +64,8 @@ export class Programs {
     )
   }
 
-  /** With `predecessor`, the instance takes over its ID. */
-  deploy(service: Service, host: Host, warmUpMs: number, predecessor?: Instance): Instance {
+  /** An instance that has not started. With `predecessor`, it takes over its ID. */
+  define(service: Service, host: Host, predecessor?: Instance): Instance {
     const { settings, world } = this.#run
     const number = this.instances.length + 1
     const instance = new Instance(this.#run, {
@@ -69,10 +75,15 @@ export class Programs {
       check: settings.check === 'mixed' ? this.#dice.pick(checkKinds) : settings.check,
       isRemovable: settings.hasRemovableInstances,
       ...predecessor?.definition,
-      address: `10.8.0.${number}`,
+      address: `10.8.${Math.floor(number / 250)}.${number % 250}`,
     })
     this.instances.push(instance)
     world.network.addressByName.set(`${tagOf(instance.definition.address)}.example`, outside.address)
+    return instance
+  }
+
+  deploy(service: Service, host: Host, warmUpMs: number, predecessor?: Instance): Instance {
+    const instance = this.define(service, host, predecessor)
     if (predecessor) {
       // The service and its check are replaced one after the other.
       for (const each of [instance, predecessor]) each.recall(['failing', 'healthy'])
@@ -88,11 +99,11 @@ export class Programs {
 
   /** The program registers, and fails its check until it has warmed up. */
   async start(instance: Instance, warmUpMs: number): Promise<void> {
-    const start = {}
+    const [start, isFirst] = [{}, !instance.reality.isRegistered]
     this.#starts.set(instance, start)
     this.bereft.delete(instance.definition.service)
     instance.change({ program: warmUpMs > 0 ? 'failing' : 'healthy', isRegistered: true })
-    this.publish(instance)
+    if (isFirst || !this.#run.settings.registersOnce) this.publish(instance)
     await this.#run.world.sleep(warmUpMs)
     if (this.#starts.get(instance) === start && instance.reality.program === 'failing')
       instance.change({ program: 'healthy' })
@@ -106,8 +117,6 @@ export class Programs {
   /** `isLoss`: the cluster must know that the end was not orderly. */
   noteEnd(instance: Instance, isLoss: boolean): void {
     const { service, host } = instance.definition
-    if (isLoss && !this.#run.disruptions.isConnected(host, ttlMs))
-      this.#run.tell(`${instance.name} has failed and ended while its agent may have had no leader`, host)
     const isCertain =
       isLoss && instance.hasPassed && !instance.mayBeRemoved && !instance.reality.isInMaintenance
     if (host.datacenter === 'east') this.bereft[isCertain ? 'add' : 'delete'](service)
@@ -146,7 +155,7 @@ export class Programs {
       const hasSuccessor = this.instances.findLast((each) => each.definition.id === id) !== instance
       return hasSuccessor || [200, 404].includes(await put(`deregister/${id}`))
     }
-    if ((await put('register', registrationOf(definition))) !== 200) return false
+    if ((await put('register', registrationOf(definition, this.schedule))) !== 200) return false
     instance.noteRegistration()
     const needsSwitch = reality.isInMaintenance || this.#run.hasHappened('maintain')
     return !needsSwitch || (await put(`maintenance/${id}?enable=${reality.isInMaintenance}`)) === 200
@@ -156,29 +165,28 @@ export class Programs {
   async #keepRegistered(instance: Instance): Promise<void> {
     const { id, host, check } = instance.definition
     const { program } = instance.reality
-    if (program === 'healthy' && instance.mayBeRemoved && instance.requests === 0) this.publish(instance)
+    const registersAgain = program === 'healthy' && !this.#run.settings.registersOnce
+    if (registersAgain && instance.mayBeRemoved && instance.requests === 0) this.publish(instance)
     if (check !== 'ttl' || program === 'dead') return
     const verb = program === 'healthy' ? 'pass' : 'fail'
-    const { runningSinceMs } = host
-    const timer = setTimeout(() => {
-      if (host.runningSinceMs === runningSinceMs && runningSinceMs < Infinity) this.#noteDelay(host)
-    }, ttlMs / 2)
-    await host.ask(`PUT /v1/agent/check/${verb}/service:${id}?note=${verb}`, { token: secrets.programs })
-    clearTimeout(timer)
-  }
-
-  /** It explains why a check expires. */
-  #noteDelay(host: Host): void {
-    const { nowMs } = this.#run.world
-    if (nowMs < (this.#delayToldMs.get(host) ?? -Infinity) + ttlMs) return
-    this.#delayToldMs.set(host, nowMs)
-    this.#run.tell(`heartbeats at ${host.name} get no answer for ${ttlMs / 2_000} s`, host)
+    const line = `PUT /v1/agent/check/${verb}/service:${id}?note=${verb}`
+    if ((await host.ask(line, { token: secrets.programs })).status === 200) instance.noteContact()
   }
 }
 
-function registrationOf({ service, id, address, check, isRemovable }: Definition): object {
+function registrationOf(
+  { service, id, address, check, isRemovable }: Definition,
+  schedule: ProbeSchedule,
+): object {
   const target = check === 'http' ? outside.address : `${tagOf(address)}.example`
-  const probe = { HTTP: `http://${target}:${outside.healthPort}/${address}`, Interval: `${intervalMs}ms` }
+  const probe = {
+    HTTP: `http://${target}:${outside.healthPort}/${address}`,
+    Interval: `${schedule.intervalMs}ms`,
+    ...(schedule.failures > 1 && {
+      FailuresBeforeCritical: schedule.failures,
+      SuccessBeforePassing: schedule.successes,
+    }),
+  }
   return {
     Name: service,
     ID: id,

@@ -35,7 +35,7 @@ export class Receiver {
   readonly #open = new Map<string, string>()
   readonly #lastTold = new Map<
     string,
-    { readonly told: Told; readonly title: string; readonly atMs: number }
+    { readonly told: Told; readonly healthy: number; readonly title: string; readonly atMs: number }
   >()
   readonly #states = new Map<Service, { readonly state: State; readonly sinceMs: number }>()
   /** When each service was last seen to flap. */
@@ -81,6 +81,17 @@ export class Receiver {
       )
   }
 
+  /** The servers have started from a backup in which the service was healthy, and none of its hosts will return. */
+  async expectLoss(service: Service): Promise<void> {
+    const { world, disruptions } = this.#run
+    const count = this.#instancesOf(service).length
+    await world.sleep(noticedMs + announceMs)
+    const isCalm = disruptions.isQuiet(noticedMs) && disruptions.isCalm('receiver', noticedMs)
+    const isUntouched = this.#instancesOf(service).length === count && !this.#run.hasHappened('force-leave')
+    if (isCalm && isUntouched && !this.#lastTold.has(service))
+      this.#run.fail('outage-announced', `no message names the loss of ${service}`, this.#hostsOf(service))
+  }
+
   #hear({ ID, Event, Title, Services, Checks }: Message): void {
     // The watch has no `repeat`, so each reminder says that a service is back.
     if (this.#ids.has(ID) || !['failure', 'gone', 'flapping', 'recovery', 'reminder'].includes(Event)) return
@@ -104,6 +115,7 @@ export class Receiver {
       this.onMessage?.(Name, Healthy, isAlarm)
       this.#lastTold.set(Name, {
         told: Event === 'flapping' ? Event : Healthy === 0 ? 'out' : 'up',
+        healthy: Healthy,
         title: Title,
         atMs: this.#run.world.nowMs,
       })
@@ -144,14 +156,14 @@ export class Receiver {
     if ((await saysAllIsWell(host)) && outage() === service)
       this.#run.fail(
         'outage-shown',
-        `${service} has no healthy instance, but ${host.name} says "All is well"`,
+        `${service} ${this.#describeOutage(service)}, but ${host.name} says "All is well"`,
         [host, ...this.#hostsOf(service)],
       )
   }
 
   async #compare(service: Service, state: State): Promise<void> {
     if (state === 'well') this.#forgotten.delete(service)
-    const { told, title } = this.#lastTold.get(service) ?? {}
+    const { told, title, healthy } = this.#lastTold.get(service) ?? {}
     const hasOpenRow = [...this.#open.values()].includes(service)
     const last = title ? `the last message about it was "${title}"` : 'no message has named it'
     // Maintenance of the whole service resolves its rows, and then there is no recovery to announce.
@@ -159,21 +171,25 @@ export class Receiver {
       state === 'out'
         ? (!hasOpenRow || told !== 'out') && !this.#forgotten.has(service)
         : hasOpenRow && (state === 'well' || (state === 'up' && told === 'out'))
-    const isExcusable = state === 'out' ? told === 'flapping' : told !== 'out'
+    const isExcusable = state === 'out' ? told === 'flapping' && healthy === 0 : told !== 'out'
     if (!isUntold || (hasOpenRow && isExcusable && (await this.#mayFlap(service, state)))) return
     if (this.#lastTold.get(service)?.title !== title) return
     const [promise, truth] =
       state === 'out'
-        ? (['outage-announced', 'has no healthy instance'] as const)
+        ? (['outage-announced', this.#describeOutage(service)] as const)
         : (['recovery-announced', state === 'up' ? 'is back' : 'is healthy'] as const)
     this.#run.fail(promise, `${service} ${truth}, but ${last}`, this.#hostsOf(service))
+  }
+
+  #describeOutage(service: Service): string {
+    return `has no healthy instance${this.#run.programs.crashLooping.has(service) ? ' in a crash loop' : ''}`
   }
 
   #hostsOf(service: string): Host[] {
     return this.#instancesOf(service).map(({ definition }) => definition.host)
   }
 
-  /** While a service flaps, its rows stay open, and its outages are no news. */
+  /** While a service flaps, its rows stay open. */
   async #mayFlap(service: Service, state: State): Promise<boolean> {
     const isAnnounced = [...this.#open.keys()].some((row) => row.endsWith('/_flapping'))
     if (isAnnounced && state !== 'out') return true
@@ -197,7 +213,9 @@ export class Receiver {
       return 'uncertain'
     const isLost =
       this.#run.programs.bereft.has(service) && !instances.some(({ reality }) => reality.isRegistered)
-    return isLost || present.some(certainlyFails) ? 'out' : 'uncertain'
+    const isLooping =
+      this.#run.programs.crashLooping.has(service) && this.#run.disruptions.isEverythingCalm(0)
+    return isLost || isLooping || present.some(certainlyFails) ? 'out' : 'uncertain'
   }
 
   #instancesOf(service: string): Instance[] {
