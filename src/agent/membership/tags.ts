@@ -151,8 +151,6 @@ export interface ServerMember {
   readonly snapshot?: string | undefined
   /** See `stoppingTag`: `leaves` or `stays`. */
   readonly stopping?: string | undefined
-  /** The version of Proconsul. */
-  readonly release?: string | undefined
 }
 
 export function serverOf({ name, host, status, tags }: PoolMember): ServerMember | undefined {
@@ -165,12 +163,12 @@ export function serverOf({ name, host, status, tags }: PoolMember): ServerMember
   const founded = Number(tags[foundedTag]) || 0
   const formatLevel = Number(tags[formatTag] ?? firstLevel)
   const known = { id: tags['id'], node: name, host, address, status, expect, build }
-  const own = { stopping: tags[stoppingTag], release: tags[releaseTag] }
+  const stopping = tags[stoppingTag]
   const accepts = (tags[tlsTag] || undefined)?.split(',') ?? []
   const versionLimits = limitsIn(tags[versionsTag])
   const limits = { versionLimits, capacity: parseCapacity(tags[capacityTag]), snapshot: tags[snapshotTag] }
   const origin = { cluster, founded, ...(tags[yieldsTag] !== undefined && { yields: true }) }
-  return { ...known, ...own, ...origin, formatLevel, accepts: accepts as SecurityMode[], ...limits }
+  return { ...known, stopping, ...origin, formatLevel, accepts: accepts as SecurityMode[], ...limits }
 }
 
 function limitsIn(tag: string | undefined): VersionLimits | undefined {

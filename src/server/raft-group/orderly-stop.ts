@@ -11,7 +11,6 @@ import { apiRequest } from '../../ports/request.ts'
 import type { RaftServer, Server } from '../../raft/index.ts'
 import type { Autopilot } from './autopilot.ts'
 import { resign } from './departure.ts'
-import { canSpareByIds } from './raft-members.ts'
 import { statusChange } from './status-change.ts'
 import { awaitedBeforeStop, type Awaited } from './stopping.ts'
 
@@ -46,18 +45,7 @@ export async function prepareStop(parts: StopParts, pool: Tagged, leaves: boolea
     setTagsIfRoom(pool, { ...pool.self().tags, [stoppingTag]: leaves ? 'leaves' : 'stays' })
     await voteWhileUseful(parts, leaves)
   }
-  return voters().length <= 1 || !voters().some(({ id }) => id === self) || mayLeaveUnasked(parts)
-}
-
-/** A leader of 0.5.0 ignores the tag. It may take over at any time, including from this server. */
-function hasOldLeader({ raft, servers }: StopParts): boolean {
-  return servers.byId(raft.status().leader ?? '')?.release?.startsWith('0.5.') ?? false
-}
-
-function mayLeaveUnasked(parts: StopParts): boolean {
-  const { id: self, configuration } = parts.raft.status()
-  const isAlive = (id: string): boolean => parts.servers.byId(id)?.status === 'alive'
-  return hasOldLeader(parts) && canSpareByIds(self, configuration, isAlive)
+  return voters().length <= 1 || !voters().some(({ id }) => id === self)
 }
 
 async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void> {
@@ -85,11 +73,9 @@ async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void>
 }
 
 function awaited(parts: StopParts, leaves: boolean, others: readonly ServerMember[]): Awaited | undefined {
-  if (leaves && mayLeaveUnasked(parts)) return undefined
   const { id: self, configuration } = parts.raft.status()
   const { cleanupDeadServers } = parts.autopilot.settings
-  const asksToLeave = leaves && !hasOldLeader(parts)
-  return awaitedBeforeStop({ self, leaves: asksToLeave, configuration, others, cleanupDeadServers })
+  return awaitedBeforeStop({ self, leaves, configuration, others, cleanupDeadServers })
 }
 
 /** Gossip takes seconds to notice that a server has stopped, and a rollout may be faster. */

@@ -222,16 +222,6 @@ export function toleratesFailureWithout(
   return !others || others.filter((other) => isAlive(other.id)).length > majorityOf(others.length)
 }
 
-/** The rule used with 0.5.0 leaders, which cannot be queried. All servers may stop simultaneously, so each counts only lower IDs. */
-export function canSpareByIds(
-  id: ServerId,
-  configuration: Configuration,
-  isAlive: (id: ServerId) => boolean,
-): boolean {
-  const lower = { servers: configuration.servers.filter((server) => server.id <= id) }
-  return [configuration, lower].every((group) => toleratesFailureWithout(id, group, isAlive))
-}
-
 /** Undefined if the server itself has no vote. */
 function otherVoters(id: ServerId, { servers }: Configuration): readonly Server[] | undefined {
   const voters = servers.filter(({ voter }) => voter)

@@ -9,21 +9,17 @@ interface Scenario {
   readonly voters: string
   /** Running servers without a vote. */
   readonly learners?: string
-  /** The leader at first, and after one second. Only `b` runs release 0.5.0. */
-  readonly leaders: string
   readonly hasRoomForTag?: boolean
 }
 
 /** A server with `leave_on_terminate` gets a signal, and no leader changes the group. */
-async function stop({ self, voters, learners = '', leaders, hasRoomForTag = true }: Scenario) {
+async function stop({ self, voters, learners = '', hasRoomForTag = true }: Scenario) {
   const clock = new ManualClock()
   const configuration = { servers: voters.split('').map((id) => ({ id, address: id, voter: true })) }
-  const members = (voters + learners)
-    .split('')
-    .map((id) => ({ id, address: id, status: 'alive', release: id === 'b' ? '0.5.0' : '0.6.0' }))
+  const members = (voters + learners).split('').map((id) => ({ id, address: id, status: 'alive' }))
   const parts = {
     raft: {
-      status: () => ({ id: self, leader: leaders[clock.nowMs() < 1_000 ? 0 : 1], configuration }),
+      status: () => ({ id: self, leader: 'a', configuration }),
       onStatus: () => () => {},
     },
     servers: { alive: () => members, byId: (id: string) => members.find((each) => each.id === id) },
@@ -44,17 +40,9 @@ async function stop({ self, voters, learners = '', leaders, hasRoomForTag = true
 }
 
 test.each<[string, Scenario, boolean, number]>([
-  ['a leader that never consents', { self: 'f', voters: 'abcdef', leaders: 'aa' }, false, 15],
-  ['a leader of 0.5.0', { self: 'f', voters: 'abcdef', leaders: 'bb' }, true, 0],
-  ['a leader of 0.5.0 that takes over', { self: 'f', voters: 'abcdef', leaders: 'ab' }, true, 1],
-  ['a leader of 0.5.0, with a low ID', { self: 'c', voters: 'abcdef', leaders: 'bb' }, false, 0],
-  [
-    'a leader of 0.5.0 and a successor',
-    { self: 'c', voters: 'abc', learners: 'd', leaders: 'bb' },
-    false,
-    15,
-  ],
-  ['no room for its tag', { self: 'f', voters: 'abcdef', leaders: 'aa', hasRoomForTag: false }, false, 15],
+  ['a leader that never consents', { self: 'f', voters: 'abcdef' }, false, 15],
+  ['a successor that gets no vote', { self: 'c', voters: 'abc', learners: 'd' }, false, 15],
+  ['no room for its tag', { self: 'f', voters: 'abcdef', hasRoomForTag: false }, false, 15],
 ])('whether and when a server leaves that has %s', async (_, scenario, mayLeave, seconds) => {
   expect(await stop(scenario)).toEqual([mayLeave, seconds])
 })

@@ -2,7 +2,6 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   canDoWithout,
-  canSpareByIds,
   canWork,
   nextChange,
   type GroupView,
@@ -238,19 +237,6 @@ test.each([
       .map((id) => voter(id)),
   }
   expect(canWork(others, (id) => alive.includes(id))).toBe(expected)
-})
-
-test.each([
-  ['one of three', 'abc', 'abc', ''],
-  ['the last two of five', 'abcde', 'abcde', 'de'],
-  ['one of five when another is dead', 'abcde', 'abcd', ''],
-  ['the last two of seven when another is dead', 'abcdefg', 'bcdefg', 'fg'],
-])('under a leader of 0.5.0, %s may leave on a signal', (_, group, alive, expected) => {
-  const configuration = { servers: group.split('').map((id) => voter(id)) }
-  const leaving = alive
-    .split('')
-    .filter((id) => canSpareByIds(id, configuration, (other) => alive.includes(other)))
-  expect(leaving.join('')).toBe(expected)
 })
 
 describe('servers that stop', () => {
