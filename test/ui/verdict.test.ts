@@ -70,7 +70,7 @@ test.each([
   [[ofClients], 'agents-in-trouble warning 140'],
   [[{ ...ofClients, Severity: 'notice' }], 'all-is-well passing'],
   [[ofClients, outdated('s', ['a'])], 'health-outdated warning'],
-  [[{ Node: 's', Code: 'disk-low', Message: 'as 0.5.0 says it' }], 'servers-in-trouble warning 1'],
+  [[{ Node: 's', Code: 'disk-low', Message: 'low', Severity: 'action' }], 'servers-in-trouble warning 1'],
   [[{ Node: 's', Code: 'notifications-failing', Message: '500' }], 'notifications warning'],
 ])('a condition that needs action replaces "All is well": %j', (rows, expected) =>
   expect(verdict({}, rows)).toBe(expected),

@@ -53,8 +53,7 @@ export function groupConditions(rows) {
 
 /** @param {string} code @param {readonly ConditionRow[]} rows @returns {ConditionGroup} */
 function groupOf(code, rows) {
-  // Servers of release 0.5.0 report no severity.
-  const severity = rows.find(({ Severity }) => Severity)?.Severity ?? 'action'
+  const severity = rows[0]?.Severity ?? 'action'
   if (code === outdated) {
     const nodes = [...new Set(rows.flatMap(({ Affected = [] }) => Affected))]
     // Only the leader knows about rejected tokens.

@@ -1,27 +1,26 @@
 /**
  * Lets servers report client agents that cannot write to the catalog. Their instances keep their health status, because an expired
- * token must not cause an outage. A gossip tag works where a report to the leader does not: when the link fails, and with 0.5.0
- * servers.
+ * token must not cause an outage. A gossip tag works where a report to the leader does not: when the link fails.
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'
-import type { GossipPool, PoolMember } from '../../gossip/index.ts'
+import type { GossipPool } from '../../gossip/index.ts'
 import type { ConditionGroup } from '../../ports/conditions.ts'
 import type { CatalogSync } from '../local/sync/anti-entropy.ts'
-import { releaseTag, serverOf } from './tags.ts'
+import { serverOf } from './tags.ts'
 
 interface Parts {
   readonly pool: Pick<GossipPool, 'self' | 'setTags' | 'members'>
-  readonly sync: Pick<CatalogSync, 'conditions' | 'isCutOff'>
+  readonly sync: Pick<CatalogSync, 'isCutOff'>
   readonly clock: Pick<Clock, 'after' | 'nowMs'>
   readonly log: Pick<Logger, 'warn'>
 }
 
 const tag = 'outdated'
 
-/** The reasons, by tag value. */
+/** Only `link` is announced in the tag. Rejected tokens are reported to the leader. */
 const reasons = {
   token: 'the catalog rejects a token',
   link: 'gossip works, but requests to the servers fail',
@@ -32,12 +31,10 @@ const pollMs = 2_000
 const graceMs = 30_000
 const namesMax = 10
 
-function reasonNow({ pool, sync }: Parts): keyof typeof reasons | undefined {
-  const servers = () => pool.members().filter((each) => each.status === 'alive' && serverOf(each))
-  const lacksReports = ({ tags }: PoolMember): boolean => tags[releaseTag]?.startsWith('0.5.') ?? false
-  if (sync.conditions().length > 0 && servers().some(lacksReports)) return 'token'
+function reasonNow({ pool, sync }: Parts): 'link' | undefined {
+  if (!sync.isCutOff()) return undefined
   // Without a live server, there is nobody to notify.
-  return sync.isCutOff() && servers().length > 0 ? 'link' : undefined
+  return pool.members().some((each) => each.status === 'alive' && serverOf(each)) ? 'link' : undefined
 }
 
 export function announceOutdatedHealth(parts: Parts): Stop {

@@ -10,25 +10,21 @@ import type { RegistryContext } from '../reading/registry-context.ts'
 import { emptyReply, jsonReply } from '../replies.ts'
 import { tokenHeaders, type Rights } from '../rights.ts'
 
-/** The row format that 0.5.0 servers return. */
-interface BasicRow {
+/** One condition of one server, or of all client agents that have it. `Node` and `Message` are those of the first. */
+interface Row {
   readonly Node: string
   readonly Code: string
   readonly Message: string
-  readonly Affected?: readonly string[]
-}
-
-/** One condition of one server, or of all client agents that have it. `Node` and `Message` are those of the first. */
-interface Row extends BasicRow {
   readonly Severity: Severity
   readonly Role: 'server' | 'client'
   readonly Count: number
   readonly Nodes: readonly string[]
+  readonly Affected?: readonly string[]
 }
 
 /** A row, unless the token may see none of its nodes. */
 interface Shown {
-  readonly row?: BasicRow
+  readonly row?: Row
   readonly headers: ApiReply['headers']
 }
 
@@ -37,7 +33,7 @@ const namesMax = 100
 /** The limit is high because the UI's service page needs all affected entries. */
 const affectedMax = 5_000
 
-/** Omits servers that do not respond. 0.5.0 servers do not request `clients`, which they would show as servers. */
+/** Omits servers that do not respond. With `local`, rows about client agents need `clients` too. */
 export async function listConditions(
   { registry }: RegistryContext,
   { request, query, rights }: Call,
@@ -59,9 +55,8 @@ export async function listConditions(
   }
   const replies = query.has('local') ? [] : await registry.fromOtherServers(asked)
   const answers = replies.filter(({ status }) => status === 200)
-  const others = answers.flatMap(({ body }) => JSON.parse(body.toString()) as BasicRow[])
+  const others = answers.flatMap(({ body }) => JSON.parse(body.toString()) as Row[])
   const rows = [...own.flatMap(({ row }) => row ?? []), ...others]
-    .map(completed)
     .filter(({ Nodes, Affected = [] }) => [...Nodes, ...Affected].some(isWanted))
     .toSorted((a, b) => a.Node.localeCompare(b.Node))
   const omits = ({ headers }: Pick<ApiReply, 'headers'>): boolean =>
@@ -74,29 +69,22 @@ export async function listConditions(
   })
 }
 
-function completed(row: BasicRow): Row {
-  const kinds: Readonly<Record<string, ConditionKind>> = conditionTable
-  const { Node, Code, Message } = row
-  const severity = kinds[Code]?.severity ?? 'action'
-  return {
-    Node,
-    Code,
-    Message,
-    Severity: severity,
-    Role: 'server',
-    Count: 1,
-    Nodes: [Node],
-    ...(row as object),
-  }
-}
-
 function ofServer({ node, code, message, affected }: NodeCondition, rights: Rights): Shown {
   const { rows, headers } = rights.shown(affected ?? [], (name) => ({
     resource: 'node',
     access: 'read',
     name,
   }))
-  const row = { Node: node, Code: code, Message: message }
+  const kinds: Readonly<Record<string, ConditionKind>> = conditionTable
+  const row: Row = {
+    Node: node,
+    Code: code,
+    Message: message,
+    Severity: kinds[code]?.severity ?? 'action',
+    Role: 'server',
+    Count: 1,
+    Nodes: [node],
+  }
   return { row: affected ? { ...row, Affected: rows.slice(0, affectedMax) } : row, headers }
 }
 

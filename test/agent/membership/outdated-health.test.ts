@@ -7,23 +7,19 @@ import { ManualClock } from '../../support/manual-clock.ts'
 const member = (name: string, tags: Record<string, string>, status: PoolStatus = 'alive') =>
   ({ name, host: '127.0.0.1', status, tags }) as PoolMember
 
-function aClient(releaseOfServer = '0.6.0') {
+function aClient() {
   const clock = new ManualClock()
-  const world = { isRefused: false, isCutOff: false, server: 'alive' as PoolStatus, changes: 0 }
+  const world = { isCutOff: false, server: 'alive' as PoolStatus, changes: 0 }
   let self = member('host-1', { role: 'node' })
   const pool = {
     self: () => self,
-    members: () => [
-      self,
-      member('server-1', { role: 'consul', id: 'a', port: '8300', proconsul: releaseOfServer }, world.server),
-    ],
+    members: () => [self, member('server-1', { role: 'consul', id: 'a', port: '8300' }, world.server)],
     setTags(tags: Readonly<Record<string, string>>) {
       self = member('host-1', tags)
       world.changes++
     },
   }
   const sync = {
-    conditions: () => (world.isRefused ? [{ code: 'catalog-refuses' as const, message: '' }] : []),
     isCutOff: () => world.isCutOff,
   }
   onTestFinished(announceOutdatedHealth({ pool, sync, clock, log: silentLogger }))
@@ -35,9 +31,7 @@ function aClient(releaseOfServer = '0.6.0') {
 }
 
 test('a refused token needs no gossip, because the leader has the report', () => {
-  const { world, pool, after } = aClient()
-  world.isRefused = true
-  expect([after(600), world.changes]).toEqual([[], 0])
+  const { pool } = aClient()
   const nodes = ['host-1', 'server-1'].map((node) => ({ node, isServer: node === 'server-1', message: '' }))
   expect(
     outdatedHealth(pool, [{ code: 'catalog-refuses', severity: 'action', nodes }])[0]?.message,
@@ -51,23 +45,16 @@ test('an agent of Consul whose results are refused is named while it is alive', 
   )
 })
 
-test('servers of 0.5.0 learn from gossip that the catalog keeps refusing the tokens of a node', () => {
-  const { world, pool, after } = aClient('0.5.0')
-  world.isRefused = true
-  expect(after(20)).toEqual([])
-  expect(after(600)).toEqual([expect.stringContaining('for host-1 (the catalog rejects a token)')])
-  world.isRefused = false
-  expect(after(2)).toEqual([])
-  expect([pool.self().tags, world.changes]).toEqual([{ role: 'node' }, 2])
-})
-
 test('an agent that only gossip reaches says so, unless all servers have failed', () => {
-  const { world, after } = aClient()
+  const { world, pool, after } = aClient()
   Object.assign(world, { isCutOff: true, server: 'failed' })
   expect(after(600)).toEqual([])
   world.server = 'alive'
   expect(after(20)).toEqual([])
   expect(after(20)).toEqual([expect.stringContaining('for host-1 (gossip works, but requests')])
+  world.isCutOff = false
+  expect(after(2)).toEqual([])
+  expect([pool.self().tags, world.changes]).toEqual([{ role: 'node' }, 2])
 })
 
 test('the condition names ten nodes, and none that has failed', () => {

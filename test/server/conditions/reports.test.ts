@@ -101,7 +101,6 @@ test('the leader groups conditions by code after 30 s, from agents without a tok
   expect((await world.ask(`${list}?node=B`)).json).toMatchObject([
     { Message: 'token-refused on b', Nodes: ['b'] },
   ])
-  // As a server of 0.5.0 asks.
   expect((await world.ask(`${list}?local`)).json).toEqual([])
 })
 
