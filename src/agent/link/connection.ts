@@ -10,7 +10,7 @@ import type { LinkLimits } from './limits.ts'
 import { LinkLost } from './link-lost.ts'
 import { Outbox } from './outbox.ts'
 import { withRelayMark } from './relayed-replies.ts'
-import { currentAgentKey, linkService } from './service-definition.ts'
+import { linkService } from './service-definition.ts'
 import { StreamedBodies } from './streamed-bodies.ts'
 
 /** After this time another server is tried. */
@@ -57,7 +57,7 @@ export class LinkConnection {
   constructor(target: Target, { credentials, limits, onEnd }: ConnectionParts) {
     this.target = target
     this.#limits = limits
-    const metadata = { datacenter: target.datacenter, [currentAgentKey]: '1' }
+    const metadata = { datacenter: target.datacenter }
     const exchange = { ...target, credentials, metadata, method: linkService.Exchange, openTimeoutMs }
     this.#stream = new OutgoingStream<Frames, Frames__Output>(exchange, {
       onOpen: () => {

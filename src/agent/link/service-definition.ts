@@ -29,6 +29,3 @@ export const guardedLinkService: typeof linkService = {
     },
   },
 }
-
-/** A stream metadata key. Without it, a 0.5.0 server assumes that the agent does not report its readers. */
-export const currentAgentKey = 'link-revision'

@@ -16,7 +16,7 @@ const payload = Buffer.alloc(0)
 const everyMs = 1_000
 /** Leaves room for the rest of a query, which may have 1,024 bytes. */
 const namesBytesMax = 600
-/** Gossip may lose a query. Agents of 0.5.0 never answer. */
+/** Gossip may lose a query. */
 const attemptsMax = 3
 
 export function onSyncRequest(pool: Pick<GossipPool, 'onQuery'>, run: () => void): Stop {

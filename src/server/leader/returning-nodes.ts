@@ -36,9 +36,9 @@ const pauseMsMax = 8_000
 const pauseMsMin = 1_000
 
 const all = { has: (): boolean => true }
-/** The confirmation assumed for 0.5.0 and Consul agents, which cannot be queried. */
+/** The confirmation assumed for Consul agents, which cannot be queried. */
 const everything: Confirmation = { isNew: false, registered: all, healthy: all }
-const canConfirm = ({ tags }: PoolMember): boolean => !/^(?:0\.[0-5]\.|$)/.test(tags[releaseTag] ?? '')
+const canConfirm = ({ tags }: PoolMember): boolean => releaseTag in tags
 
 export class ReturningNodes {
   readonly #parts: Parts

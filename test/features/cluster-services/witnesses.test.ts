@@ -33,7 +33,7 @@ async function disputed(peers: Peer[]) {
     for (let second = 0; second < seconds && world.nodes().length > 0; second++) {
       for (const Server of names) {
         const peer = peers[others.indexOf(Server)]
-        const roster = await coordinator.notePresence({ Server, IsFailing: false, IsWitness: true })
+        const roster = await coordinator.notePresence({ Server, IsFailing: false })
         const Status = peer === 'reaches' ? 'passing' : 'critical'
         const asked = peer === 'is silent' ? [] : peer ? roster.Repeats : roster.Runs
         await coordinator.accept({

@@ -127,13 +127,10 @@ test('an agent with another node ID is a new process, however long it has run', 
   expect(servicesOf(world.log)).toEqual([])
 })
 
-test.each([
-  ['0.5.0', { proconsul: '0.5.0' }],
-  ['Consul', {}],
-])('the instances of an agent of %s return at once', async (_, tags) => {
-  const world = failedNode(tags)
+test('the instances of an agent of Consul return at once', async () => {
+  const world = failedNode({})
   expect(await world.offeredAfter(1)).toEqual(['db', 'web'])
-  expect(world.pool.orders).toEqual('proconsul' in tags ? ['ask a'] : [])
+  expect(world.pool.orders).toEqual([])
 })
 
 test('an agent that never answers gets its traffic after three questions', async () => {

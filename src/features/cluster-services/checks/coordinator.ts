@@ -86,7 +86,6 @@ export class Coordinator {
     return {
       Servers: servers,
       Repeats: this.#witnesses.requestsFor(presence.Server),
-      AsksWitnesses: true,
       IsComplete: nowMs - this.#beganMs >= presenceMs / 2,
       Runs: Array.from(this.#runs, ([id, { key }]) => ({ ID: id, Key: key })),
     }

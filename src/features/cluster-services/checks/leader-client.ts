@@ -74,7 +74,7 @@ export class LeaderClient {
     while (!this.#stopping.cancelled) {
       const askedMs = clock.nowMs()
       const isCurrent = registry.isCaughtUp() && registry.contact().lastContactMs <= stateAgeMsMax
-      const presence: Presence = { Server: nodeName, IsFailing: isFailing(), IsWitness: true }
+      const presence: Presence = { Server: nodeName, IsFailing: isFailing() }
       const body = isCurrent && isNeeded() && (await this.#put(presencePath, presence, presenceTimeoutMs))
       if (body && !this.#stopping.cancelled) {
         contact.noteAnswer(askedMs)

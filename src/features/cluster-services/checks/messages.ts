@@ -13,8 +13,6 @@ export const readPresence = object(
     Server: text,
     /** All of this server's probes are failing, which may indicate a local fault. */
     IsFailing: flag,
-    /** Always true. Without it, a 0.5.0 leader never has this server repeat a probe. */
-    IsWitness: flag,
   },
   lenient,
 )
@@ -33,8 +31,6 @@ export const readRoster = object(
     Runs: list(readRunRequest),
     /** Checks assigned to other servers that this server should probe once. */
     Repeats: list(readRunRequest),
-    /** Always true. Without it, a 0.5.0 server requests a removal only if it is the only prober. */
-    AsksWitnesses: flag,
   },
   lenient,
 )
