@@ -309,7 +309,6 @@ class Core implements RaftCore {
     const comparison = this.#comparison
     this.#divergence = comparison.check(append)
     if (this.#divergence) return
-    this.#leaderCommit.onAppend(append)
     if (prevIndex > comparison.anchor || !log.has(prevIndex, prevTerm))
       return this.#refuse(leader, term, prevIndex)
     if (comparison.matched === undefined && prevIndex + entries.length < log.commit) {

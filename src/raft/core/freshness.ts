@@ -1,4 +1,4 @@
-import type { Freshness, LogIndex, MessageOf, Term } from './types.ts'
+import type { Freshness, MessageOf, Term } from './types.ts'
 
 const timestampsMax = 64
 
@@ -29,7 +29,6 @@ export class Timestamps {
  */
 export class LeaderCommit {
   #freshness: Freshness | undefined
-  #inAppends: LogIndex = 0
   #term: Term = 0
   #round = 0
   #arrivals = new Timestamps()
@@ -38,16 +37,8 @@ export class LeaderCommit {
     return this.#freshness
   }
 
-  onAppend({ commit }: MessageOf<'append'>): void {
-    this.#inAppends = Math.max(this.#inAppends, commit)
-  }
-
-  onHeartbeat({ term, commit, round, report }: MessageOf<'heartbeat'>, nowMs: number): void {
-    if (report === undefined) {
-      // A 0.5.0 leader sends its full commit index only in appends.
-      this.#freshness = { commit: Math.max(commit, this.#inAppends), atMs: nowMs }
-      return
-    }
+  onHeartbeat({ term, round, report }: MessageOf<'heartbeat'>, nowMs: number): void {
+    if (report === undefined) return
     if (term !== this.#term) [this.#term, this.#round, this.#arrivals] = [term, 0, new Timestamps()]
     const arrivedAtMs = this.#arrivals.timeAt(report.answered)
     if (round > this.#round) this.#arrivals.add((this.#round = round), nowMs)

@@ -98,7 +98,7 @@ export type Message =
       /** No higher than what the receiver has acknowledged. */
       readonly commit: LogIndex
       readonly round: number
-      /** Missing in heartbeats from 0.5.0 leaders. */
+      /** It travels in a separate field of the frame. A heartbeat without it says nothing about freshness. */
       readonly report?: CommitReport
     }
   | { readonly kind: 'heartbeat-reply'; readonly term: Term; readonly round: number }

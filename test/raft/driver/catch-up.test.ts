@@ -62,21 +62,6 @@ test('the last commit index is stored although no entry follows it', async () =>
   expect(await server.store.open()).toMatchObject({ commit: (await written).index })
 })
 
-test('the state ages while the server hears a leader of 0.5.0 whose entries it lacks', async () => {
-  const server = await AServer.start()
-  server.receive('b', append(1, { entries: [configurationEntry(1, 1, 'a b c')], commit: 1 }), heartbeat(1))
-  await server.pass(50)
-  server.receive('b', append(1, { prevIndex: 1, prevTerm: 1, commit: 2 }))
-  for (let beat = 0; beat < 20; beat++) {
-    await server.pass(50)
-    server.receive('b', heartbeat(1))
-  }
-  expect(server.raft.status().sinceLeaderMs).toBeGreaterThanOrEqual(1_000)
-  server.receive('b', append(1, { prevIndex: 1, prevTerm: 1, entries: [entry(2, 1)], commit: 2 }))
-  await server.pass(50)
-  expect(server.raft.status().sinceLeaderMs).toBeLessThan(200)
-})
-
 /** Leader b sends a heartbeat every 50 ms. Its commit index is `commitAt(round)`, and no append tells that. */
 async function beLed(server: AServer, rounds: number, commitAt: (round: number) => number): Promise<void> {
   for (let round = 1; round <= rounds; round++) {

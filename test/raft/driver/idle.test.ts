@@ -11,6 +11,7 @@ class Group {
   readonly times = new Map<Message['kind'], number[]>()
   isSilent = false
   #seen = 0
+  #round = 0
 
   constructor(a: AServer) {
     this.a = a
@@ -39,9 +40,11 @@ class Group {
 
   /** b leads, and its last heartbeat has just arrived. */
   async beLed(heartbeats: number): Promise<void> {
-    for (let round = 1; round <= heartbeats; round++) {
+    for (let sent = 0; sent < heartbeats; sent++) {
       await this.pass(heartbeatMs)
-      this.a.receive('b', { kind: 'heartbeat', term: 1, commit: 0, round })
+      const round = ++this.#round
+      const report = { commit: 0, ageMs: 0, answered: round - 1, sinceAnswerMs: heartbeatMs }
+      this.a.receive('b', { kind: 'heartbeat', term: 1, commit: 0, round, report })
     }
     await this.pass(0)
   }

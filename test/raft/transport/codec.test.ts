@@ -125,12 +125,12 @@ const reported: Message[] = [
   { ...plain, report: { ...report, commit: 10 } },
 ]
 
-test('each heartbeat arrives with its own report, and one of 0.5.0 with none', () => {
+test('each heartbeat arrives with its own report, if it has one', () => {
   expect(decodeFrame(encodeFrame(reported))).toEqual(reported)
   expect(decodeFrame({ messages: encodeMessages([plain]) })).toStrictEqual([plain])
 })
 
-test('reports leave the bytes that 0.5.0 reads as they are', () => {
+test('reports leave the bytes of the messages as they are', () => {
   expect(encodeFrame([{ ...plain, report }]).messages).toEqual(encodeMessages([plain]))
 })
 
