@@ -59,7 +59,7 @@ test('a guide has at most 1,500 words', () => {
   expect(listed.filter((page) => wordsOf(page) > 1_500)).toEqual([])
 })
 
-test('the pages that the sources name exist, as do those that release 0.5.0 names', () => {
+test('the pages that the sources name exist, as do those that earlier releases name', () => {
   const released =
     'backups configuration container-services containers datacenters errors history metrics operating'
   const search = ['grep', '-ohE', 'docs/[a-z/-]+[.]md', '--', 'src', 'ui', 'sdk', 'chart', 'examples']

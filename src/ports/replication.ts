@@ -32,7 +32,7 @@ export interface ReplicatedTable<Row> {
 }
 
 export interface Page<Row> {
-  /** The ID of the cluster that the index belongs to. Release 0.5.0 does not report it. */
+  /** The ID of the cluster that the index belongs to. */
   readonly cluster?: string
   /** The pages have all rows, so others must be deleted. */
   readonly isWhole: boolean

@@ -139,7 +139,7 @@ function partsOf(key: string): readonly [Kind, string] {
   return [key.slice(0, at) as Kind, key.slice(at + 1)]
 }
 
-/** The token fields of a saved registration. Release 0.5.0 ignores the second field. */
+/** The token fields of a saved registration. */
 export const tokenFields = (token: SavedToken | undefined): object =>
   token ? { Token: token.secret, ...(token.isDefault && { IsDefaultToken: true }) } : {}
 

@@ -144,7 +144,7 @@ export function writesFor(
   const own = isMade && !service?.hasOwnTarget ? service : undefined
   const kept = own && typeof wanted === 'object' ? wanted.slices : new Map<string, WantedSlice>()
   const removals = existing.slices.filter((each) => !kept.has(each.name)).map((each) => removal(slices, each))
-  // If our marks stayed, a 0.5.0 agent would overwrite the Service, and the command that deletes all exports would hit it too.
+  // If our marks stayed, the command that deletes all exports would hit this Service too.
   if (service && isMade && !own) return [...removals, put(services, site, service, releasedJson(service))]
   if (typeof wanted !== 'object')
     return own && wanted === 'absent' ? [...removals, removal(services, own)] : removals

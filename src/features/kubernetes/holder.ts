@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Direction } from './marks.ts'
 import type { KubernetesSettings } from './settings.ts'
 
-/** A 0.5.0 agent reads and writes only the first two fields. */
+/** A record that 0.5.0 wrote has only the first two fields. */
 export interface Holder {
   readonly Agent?: string | undefined
   /** The UID of the Service `default/kubernetes`, which needs no further permission, but may be deleted. */

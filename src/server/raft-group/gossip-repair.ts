@@ -143,7 +143,7 @@ export class GossipRepair {
     for (const partner of partners) if (partner !== id) this.#syncWith(partner)
   }
 
-  /** A leader reaches a majority over Raft, so some voters that its gossip pool lists as failed are up. Those of 0.5.0 do not call it. */
+  /** A leader reaches a majority over Raft, so some voters that its gossip pool lists as failed are up. Only isolated ones call it. */
   #syncWithFollowers(): void {
     const isLeadingBlind = this.#parts.raft.status().role === 'leader' && !this.#seesMajority()
     if (isLeadingBlind && !this.#wasLeadingBlind)

@@ -10,7 +10,7 @@ import type { PoolMember, QueryListener } from '../../../src/gossip/index.ts'
 
 const id = '11111111-2222-4333-8444-555555555555'
 const web = { topic: 'service', name: 'web' } as const
-const member = (name: string, status = 'alive', tags: object = { proconsul: '0.5.0' }) =>
+const member = (name: string, status = 'alive', tags: object = { proconsul: '0.6.0' }) =>
   ({ name, status, tags }) as PoolMember
 
 function poolOf(members: readonly PoolMember[]) {

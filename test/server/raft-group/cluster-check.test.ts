@@ -55,7 +55,7 @@ async function meet(changes: Partial<typeof usual>) {
 
 test.each<[string, Partial<typeof usual>, string]>([
   ['an older cluster with a leader', {}, 'yields'],
-  ['several servers of 0.5.0', { report: { hasLeader: true } }, 'yields'],
+  ['several servers of unknown age', { report: { hasLeader: true } }, 'yields'],
   ['a cluster that has its address', { isJoin: true, group: ['self:8300'] }, 'yields'],
   [
     'a cluster that has its address, a day after it started',
@@ -64,7 +64,7 @@ test.each<[string, Partial<typeof usual>, string]>([
   ],
   ['an older cluster in its pool, a day after it started', { ageSeconds: 86_400 }, 'yields'],
   ['a cluster that only a refused join has shown', { isJoin: true }, 'reports'],
-  ['a single server of 0.5.0', { report: { hasLeader: true }, group: ['x:8300'] }, 'reports'],
+  ['a single server of unknown age', { report: { hasLeader: true }, group: ['x:8300'] }, 'reports'],
   ['a younger cluster', { report: { ...usual.report, founded: founded + 60 } }, 'reports'],
   ['a cluster without a leader', { report: { ...usual.report, hasLeader: false } }, 'reports'],
   ['an older cluster after a restore', { isRestored: true }, 'reports'],

@@ -5,7 +5,7 @@ import type { RecordFolder } from '../files/record-folder.ts'
 import { keyOf } from './core/removals.ts'
 import type { Removal } from './core/types.ts'
 
-/** Persists removals across restarts. Release 0.5.0 also reads the file of a service that has a cause. */
+/** Persists removals across restarts. Release 0.5.0 saved only those of services that have a cause. */
 export class RemovalFiles {
   readonly #log: Logger
   readonly #folder: RecordFolder

@@ -141,7 +141,7 @@ export class ClusterCheck {
       const isNew = wallNowMs() - (foundedAt(state) ?? 0) * 1_000 < newClusterMs
       foreign.sharesPool ||= isOurs || (isNew && group.includes(address))
       foreign.answeredAtMs = nowMs
-      // Release 0.5.0 does not report its cluster's age. Multiple servers never bootstrap a cluster while they see another one.
+      // A server that has not applied the founding entries reports no age. Multiple servers never bootstrap a cluster while they see another one.
       const isOlder =
         report.founded === undefined ? group.length > 1 : report.founded < (foundedAt(state) ?? 0)
       if (report.hasLeader && isOlder && foreign.sharesPool) foreign.prevailedAtMs = nowMs

@@ -19,9 +19,9 @@ export interface Report {
   /** The requesting server's address according to gossip. */
   readonly askerAddress?: string | undefined
   readonly samples: readonly Sample[]
-  /** The server's wall clock. Release 0.5.0 does not report it. */
+  /** The server's wall clock. */
   readonly wallMs?: number
-  /** The server's cluster ID (empty without a cluster) and when that cluster was formed. Release 0.5.0 reports neither. */
+  /** The server's cluster ID (empty without a cluster) and when that cluster was formed, if it knows that yet. */
   readonly cluster?: string | undefined
   readonly founded?: number | undefined
 }
