@@ -1,5 +1,6 @@
 /** The services of this agent, as they were registered and as they are shown. The two differ for proxies and gateways. */
 import type { Clock } from '../../base/clock.ts'
+import { invariant } from '../../base/invariant.ts'
 import type { CheckAction, ProxyProgress, ServiceRegistration } from '../../ports/local-services.ts'
 import { isProxy } from '../../records/proxy.ts'
 import type { ServiceData } from '../../state/records.ts'
@@ -116,6 +117,7 @@ export class ServiceTable implements ProxyProgress {
   }
 
   notify(): void {
+    invariant(this.#shown.size <= this.#registered.size, 'only registered services are shown')
     for (const run of this.#watchers) run()
   }
 

@@ -3,6 +3,7 @@
  * removal of such an entry is retained after that too, because a restore may bring the entry back.
  */
 import { BoundedMap } from '../../../../base/bounded-map.ts'
+import { invariant } from '../../../../base/invariant.ts'
 import { type CatalogChange, type NodeContents, ofLeader } from './compare.ts'
 import type { Emit, Reading, Removal, SentChange } from './types.ts'
 
@@ -54,7 +55,11 @@ export class Removals {
   }
 
   save(): void {
-    for (const key of this.#unsaved) this.#save(key, this.#pending.get(key) as Removal)
+    for (const key of this.#unsaved) {
+      const removal = this.#pending.get(key)
+      invariant(removal, 'an unsaved removal is pending')
+      this.#save(key, removal)
+    }
   }
 
   /**

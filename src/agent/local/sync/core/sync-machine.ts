@@ -1,4 +1,5 @@
 import type { Condition } from '../../../../base/condition.ts'
+import { invariant } from '../../../../base/invariant.ts'
 import type { Fields } from '../../../../base/logger.ts'
 import { shuffle } from '../../../../base/random.ts'
 import { unconfirmedPrefix } from '../../../../base/rules/check-ids.ts'
@@ -14,6 +15,7 @@ import {
   type Reading,
   type Refusal,
   type Removal,
+  type SentChange,
   type SyncEffect,
   type SyncEvent,
   type SyncInputs,
@@ -158,10 +160,12 @@ export class SyncMachine {
         else if (phase.is === 'idle' && this.#nowMs >= this.#nextPassAtMs) this.#beginPass()
         return
       case 'read-done':
-        if (phase.is === 'reading') this.#onRead(event.result)
-        return
+        if (phase.is === 'stopped') return
+        invariant(phase.is === 'reading', 'a pass of the sync waits for its read')
+        return this.#onRead(event.result)
       case 'write-done':
-        if (phase.is !== 'writing') return
+        if (phase.is === 'stopped') return
+        invariant(phase.is === 'writing', 'a pass of the sync waits for all its writes')
         if (event.refusal?.code === 'failed') this.#schedule.noteWriteInDoubt(this.#nowMs)
         phase.batch.finish(event.id, event.refusal)
         return this.#endIfWritten(phase)
@@ -226,7 +230,8 @@ export class SyncMachine {
 
   #write(read: { readonly before: NodeContents | undefined } | undefined): void {
     const { tokens, random } = this.#inputs
-    const [local, known] = [this.#inputs.local(), this.#known as KnownContents]
+    const [local, known] = [this.#inputs.local(), this.#known]
+    invariant(known, 'the sync reads the catalog before it writes')
     const differences = this.#differences(local, known)
     if (read && !this.#schedule.readDenial) {
       const changes = differences.filter((change) => !this.#isExplained(change, known))
@@ -234,6 +239,7 @@ export class SyncMachine {
     }
     const isExact = this.#gaps === 'none'
     const all = withTokens(this.#removals.complete(differences, { local, known, isExact }), tokens)
+    assertPass(local, all)
     if (read) this.#denials.keepOnly(all)
     const changes = read ? all : all.filter((each) => !this.#denials.has(each, known))
     const node = changes.splice(0, changes[0]?.change.kind === 'register-node' ? 1 : 0)
@@ -315,6 +321,16 @@ export class SyncMachine {
 
   #logAt(level: keyof SyncLog): (message: string, fields?: Fields) => void {
     return (message, fields) => this.#emit({ kind: 'log', level, message, fields })
+  }
+}
+
+function assertPass({ services, checks }: NodeContents, changes: readonly SentChange[]): void {
+  for (const { serviceId } of checks.values())
+    invariant(!serviceId || services.has(serviceId), 'the service of a local check is registered')
+  for (const { change } of changes) {
+    if (change.kind !== 'deregister-service' && change.kind !== 'deregister-check') continue
+    const registered = change.kind === 'deregister-service' ? services : checks
+    invariant(!registered.has(change.id), 'the sync removes nothing that is registered')
   }
 }
 

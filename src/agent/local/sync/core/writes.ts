@@ -1,5 +1,6 @@
 /** Sends the changes of one pass, and retries a rejected change in each alternative form that the catalog may accept. */
 import { anonymousSecret } from '../../../../access/built-in.ts'
+import { invariant } from '../../../../base/invariant.ts'
 import { hasLevel4Fields, withoutLevel4Fields } from '../../../../records/service.ts'
 import { type CatalogChange, same } from './compare.ts'
 import { resultsIn } from './denials.ts'
@@ -51,7 +52,8 @@ export class WriteBatch {
 
   finish(id: number, result: Refusal | undefined): void {
     const { known, onDecided } = this.#parts
-    const write = this.#inFlight.get(id) as Write
+    const write = this.#inFlight.get(id)
+    invariant(write, 'a write of the sync is answered once')
     const isGone = result?.code === 'absent' && write.sent.change.kind.startsWith('deregister')
     const refusal = isGone ? undefined : result
     const next = refusal && nextForm(write, refusal, known)
@@ -79,6 +81,7 @@ export class WriteBatch {
   }
 
   #send(id: number, write: Write): void {
+    invariant(id === 0 || !this.#hasNode || !this.#inFlight.has(0), 'other writes wait for that of the node')
     this.#inFlight.set(id, write)
     this.#parts.emit({ kind: 'write', id, sent: write.sent })
   }
