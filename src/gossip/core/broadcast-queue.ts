@@ -1,3 +1,5 @@
+import { invariant } from '../../base/invariant.ts'
+
 /** Messages that have to reach all members. Each is sent a limited number of times. */
 export interface Broadcast {
   /** A whole message with its type byte. */
@@ -95,5 +97,6 @@ export class BroadcastQueue {
     this.#queued = this.#queued
       .filter((queued) => !queued.gone)
       .sort((a, b) => a.sent - b.sent || b.bytes.length - a.bytes.length || b.order - a.order)
+    invariant(this.#queued.length === this.#length, 'the length of a queue counts its broadcasts')
   }
 }

@@ -3,6 +3,7 @@
  * that announced its leave has left, and one that stopped answering has failed.
  */
 import { parseDurationMs } from '../../base/duration.ts'
+import { invariant } from '../../base/invariant.ts'
 import type { MemberEvent, PoolMember, Rumors } from '../ports.ts'
 import type { JoinIntent, LeaveIntent } from '../wire/serf-messages.ts'
 import { describe } from './admission.ts'
@@ -193,8 +194,11 @@ export class Members {
   }
 
   #forget(member: Member): void {
-    this.#members.delete(member.view.name)
-    this.#parts.forgotten(member.view.name)
+    const { name, status } = member.view
+    const isGone = status === 'left' || status === 'failed'
+    invariant(isGone && name !== this.#parts.selfName, 'only other members that are gone are forgotten')
+    this.#members.delete(name)
+    this.#parts.forgotten(name)
     this.#emit('reap', member)
   }
 

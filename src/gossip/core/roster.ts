@@ -1,3 +1,4 @@
+import { invariant } from '../../base/invariant.ts'
 import type { Address } from '../../base/net/address.ts'
 import { shuffle, type Random } from '../../base/random.ts'
 import type { Tags } from '../wire/serf-messages.ts'
@@ -28,6 +29,10 @@ export interface Peer {
 
 export function isDown(peer: Peer): boolean {
   return peer.state === 'dead' || peer.state === 'left'
+}
+
+export function sameAddress(a: Address, b: Address): boolean {
+  return a.host === b.host && a.port === b.port
 }
 
 /** All known members in random order, in which they are probed. */
@@ -105,6 +110,9 @@ export class Roster {
   }
 
   #startRound(expired: (peer: Peer) => boolean): void {
+    invariant(this.#order.length === this.#byName.size, 'the probe order has each member once')
+    for (const { state, suspicion } of this.#order)
+      invariant((state === 'suspect') === (suspicion !== undefined), 'exactly the suspects have a suspicion')
     for (const peer of this.#order) if (expired(peer)) this.#byName.delete(peer.name)
     this.#order = shuffle([...this.#byName.values()], this.#random)
     this.#cursor = 0

@@ -2,6 +2,7 @@
  * Decides which members are alive. It implements SWIM (Das, Gupta, Motivala 2002) with Lifeguard (Dadgar, Phillips, Currey
  * 2017) and uses the protocol of memberlist. The state of each member depends on what this agent and others detect.
  */
+import { invariant } from '../../base/invariant.ts'
 import type { Address } from '../../base/net/address.ts'
 import type { PoolMember, PoolSettings } from '../ports.ts'
 import { parseIp } from '../wire/ip.ts'
@@ -20,7 +21,7 @@ import type { Context } from './context.ts'
 import { PacketSender } from './packet-sender.ts'
 import { Health } from './health.ts'
 import { Prober } from './prober.ts'
-import { isDown, Roster, type Peer } from './roster.ts'
+import { isDown, Roster, sameAddress, type Peer } from './roster.ts'
 import { pushPullIntervalMs, retransmitLimit, suspicionBounds } from './scaling.ts'
 import { isRestarting, restartGraceMs } from './restart.ts'
 import { Suspicion } from './suspicion.ts'
@@ -310,6 +311,7 @@ export class Swim {
 
   #accept(peer: Peer, update: Candidate & { readonly incarnation: number }): void {
     const wasDown = isDown(peer)
+    invariant(wasDown || update.incarnation >= peer.incarnation, "a live member's incarnation never drops")
     const changed = !peer.meta.equals(update.meta) || !sameAddress(peer.address, update.address)
     peer.suspicion?.cancel()
     peer.suspicion = undefined
@@ -425,11 +427,12 @@ export class Swim {
   /** Suspicions and refutations travel over UDP. So a member that we reach only over TCP gets a last probe. */
   #expireSuspicion(peer: Peer): void {
     const { suspicion } = peer
+    invariant(suspicion && peer.state === 'suspect', 'a suspicion expires only for a suspect')
     const conclude = (isAlive: boolean): void => {
       if (peer.suspicion !== suspicion) return
       if (!isAlive)
         return this.#dead({ incarnation: peer.incarnation, node: peer.name, from: this.self.name })
-      suspicion?.cancel()
+      suspicion.cancel()
       peer.suspicion = undefined
       this.#become(peer, 'alive')
     }
@@ -489,12 +492,9 @@ export class Swim {
   }
 
   #become(peer: Peer, state: Peer['state']): void {
+    invariant(!peer.suspicion, 'a suspicion ends before its member changes state')
     if (peer.state === state) return
     peer.state = state
     peer.stateSinceMs = this.#context.timers.nowMs
   }
-}
-
-function sameAddress(a: Address, b: Address): boolean {
-  return a.host === b.host && a.port === b.port
 }
