@@ -3,6 +3,7 @@
  * nothing when idle, and needs neither a token nor a connection to the leader.
  */
 import type { Clock } from '../../base/clock.ts'
+import { invariant } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { GossipPool, QueryListener } from '../../gossip/index.ts'
@@ -73,6 +74,7 @@ export class AgentQueries {
 
   #send(): void {
     const { pool, clock, log } = this.#parts
+    invariant(!this.#isStopped, 'a former leader sends no queries to agents')
     const asked = this.#takeSome()
     this.#cancelPause = asked.size > 0 ? clock.after(everyMs, () => this.#send()) : undefined
     if (asked.size === 0) return

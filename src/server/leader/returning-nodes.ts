@@ -6,6 +6,7 @@ import {
 } from '../../agent/membership/confirmation.ts'
 import { AgentQueries, type QueryParts } from '../../agent/membership/sync-requests.ts'
 import { releaseTag } from '../../agent/membership/tags.ts'
+import { invariant } from '../../base/invariant.ts'
 import { unconfirmedCheckId, unconfirmedPrefix } from '../../base/rules/check-ids.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { PoolMember } from '../../gossip/index.ts'
@@ -112,6 +113,7 @@ export class ReturningNodes {
 
   #pause(name: string, round: number): void {
     const cancel = this.#parts.clock.after(Math.min(pauseMsMax, pauseMsMin * 1.2 ** round), () => {
+      invariant(this.#inquiries.get(name)?.isPaused, 'a returning node has one inquiry at a time')
       const state = this.#parts.state()
       const isOpen = state.catalog.check(name, serfHealth)?.status === 'critical'
       if (isOpen || state.registeredChecks(name).run().value.some(isMark)) this.#ask(name, round + 1)

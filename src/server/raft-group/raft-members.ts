@@ -2,6 +2,7 @@
  * Decides which servers belong to the Raft group, and which of them vote. Pure: the leader calls it whenever
  * something may have changed, and makes one change at a time, the most urgent first.
  */
+import { invariant } from '../../base/invariant.ts'
 import type { Configuration, Server, ServerId } from '../../raft/index.ts'
 import type { AutopilotData } from '../../state/index.ts'
 import type { ServerMember } from '../../agent/membership/tags.ts'
@@ -179,6 +180,9 @@ class Group {
   }
 
   #without(gone: Server, what: string): GroupChange {
+    const stays = this.#known.get(gone.id)?.status === 'alive' && this.#stoppingOf(gone.id) !== 'leaves'
+    invariant(!stays, 'autopilot removes a live server only at its request', { id: gone.id, what })
+    invariant(gone.id !== this.#view.self, 'the leader never removes itself', { what })
     const servers = this.#servers.filter(({ id }) => id !== gone.id)
     return { configuration: { servers }, reason: `removed ${this.#name(gone)}, which ${what}` }
   }
