@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { RegistrationFiles } from '../../src/agent/local/files/registration-files.ts'
 import { stateMachine } from '../../src/server/machine.ts'
 import { openArchive } from '../../src/archive/read-archive.ts'
@@ -21,6 +21,7 @@ import { eventually } from '../support/eventually.ts'
 import { memoryFolder } from '../support/memory-folder.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { newStore } from '../support/new-store.ts'
+import { SimulatedEnvoy } from '../support/simulated-envoy.ts'
 import { rootTable } from '../../src/features/mesh/ca/tables.ts'
 import { instanceTable } from '../../src/features/cluster-services/tables.ts'
 import { overrideTable } from '../../src/features/overrides/table.ts'
@@ -86,7 +87,7 @@ const jsonOf = <T>(release: string, name: string): T =>
 
 const bytesOf = (state: StateStore): Buffer => Buffer.concat([...state.snapshot()])
 
-const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0']
+const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0']
 const servers = releases.flatMap((release) => [
   { release, name: 'killed' },
   { release, name: 'stopped' },
@@ -159,8 +160,8 @@ const written = [
     ]),
     missing: [kinds.indexOffset] as number[],
   },
-  {
-    release: '0.5.0',
+  ...['0.5.0', '0.6.0'].map((release) => ({
+    release,
     level: 5,
     // Protection begins with 72 instead of 70.
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat(
@@ -168,7 +169,7 @@ const written = [
       [72, 92, 130, 140, 141, 142, 170, 175],
     ),
     missing: [kinds.indexOffset] as number[],
-  },
+  })),
 ]
 
 test.each(written)('every kind of entry, command and record of $release is there', async (expected) => {
@@ -263,7 +264,7 @@ async function stateIn(release: string): Promise<StateStore> {
   return store
 }
 
-describe.each(['0.4.0', '0.5.0'])('the records of the features of %s', (release) => {
+describe.each(['0.4.0', '0.5.0', '0.6.0'])('the records of the features of %s', (release) => {
   const clusterServices = '-hcl=cluster_services { enabled = true allowed_cidrs = ["127.0.44.128/25"] }'
 
   test('of a server give the same answers, and its authority goes on signing', async () => {
@@ -304,19 +305,24 @@ describe.each(['0.4.0', '0.5.0'])('the records of the features of %s', (release)
   })
 })
 
-test('a server of 0.5.0 has silences, logins of people, callers and the IDs of overridden nodes', async () => {
-  const state = await stateIn('0.5.0')
-  const having = (fields: object): unknown => expect.arrayContaining([expect.objectContaining(fields)])
-  expect(state.table(silenceTable).rows().all()).toEqual(having({ service: 'db', reason: 'migration' }))
-  expect(state.access.all('authMethods').run().value).toEqual(
-    having({ type: 'oidc', salt: expect.any(String) }),
-  )
-  expect(state.access.all('tokens').run().value).toEqual(having({ person: 'mei@example.com' }))
-  expect(state.table(instanceTable).rows().all()).toEqual(having({ id: 'moved', caller: expect.any(String) }))
-  expect(state.table(overrideTable).rows().all()).toEqual(
-    having({ node: 'named', nodeId: expect.any(String) }),
-  )
-})
+test.each(['0.5.0', '0.6.0'])(
+  'a server of %s has silences, logins of people, callers and the IDs of overridden nodes',
+  async (release) => {
+    const state = await stateIn(release)
+    const having = (fields: object): unknown => expect.arrayContaining([expect.objectContaining(fields)])
+    expect(state.table(silenceTable).rows().all()).toEqual(having({ service: 'db', reason: 'migration' }))
+    expect(state.access.all('authMethods').run().value).toEqual(
+      having({ type: 'oidc', salt: expect.any(String) }),
+    )
+    expect(state.access.all('tokens').run().value).toEqual(having({ person: 'mei@example.com' }))
+    expect(state.table(instanceTable).rows().all()).toEqual(
+      having({ id: 'moved', caller: expect.any(String) }),
+    )
+    expect(state.table(overrideTable).rows().all()).toEqual(
+      having({ node: 'named', nodeId: expect.any(String) }),
+    )
+  },
+)
 
 test('a client of 0.5.0 still knows why its container has ended', async () => {
   const files = new RegistrationFiles(unpack('0.5.0', 'client'), silentLogger)
@@ -324,4 +330,61 @@ test('a client of 0.5.0 still knows why its container has ended', async () => {
   expect(files.removals.takeLoaded()).toMatchObject([
     { id: 'client:a:80', ending: { cause: 'crashed', exitCode: 3 } },
   ])
+})
+
+describe('the local files of 0.6.0', () => {
+  async function load(name: string) {
+    const files = new RegistrationFiles(unpack('0.6.0', name), silentLogger)
+    const registered = await files.load()
+    return {
+      ...registered,
+      removals: files.removals.takeLoaded().toSorted((a, b) => a.id.localeCompare(b.id)),
+    }
+  }
+
+  test('have the removals that no server has confirmed', async () => {
+    expect((await load('client')).removals).toMatchObject([
+      { kind: 'service', id: 'client:a:80', ending: { cause: 'crashed', exitCode: 3 } },
+      { kind: 'check', id: 'dropped', serviceId: 'web-1', goneAtIndex: undefined },
+      { kind: 'service', id: 'removed', ending: { cause: 'failing' }, goneAtIndex: undefined },
+    ])
+  })
+
+  test('have confirmed removals, the boot of each result, and which token was the default', async () => {
+    const { removals, states, tokens } = await load('local-files')
+    expect(removals).toMatchObject([
+      { kind: 'service', id: 'brief', ending: undefined, goneAtIndex: expect.any(Number) },
+    ])
+    expect(states).toMatchObject([{ id: 'probe', status: 'passing', bootId: expect.stringMatching(/./) }])
+    for (const key of ['service proxy', 'check probe']) expect(tokens?.get(key)?.isDefault, key).toBe(true)
+  })
+
+  test('keep an unreachable datacenter known, and a route held back', async () => {
+    const flags = [
+      '-server',
+      '-bootstrap-expect=1',
+      '-grpc-port=8502',
+      `-data-dir=${unpack('0.6.0', 'local-files')}`,
+    ]
+    const server = new AgentProcess(`${net}.1`, 'local-files', flags)
+    await server.start()
+    try {
+      await eventually('it signs', () => server.get('/v1/agent/connect/ca/leaf/web'))
+      const answerOf = async (datacenter: string): Promise<string> =>
+        JSON.stringify(
+          (await server.api.request('GET', '/v1/catalog/nodes', { query: `dc=${datacenter}` })).headers,
+        )
+      expect(await answerOf('dc2')).toContain('dc.unreachable')
+      expect(await answerOf('dc3')).not.toContain('dc.unreachable')
+      const envoy = new SimulatedEnvoy(`http://${server.host}:8502`, 'proxy')
+      onTestFinished(() => envoy.close())
+      await eventually('the proxy has its configuration', () => envoy.isComplete)
+      expect(['dc1', 'nowhere'].map((name) => envoy.has('cluster', `db.default.${name}`))).toEqual([
+        true,
+        false,
+      ])
+    } finally {
+      await server.kill()
+    }
+  })
 })

@@ -17,7 +17,7 @@ function logOf(release: string): RecordedLog {
   return JSON.parse(gunzipSync(file).toString()) as RecordedLog
 }
 
-test.each(['0.3.0', '0.4.0', '0.5.0'])(
+test.each(['0.3.0', '0.4.0', '0.5.0', '0.6.0'])(
   'the log of %s gives the same entries, results, hashes and snapshots as it did there',
   async (release) => {
     const recorded = logOf(release)
@@ -76,6 +76,7 @@ test.each([
   { release: '0.3.0', level: 3, refusals: refusalsOfLevel3 },
   { release: '0.4.0', level: 4, refusals: refusalsOfLevel4 },
   { release: '0.5.0', level: 5, refusals: refusalsOfLevel5 },
+  { release: '0.6.0', level: 5, refusals: refusalsOfLevel5 },
 ])('the log of $release has every command of level $level, and the refusals of its tables', (expected) => {
   const { observations } = logOf(expected.release)
   const types = observations.flatMap((line) => /^\d+ ([^:]+): bytes/.exec(line)?.[1] ?? [])

@@ -1,5 +1,5 @@
 /**
- * Writes `0.5.0/log.json.gz`: a seeded log with every command of that release, and what its code makes of it. The logs of
+ * Writes `0.6.0/log.json.gz`: a seeded log with every command of that release, and what its code makes of it. The logs of
  * older releases come from earlier versions of this script.
  *
  *     node scripts/run.mjs test/releases/record-log.ts
@@ -17,7 +17,7 @@ import { anyLevel4Command, protectionStories, type Planned } from './level-4-com
 import { anyLevel5Command, atLevel5, followingStory, pausedMode, statesStory } from './level-5-commands.ts'
 import { replay, type Formats, type RecordedLog } from './replay.ts'
 
-const release = '0.5.0'
+const release = '0.6.0'
 const load = (file: string) => import(join(oldSources(release), 'src', file))
 const state = await load('state/index.ts')
 const { loadTables } = await load('features/feature.ts')
@@ -100,7 +100,7 @@ const plan: readonly Planned[] = [
   ...statesStory,
   ...followingStory,
   ...protectionStories(0.5).map(atLevel5),
-  ...[2, 3].flatMap((round) => [...boundQuery(round), ...sample(mixed(anyLevel5Command), round, 500)]),
+  ...[4, 5].flatMap((round) => [...boundQuery(round), ...sample(mixed(anyLevel5Command), round, 500)]),
 ]
 
 const store = formats.newStore()

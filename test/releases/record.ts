@@ -2,7 +2,7 @@
  * Writes the data directories that later releases must open: runs an older release, has it write every kind of command
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
  *
- *     node scripts/run.mjs test/releases/record.ts 0.5.0
+ *     node scripts/run.mjs test/releases/record.ts 0.6.0
  */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
@@ -16,11 +16,14 @@ import { oldRelease, type Release } from '../support/old-release.ts'
 import { Receiver } from '../support/receiver.ts'
 import { level4Flags, level4Targets, writeLevel4 } from './record-level-4.ts'
 import { level5Targets, riseToLevel5, startAndCrashContainer, writeLevel5 } from './record-level-5.ts'
+import { writeLocalFiles, writePendingRemovals } from './record-local-files.ts'
 
 const release = process.argv[2] as Release
 const program = oldRelease(release)
 const target = join(import.meta.dirname, release)
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-record-'))
+// The output of a check names the socket of the container engine, so its path is relative.
+process.chdir(folder)
 
 // Requests without a token get this one.
 const management = '11111111-2222-3333-4444-555555555555'
@@ -31,7 +34,8 @@ const isBefore030 = release === '0.1.0' || release === '0.2.0'
 const consulFlags = isBefore030 ? [] : ['-accept-consul-agents']
 const isBefore040 = isBefore030 || release === '0.3.0'
 const isBefore050 = isBefore040 || release === '0.4.0'
-/** A server of 0.5.0 begins at format level 4. */
+const isBefore060 = isBefore050 || release === '0.5.0'
+/** Since 0.5.0, a server begins at format level 4. */
 const levelFile = join(folder, 'level.hcl')
 const agents: AgentProcess[] = []
 /** It accepts only the first notification, so that later ones stay in the queue. */
@@ -51,7 +55,8 @@ function pack(name: string): void {
     '-C',
     folder,
     ...owner,
-    '--exclude=serf',
+    // A test must not contact the recorded members.
+    '--exclude=serf/*.snapshot',
     '-czf',
     join(target, `${name}.tar.gz`),
     name,
@@ -317,7 +322,7 @@ async function recordClient(): Promise<void> {
     '-enable-script-checks',
     ...(isBefore050 ? [] : ['-hcl=docker { register = true }']),
   ])
-  await (isBefore050 ? client.start() : startAndCrashContainer(client, join(folder, 'engine.sock')))
+  await (isBefore050 ? client.start() : startAndCrashContainer(client, './engine.sock'))
   await client.put('/v1/agent/service/register', {
     ID: 'web-1',
     Name: 'web',
@@ -347,6 +352,7 @@ async function recordClient(): Promise<void> {
       Connect: { SidecarService: { Proxy } },
     })
   }
+  if (!isBefore060) await writePendingRemovals(client)
   const answers = {
     services: await client.get('/v1/agent/services'),
     checks: await client.get('/v1/agent/checks'),
@@ -387,12 +393,25 @@ async function recordCache(): Promise<void> {
   pack('cached')
 }
 
+async function recordLocalFiles(): Promise<void> {
+  const alone = ['-server', '-bootstrap-expect=1']
+  const far = agent('127.0.44.8', 'far', [...alone, '-datacenter=dc2'])
+  const flags = [...alone, ...accessFlags, '-grpc-port=8502', `-retry-join-wan=${far.host}`]
+  const server = agent('127.0.44.9', 'local-files', flags)
+  await far.start()
+  await server.start()
+  await writeLocalFiles(server)
+  await server.kill()
+  pack('local-files')
+}
+
 // The log in this folder comes from `record-log.ts`.
 mkdirSync(target, { recursive: true })
 try {
   await recordServers()
   await recordClient()
   if (!isBefore040) await recordCache()
+  if (!isBefore060) await recordLocalFiles()
 } finally {
   receiver.stop()
   await Promise.all(agents.map((each) => each.kill()))
