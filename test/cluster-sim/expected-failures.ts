@@ -25,6 +25,15 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
       failure.settings.database === 'cluster' &&
       failure.follows('switch-over', { text: /register with/ }),
   },
+  'narrow-token-undoes-tags': {
+    fault: 'An agent whose token may not read services overwrites the tags that a tool has set.',
+    issue: 86,
+    matches: (failure) =>
+      failure.breaks('latest-tags', /since a tool/) &&
+      failure.settings.database !== 'cluster' &&
+      failure.settings.hasAccessControl &&
+      failure.settings.hasNarrowAgentTokens,
+  },
   'reload-drops-overridden-tags': {
     fault: 'A reload brings back the tags of an unchanged file.',
     issue: 86,
@@ -39,6 +48,15 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     matches: (failure) =>
       failure.breaks('latest-tags', /tag standby, but is primary since a tool changed it twice/) &&
       failure.settings.database !== 'cluster',
+  },
+  'restart-drops-registered-tags': {
+    fault:
+      'A restarted agent takes the tags of the catalog over those of a registration that it has not synced yet.',
+    issue: 86,
+    matches: (failure) =>
+      failure.breaks('latest-tags', /since it registered/) &&
+      failure.settings.database === 'agent' &&
+      failure.followsLine({ text: /^back: /, onSameHost }),
   },
   'reload-renews-ttl': {
     fault: 'A reload counts as a heartbeat for the TTL checks in the files.',
@@ -86,6 +104,15 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
       failure.breaks([...aboutAnswers, 'available']) &&
       failure.settings.servers === 1 &&
       failure.settings.isNeighbourOlder &&
+      failure.followsLine({ text: poolsMerge }),
+  },
+  'client-changes-cluster': {
+    fault:
+      'When two gossip pools have merged, a client agent that restarts or loses its servers uses the other cluster.',
+    issue: 87,
+    endsRun: true,
+    matches: (failure) =>
+      failure.breaks(aboutAnswers, /^at [ab]\d*, .*(absent|gets 404)/) &&
       failure.followsLine({ text: poolsMerge }),
   },
   'merged-pools-share-nodes': {

@@ -24,6 +24,12 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: `cas === 0 && old`,
     effect: 'A check-and-set with an outdated index overwrites a later write.',
   },
+  'sync-pass-ends-early': {
+    file: 'src/agent/local/sync/core/writes.ts',
+    find: `if (this.#inFlight.size > 0) return undefined`,
+    replace: `if (this.#inFlight.size > 1) return undefined`,
+    effect: 'A write of the sync can be overtaken by the next pass. An assertion stops the agent.',
+  },
   'restored-lock-never-released': {
     file: 'src/state/tables/kv-table.ts',
     find: `this.#locks.set(lockSlot(record.session, record.key), record.key)`,

@@ -26,6 +26,7 @@ const cliErrors: Readonly<Record<Release, readonly [name: string, file: string]>
 /** `modules/require.ts` supplies these. */
 const substitutes: Readonly<Record<string, string>> = {
   'src/base/system/process-local.ts': 'simulated:process-local',
+  'src/base/invariant.ts': 'simulated:invariant',
   'src/base/node-internals/check.ts': 'simulated:node-internals',
   'src/base/tls/self-check.ts': 'simulated:self-check',
 }

@@ -47,7 +47,7 @@ export async function restart(
   await Promise.all(hosts.map((host) => host.stop(signal)))
   await run.world.sleep(forMs)
   meanwhile?.()
-  if (forMs >= 1_000) run.tell(`back: ${listOf(hosts)}`, ...hosts)
+  run.tell(`back: ${listOf(hosts)}`, ...hosts)
   for (const host of hosts) host.start()
   for (const end of ends) end()
 }

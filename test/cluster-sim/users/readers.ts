@@ -161,7 +161,10 @@ class Readers {
     if (disruptions.isQuiet(quietPropagationMs)) return quietPropagationMs
     const lostLeaderMs = holdMs + electionMs * settings.raftMultiplier + 1_000
     const isForwarded = crossesWan || !this.#host.isServer
-    const faults = disruptions.count([this.#host, 'wan', ...cluster.group], world.nowMs - lostLeaderMs)
+    // A fault of the agent's own host can stall the connection to the next server too.
+    const faults = disruptions.isCalm(this.#host, 0)
+      ? disruptions.count(['wan', ...cluster.group], world.nowMs - lostLeaderMs)
+      : 2
     return lostLeaderMs + (isForwarded ? stallMs * Math.min(2, faults) : 0)
   }
 

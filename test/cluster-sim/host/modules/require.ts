@@ -10,6 +10,7 @@ import { lookup, lookupAsPromise, Resolver } from '../network/resolver.ts'
 import { connect, Socket } from '../network/socket.ts'
 import { createSocket } from '../network/udp.ts'
 import { pureCrypto, simulatedCrypto } from './crypto.ts'
+import { simulatedInvariant } from './invariant.ts'
 import { simulatedOs } from './os.ts'
 import { processLocal } from './process-local.ts'
 import { processWith } from './process.ts'
@@ -68,6 +69,7 @@ const restrictedModules: Readonly<Record<string, readonly [pure: string, simulat
 const loaded = new Map<string, object>([
   ['level', { Level }],
   ['simulated:process-local', { processLocal }],
+  ['simulated:invariant', simulatedInvariant],
   ['simulated:node-internals', { checkNodeInternals: () => [] }],
   // A new root of the mesh is tried in a TLS handshake.
   ['simulated:self-check', { handshakeWithItself: async () => ({}) }],

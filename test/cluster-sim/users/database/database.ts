@@ -77,6 +77,7 @@ export class Database {
 
   /** The earlier state has earlier tags, and may lack a cluster service that was removed at that time. */
   afterRewind(): void {
+    for (const member of this.members) member.forgetTag()
     for (const member of this.members)
       if (member.isClusterService && member.mayBeRemoved) void member.install()
   }

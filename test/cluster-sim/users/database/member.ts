@@ -21,7 +21,7 @@ export class Member {
   /** The role tags that the catalog may end up with. */
   readonly tag: Fact<Role>
   role: Role
-  /** When it was last installed, frozen or resumed. */
+  /** When its health last may have changed. */
   changedMs = 0
   /** When a change of its tag was last acknowledged. */
   taggedMs = 0
@@ -89,9 +89,12 @@ export class Member {
   /** As Patroni does. */
   register(role: Role): Promise<void> {
     const sending = { body: this.definition(role), token: secrets.programs, timeoutMs: Infinity }
-    return this.#change(role, 'it registered', () =>
-      this.agent.ask('PUT /v1/agent/service/register', sending),
-    )
+    return this.#change(role, 'it registered', async () => {
+      const reply = await this.agent.ask('PUT /v1/agent/service/register', sending)
+      // A registration renews a TTL, and after a removal it starts the check as critical.
+      if (!this.isHealthy || this.mayBeRemoved) this.changedMs = this.#run.world.nowMs
+      return reply
+    })
   }
 
   /** As a failover script does. It looks up the node first. */
@@ -129,8 +132,6 @@ export class Member {
         if (!reply || hadNoEffect(reply)) proposal.withdraw()
         if (reply?.status !== 200) continue
         proposal.confirm()
-        // It may have started again as critical.
-        if (this.mayBeRemoved) this.changedMs = world.nowMs
         this.requests--
         this.lastChange = `${text}${world.nowMs < this.taggedMs + 3_000 ? ' twice' : ''}`
         this.taggedMs = world.nowMs
