@@ -4,7 +4,7 @@ import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { buildBundles } from './host/bundle.ts'
-import { lastRelease, type Release } from './host/world.ts'
+import { lastRelease } from './host/world.ts'
 import { mutations } from './mutations.ts'
 import { operations } from './operations/operations.ts'
 import type { Plan } from './plan.ts'
@@ -38,7 +38,6 @@ Replay:  npm run simulate -- --seed=N
 
 Both:
   --compare        score each plan on ${lastRelease} and on the current code, and print the plans that got worse
-  --against=0.5.0  compare with that release instead
   --mutation=NAME  plant a bug of test/cluster-sim/mutations.ts`
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const
@@ -58,7 +57,6 @@ const options = {
   save: text,
   log: flag,
   compare: flag,
-  against: text,
   mutation: text,
   help: flag,
 }
@@ -149,10 +147,9 @@ process.on('exit', () => {
 })
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130))
 
-const baseline = (values.against ?? lastRelease) as Release
 const needsOldRelease = values.compare || replayed?.settings.oldRelease !== 'none'
 const bundles = await buildBundles(folder, {
-  releases: needsOldRelease ? [...new Set<Release>(['current', lastRelease, baseline])] : ['current'],
+  releases: needsOldRelease ? ['current', lastRelease] : ['current'],
   ...(edit && { edit }),
 })
 try {
@@ -181,8 +178,8 @@ async function search(): Promise<boolean> {
 
 /** Resolves with whether no plan got worse. */
 async function compare(): Promise<boolean> {
-  if (!replayed) console.log(`Comparing with ${baseline} from seed ${bounds.firstSeed} …`)
-  const comparison = new Comparison(bundles, baseline, values.log)
+  if (!replayed) console.log(`Comparing with ${lastRelease} from seed ${bounds.firstSeed} …`)
+  const comparison = new Comparison(bundles, lastRelease, values.log)
   await distribute(replayed ? [replayed].values() : plansWithin(bounds), workers, async (plan, own) => {
     const result = await comparison.add(plan, own)
     if (result.isWorse || replayed) await write(`${comparison.describe(result)}\n`)

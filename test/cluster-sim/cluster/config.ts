@@ -32,12 +32,12 @@ export function configOf(host: Host, settings: Settings): object {
   }
 }
 
-function server({ datacenter, release }: Host, settings: Settings): object {
+function server({ datacenter }: Host, settings: Settings): object {
   const watch = {
     type: 'health_changes',
     filter: 'Status == critical',
     for: `${watchForMs}ms`,
-    ...(release !== '0.5.0' && { conditions: true }),
+    conditions: true,
     token: secrets.management,
     http_handler_config: { path: `http://${outside.address}:${outside.receiverPort}/` },
   }

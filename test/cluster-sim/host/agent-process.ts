@@ -55,16 +55,14 @@ class Agent implements AgentProcess {
 
   async #main(bundle: string): Promise<void> {
     const { flags, release } = this.#launch
-    const isIsolated = release === '0.5.0' || this.#machine.host.simulation.isolatesModules === true
+    const isIsolated = this.#machine.host.simulation.isolatesModules === true
     const program = loadProgram(release, bundle, isIsolated)
-    const cli: CliEnvironment & { complain(line: string): void } = {
+    const cli: CliEnvironment = {
       program: 'proconsul',
       environment: {},
       color: false,
       print: (data) => this.#print(data.toString()),
       printError: (line) => this.#print(line),
-      // The name of `printError` in 0.5.0.
-      complain: (line) => this.#print(line),
       startAgent: program.startAgent,
       readInput: () => notSimulated('the standard input'),
       readLines: () => notSimulated('the standard input'),

@@ -12,15 +12,10 @@ const entry = '\0agent'
 /** The files that have the members of `Program`. */
 const exported = {
   agent: 'src/cli/commands/agent.ts',
+  CliError: 'src/cli/cli-error.ts',
   startAgent: 'src/boot.ts',
   signalsOf: 'src/cli/signals.ts',
   system: 'src/base/system/system.ts',
-}
-
-const cliErrors: Readonly<Record<Release, readonly [name: string, file: string]>> = {
-  current: ['CliError', 'src/cli/cli-error.ts'],
-  '0.6.0': ['CliError', 'src/cli/cli-error.ts'],
-  '0.5.0': ['Refusal as CliError', 'src/cli/refusal.ts'],
 }
 
 /** `modules/require.ts` supplies these. */
@@ -40,8 +35,8 @@ export async function buildBundles(
   const bundles: Partial<Record<Release, string>> = {}
   for (const release of releases) {
     const code = await (release === 'current'
-      ? bundle(join(import.meta.dirname, '../../..'), release, edit)
-      : bundle(realpathSync(oldSources(release)), release, undefined))
+      ? bundle(join(import.meta.dirname, '../../..'), edit)
+      : bundle(realpathSync(oldSources(release)), undefined))
     // A process compiles each file once, so other code needs another name.
     const file = resolve(folder, `agent-${release}-${hash('sha256', code).slice(0, 12)}.cjs`)
     writeFileSync(`${file}.${process.pid}`, code)
@@ -51,8 +46,8 @@ export async function buildBundles(
   return bundles
 }
 
-async function bundle(root: string, release: Release, edit: SourceEdit | undefined): Promise<string> {
-  const plugins = [...(edit ? [editing(root, edit)] : []), resolving(root, release)]
+async function bundle(root: string, edit: SourceEdit | undefined): Promise<string> {
+  const plugins = [...(edit ? [editing(root, edit)] : []), resolving(root)]
   const build = await rolldown({ input: entry, cwd: root, platform: 'node', plugins, logLevel: 'silent' })
   try {
     const { output } = await build.generate({
@@ -68,7 +63,7 @@ async function bundle(root: string, release: Release, edit: SourceEdit | undefin
   }
 }
 
-function resolving(root: string, release: Release): Plugin {
+function resolving(root: string): Plugin {
   return {
     name: 'simulated-modules',
     resolveId(id, importer) {
@@ -80,7 +75,7 @@ function resolving(root: string, release: Release): Plugin {
     },
     load(id) {
       if (id !== entry) return undefined
-      return [...Object.entries(exported), cliErrors[release]]
+      return Object.entries(exported)
         .map(([name, file]) => `export { ${name} } from ${JSON.stringify(join(root, file))}`)
         .join('\n')
     },

@@ -3,7 +3,7 @@
 /** Ends a fault. Faults of one kind may overlap; each ends on its own. */
 export type Undo = () => void
 
-export type Release = 'current' | '0.6.0' | '0.5.0'
+export type Release = 'current' | '0.6.0'
 
 /** The only release that runs beside the current one. */
 export const lastRelease: Release = '0.6.0'
