@@ -33,7 +33,8 @@ test.each(names.filter((name) => !unfixed.includes(name)))(
     const plan = planOf(name)
     for (const seed of [plan.seed, plan.seed + 1]) {
       const outcome = await worker.attempt({ plan: { ...plan, seed }, bundles })
-      expect(outcome.violation || outcome.expected.length > 0 ? storyOf(outcome) : '').toBe('')
+      const isCutShort = outcome.expected.some((other) => expectedFailures[other]?.endsRun)
+      expect(outcome.violation || isCutShort ? storyOf(outcome) : '').toBe('')
     }
   },
 )

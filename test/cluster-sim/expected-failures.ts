@@ -13,7 +13,6 @@ export interface Fault {
 }
 
 const onSameHost = true
-const poolsMerge = /gossip pools have merged/
 const reloads = ['reload', 'rotate-token', 'delete-token'] as const
 
 export const expectedFailures: Readonly<Record<string, Fault>> = {
@@ -21,7 +20,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     fault: 'With EnableTagOverride, the registration of a cluster service does not change its tags.',
     issue: 86,
     matches: (failure) =>
-      failure.breaks('latest-tags') &&
+      failure.breaks('latest-tags', /orders-/) &&
       failure.settings.database === 'cluster' &&
       failure.follows('switch-over', { text: /register with/ }),
   },
@@ -29,7 +28,8 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     fault: 'An agent whose token may not read services overwrites the tags that a tool has set.',
     issue: 86,
     matches: (failure) =>
-      failure.breaks('latest-tags', /since a tool/) &&
+      failure.breaks('latest-tags', /orders-/) &&
+      failure.follows('switch-over', { text: /^a tool/ }) &&
       failure.settings.database !== 'cluster' &&
       failure.settings.hasAccessControl &&
       failure.settings.hasNarrowAgentTokens,
@@ -38,15 +38,14 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     fault: 'A reload brings back the tags of an unchanged file.',
     issue: 86,
     matches: (failure) =>
-      failure.breaks('latest-tags', /orders-1 .* tag primary|orders-2 .* tag standby/) &&
-      failure.settings.database === 'file' &&
-      failure.follows(reloads, { onSameHost }),
+      failure.breaks('latest-tags', /(orders-1 .* tag primary|orders-2 .* tag standby) .* reloaded/) &&
+      failure.settings.database === 'file',
   },
   'agent-undoes-tag-override': {
     fault: 'An agent writes back the tags that it has just read, over a later change in the catalog.',
     issue: 86,
     matches: (failure) =>
-      failure.breaks('latest-tags', /tag standby, but is primary since a tool changed it twice/) &&
+      failure.breaks('latest-tags', /tag standby .* a tool changed it twice/) &&
       failure.settings.database !== 'cluster',
   },
   'restart-drops-registered-tags': {
@@ -54,9 +53,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
       'A restarted agent takes the tags of the catalog over those of a registration that it has not synced yet.',
     issue: 86,
     matches: (failure) =>
-      failure.breaks('latest-tags', /since it registered/) &&
-      failure.settings.database === 'agent' &&
-      failure.followsLine({ text: /^back: /, onSameHost }),
+      failure.breaks('latest-tags', /it registered.* restarted/) && failure.settings.database === 'agent',
   },
   'reload-renews-ttl': {
     fault: 'A reload counts as a heartbeat for the TTL checks in the files.',
@@ -82,6 +79,16 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
       failure.followsLine({ text: /^back: /, withinMs: 100_000, onSameHost }) &&
       !failure.followsLine({ text: /^back: /, withinMs: 60_000, onSameHost }),
   },
+  'sync-request-lost': {
+    fault:
+      'The leader asks for a sync by a gossip broadcast, so without datagrams a removed entry stays away for a minute.',
+    issue: 86,
+    endsRun: true,
+    matches: (failure) =>
+      failure.breaks(['listed', 'offered', 'wakes'], /absent, but/) &&
+      failure.follows('remove-from-catalog', { withinMs: 130_000, onSameHost }) &&
+      failure.follows('lose-datagrams', { withinMs: 60_000 }),
+  },
   'lost-host-after-restore': {
     fault: 'After a start from a backup, the services of a host that never returns vanish without an alarm.',
     issue: 86,
@@ -104,7 +111,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
       failure.breaks([...aboutAnswers, 'available']) &&
       failure.settings.servers === 1 &&
       failure.settings.isNeighbourOlder &&
-      failure.followsLine({ text: poolsMerge }),
+      failure.follows('reuse-address'),
   },
   'client-changes-cluster': {
     fault:
@@ -112,8 +119,8 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     issue: 87,
     endsRun: true,
     matches: (failure) =>
-      failure.breaks(aboutAnswers, /^at [ab]\d*, .*(absent|gets 404)/) &&
-      failure.followsLine({ text: poolsMerge }),
+      failure.breaks(aboutAnswers, /^at [ab]\d*, .*(absent, but|gets 404)/) &&
+      failure.follows('reuse-address'),
   },
   'merged-pools-share-nodes': {
     fault: 'When two gossip pools have merged, a leader registers the hosts of the other cluster.',
@@ -129,7 +136,9 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'crash-loop-stays-starting': {
     fault: 'While replicas crash out of step, one is always starting, so their service never counts as down.',
     issue: 89,
-    matches: (failure) => failure.breaks(['outage-announced', 'outage-shown'], /in a crash loop/),
+    matches: (failure) =>
+      failure.breaks(['outage-announced', 'outage-shown'], /in a crash loop/) &&
+      failure.follows('crash-replicas', { where: ({ scheduler }) => scheduler === 'reports-crashes' }),
   },
 }
 

@@ -28,14 +28,22 @@ export function useSimulator(): Fixture {
   }
 }
 
-/** Ten seeds keep every promise, apart from expected failures. */
-export async function expectSoundSeeds(firstSeed: number, bundles: Bundles, worker: Worker): Promise<void> {
+/** Until the first unexpected failure. */
+export async function searchTenSeeds(firstSeed: number, bundles: Bundles, worker: Worker): Promise<Search> {
   const search = new Search(bundles, { firstSeed, runs: 10, minutes: Infinity, keepsGoing: false })
   await search.run([worker], () => {})
+  return search
+}
+
+/** Ten seeds keep every promise, apart from expected failures. */
+export async function expectSoundSeeds(firstSeed: number, bundles: Bundles, worker: Worker): Promise<void> {
+  const search = await searchTenSeeds(firstSeed, bundles, worker)
   const stories = search.unexpected.map(
     (outcome) => `${storyOf(outcome)}\n${commandFor({ seed: outcome.plan.seed, plain: [] })} --shrink`,
   )
   expect(stories.join('\n')).toBe('')
   expect(search.totals.steps).toBeGreaterThan(50)
   expect(search.totals.answers).toBeGreaterThan(10_000)
+  expect(search.abandonedSeeds).toEqual([])
+  expect(search.judgements.histories.undecided).toBe(0)
 }

@@ -14,8 +14,19 @@ function simulate(...flags: string[]): Promise<{ code: unknown; output: string }
 test('a search reports what it has exercised', { timeout: 120_000 }, async () => {
   const { code, output } = await simulate('--from=4', '--runs=1', '--workers=1')
   expect(output).toMatch(/Pairs that overlapped: [1-9]\d* of/)
+  expect(output).toMatch(/health of instances otherwise: \d+ % of [1-9]/)
+  expect(output).toContain('Abandoned runs: 0')
   expect(output).toMatch(/1 runs, .* 0 unexpected failures/)
   expect(code).toBe(0)
+})
+
+test('a comparison tells the story of a plan that got worse', { timeout: 300_000 }, async () => {
+  const name = 'watches-silent-after-restore'
+  const plan = join(import.meta.dirname, `mutations/${name}.json`)
+  const { code, output } = await simulate('--compare', `--plan=${plan}`, `--mutation=${name}`)
+  expect(output).toMatch(/=== On 0\.6\.0\n[^]*the receiver hears[^]*=== On the current code\n/)
+  expect(output.match(/^.*WORSE$/gm)).toEqual([expect.stringContaining('outage without a page')])
+  expect(code).toBe(1)
 })
 
 test.each([

@@ -176,7 +176,7 @@ async function search(): Promise<boolean> {
   return !first
 }
 
-/** Resolves with whether no plan got worse. */
+/** Resolves with whether nothing got worse. */
 async function compare(): Promise<boolean> {
   if (!replayed) console.log(`Comparing with ${lastRelease} from seed ${bounds.firstSeed} …`)
   const comparison = new Comparison(bundles, lastRelease, values.log)
@@ -185,7 +185,7 @@ async function compare(): Promise<boolean> {
     if (result.isWorse || replayed) await write(`${comparison.describe(result)}\n`)
   })
   if (!replayed) await write(comparison.summary())
-  return comparison.worseSeeds.length === 0
+  return !comparison.isWorse
 }
 
 async function replay(plan: Plan): Promise<boolean> {

@@ -30,6 +30,12 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: `if (this.#inFlight.size > 1) return undefined`,
     effect: 'A write of the sync can be overtaken by the next pass. An assertion stops the agent.',
   },
+  'server-stops-before-handover': {
+    file: 'src/server/raft-group/orderly-stop.ts',
+    find: `    await voteWhileUseful(parts, leaves)\n`,
+    replace: ``,
+    effect: 'A quick rolling replacement of the servers loses the quorum.',
+  },
   'restored-lock-never-released': {
     file: 'src/state/tables/kv-table.ts',
     find: `this.#locks.set(lockSlot(record.session, record.key), record.key)`,
@@ -108,5 +114,75 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: `this.#startMissing()`,
     effect:
       'After a restore, no failure or recovery is announced until the next election, and no condition says so.',
+  },
+  'late-reader-shares-running-round': {
+    file: 'src/raft/driver/barriers.ts',
+    find: 'if (wait.round === token) wait.index = index',
+    replace: 'if (wait.round <= token && wait.index === unknown) wait.index = index',
+    effect:
+      "A default read that arrives while another read's round is in flight uses that older read index, so it can miss a write acknowledged before it began.",
+  },
+  'abandoned-proposal-reported-as-refused': {
+    file: 'src/raft/driver/proposals.ts',
+    find: "this.#reject(beforeTerm, 'raft.outcome-unknown')",
+    replace: "this.#reject(beforeTerm, 'raft.not-leader')",
+    effect:
+      'A write that a deposed leader gives up on counts as having had no effect although its successor committed it, so it is applied again over newer values or a successful check-and-set reports false.',
+  },
+  'transaction-tries-only-first-guard': {
+    file: 'src/state/commands/transaction.ts',
+    find: 'operations.findLastIndex(',
+    replace: 'operations.findIndex(',
+    effect:
+      'A transaction whose first fallible operation passes and a later one fails is reported as rolled back, but its other writes are applied.',
+  },
+  'release-by-former-holder': {
+    file: 'src/state/tables/kv-table.ts',
+    find: 'if (old?.session !== session) return missed',
+    replace: 'if (old?.session === undefined) return missed',
+    effect:
+      "A late release by a session that has lost the lock frees the new holder's lock, so a third party acquires it while the holder still works.",
+  },
+  'loaded-registration-file-never-deleted': {
+    file: 'src/agent/local/files/record-folder.ts',
+    find: '      this.#existing.add(file)\n      // This lets',
+    replace: '      // This lets',
+    effect:
+      'A service registered before an agent restart and deregistered after it keeps its file, and comes back at the next restart.',
+  },
+  'replaced-check-keeps-running': {
+    file: 'src/agent/local/local-services.ts',
+    find: '    running?.stop()\n',
+    replace: '',
+    effect:
+      "After a check is re-registered or reloaded with another URL, interval or TTL, the old one keeps running, so the old target's results or the old TTL's expiry give the instance the wrong health.",
+  },
+  'sync-misses-removed-tags': {
+    file: 'src/agent/local/sync/core/compare.ts',
+    find: '  for (const key of Object.keys(right))\n    if (!Object.hasOwn(left, key) && !same(undefined, right[key])) return false\n',
+    replace: '',
+    effect:
+      'A re-registration that only removes trailing tags or metadata keys never reaches the catalog, so the instance is still discovered under the removed tag.',
+  },
+  'failed-member-treated-as-absent': {
+    file: 'src/server/leader/reconcile.ts',
+    find: 'const command = member\n',
+    replace: 'const command = member && !isMissing\n',
+    effect:
+      'Once a leader has led for a minute, a crashed or partitioned node is deleted from the catalog with all its services instead of being shown as critical.',
+  },
+  'cache-resumes-from-oldest-entry': {
+    file: 'src/features/cache/client/stream.ts',
+    find: 'applied: Math.max(...origins',
+    replace: 'applied: Math.min(...origins',
+    effect:
+      "A client agent's cache that reconnects to a lagging server accepts its older state, so DNS and cached reads go back in time and return removed or failed instances.",
+  },
+  'notification-sequence-from-queue-length': {
+    file: 'src/features/notifications/running-watch.ts',
+    find: "(ledger.queue.where('watch', watch).at(-1)?.sequence ?? 0) + 1",
+    replace: "ledger.queue.where('watch', watch).length + 1",
+    effect:
+      'A notification queued while a backlog is partly delivered to a slow or flaky receiver overtakes waiting ones, so a recovery can arrive before its failure and the receiver ends with the wrong state.',
   },
 }

@@ -36,6 +36,8 @@ export interface Report {
   readonly expected: readonly string[]
   /** The run reached a state for which nothing is promised. */
   readonly isAbandoned: boolean
+  /** The set-up or a step did not end, so the run was cut short. */
+  readonly isStuck: boolean
   readonly story: readonly Line[]
   readonly actions: readonly Action[]
   readonly answers: number

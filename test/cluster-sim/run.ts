@@ -78,6 +78,7 @@ export class Run {
   #runningFaults = 0
   #isExclusive = false
   #isAbandoned = false
+  #isStuck = false
 
   constructor(world: World, { seed, settings, steps }: Plan, options: RunOptions) {
     this.world = world
@@ -103,6 +104,7 @@ export class Run {
       violation: this.#violation,
       expected: [...this.#expected],
       isAbandoned: this.#isAbandoned,
+      isStuck: this.#isStuck,
       story: this.#story,
       actions: this.#actions,
       answers: this.answers,
@@ -140,6 +142,7 @@ export class Run {
 
   /** The cluster is stuck, so even a scored run ends. */
   giveUp(text: string): void {
+    this.#isStuck = true
     this.fail('converges', text)
     this.#ended.resolve()
   }
@@ -152,7 +155,6 @@ export class Run {
 
   log(host: Host, line: string): void {
     this.#log?.push(`${(this.#elapsedMs / 1_000).toFixed(3).padStart(8)} ${host.name}  ${line.trimEnd()}`)
-    this.neighbour.noteOutput(line)
     if (/(^|\\n) {4}at /.test(line))
       this.fail('no-crash', `${host.name} logs a stack trace: ${line.slice(0, 600)}`)
     if (line.includes('leader found') && host.datacenter === 'east' && this.#startMs > 0)
@@ -181,7 +183,12 @@ export class Run {
   }
 
   #onElection(server: Host): void {
-    this.cluster.electedMs = this.world.nowMs
+    const { cluster, disruptions, world } = this
+    const sinceMs = world.nowMs - reconnectMs
+    const hasCause = cluster.transferredMs > sinceMs || disruptions.count([...cluster.group], sinceMs) > 0
+    if (!hasCause && !cluster.isChanging)
+      this.fail('stable-leader', `${server.name} has a new leader`, [server])
+    cluster.electedMs = world.nowMs
     this.store.onElection(server)
   }
 

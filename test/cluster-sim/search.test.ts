@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { expectSoundSeeds, useSimulator } from './fixture.ts'
+import { expectSoundSeeds, searchTenSeeds, useSimulator } from './fixture.ts'
+import { mutations } from './mutations.ts'
 import { planOf } from './plan.ts'
 
 const simulator = useSimulator()
@@ -8,6 +9,14 @@ const worker = simulator.newWorker()
 
 test('the first ten seeds keep every promise', { timeout: 900_000 }, () =>
   expectSoundSeeds(1, bundles, worker),
+)
+
+test.each(['leader-skips-read-barrier', 'lock-delay-skipped', 'cas-always-succeeds'])(
+  'the same seeds find the planted bug %s',
+  async (name) => {
+    const { unexpected } = await searchTenSeeds(1, await simulator.build(mutations[name]), worker)
+    expect(unexpected[0]?.violation?.promise).toBeOneOf(['linearizable', 'durable', 'one-holder'])
+  },
 )
 
 test('a seed has the same hash in a new process as after other runs', { timeout: 300_000 }, async () => {

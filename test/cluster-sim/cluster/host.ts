@@ -2,6 +2,7 @@
 import { Agent } from 'node:http'
 import { lastRelease, type AgentProcess, type Machine, type Release, type Signal } from '../host/world.ts'
 import type { Run } from '../run.ts'
+import { patienceMs } from '../scores/scores.ts'
 import { configOf } from './config.ts'
 import { isFailure, jsonOf, send, type Reply, type Sending } from './http.ts'
 import { secrets } from './tokens.ts'
@@ -39,6 +40,8 @@ export class Host {
   runningSinceMs = Infinity
   /** Since when the present process serves. On a slow disk, its start takes long. */
   readySinceMs = Infinity
+  startedMs = -Infinity
+  reloadedMs = -Infinity
   /** The last lines of its log, also from earlier processes. */
   readonly output: string[] = []
   readonly #run: Run
@@ -58,9 +61,9 @@ export class Host {
     return this.machine.address
   }
 
-  /** Its agent has started, and is not paused. */
+  /** Its agent has had a second to start, and is not paused. */
   get isServing(): boolean {
-    return Math.max(this.runningSinceMs, this.readySinceMs) < Infinity
+    return this.#run.world.nowMs > this.runningSinceMs + 1_000
   }
 
   get release(): Release {
@@ -78,7 +81,7 @@ export class Host {
     })
     this.#process = process
     this.hasRunLastRelease ||= this.release === lastRelease
-    this.runningSinceMs = this.#run.world.nowMs
+    this.runningSinceMs = this.startedMs = this.#run.world.nowMs
     if (this.isServer) this.#run.cluster.serverStartsMs.push(this.runningSinceMs)
     void process.exited.then(({ crash }) => this.#onExit(crash))
   }
@@ -109,6 +112,7 @@ export class Host {
     for (; this.#process; await this.#run.world.sleep(1_000)) {
       this.#writeConfig()
       const reply = await this.ask('PUT /v1/agent/reload', { token: secrets.recovery })
+      this.reloadedMs = this.#run.world.nowMs
       if (reply.status === 200) return
     }
   }
@@ -117,8 +121,9 @@ export class Host {
   async ask(line: string, sending: Sending = {}): Promise<Reply> {
     if (!this.machine.isOn) return { status: 0, headers: {}, body: Buffer.from('the host is off') }
     const isCounted = sending.token === secrets.programs && this.isServing
+    const lateMs = line.includes('wait=') ? Infinity : this.#run.world.nowMs + patienceMs
     const reply = await send(this.#connections, this.address, line, { token: secrets.management, ...sending })
-    if (isCounted && isFailure(reply)) this.#run.scores.failedCalls++
+    if (isCounted && (isFailure(reply) || this.#run.world.nowMs > lateMs)) this.#run.scores.failedCalls++
     return reply
   }
 

@@ -7,7 +7,6 @@ const serverAddress = '10.3.0.1'
 export const isNeighbour = (node: string): boolean => node.startsWith('neighbour-')
 
 export class Neighbour {
-  hasMerged = false
   readonly #run: Run
   readonly #machines: Machine[] = []
 
@@ -19,13 +18,6 @@ export class Neighbour {
     this.#start({ server: true, bootstrap_expect: 1, ports: { serf_wan: -1 } })
     this.addClient()
     await this.#run.world.sleep(5_000)
-  }
-
-  /** Call it for each line in the log of one of our agents. */
-  noteOutput(line: string): void {
-    if (this.hasMerged || !line.includes('neighbour-')) return
-    this.hasMerged = true
-    this.#run.tell('the gossip pools have merged')
   }
 
   addClient(): void {

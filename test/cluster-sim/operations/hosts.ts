@@ -271,6 +271,7 @@ export const hostOperations = {
       control([await run.cluster.find(host)], async (agent) => {
         const address = run.neighbour.loseClient()
         if (!address) return
+        run.store.judge()
         tell(
           `a host of the other cluster dies; ${agent.name} reboots, and has its address after ${seconds(forMs)}`,
           agent,

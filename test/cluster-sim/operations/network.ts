@@ -40,9 +40,13 @@ export function separate({ world, cluster }: Run, some: readonly Host[]): Undo {
 /** A leader goes on leading, because the answers of its followers are small. But a large write stalls its connection. */
 async function stallForwarding(run: Run, server: Host, forMs: number): Promise<void> {
   const untilMs = run.world.nowMs + forMs
-  if (!(await run.until(forMs, async () => (await run.cluster.find('leader')) === server))) return
-  run.tell(`${server.name} leads without large packets`, server)
-  await sustain(run, ['forwarding'], { aftermathMs: stallMs }, untilMs - run.world.nowMs)
+  const leads = async (): Promise<boolean> => (await run.cluster.find('leader')) === server
+  while (await run.until(untilMs - run.world.nowMs, leads)) {
+    run.tell(`${server.name} leads without large packets`, server)
+    const end = run.disruptions.begin(['forwarding'], { aftermathMs: stallMs })
+    await run.until(untilMs - run.world.nowMs, async () => !(await leads()))
+    end()
+  }
 }
 
 export const networkOperations = {

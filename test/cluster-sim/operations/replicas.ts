@@ -74,7 +74,7 @@ async function crashLoop(run: Run, first: Instance, { untilMs, lifeMs, scheduler
   const { programs, world } = run
   const { service, host } = first.definition
   for (let instance = first; canRun(instance); await world.sleep(lifeMs)) {
-    const isKnown = await (scheduler === 'reports-crashes' ? reportCrash : failCheck)(run, instance)
+    const isKnown = await (scheduler === 'reports-crashes' ? reportCrash(instance) : failCheck(run, instance))
     if (isKnown && instance.hasPassed && !instance.reality.isInMaintenance) programs.crashLooping.add(service)
     if (!canRun(instance)) return
     programs.deregister(instance)
@@ -94,7 +94,7 @@ async function failCheck(run: Run, instance: Instance): Promise<boolean> {
 }
 
 /** With the request of docs/reference/history.md, before any check has failed. */
-function reportCrash(run: Run, instance: Instance): Promise<boolean> {
+function reportCrash(instance: Instance): Promise<boolean> {
   instance.change({ program: 'dead' })
-  return removeFromCatalog(run, instance, '?cause=crashed&exit-code=1')
+  return removeFromCatalog(instance, '?cause=crashed&exit-code=1')
 }

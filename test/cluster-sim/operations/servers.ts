@@ -23,6 +23,8 @@ import {
 const needs = { servers: 3 } as const
 const timeoutMs = 90_000
 const serversMax = 6
+/** A stopping server waits this long for a leader. */
+const leaderlessMs = 5_000
 
 /** The operator makes one change at a time, and only to a healthy cluster. Then they wait until it is healthy again. */
 export async function change(run: Run, work: () => Promise<void>): Promise<void> {
@@ -110,7 +112,7 @@ async function removeServers(run: Run, old: readonly Host[], tell: Tell): Promis
 }
 
 /**
- * No server can hand over its vote while another fault takes the majority. The operator waits for the end of that fault. Only if the
+ * No server can hand over its vote while it is cut off, or another fault takes the majority. The operator waits for the end of that fault. Only if the
  * others are then too few for a majority does the server start again, as the manual advises, and stop later.
  */
 async function stopBesideOthers(run: Run, old: Host, tell: Tell): Promise<void> {
@@ -118,11 +120,13 @@ async function stopBesideOthers(run: Run, old: Host, tell: Tell): Promise<void> 
   const others = cluster.servers.filter((host) => host !== old)
   const signalledMs = world.nowMs
   await old.stop('SIGTERM')
-  if (!disruptions.hasFault(others, world.nowMs - signalledMs)) return
+  const haveRun = others.every((host) => host.runningSinceMs <= signalledMs)
+  const isCutOff = disruptions.silences(old, leaderlessMs).includes('unreachable')
+  if (haveRun && !isCutOff && !disruptions.isOngoing(others, leaderlessMs)) return
   const hasLeader = async (): Promise<boolean> => (await cluster.raftServers()) !== undefined
-  await run.until(2 * timeoutMs, async () => (await hasLeader()) || !disruptions.hasFault(others, 0))
+  await run.until(2 * timeoutMs, async () => (await hasLeader()) || !disruptions.isOngoing(others, 0))
   const views = await Promise.all(others.map((host) => lacksMajority(host, others)))
-  if (!views.includes(true)) return
+  if (!views.includes(true) || (await hasLeader())) return
   tell(`${old.name} starts again, because the others are no majority`)
   old.start()
   await run.until(timeoutMs, async () => others.every((host) => disruptions.isCalm(host, 0)) && hasLeader())

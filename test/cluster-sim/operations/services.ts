@@ -2,7 +2,8 @@
 import type { Dice } from '../../model/run/dice.ts'
 import type { Run } from '../run.ts'
 import { services, type Instance, type Service } from '../truth/instance.ts'
-import { drawDuration, fault, routine, seconds, sustain, type Operation, type Tell } from './operation.ts'
+import { tagsOf } from '../users/programs.ts'
+import { drawDuration, fault, routine, seconds, type Operation, type Tell } from './operation.ts'
 
 interface Choice {
   readonly service: Service
@@ -48,11 +49,7 @@ export function awaitFailure(run: Run, { definition: { id, host } }: Instance): 
 }
 
 /** Resolves with whether that was acknowledged. */
-export async function removeFromCatalog(
-  { disruptions }: Run,
-  instance: Instance,
-  query = '',
-): Promise<boolean> {
+export async function removeFromCatalog(instance: Instance, query = ''): Promise<boolean> {
   const { id, host } = instance.definition
   instance.requests++
   instance.recall(['absent'])
@@ -60,11 +57,21 @@ export async function removeFromCatalog(
     body: { Node: host.name, ServiceID: id },
   })
   if (status !== 200) instance.hasRemovalInDoubt = true
-  // The leader asks for a sync over gossip.
-  if (!disruptions.isCalm('gossip', 0)) disruptions.begin([host], { aftermathMs: 0 })()
   instance.requests--
   instance.recall(['absent'])
   return status === 200
+}
+
+async function judgeTags(run: Run, instance: Instance): Promise<void> {
+  const { service, address, host } = instance.definition
+  const rows = await host.get<{ ServiceAddress: string; ServiceTags: string[] }[]>(
+    `/v1/catalog/service/${service}`,
+  )
+  const tags = rows?.find(({ ServiceAddress }) => ServiceAddress === address)?.ServiceTags.join()
+  if (tags !== undefined && instance.isKnownInCatalog && tags !== tagsOf(instance).join())
+    run.fail('latest-tags', `${instance.name} is listed with ${tags} instead of ${tagsOf(instance).join()}`, [
+      host,
+    ])
 }
 
 export const serviceOperations = {
@@ -94,9 +101,12 @@ export const serviceOperations = {
 
   'remove-from-catalog': onInstance(
     () => ({}),
-    async (run, instance, _, tell) => {
-      tell(`an operator removes ${instance.name} from the catalog, but not from its agent`)
-      await removeFromCatalog(run, instance)
+    async (_run, instance, _, tell) => {
+      tell(
+        `an operator removes ${instance.name} from the catalog, but not from its agent`,
+        instance.definition.host,
+      )
+      await removeFromCatalog(instance)
     },
   ),
 
@@ -199,6 +209,19 @@ export const serviceOperations = {
     },
   ),
 
+  retag: onInstance(
+    () => ({}),
+    async (run, instance, _, tell) => {
+      tell(`${instance.name} registers with one more tag, and then without it`)
+      for (const isCanary of [true, false]) {
+        if (!canRun(instance)) return
+        instance.change({ isCanary })
+        run.programs.publish(instance)
+        if (await run.until(60_000, () => instance.isKnownInCatalog)) await judgeTags(run, instance)
+      }
+    },
+  ),
+
   'write-burst': routine({
     // The largest makes the servers take two snapshots, and compact their logs.
     draw: (dice) =>
@@ -214,12 +237,20 @@ export const serviceOperations = {
   }),
 
   'fail-receiver': fault({
-    draw: (dice) => ({ forMs: drawDuration(dice) }),
-    perform(run, { forMs }, tell) {
-      tell(`the receiver answers with status 503 for ${seconds(forMs)}`)
-      run.receiver.faults++
+    draw: (dice) => ({ forMs: drawDuration(dice), slowMs: dice.pick([0, 90_000]) }),
+    async perform({ receiver, disruptions, world }, { forMs, slowMs }, tell) {
+      tell(
+        `the receiver answers with status 503 for ${seconds(forMs)}, and then slowly for ${seconds(slowMs)}`,
+      )
       // The leader retries at least every 30 s.
-      return sustain(run, ['receiver'], { aftermathMs: 30_000 }, forMs, () => run.receiver.faults--)
+      const end = disruptions.begin(['receiver'], { aftermathMs: 30_000 })
+      receiver.faults++
+      await world.sleep(forMs)
+      receiver.faults--
+      receiver.delayMs = 8_000
+      await world.sleep(slowMs)
+      receiver.delayMs = 0
+      end()
     },
   }),
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import type { Attempt, Outcome } from '../search/attempt.ts'
 import { plainSettings } from '../settings.ts'
 import { Comparison } from './comparison.ts'
-import { noScores } from './scores.ts'
+import { noScores, worseSums } from './scores.ts'
 
 /** The last release always has 100 failed calls, and the current code these, one for each timing. */
 async function compare(failedCalls: number[], violation?: object) {
@@ -28,4 +28,18 @@ test.each([
 
 test('a promise that only the current code breaks makes a plan worse, whatever its scores', async () => {
   expect((await compare([0], { promise: 'once' })).summary).toContain('Seeds that got worse: 0')
+})
+
+test('a small loss in every plan makes the sum worse, but scatter does not', () => {
+  const plansWith = (lossOf: (at: number) => number) =>
+    Array.from(
+      { length: 30 },
+      (_, at) =>
+        [
+          { ...noScores(), failedCalls: 100 },
+          { ...noScores(), failedCalls: 100 + lossOf(at) },
+        ] as const,
+    )
+  expect(worseSums(plansWith(() => 10))).toEqual(['failedCalls'])
+  expect(worseSums(plansWith((at) => (at % 2 ? 60 : -40)))).toEqual([])
 })

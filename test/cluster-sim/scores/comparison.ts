@@ -4,10 +4,17 @@ import type { Plan } from '../plan.ts'
 import type { Outcome } from '../search/attempt.ts'
 import { storyOf } from '../search/story.ts'
 import type { Worker } from '../search/workers.ts'
-import { formatScores, sumOf, worseScores, type ScoreName, type Scores } from './scores.ts'
+import {
+  formatScores,
+  sumOf,
+  worseScores,
+  worseSums,
+  type ScoreName,
+  type ScorePair,
+  type Scores,
+} from './scores.ts'
 
 type Pair = readonly [before: Outcome, after: Outcome]
-type ScorePair = readonly [before: Scores, after: Scores]
 
 export interface PlanResult {
   /** The runs with the plan's own seed, then those with other timings. */
@@ -22,8 +29,11 @@ const timingsMax = 3
 
 const scoresOf = ([before, after]: Pair): ScorePair => [before.scores, after.scores]
 
+const failsAnew = ([before, { isStuck, violation }]: Pair): boolean =>
+  (isStuck && !before.isStuck) || (violation !== undefined && violation.promise !== before.violation?.promise)
+
 export class Comparison {
-  readonly worseSeeds: number[] = []
+  readonly #worseSeeds: number[] = []
   /** Without the repetitions, which would bias the sums. */
   readonly #scores: ScorePair[] = []
   readonly #failingSeeds: number[] = []
@@ -35,6 +45,10 @@ export class Comparison {
     this.#bundles = bundles
     this.#release = release
     this.#keepsLog = keepsLog
+  }
+
+  get isWorse(): boolean {
+    return this.#worseSeeds.length > 0 || worseSums(this.#scores).length > 0
   }
 
   async add(plan: Plan, worker: Pick<Worker, 'attempt'>): Promise<PlanResult> {
@@ -54,11 +68,10 @@ export class Comparison {
       pairs.push(await runBoth(plan.seed + pairs.length))
       worse = worseScores(pairs.map(scoresOf))
     }
-    const [failedBefore, fails] = [first[0].violation !== undefined, first[1].violation !== undefined]
-    const isWorse = worse.length > 0 || (fails && !failedBefore)
+    const isWorse = worse.length > 0 || failsAnew(first)
     this.#scores.push(scoresOf(first))
-    if (isWorse) this.worseSeeds.push(plan.seed)
-    if (fails) this.#failingSeeds.push(plan.seed)
+    if (isWorse) this.#worseSeeds.push(plan.seed)
+    if (first[1].violation) this.#failingSeeds.push(plan.seed)
     return { pairs, worse, isWorse }
   }
 
@@ -80,13 +93,13 @@ export class Comparison {
   summary(): string {
     return [
       `Sums over ${this.#scores.length} plans:`,
-      this.#table(this.#scores),
+      this.#table(this.#scores, worseSums(this.#scores)),
       `Seeds with an unexpected failure on the current code: ${this.#failingSeeds.join(', ') || 'none'}`,
-      `Seeds that got worse: ${this.worseSeeds.join(', ') || 'none'}`,
+      `Seeds that got worse: ${this.#worseSeeds.join(', ') || 'none'}`,
     ].join('\n')
   }
 
-  #table(scores: readonly ScorePair[], worse?: readonly ScoreName[]): string {
+  #table(scores: readonly ScorePair[], worse: readonly ScoreName[]): string {
     const sum = (side: 0 | 1): Scores => sumOf(scores.map((pair) => pair[side]))
     return formatScores(
       [

@@ -5,9 +5,8 @@ import { services, type Instance, type Service } from '../truth/instance.ts'
 import { nameOfRole } from '../users/database/database.ts'
 import { roles } from '../users/database/member.ts'
 import { Pager, type ServiceState } from './pager.ts'
+import { patienceMs } from './scores.ts'
 
-/** Until then, a resolver of Linux waits for an answer. */
-const lookupMsMax = 5_000
 /** A name that is wrong for so many seconds gets a line in the story. */
 const toldSeconds = 15
 
@@ -57,7 +56,7 @@ function stateOf(instances: readonly Instance[]): ServiceState {
 /** Adds the mean over all serving agents. Resolves with one of the mistakes. */
 async function scoreName(run: Run, name: string, healthy: readonly string[]): Promise<string | undefined> {
   const hosts = run.cluster.hosts.filter((host) => host.datacenter === 'east' && host.isServing)
-  const lookups = await Promise.all(hosts.map((host) => lookUp(run.world, host, name, lookupMsMax)))
+  const lookups = await Promise.all(hosts.map((host) => lookUp(run.world, host, name, patienceMs)))
   let mistake: string | undefined
   for (const [at, { addresses = [] }] of lookups.entries()) {
     const missing = healthy.filter((address) => !addresses.includes(address))

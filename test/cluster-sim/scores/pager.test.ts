@@ -31,3 +31,12 @@ test.each(['empty', 'maintenance', 'degraded'] as const)(
     expect(scores).toMatchObject({ unpagedSeconds: 0, falsePages: 1 })
   },
 )
+
+test('the page of an earlier outage does not cover the next', () => {
+  const { scores, pager, pass } = newPager()
+  pass(1, 'down')
+  pager.hear(0, true)
+  pass(60, 'passing')
+  pass(30, 'down')
+  expect(scores.unpagedSeconds).toBe(31)
+})

@@ -4,6 +4,8 @@ export type ServiceState = 'passing' | 'degraded' | 'down' | 'maintenance' | 'em
 
 /** A page refers to a failure that ended at most this long ago. */
 const recentMs = 120_000
+/** An outage after a recovery of this length needs a new page. */
+const recoveredMs = 20_000
 
 /** Scores the messages about one service. */
 export class Pager {
@@ -25,6 +27,7 @@ export class Pager {
     if (state !== 'empty') this.#isOut = state === 'down'
     if (this.#isOut) this.#lastOutageMs = this.#clock.nowMs
     if (this.#isOut || state === 'degraded') this.#lastFailureMs = this.#clock.nowMs
+    if (this.#clock.nowMs > this.#lastOutageMs + recoveredMs) this.#isPaged = false
     if (this.#isOut && !this.#isPaged) this.#scores.unpagedSeconds++
   }
 

@@ -18,6 +18,9 @@ export const probeSchedules = {
   slow: { intervalMs: 30_000, failures: 3, successes: 1, responseMs: 300 },
 } satisfies Record<string, ProbeSchedule>
 
+/** How far the network may shift a probe. */
+const jitterMs = 100
+
 /** The probes of one instance, as its program has seen them. */
 export class ProbeLog {
   /** The agent has no reason to call the check critical before then. */
@@ -33,10 +36,12 @@ export class ProbeLog {
 
   add(passes: boolean, atMs: number): void {
     const { failures, intervalMs } = this.#schedule
+    const isRegular = Math.abs(atMs - (this.#streak.at(-1) ?? -Infinity) - intervalMs) < jitterMs
     this.#streak = [...(passes === this.#passes ? this.#streak : []), atMs].slice(-this.#thresholdOf(passes))
     this.#passes = passes
     // After a start, the second probe may come early, to spread the checks.
-    if (!passes) this.allowCritical(atMs + Math.max(0, failures - 2) * intervalMs)
+    if (!passes)
+      this.allowCritical(atMs + Math.max(0, failures - (isRegular ? 1 : 2)) * intervalMs - jitterMs)
   }
 
   allowCritical(fromMs: number): void {

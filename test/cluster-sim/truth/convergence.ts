@@ -103,7 +103,7 @@ async function inTokens({ settings }: Run, host: Host): Promise<string | undefin
 }
 
 async function inConditions(run: Run, host: Host): Promise<string | undefined> {
-  const lasting = [...lastingConditions, ...(run.neighbour.hasMerged ? ['two-clusters'] : [])]
+  const lasting = [...lastingConditions, ...(run.hasHappened('reuse-address') ? ['two-clusters'] : [])]
   const [remaining] = Object.entries((await host.conditions()) ?? {}).filter(
     ([code]) => !lasting.includes(code) && !leafConditions.includes(code),
   )

@@ -73,11 +73,14 @@ export class Disruptions {
     )
   }
 
-  /** Whether one of these hosts was stopped or cut off within that time. The start of a new server is no fault. */
-  hasFault(hosts: readonly Host[], forMs: number): boolean {
+  /** Whether a fault at one of these subjects has lasted that long, and is not over. The start of a new server is no fault. */
+  isOngoing(subjects: readonly Subject[], forMs: number): boolean {
     return this.#episodes.some(
-      ({ mayShow, endMs, subjects }) =>
-        mayShow && endMs >= this.#nowMs - forMs && hosts.some((host) => subjects.includes(host)),
+      (each) =>
+        each.mayShow !== undefined &&
+        each.endMs === Infinity &&
+        each.fromMs <= this.#nowMs - forMs &&
+        subjects.some((one) => this.#disturbs(each, one, 0)),
     )
   }
 
@@ -164,8 +167,9 @@ export class Disruptions {
   }
 
   /** A recovery that meets a loss of datagrams may take until gossip has recovered too. */
-  #overMs({ fromMs, endMs, aftermathMs }: Episode): number {
+  #overMs({ subjects, fromMs, endMs, aftermathMs }: Episode): number {
     let overMs = endMs + aftermathMs
+    if (subjects.includes('receiver')) return overMs
     for (const loss of this.#gossipEpisodes)
       if (loss.fromMs <= overMs && loss.endMs >= fromMs)
         overMs = Math.max(overMs, loss.endMs + loss.aftermathMs)

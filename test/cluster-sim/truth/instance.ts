@@ -29,6 +29,8 @@ export interface Reality {
   readonly program: 'healthy' | 'failing' | 'dead'
   readonly isRegistered: boolean
   readonly isInMaintenance: boolean
+  /** It has a second tag. */
+  readonly isCanary?: boolean
 }
 
 export class Instance {
@@ -115,7 +117,7 @@ export class Instance {
 
   /** Its agent has probed it, or accepted its heartbeat, and so has not removed it. */
   noteContact(): void {
-    if (this.mayBeRemoved && this.#health === 'healthy' && this.#isKnownInCatalog()) {
+    if (this.mayBeRemoved && this.#health === 'healthy' && this.isKnownInCatalog) {
       this.mayBeRemoved = false
       this.#mayFailSinceMs = Infinity
     }
@@ -135,7 +137,7 @@ export class Instance {
     this.#followCheck()
     // An agent that has not yet accepted the maintenance gets a passing result, and rightly reports it.
     const mayPassAgain = this.requests > 0 && (this.#reality.program === 'healthy' || this.isReplaced)
-    if (this.#isKnownInCatalog()) beliefs.clear()
+    if (this.isKnownInCatalog) beliefs.clear()
     // Once its node has failed, only a new result can make it healthy again.
     else if (silences.includes('dead') && !mayPassAgain && beliefs.delete('healthy')) beliefs.add('failing')
     if (!this.#isTolerated) beliefs.add(this.#health)
@@ -215,7 +217,7 @@ export class Instance {
     return isSteady && disruptions.isCalm(this.definition.host, world.nowMs - fromMs)
   }
 
-  #isKnownInCatalog(): boolean {
+  get isKnownInCatalog(): boolean {
     const { disruptions } = this.#run
     if (!disruptions.isConnected(this.definition.host, syncRetryMs + propagationMs)) return false
     return this.#isKnownAtAgent(disruptions.isQuiet(propagationMs) ? quietPropagationMs : propagationMs)

@@ -4,6 +4,7 @@ const subjects = {
   disturbed: 'health of instances during faults and their aftermath',
   calm: 'health of instances otherwise',
   keys: 'values of keys',
+  tags: 'role tags',
   histories: 'histories too ambiguous to check for linearizability',
 }
 type Subject = keyof typeof subjects
@@ -31,7 +32,7 @@ export function addJudgements(sum: Judgements, more: Judgements): void {
   }
 }
 
-export const undecidedShare = ({ all, undecided }: Tally): number => undecided / Math.max(1, all)
+const undecidedShare = ({ all, undecided }: Tally): number => undecided / Math.max(1, all)
 
 export function describeJudgements(judgements: Judgements): string {
   const lineOf = (name: Subject): string =>

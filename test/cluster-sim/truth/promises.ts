@@ -8,6 +8,7 @@ export const promises = {
   linearizable:
     'One order of all calls explains the results of keys, transactions and locks, and keeps each lock delay.',
   fresh: 'An answer is as fresh as it claims, and as the manual promises.',
+  monotonic: 'The cache of a client agent never goes back to an older state.',
   wakes: 'A blocking query ends when its answer is outdated.',
   listed: 'A registered instance is never reported as absent.',
   unlisted: 'A deregistered instance leaves every answer.',
@@ -16,6 +17,7 @@ export const promises = {
   'latest-tags': 'An instance has the tags of their last acknowledged change.',
   'heartbeat-restores': 'An instance that was removed for missing heartbeats returns with them.',
   available: 'An undisturbed agent answers while a majority of the servers is undisturbed.',
+  'stable-leader': 'The leader stays while no server is disturbed.',
   'one-holder': 'A lock has one holder at a time, and its fencing token grows.',
   'session-lasts': 'A session that is renewed on an undisturbed host does not end.',
   'lock-passes': 'The lock of a holder that is gone passes to one who waits.',
@@ -25,6 +27,7 @@ export const promises = {
   'outage-shown': 'The overview never says "All is well" during a lasting outage.',
   'recovery-announced': 'The receiver hears of every lasting recovery.',
   'true-message': 'No alarm comes without a failure, and no recovery during an outage.',
+  'in-order': 'The messages about a service arrive in the order in which they were made.',
   'has-condition': 'An agent that cannot do its job has a condition, and the leader knows it.',
   'true-time': 'Only a wrong clock counts as one. Its server hands over, and ends no timed record early.',
   'next-step': 'After a mistake in a recovery, an agent that refuses to work names the next step.',
@@ -36,6 +39,6 @@ export type PromiseName = keyof typeof promises
 export interface Violation {
   readonly promise: PromiseName
   readonly text: string
-  /** The one that answered, and those of the instances concerned. */
+  /** Those of the instances concerned, or else the one that answered. */
   readonly hosts: readonly Host[]
 }

@@ -63,7 +63,7 @@ function onInstance(
   )
   return {
     promise: kind === 'waiting' ? 'wakes' : promiseAbout(states, possible),
-    hosts: [host, instance.definition.host],
+    hosts: [instance.definition.host],
     text: `has ${instance.name} as ${states.join(' or ')}, but it was ${possible.join(' or ')}${late}`,
   }
 }

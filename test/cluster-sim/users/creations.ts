@@ -51,7 +51,8 @@ export class Creations {
 
   async judge(): Promise<void> {
     for (const [kind, creations] of Map.groupBy(this.#ended, (each) => each.kind)) {
-      const rows = jsonOf<Row[]>(await this.#run.cluster.insist(`GET ${kinds[kind].list}`))
+      const rows = await this.#run.cluster.anyHost().get<Row[]>(kinds[kind].list)
+      if (!rows) return this.#run.fail('available', `${kinds[kind].list} fails after healing`)
       for (const creation of creations) this.#judgeOne(creation, rows)
     }
   }

@@ -13,10 +13,15 @@ import {
   ttlMs,
   type ProbeSchedule,
 } from '../truth/check.ts'
-import { Instance, type Definition, type Service } from '../truth/instance.ts'
+import { Instance, type Service } from '../truth/instance.ts'
 
 /** Answers that have no address identify an instance by its tag. */
 export const tagOf = (address: string): string => `at-${address.replaceAll('.', '-')}`
+
+export const tagsOf = ({ definition, reality }: Instance): string[] => [
+  tagOf(definition.address),
+  ...(reality.isCanary ? ['canary'] : []),
+]
 
 export class Programs {
   /** Also those that have ended. */
@@ -155,7 +160,7 @@ export class Programs {
       const hasSuccessor = this.instances.findLast((each) => each.definition.id === id) !== instance
       return hasSuccessor || [200, 404].includes(await put(`deregister/${id}`))
     }
-    if ((await put('register', registrationOf(definition, this.schedule))) !== 200) return false
+    if ((await put('register', registrationOf(instance, this.schedule))) !== 200) return false
     instance.noteRegistration()
     const needsSwitch = reality.isInMaintenance || this.#run.hasHappened('maintain')
     return !needsSwitch || (await put(`maintenance/${id}?enable=${reality.isInMaintenance}`)) === 200
@@ -174,10 +179,8 @@ export class Programs {
   }
 }
 
-function registrationOf(
-  { service, id, address, check, isRemovable }: Definition,
-  schedule: ProbeSchedule,
-): object {
+function registrationOf(instance: Instance, schedule: ProbeSchedule): object {
+  const { service, id, address, check, isRemovable } = instance.definition
   const target = check === 'http' ? outside.address : `${tagOf(address)}.example`
   const probe = {
     HTTP: `http://${target}:${outside.healthPort}/${address}`,
@@ -192,7 +195,7 @@ function registrationOf(
     ID: id,
     Address: address,
     Port: 80,
-    Tags: [tagOf(address)],
+    Tags: tagsOf(instance),
     Check: {
       ...(check === 'ttl' ? { TTL: `${ttlMs}ms` } : probe),
       ...(isRemovable && { DeregisterCriticalServiceAfter: `${removalMs}ms` }),

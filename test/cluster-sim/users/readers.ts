@@ -23,6 +23,11 @@ const moveMs = 40_000
 
 const watchersPerHost = 4
 
+interface CachedAnswer {
+  readonly index: number
+  readonly atMs: number
+}
+
 export function followAnswers(run: Run, host: Host): void {
   new Readers(run, host).start()
 }
@@ -38,6 +43,7 @@ class Readers {
   #allSyncedMs = -Infinity
   /** How old the last answer to each question may be. */
   readonly #lastAnswerMs = new Map<string, number>()
+  readonly #lastCached = new Map<Question, CachedAnswer>()
   /** The DNS names that its present process has got from a server, with its present token. */
   readonly #cached = new Set<string>()
 
@@ -101,6 +107,7 @@ class Readers {
     const askedMs = this.#run.world.nowMs
     const headers = mode.cacheControl ? { 'cache-control': mode.cacheControl } : {}
     const sending = { token: secrets.programs, headers, ...(wait && { timeoutMs: Infinity }) }
+    const cachedBefore = this.#lastCached.get(question)
     const reply = await this.#host.ask(`GET ${question.target}&${mode.query}${wait}`, sending)
     const isAnswer = reply.status === 200 || (reply.status === 404 && question.target.startsWith('/v1/kv/'))
     const label = labelOf(question, mode)
@@ -115,10 +122,25 @@ class Readers {
       : Math.max(askedMs - claimedAgeMs - slackMs, this.#promisedMs(question, askedMs, mode))
     const age = isDefault ? '' : `, with a claimed age of ${claimedAgeMs} ms,`
     this.#judge(label + age, question, jsonOf(reply), oldestMs, isDefault ? 'default' : 'stale')
+    if (mode.query.includes('cached') && !mode.cacheControl) this.#judgeOrder(question, reply, cachedBefore)
     // Other modes may bypass the last answer that the agent keeps.
     if (mode.query.includes('cached') || !this.#lastAnswerMs.has(question.target))
       this.#lastAnswerMs.set(question.target, isDefault ? oldestMs - failoverMs : oldestMs)
     return reply
+  }
+
+  /** `before` was answered before this request began. */
+  #judgeOrder(question: Question, { headers }: Reply, before: CachedAnswer | undefined): void {
+    const [host, { world, backups }] = [this.#host, this.#run]
+    if (host.isServer || !question.isFollowed || headers['x-cache'] !== 'HIT') return
+    const index = Number(headers['x-consul-index'])
+    this.#lastCached.set(question, { index, atMs: world.nowMs })
+    if (before && index < before.index && before.atMs > host.startedMs && backups.rewoundMs < 0)
+      this.#run.fail(
+        'monotonic',
+        `at ${host.name}, ${question.target} has the index ${index} after ${before.index}`,
+        [host],
+      )
   }
 
   /** A blocking query as the manual describes it. It waits for longer than the run, so a missed change shows. */
@@ -165,7 +187,7 @@ class Readers {
     const faults = disruptions.isCalm(this.#host, 0)
       ? disruptions.count(['wan', ...cluster.group], world.nowMs - lostLeaderMs)
       : 2
-    return lostLeaderMs + (isForwarded ? stallMs * Math.min(2, faults) : 0)
+    return Math.min(holdMs + 2 * stallMs, lostLeaderMs + (isForwarded ? stallMs * faults : 0))
   }
 
   /** A query that a client agent has forwarded leaves a server that is cut off, so it has had everything up to then. */

@@ -11,6 +11,7 @@ interface Message {
   readonly ID: string
   readonly Event: string
   readonly Title: string
+  readonly Time: string
   readonly Services: readonly { readonly Name: string; readonly Healthy: number }[]
   readonly Checks: readonly Record<'Node' | 'ServiceID' | 'ServiceName' | 'CheckID', string>[]
 }
@@ -27,6 +28,8 @@ type Told = 'out' | 'up' | 'flapping'
 export class Receiver {
   /** How many faults make it answer with status 503. */
   faults = 0
+  /** How long it takes to answer. */
+  delayMs = 0
   /** Called for each service that a message names. */
   onMessage: ((service: string, healthy: number, isAlarm: boolean) => void) | undefined
   readonly #run: Run
@@ -38,6 +41,10 @@ export class Receiver {
     { readonly told: Told; readonly healthy: number; readonly title: string; readonly atMs: number }
   >()
   readonly #states = new Map<Service, { readonly state: State; readonly sinceMs: number }>()
+  /** When each service had last been up for long enough that a new outage needs a new message. */
+  readonly #upMs = new Map<Service, number>()
+  /** The `Time` of the last message about each service. */
+  readonly #times = new Map<string, string>()
   /** When each service was last seen to flap. */
   readonly #flappedMs = new Map<Service, number>()
   /** All messages about earlier times have arrived. */
@@ -50,7 +57,8 @@ export class Receiver {
     createServer((request, response) => {
       const answer = (body: string): void => {
         if (this.faults === 0) this.#hear(JSON.parse(body) as Message)
-        response.writeHead(this.faults === 0 ? 200 : 503).end()
+        response.writeHead(this.faults === 0 ? 200 : 503)
+        setTimeout(() => response.end(), this.delayMs)
       }
       text(request).then(answer, () => {})
     }).listen(outside.receiverPort, outside.address)
@@ -92,7 +100,7 @@ export class Receiver {
       this.#run.fail('outage-announced', `no message names the loss of ${service}`, this.#hostsOf(service))
   }
 
-  #hear({ ID, Event, Title, Services, Checks }: Message): void {
+  #hear({ ID, Event, Title, Time, Services, Checks }: Message): void {
     // The watch has no `repeat`, so each reminder says that a service is back.
     if (this.#ids.has(ID) || !['failure', 'gone', 'flapping', 'recovery', 'reminder'].includes(Event)) return
     this.#ids.add(ID)
@@ -111,6 +119,13 @@ export class Receiver {
     if (isCondition && Event === 'failure' && isCalm)
       this.#run.fail('true-message', `"${Title}" comes although nothing was disturbed`, [])
     for (const { Name, Healthy } of Services) {
+      if (
+        Time < (this.#times.get(Name) ?? '') &&
+        !this.#run.hasHappened('clock-jump') &&
+        this.#run.backups.rewoundMs < 0
+      )
+        this.#run.fail('in-order', `"${Title}" of ${Time} comes after a message of ${this.#times.get(Name)}`)
+      this.#times.set(Name, Time)
       const isAlarm = Event !== 'recovery' && Event !== 'reminder'
       this.onMessage?.(Name, Healthy, isAlarm)
       this.#lastTold.set(Name, {
@@ -162,8 +177,9 @@ export class Receiver {
   }
 
   async #compare(service: Service, state: State): Promise<void> {
+    if (state === 'well' || state === 'up') this.#upMs.set(service, this.#run.world.nowMs)
     if (state === 'well') this.#forgotten.delete(service)
-    const { told, title, healthy } = this.#lastTold.get(service) ?? {}
+    const { told, title, healthy, atMs = 0 } = this.#lastTold.get(service) ?? {}
     const hasOpenRow = [...this.#open.values()].includes(service)
     const last = title ? `the last message about it was "${title}"` : 'no message has named it'
     // Maintenance of the whole service resolves its rows, and then there is no recovery to announce.
@@ -171,7 +187,10 @@ export class Receiver {
       state === 'out'
         ? (!hasOpenRow || told !== 'out') && !this.#forgotten.has(service)
         : hasOpenRow && (state === 'well' || (state === 'up' && told === 'out'))
-    const isExcusable = state === 'out' ? told === 'flapping' && healthy === 0 : told !== 'out'
+    const isExcusable =
+      state === 'out'
+        ? told === 'flapping' && healthy === 0 && atMs > (this.#upMs.get(service) ?? 0)
+        : told !== 'out'
     if (!isUntold || (hasOpenRow && isExcusable && (await this.#mayFlap(service, state)))) return
     if (this.#lastTold.get(service)?.title !== title) return
     const [promise, truth] =

@@ -7,6 +7,7 @@ import { secrets } from '../../cluster/tokens.ts'
 import type { Run } from '../../run.ts'
 import { heartbeatMs, removalMs, ttlMs } from '../../truth/check.ts'
 import { propagationMs, quietPropagationMs } from '../../truth/disruptions.ts'
+import { countJudgement } from '../../truth/judgements.ts'
 import type { PromiseName } from '../../truth/promises.ts'
 import { databaseName, Member, roles, type Role } from './member.ts'
 
@@ -77,14 +78,16 @@ export class Database {
 
   /** The earlier state has earlier tags, and may lack a cluster service that was removed at that time. */
   afterRewind(): void {
-    for (const member of this.members) member.forgetTag()
-    for (const member of this.members)
-      if (member.isClusterService && member.mayBeRemoved) void member.install()
+    for (const member of this.members) {
+      member.forgetTag()
+      if (member.isClusterService && member.mayHaveBeenRemoved) void member.install()
+    }
   }
 
   #follow(member: Member): void {
     const { settings, world, disruptions, backups } = this.#run
     member.mayBeRemoved ||= settings.hasRemovableInstances && world.nowMs > member.seenMs + removalMs - 2_000
+    member.mayHaveBeenRemoved ||= member.mayBeRemoved
     // Only the catalog is sure to have a tag that a tool has set.
     const mayVanish =
       member.mayBeRemoved ||
@@ -93,7 +96,7 @@ export class Database {
   }
 
   #isSettled(
-    { requests, changedMs, taggedMs, agent, isClusterService, isHealthy, hasTtl }: Member,
+    { requests, changedMs, agent, isClusterService, isHealthy, hasTtl }: Member,
     askedMs: number,
   ): boolean {
     const { world, disruptions, cluster } = this.#run
@@ -104,8 +107,8 @@ export class Database {
     const isReached = needsAgent
       ? disruptions.isConnected(agent, forMs)
       : disruptions.hasQuorum('east', forMs)
-    const spreadMs = disruptions.isQuiet(propagationMs) ? quietPropagationMs : propagationMs
-    return requests === 0 && taggedMs < askedMs - spreadMs && sinceMs < askedMs - settledMs && isReached
+    // A tool keeps waiting for a member that is absent.
+    return (requests === 0 || this.hasTool) && sinceMs < askedMs - settledMs && isReached
   }
 
   async #judge(host: Host): Promise<void> {
@@ -118,42 +121,43 @@ export class Database {
     ])
     for (const member of this.members) {
       if (!rows || !this.#isSettled(member, askedMs)) continue
-      const [promise, text] = inRows(member, rows) ?? inDns(member, primaries?.addresses) ?? []
+      const row = rows.find(({ Service }) => Service.ID === member.id)
+      const [promise, text] =
+        inHealth(member, row) ?? (row && this.#inTags(member, row, askedMs, primaries?.addresses)) ?? []
       if (promise)
         this.#run.fail(promise, `at ${host.name}, ${member.id} of ${member.agent.name} ${text}`, [
           member.agent,
         ])
     }
   }
+
+  #inTags(member: Member, row: Row, askedMs: number, primaries: readonly string[] | undefined): Difference {
+    const { disruptions, judgements } = this.#run
+    const spreadMs = disruptions.isQuiet(propagationMs) ? quietPropagationMs : propagationMs
+    if (member.requests > 0 || member.taggedMs > askedMs - spreadMs) return undefined
+    const [tag, possible] = [row.Service.Tags.join() as Role, member.tag.now]
+    countJudgement(judgements.tags, possible.length > 1)
+    if (!possible.includes(tag))
+      return [
+        'latest-tags',
+        `has the tag ${tag} instead of ${possible.join(' or ')}, after ${member.recentEvents}`,
+      ]
+    const isOffered = primaries?.includes(member.address)
+    if (primaries && !possible.some((role) => isOffered === (member.isHealthy && role === 'primary')))
+      return ['fresh', `is wrongly ${isOffered ? 'in' : 'missing from'} ${nameOfRole('primary')}`]
+    if (tag === member.role) member.noteShown(askedMs, disruptions.isQuiet(settledMs))
+    return undefined
+  }
 }
 
 type Difference = readonly [promise: PromiseName, text: string] | undefined
 
-function inRows(
-  { id, isHealthy, hasTtl, mayBeRemoved, tag, lastChange }: Member,
-  rows: readonly Row[],
-): Difference {
-  const row = rows.find(({ Service }) => Service.ID === id)
+function inHealth({ isHealthy, hasTtl, mayBeRemoved }: Member, row: Row | undefined): Difference {
   if (!row && !mayBeRemoved) return ['listed', 'is absent']
   if (!row)
     return isHealthy && hasTtl
       ? ['heartbeat-restores', 'sends heartbeats again, but stays removed']
       : undefined
-  const isOffered = row.Checks.every(({ Status }) => Status !== 'critical')
-  if (isOffered !== isHealthy)
-    return isOffered ? ['withheld', 'is dead, but passes'] : ['offered', 'is healthy, but fails']
-  const tags = row.Service.Tags.join() as Role
-  return tag.now.includes(tags)
-    ? undefined
-    : ['latest-tags', `has the tag ${tags}, but is ${tag.now.join(' or ')} since ${lastChange}`]
-}
-
-function inDns(
-  { address, isHealthy, mayBeRemoved, tag }: Member,
-  primaries: readonly string[] | undefined,
-): Difference {
-  if (!primaries || mayBeRemoved) return undefined
-  const isOffered = primaries.includes(address)
-  if (tag.now.some((role) => isOffered === (isHealthy && role === 'primary'))) return undefined
-  return ['fresh', `is wrongly ${isOffered ? 'in' : 'missing from'} ${nameOfRole('primary')}`]
+  if (row.Checks.every(({ Status }) => Status !== 'critical') === isHealthy) return undefined
+  return isHealthy ? ['offered', 'is healthy, but fails'] : ['withheld', 'is dead, but passes']
 }

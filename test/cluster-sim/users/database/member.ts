@@ -6,7 +6,7 @@ import { secrets } from '../../cluster/tokens.ts'
 import type { Undo } from '../../host/world.ts'
 import type { Run } from '../../run.ts'
 import { removalMs, ttlMs } from '../../truth/check.ts'
-import { Fact } from '../../truth/fact.ts'
+import { Fact, type Proposal } from '../../truth/fact.ts'
 
 export const databaseName = 'orders'
 export const roles = ['primary', 'standby'] as const
@@ -25,16 +25,19 @@ export class Member {
   changedMs = 0
   /** When a change of its tag was last acknowledged. */
   taggedMs = 0
-  /** That change, for the story. */
-  lastChange = 'it was installed'
   /** Changes that are not acknowledged yet. */
   requests = 0
   /** When it last answered a probe, or a heartbeat was accepted. */
   seenMs = 0
   /** Its check may have been critical until its removal. */
   mayBeRemoved = false
+  mayHaveBeenRemoved = false
   readonly #run: Run
   #freezes = 0
+  /** When the catalog last showed the right tag. */
+  #shownMs = 0
+  #lastChange = 'it was installed'
+  readonly #unanswered: Proposal[] = []
   #queue = Promise.resolve()
 
   constructor(run: Run, number: number, agent: Host, role: Role) {
@@ -53,6 +56,27 @@ export class Member {
 
   get isHealthy(): boolean {
     return this.#freezes === 0 && (this.isClusterService || this.agent.machine.isOn)
+  }
+
+  /** What has happened since the catalog last showed the right tag. Expected failures tell their faults apart by it. */
+  get recentEvents(): string {
+    const events = [
+      [this.taggedMs, this.#lastChange],
+      [this.agent.startedMs, 'its agent restarted'],
+      [this.agent.reloadedMs, 'its agent reloaded'],
+    ] as const
+    return (
+      events.flatMap(([atMs, text]) => (atMs > this.#shownMs ? text : [])).join(', ') || 'nothing happened'
+    )
+  }
+
+  /** The catalog had its tag at that time. In a quiet cluster, no earlier write is still on its way. */
+  noteShown(atMs: number, isQuiet: boolean): void {
+    this.#shownMs = atMs - 1_000
+    if (this.isHealthy) this.mayBeRemoved = false
+    if (!isQuiet) return
+    for (const { withdraw } of this.#unanswered.splice(0)) withdraw()
+    this.tag.assume([this.role])
   }
 
   /** In the form of a request, which a configuration file accepts too. */
@@ -82,6 +106,7 @@ export class Member {
   }
 
   async install(): Promise<void> {
+    this.changedMs = Infinity
     if (this.#run.settings.database !== 'file') await this.register(this.role)
     this.changedMs = this.#run.world.nowMs
   }
@@ -130,10 +155,11 @@ export class Member {
         const proposal = this.tag.propose(role)
         const reply = await send()
         if (!reply || hadNoEffect(reply)) proposal.withdraw()
+        else if (reply.status !== 200) this.#unanswered.push(proposal)
         if (reply?.status !== 200) continue
         proposal.confirm()
         this.requests--
-        this.lastChange = `${text}${world.nowMs < this.taggedMs + 3_000 ? ' twice' : ''}`
+        this.#lastChange = `${text}${world.nowMs < this.taggedMs + 3_000 ? ' twice' : ''}`
         this.taggedMs = world.nowMs
         return
       }

@@ -38,7 +38,8 @@ export class StoreClients {
     if (!history) return
     if (history.sessions.length < 2) void this.#createSession(history)
     for (const host of hosts)
-      void this.#write(history, host, this.#draw(history), [this.#dice.pick(this.#run.cluster.hosts)])
+      if (history.isFull) void this.#read(history, host)
+      else void this.#write(history, host, this.#draw(history), [this.#dice.pick(this.#run.cluster.hosts)])
   }
 
   /** Right after an election, the new leader may not have applied everything yet, and the old one may think that it leads. */
@@ -70,7 +71,7 @@ export class StoreClients {
   }
 
   async #write(history: History, host: Host, input: Input, readers: readonly Host[]): Promise<void> {
-    if (!history.isFull) await history.call(host, input, this.#dice.chance(0.2))
+    await history.call(host, input, this.#dice.chance(0.2))
     for (const reader of readers) void this.#read(history, reader)
   }
 

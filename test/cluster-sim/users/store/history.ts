@@ -57,7 +57,8 @@ export class History {
     if (result === undefined) return false
     const output = { result, atMs: Math.ceil(this.#run.world.nowMs), host: host.name }
     this.#calls.add({ ...open, output, returnedAt: ++this.#moment })
-    if (result && !('destroy' in input))
+    // A value that a transaction reads and overwrites shares its index with the next one.
+    if (result && !('destroy' in input) && onlyReads(input))
       for (const [at, { key }] of input.filter(({ verb }) => verb === 'get').entries())
         this.lastRead.set(key, result[at] ?? null)
     return true
