@@ -55,6 +55,14 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     matches: (failure) =>
       failure.breaks('latest-tags', /it registered.* restarted/) && failure.settings.database === 'agent',
   },
+  'late-write-undoes-tags': {
+    fault:
+      'An agent takes its own unanswered write for the change of a tool, and adopts it over a later registration.',
+    issue: 86,
+    matches: (failure) =>
+      failure.breaks('latest-tags', /it registered (twice|again), .*disturbed/) &&
+      failure.settings.database === 'agent',
+  },
   'reload-renews-ttl': {
     fault: 'A reload counts as a heartbeat for the TTL checks in the files.',
     issue: 86,

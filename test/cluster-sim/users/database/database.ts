@@ -87,6 +87,7 @@ export class Database {
   #follow(member: Member): void {
     const { settings, world, disruptions, backups } = this.#run
     member.mayBeRemoved ||= settings.hasRemovableInstances && world.nowMs > member.seenMs + removalMs - 2_000
+    if (!disruptions.isQuiet(0)) member.disturbedMs = world.nowMs
     member.mayHaveBeenRemoved ||= member.mayBeRemoved
     // Only the catalog is sure to have a tag that a tool has set.
     const mayVanish =

@@ -25,6 +25,8 @@ export class Member {
   changedMs = 0
   /** When a change of its tag was last acknowledged. */
   taggedMs = 0
+  /** When the cluster was last not quiet. */
+  disturbedMs = 0
   /** Changes that are not acknowledged yet. */
   requests = 0
   /** When it last answered a probe, or a heartbeat was accepted. */
@@ -64,6 +66,7 @@ export class Member {
       [this.taggedMs, this.#lastChange],
       [this.agent.startedMs, 'its agent restarted'],
       [this.agent.reloadedMs, 'its agent reloaded'],
+      [this.disturbedMs, 'the cluster was disturbed'],
     ] as const
     return (
       events.flatMap(([atMs, text]) => (atMs > this.#shownMs ? text : [])).join(', ') || 'nothing happened'
@@ -159,7 +162,8 @@ export class Member {
         if (reply?.status !== 200) continue
         proposal.confirm()
         this.requests--
-        this.#lastChange = `${text}${world.nowMs < this.taggedMs + 3_000 ? ' twice' : ''}`
+        const repetition = world.nowMs < this.taggedMs + 3_000 ? ' twice' : ' again'
+        this.#lastChange = text + (this.taggedMs > this.#shownMs ? repetition : '')
         this.taggedMs = world.nowMs
         return
       }
