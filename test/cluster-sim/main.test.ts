@@ -34,7 +34,9 @@ test.each([
   ['--mutation=none', '--mutation=none is not valid; give one of '],
   ['--plan=missing.json', '--plan=missing.json is no plan'],
   ['--keep=1', '--keep needs --seed'],
+  ['--plan=any.json --seed=2 --keep=1', '--keep does not work with --plan'],
+  ['--compare --shrink', '--shrink does not work with --compare'],
   ['--fast', "Unknown option '--fast'"],
 ])('%s is refused', async (flag, message) => {
-  expect(await simulate(flag)).toEqual({ code: 2, output: expect.stringContaining(message) })
+  expect(await simulate(...flag.split(' '))).toEqual({ code: 2, output: expect.stringContaining(message) })
 })

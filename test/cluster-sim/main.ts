@@ -21,6 +21,7 @@ import { plainSettings, type Settings } from './settings.ts'
 const usage = `Simulates whole clusters, and checks their promises.
 
 Search:  npm run simulate -- --minutes=10
+  --minutes=N      stop after that time; by default 2, unless --runs is given
   --from=N         the first seed; by default a random one
   --runs=N         stop after so many runs
   --workers=N      processes; by default one for each processor
@@ -31,7 +32,7 @@ Search:  npm run simulate -- --minutes=10
 Replay:  npm run simulate -- --seed=N
   --keep=2,5       only these steps
   --plain=A,B      these settings have their plain values
-  --plan=FILE      instead of --seed: a saved plan
+  --plan=FILE      a saved plan; --seed then changes only its timing
   --shrink         look for the shortest run that fails in the same way
   --save=FILE      save the plan
   --log            print the logs of all agents too
@@ -119,9 +120,16 @@ if (values.help) {
   console.log(usage)
   process.exit(0)
 }
-for (const name of ['shrink', 'save'] as const)
-  if (values[name] && values.compare) refuse(`--${name} does not work with --compare; leave out one of them`)
-if (values.plan && values.shrink) refuse('--shrink needs --seed, not --plan')
+const searchFlags = ['minutes', 'from', 'runs', 'keep-going', 'with', 'pairs'] as const
+for (const [name, others] of [
+  ['compare', ['shrink', 'save', 'pairs']],
+  ['plan', ['shrink', 'keep', 'plain', ...searchFlags]],
+  ['seed', searchFlags],
+] as const) {
+  const other = values[name] && others.find((each) => values[each])
+  if (other) refuse(`--${other} does not work with --${name}; leave out one of them`)
+}
+if (values.log && !values.plan && !values.seed) refuse('--log needs --seed or --plan')
 for (const name of ['keep', 'plain', 'shrink'] as const)
   if (values[name] && values.seed === undefined) refuse(`--${name} needs --seed`)
 const edit =

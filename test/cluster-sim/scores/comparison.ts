@@ -76,8 +76,9 @@ export class Comparison {
   }
 
   /** The stories of both releases, and their scores. */
-  describe({ pairs, worse }: PlanResult): string {
+  describe({ pairs, worse, isWorse }: PlanResult): string {
     const [[before, after]] = pairs
+    const reason = worse.length > 0 ? 'see its scores' : 'only the current code fails in this way'
     return [
       `=== On ${this.#release}`,
       ...before.log,
@@ -87,6 +88,7 @@ export class Comparison {
       storyOf(after),
       `=== Scores of seed ${after.plan.seed}${pairs.length > 1 ? `, summed over ${pairs.length} timings` : ''}`,
       this.#table(pairs.map(scoresOf), worse),
+      isWorse ? `The plan got worse: ${reason}.` : 'The plan is no worse.',
     ].join('\n')
   }
 
