@@ -4,34 +4,24 @@
  */
 import { once } from 'node:events'
 import { createServer, get, type Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { endPrograms, startProgram, until, type Program } from './example-programs.ts'
+import { freePorts, host, listen } from './example-ports.ts'
+import {
+  endPrograms,
+  fromSources,
+  neutralEnvironment,
+  startProgram,
+  until,
+  type Program,
+} from './example-programs.ts'
 
-const host = '127.0.0.1'
-const main = join(import.meta.dirname, '../src/cli/main.ts')
 const programs: Program[] = []
 const servers: Server[] = []
 let address = ''
 
-async function listen(server: Server): Promise<number> {
-  await once(server.listen(0, host), 'listening')
-  return (server.address() as AddressInfo).port
-}
-
-async function freePorts<Name extends string>(...names: readonly Name[]): Promise<Record<Name, number>> {
-  const probes = names.map(() => createServer())
-  const ports = await Promise.all(probes.map(listen))
-  await Promise.all(probes.map((probe) => once(probe.close(), 'close')))
-  return Object.fromEntries(names.map((name, at) => [name, ports[at]])) as Record<Name, number>
-}
-
 function proconsul(...args: readonly string[]): Program {
-  // Variables for another agent, such as its token or TLS, do not apply to this one.
-  const others = Object.entries(process.env).filter(([name]) => !/^(PRO)?CONSUL_|^CONNECT_/.test(name))
-  const env = { ...Object.fromEntries(others), CONSUL_HTTP_ADDR: address }
-  const program = startProgram([process.execPath, main, ...args], { env })
+  const env = { ...neutralEnvironment(), CONSUL_HTTP_ADDR: address }
+  const program = startProgram([...fromSources, ...args], { env })
   programs.push(program)
   return program
 }

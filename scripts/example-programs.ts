@@ -1,5 +1,6 @@
 /** The programs that an example starts. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from './example-languages.ts'
@@ -10,6 +11,15 @@ export interface Program {
 }
 
 const startWithinMs = 180_000
+
+export const fromSources: Command = [process.execPath, join(import.meta.dirname, '../src/cli/main.ts')]
+
+/** Variables for another agent, such as its token or TLS, do not apply to those of an example. */
+export function neutralEnvironment(): NodeJS.ProcessEnv {
+  return Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !/^(PRO)?CONSUL_|^CONNECT_/.test(name)),
+  )
+}
 
 export function startProgram(
   [program, ...args]: Command,

@@ -1,11 +1,12 @@
 /**
  * `npm run example LANGUAGE`: starts three instances of a service and a program that calls them, kills one instance, and
  * shows that the calls go on. Exits with code 2 if a tool of the language is missing. `npm run example mesh` shows the
- * service mesh instead.
+ * service mesh instead, and `npm run example failover` the loss of a leader.
  */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { Client } from '../sdk/src/index.ts'
+import { endFailoverStory, tellFailoverStory } from './example-failover.ts'
 import { type Command, languages, type Tool } from './example-languages.ts'
 import { endMeshStory, tellMeshStory } from './example-mesh.ts'
 import { endPrograms, startProgram, until, type Program } from './example-programs.ts'
@@ -82,7 +83,7 @@ async function end(): Promise<void> {
 }
 
 async function tell(story: () => Promise<void>, cleanUp: () => Promise<void>): Promise<void> {
-  for (const signal of ['SIGINT', 'SIGTERM'] as const)
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.once(signal, () => void cleanUp().finally(() => process.exit(130)))
   try {
     await story()
@@ -93,9 +94,12 @@ async function tell(story: () => Promise<void>, cleanUp: () => Promise<void>): P
 
 async function main(): Promise<void> {
   if (name === 'mesh') return tell(tellMeshStory, endMeshStory)
+  if (name === 'failover') return tell(tellFailoverStory, endFailoverStory)
   const language = languages[name]
   if (!language)
-    throw new Error(`name a language: npm run example ${Object.keys(languages).join('|')}, or mesh`)
+    throw new Error(
+      `name a language: npm run example ${Object.keys(languages).join('|')}, or mesh, or failover`,
+    )
   const missing = language.tools.find((tool) => !isPresent(tool))
   if (missing) {
     console.error(`This example needs ${missing.install}.`)
