@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
+import { Applications } from '../../scripts/example-applications.ts'
 import { eventually } from '../support/eventually.ts'
 import { ComposeProject, type Peer } from './compose-project.ts'
 import { output } from './engine.ts'
@@ -40,16 +41,18 @@ test('three servers and a client find each other by name and become healthy', as
   expect(peers.map(({ name }) => name).toSorted()).toEqual(servers)
 })
 
-test("the leader's container is killed: another server leads, nothing is lost, and it is welcome again", async () => {
+test("the leader's container is killed: no call fails, nothing is lost, and it is welcome again", async () => {
   await project.proconsul('client', 'kv', 'put', 'colour', 'green')
   const dead = leaderOf(
     await project.peers('client', 'a leader', (peers) => leaderOf(peers) !== undefined),
   ) as string
-  await project.compose('kill', dead)
+  const applications = new Applications(await project.clientApi(), 10)
+  const observations = await applications.observe(() => project.compose('kill', dead))
   await project.peers('client', 'another leader', (peers) => ![dead, undefined].includes(leaderOf(peers)))
   expect(await project.proconsul('client', 'kv', 'get', 'colour')).toBe('green\n')
   await project.compose('up', '--detach')
   await project.peers('client', `${dead} follows`, complete)
+  expect(observations).toMatchObject({ failures: [], duplicates: 0, lost: 0, orphans: 0 })
 })
 
 test('an agent that crashes is started again by the engine', async () => {

@@ -1,5 +1,6 @@
 /** `docker-compose.yml` under a name of its own, and everything that comes of it. */
 import { join } from 'node:path'
+import { ApiClient } from '../../src/api/client/client.ts'
 import { eventually } from '../support/eventually.ts'
 import { findCompose, output, startEngine } from './engine.ts'
 
@@ -50,6 +51,11 @@ export class ComposeProject {
       (each) => `--filter=${each}`,
     )
     return (await output(['docker', 'ps', '--quiet', ...filters])).split('\n').filter(Boolean)
+  }
+
+  /** The HTTP API of the client agent, at the port that it publishes. */
+  async clientApi(): Promise<ApiClient> {
+    return new ApiClient({ address: (await this.compose('port', 'client', '8500')).trim() })
   }
 
   /** The image of the agents, once they have been started. */
