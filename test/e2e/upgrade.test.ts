@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeAll, expect, onTestFailed, test } from 'vitest'
+import { Applications } from '../../scripts/example-applications.ts'
 import { openArchive } from '../../src/archive/read-archive.ts'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { AgentProcess, proconsul, run } from '../support/agent-process.ts'
@@ -70,9 +71,22 @@ async function underLoad(action: () => Promise<unknown>): Promise<void> {
   writers.restMs = restMs
 }
 
+/** Calls may fail meanwhile, because a write is only safe to retry from format level 6 on. */
+async function expectEachWriteOnce(change: (applications: Applications) => Promise<void>): Promise<void> {
+  const applications = new Applications(client.api, 3)
+  expect(await applications.observe(() => change(applications), 2)).toMatchObject({ duplicates: 0, lost: 0 })
+}
+
 /** Puts the other release in the place of a server, as a service manager does. */
-async function replace(server: AgentProcess, program: string): Promise<void> {
-  await underLoad(() => server.kill('SIGTERM'))
+function replace(server: AgentProcess, program: string): Promise<void> {
+  return expectEachWriteOnce(async (applications) => {
+    await underLoad(() => server.kill('SIGTERM'))
+    applications.restMs = restMs
+    await startAgain(server, program)
+  })
+}
+
+async function startAgain(server: AgentProcess, program: string): Promise<void> {
   server.program = program
   await server.start()
   await eventually(`${server.name} has caught up`, async () => {
@@ -307,8 +321,10 @@ test('a format level that is held down allows going back, also after a backup of
   await expectLevel(4)
 
   configure({})
-  for (const server of cluster.servers) await server.put('/v1/agent/reload')
-  await expectLevel(newestLevel)
+  await expectEachWriteOnce(async () => {
+    for (const server of cluster.servers) await server.put('/v1/agent/reload')
+    await expectLevel(newestLevel)
+  })
   await useLevel5(first, 'shop')
   await expectNothingLost()
   await Promise.all([expectFeatures('shop'), expectLevel5('shop')])
