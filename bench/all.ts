@@ -1,7 +1,7 @@
 /**
  * Runs the benchmarks of the first part of `docs/benchmarks.md` in turn, and prints each table under its heading and command.
  *
- *     CONSUL=FILE npm run bench:all         about 20 minutes on two idle cores
+ *     CONSUL=FILE npm run bench:all         about 25 minutes on two idle cores
  *     npm run bench:all -- dns gossip       those whose heading contains one of the words
  *     npm run bench:all -- --smoke          tiny sizes, which only show that each one works
  *     npm run bench:all -- --minutes=15     stops after this time, and names what is left
@@ -90,6 +90,12 @@ const benchmarks: readonly Benchmark[] = [
     seconds: 50,
   },
   { name: 'Failover', command: 'main.ts failover --kills=5', smoke: '--kills=1', seconds: 55 },
+  {
+    name: 'Applications during a failover',
+    command: 'main.ts applications --rounds=3',
+    smoke: '--rounds=1',
+    seconds: 260,
+  },
   { name: 'Many hosts', command: 'hosts.ts', smoke: '--hosts=20 --services=20 --seconds=1', seconds: 75 },
   {
     name: 'Gossip',
