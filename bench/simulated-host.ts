@@ -16,6 +16,7 @@ import { classified } from '../test/support/routes.ts'
 const settings = {
   holdMs: 7_000,
   rebalanceMs: 120_000,
+  raftMultiplier: 1,
   answerMs: 60_000,
   rate: () => ({ perSecond: Infinity, burst: 0 }),
 }

@@ -54,10 +54,17 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
   const { clock, random, log, metrics } = parts.tools
   const { link, servers, autoEncrypt } = parts.network
   const rate = () => ({ perSecond: limits().rpcRate, burst: limits().rpcBurst })
-  const { handle } = new Forwarder(
+  const { handle, health } = new Forwarder(
     { link, servers, clock, random, log, metrics, elsewhere: (each) => elsewhere(each, config.datacenter) },
-    { holdMs: config.holdMs, rebalanceMs, rate, answerMs: config.limits.rpcClientMs },
+    {
+      holdMs: config.holdMs,
+      rebalanceMs,
+      rate,
+      answerMs: config.limits.rpcClientMs,
+      raftMultiplier: config.raftMultiplier,
+    },
   )
+  parts.resources.conditions.add(() => health.conditions())
   const sharing = (next: ClassifiedHandler) => shareReads(next, parts.tools, config.queries)
   if (autoEncrypt) parts.resources.conditions.add(() => autoEncrypt.conditions())
   const direct = routes.classified(handle)

@@ -85,6 +85,7 @@ export function serverLayers(server: ServerLayers, registryApi: ClassifiedHandle
       server.refuseForOtherCluster,
       server.untilCaughtUp,
       server.toLeader,
+      server.atMostOnce,
       omitUnchanged,
     ],
     registryApi,

@@ -56,6 +56,7 @@ test('only HTTP translates addresses, and only if the configuration says so', as
 
 test('a server limits only requests for its own datacenter, before they wait for anything', async () => {
   const layers = {
+    atMostOnce: named('once'),
     toLeader: named('leader'),
     untilCaughtUp: named('caught-up'),
     refuseForOtherCluster: named('cluster'),
@@ -63,7 +64,7 @@ test('a server limits only requests for its own datacenter, before they wait for
     toOtherDatacenter: named('datacenter'),
   }
   expect((await ask(serverLayers(layers, echo('api')), 'GET /v1/kv/a')).text).toBe(
-    'datacenter rates cluster caught-up leader api',
+    'datacenter rates cluster caught-up leader once api',
   )
 })
 

@@ -1,5 +1,5 @@
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
-import type { ClassifiedHandler } from '../ports/route.ts'
+import type { ClassifiedHandler, ClassifiedRequest } from '../ports/route.ts'
 import { failure, RegistryError } from '../base/failure.ts'
 import { InvariantViolation } from '../base/invariant.ts'
 import type { Logger } from '../base/logger.ts'
@@ -8,7 +8,7 @@ import { callOf, type Call } from './call.ts'
 import { refuseEnterprise } from './enterprise.ts'
 import { loggableUrl } from './loggable-url.ts'
 import { emptyReply, errorReply, movedReply, notAllowed } from './replies.ts'
-import { aclDisabled, rightsOf, type AccessControl } from './rights.ts'
+import { aclDisabled, Rights, rightsOf, type AccessControl } from './rights.ts'
 import type { BoundRoute } from './routing/route.ts'
 import type { RouteTable } from './routing/route-table.ts'
 
@@ -27,9 +27,18 @@ export function dispatcher(
   bound: readonly BoundRoute[],
   { routes, log, access }: DispatchParts,
 ): ClassifiedHandler {
-  const answers = new Map(bound)
+  const answers = new Map(bound.map(([route, answer]) => [route, answer]))
+  const replays = new Map(bound.flatMap(([route, , replay]) => (replay ? [[route, replay]] : [])))
   return async (request) => {
     try {
+      if (request.receipt) {
+        const replay = replays.get(request.route)
+        if (!replay) throw failure('raft.outcome-unknown')
+        return await replay(
+          callOf(request, access && (await remainingRights(access, request))),
+          request.receipt,
+        )
+      }
       if (request.route.needsAccessControl && !access) throw aclDisabled()
       const answer = answers.get(request.route)
       if (!answer) return noRoute(routes, request)
@@ -42,6 +51,16 @@ export function dispatcher(
     } catch (error) {
       return failureReply(error, log, request)
     }
+  }
+}
+
+/** The write was permitted, and may have deleted its own token. A replay checks permissions only for the records that it shows. */
+async function remainingRights(access: AccessControl, request: ClassifiedRequest): Promise<Rights> {
+  try {
+    return await rightsOf(access, request)
+  } catch (error) {
+    if (error instanceof RegistryError) return new Rights(access, request)
+    throw error
   }
 }
 

@@ -55,6 +55,11 @@ export const conditionTable = {
     'Check the servers and the connection to their port (8300)',
     { followsOutage: true },
   ),
+  'forwarding-fails': action(
+    'The cluster has a leader, but for 20 s, writes that this agent forwards have kept ending without a reply',
+    'Check the network to the server port (8300), including its MTU, and the load and disks of the servers. `operator raft transfer-leader` moves writes to another server',
+    { followsOutage: true },
+  ),
   'cache-not-saved': notice(
     'A client agent cannot save its cache, so it would restart with an empty one',
     'Free up disk space',

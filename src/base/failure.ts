@@ -14,6 +14,11 @@ export const failures = {
     status: 500,
     say: () => 'leadership lost while committing log; the write may or may not have been applied',
   },
+  /** Only between agents: this attempt had no effect, and the leader cannot tell whether another one had. */
+  'raft.stamp-refused': {
+    status: 500,
+    say: () => 'the leader cannot check whether this write has been applied before',
+  },
   'raft.overloaded': {
     status: 429,
     say: (d: { waiting: number }) => `too many writes are pending (${d.waiting}); try again later`,

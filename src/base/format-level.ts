@@ -4,7 +4,7 @@
  * message layout increases `newestLevel`, at most once. See "Format levels" in src/state/DESIGN.md.
  */
 export const firstLevel = 1
-export const newestLevel = 5
+export const newestLevel = 6
 
 /**
  * Every behaviour that depends on the format level of the cluster, with the level that enables it. Code looks up a gate by its name. The
@@ -74,4 +74,8 @@ export const gates = {
   apiGateways: 5,
   /** Mesh gateway modes take effect, and readers of `meshGatewayNames` learn of a change. */
   meshGateways: 5,
+
+  // Level 6
+  /** Log entries may carry the stamp of their write, which makes it safe to retry. */
+  stamps: 6,
 } as const

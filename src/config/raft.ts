@@ -32,6 +32,15 @@ export const raftSettings = {
     reloads: true,
   }),
   raftMultiplier,
+  receiptsMax: setting('limits.write_receipts', {
+    kind: 'number',
+    default: 262_144,
+    min: 2,
+    max: 16_777_216,
+    only: 'servers',
+    help: 'How many recent writes a server remembers, so that agents can retry them safely after a failover',
+    example: '1048576',
+  }),
   holdMs: setting('performance.rpc_hold_timeout', {
     kind: 'duration',
     default: '7s',

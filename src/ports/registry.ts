@@ -9,6 +9,7 @@ import type { NodeCondition, ReportedConditions } from './conditions.ts'
 import type { UserEvent } from './events.ts'
 import type { GroupOperator, RaftView, TimelineEntry } from './operator.ts'
 import type { ApiReply, ApiRequest } from './request.ts'
+import type { Stamping } from './stamp.ts'
 
 export type Consistency = 'default' | 'consistent' | 'stale'
 
@@ -41,6 +42,7 @@ export interface RegistryWriter {
   write(
     command: Command,
     author?: Author,
+    stamping?: Stamping,
   ): Promise<{ readonly index: number; readonly result: CommandResult }>
   /** Leader only: restarts the TTL of a session. Resolves with undefined if the session has ended. */
   renewSession(id: string): Promise<SessionRecord | undefined>

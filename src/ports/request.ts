@@ -4,6 +4,7 @@ import { Cancellation } from '../base/cancellation.ts'
 import { codeHeader, codeOf } from '../base/error-code.ts'
 import { RegistryError } from '../base/failure.ts'
 import type { Lease } from './lease.ts'
+import type { Commit, Receipt, Stamp, StampGuard } from './stamp.ts'
 
 /**
  * A body of any length. A slow reader slows down the sender.
@@ -38,6 +39,12 @@ export interface ApiRequest {
   readonly peer?: Peer
   /** On a server: an HTTP thread wants to cache the response. It is not passed on to other agents. */
   readonly lease?: Lease | undefined
+  /** Only agents can set it. */
+  readonly stamp?: Stamp | undefined
+  /** On the leader: the handler passes this to the registry with its command. */
+  readonly guard?: StampGuard
+  /** On the leader: the write has been executed, so only its reply is needed. */
+  readonly receipt?: Receipt
 }
 
 export interface Peer {
@@ -78,6 +85,10 @@ export interface ApiReply {
   readonly appliedTerm?: number
   /** The leader's ID, if the server that received the request forwarded it there. */
   readonly leader?: string
+  /** The log has an entry with the request's stamp, so no other attempt can take effect. */
+  readonly hasReceipt?: boolean
+  /** How far the server at the other end of the link was when it replied. Undefined below format level 6. */
+  readonly commit?: Commit | undefined
 }
 
 /** Marks a stream as a text that ends, although its length is not known yet. */
@@ -112,6 +123,17 @@ export function hadNoEffect(reply: ApiReply): boolean {
   const code = codeOf(reply)
   return code === 'raft.no-leader' || code === 'raft.not-leader'
 }
+
+const doubtfulCodes = new Set<string | undefined>([
+  'raft.outcome-unknown',
+  'link.lost',
+  'link.timeout',
+  'api.cancelled',
+])
+
+/** Whether this reply leaves open if the write takes effect. */
+export const isInDoubt = (reply: ApiReply): boolean =>
+  reply.status !== 200 && doubtfulCodes.has(codeOf(reply))
 
 /** The index of a response, or 0 if it has none. */
 export const indexIn = ({ headers }: ApiReply): number => Number(headers['X-Consul-Index']) || 0

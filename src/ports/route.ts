@@ -20,6 +20,15 @@ export interface NeededPermission {
 }
 
 /**
+ * When an agent may send a request again although a server may have received it.
+ * - `stamped`: at any time, from format level 6. It takes effect at most once. Declare it with `stamped()`.
+ * - `always`: at any time. Even a copy that arrives after the caller's next request is harmless.
+ * - `after-loss`: once the connection is lost. It can run twice, but a late copy would undo later writes.
+ * - `never`
+ */
+export type RetryPolicy = 'stamped' | 'always' | 'after-loss' | 'never'
+
+/**
  * What the layers between the socket and the handler need to know about an endpoint. Optional
  * properties are exceptions and default to false.
  */
@@ -36,8 +45,10 @@ export interface RouteFacts {
    * together. `*` stands for the name at the end of the request's path.
    */
   readonly exposes?: readonly string[]
-  /** The write can safely be executed twice. Reads always can. */
-  readonly isRepeatable?: boolean
+  /** Required for every write that servers handle. */
+  readonly retry?: RetryPolicy
+  /** The reply is an endless stream whose reader opens it again when it ends, so it can follow its agent to another server. */
+  readonly isReopened?: boolean
   /** The request or the reply contains a file of any length, which is passed on while it arrives. */
   readonly isFile?: boolean
   /** Fails immediately if there is no server or no leader, instead of waiting for one. */
@@ -164,4 +175,11 @@ export const observerHeader = 'x-proconsul-observer'
 export function needsLeader(request: ClassifiedRequest): boolean {
   const { answeredBy } = request.route
   return (typeof answeredBy === 'function' ? answeredBy(request) : answeredBy) === 'leader'
+}
+
+export function retryPolicyOf(request: ClassifiedRequest): RetryPolicy {
+  const { isWrite, isFile, retry = 'never' } = request.route
+  if (!isWrite) return isFile ? 'after-loss' : 'always'
+  // A transaction that only reads.
+  return retry === 'stamped' && !needsLeader(request) ? 'always' : retry
 }

@@ -4,7 +4,7 @@
  */
 import { failure } from '../base/failure.ts'
 import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
-import { LinkLost, type AgentLink } from '../agent/link/index.ts'
+import { Attempts, LinkLost, type AgentLink } from '../agent/link/index.ts'
 import { type ApiReply, hadNoEffect, isLagging, replyOf } from '../ports/request.ts'
 import {
   clusterHeader,
@@ -16,6 +16,7 @@ import {
 import type { Cluster } from '../agent/membership/duplicate-datacenters.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
 import type { Reachability } from './reachability.ts'
+import type { Commit } from '../ports/stamp.ts'
 
 interface RouterParts {
   readonly datacenters: DatacenterDirectory
@@ -31,6 +32,8 @@ interface RouterParts {
 
 export class DatacenterRouter {
   readonly #parts: RouterParts
+  /** By datacenter, from its latest reply. */
+  readonly #commits = new Map<string, Commit>()
 
   constructor(parts: RouterParts) {
     this.#parts = parts
@@ -50,15 +53,19 @@ export class DatacenterRouter {
     if (request.headers[routedHeader] !== undefined) return replyOf(failure('dc.unknown'))
     const clusters = datacenters.clusters(datacenter)
     if (!clusters) return replyOf(failure(isCaughtUp() ? 'dc.unknown' : 'dc.unreachable'))
-    const routed = { ...request, headers: this.#headersFor(request) }
+    // The first attempt may have been sent on to that datacenter too, which left no receipt here.
+    if (request.stamp?.isRetry) return replyOf(failure('raft.stamp-refused'))
+    const routed = { ...request, headers: this.#headersFor(request), stamp: undefined }
+    const attempts = new Attempts(routed, this.#commits.get(datacenter))
     for (const { id, servers } of clusters) {
-      const reply = await this.#ask(servers, routed, datacenter)
+      const reply = await this.#ask(servers, { request: routed, attempts }, datacenter)
       if (!reply) continue
+      if (reply.commit) this.#commits.set(datacenter, reply.commit)
       const isAnswer = !hadNoEffect(reply) && !request.cancellation.cancelled
       if (isAnswer) datacenters.noteAnswer(datacenter, id, (clusters[0] as Cluster).id)
-      return reply
+      return attempts.conclude(reply)
     }
-    return replyOf(failure('dc.unreachable'))
+    return attempts.conclude(replyOf(failure('dc.unreachable')))
   }
 
   /** True if none of its servers responded recently. Callers with a choice should try other datacenters first. */
@@ -79,7 +86,7 @@ export class DatacenterRouter {
   /** Undefined if none of these servers can be reached. */
   async #ask(
     servers: readonly ServerMember[],
-    request: ClassifiedRequest,
+    { request, attempts }: { readonly request: ClassifiedRequest; readonly attempts: Attempts },
     datacenter: string,
   ): Promise<ApiReply | undefined> {
     const { link, reachability } = this.#parts
@@ -94,9 +101,10 @@ export class DatacenterRouter {
       left = left.filter((other) => other !== server)
       const stopWatching = reachability.watch(server, left, datacenter)
       try {
-        const addressed =
-          server.expect === 1 && servers.length > 1 ? forCluster(request, server.cluster) : request
-        const reply = await link.request(server.address, addressed, datacenter)
+        const cluster = server.expect === 1 && servers.length > 1 ? server.cluster : undefined
+        const reply = (await attempts.send((each) =>
+          link.request(server.address, forCluster(each, cluster), datacenter),
+        )) as ApiReply
         // A caller that gives up early reveals nothing about the server, and may do so every time.
         if (request.cancellation.cancelled) reachability.look(server, datacenter)
         // Maybe only this server is cut off from its leader. The next request should not wait for it too.
@@ -106,7 +114,7 @@ export class DatacenterRouter {
       } catch (error) {
         if (!(error instanceof LinkLost)) return replyOf(error)
         reachability.lost.add(server.address)
-        if (!error.permitsAnother(request)) return replyOf(error)
+        if (!attempts.survives(error)) return replyOf(error)
         // The agent that the file came from may be able to send it again.
         if (request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
         isLost = true

@@ -1,14 +1,21 @@
 /**
- * Handles requests on a server: serves reads itself and forwards writes to the leader. A request that failed without effect is held until
- * there is a leader, so that callers hardly notice an election.
+ * Handles requests on a server: serves reads itself and forwards writes to the leader. A request that is safe to retry is held until
+ * there is a leader, so that callers do not notice an election.
  */
 import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
 import { smallBodyBytesMax } from '../base/system/held-requests.ts'
 import { memory } from '../base/system/memory.ts'
-import type { RaftServer } from '../raft/index.ts'
-import { LinkLost, type AgentLink } from '../agent/link/index.ts'
-import { type ApiReply, canTryAnotherServer, replyOf, wasWithLeader } from '../ports/request.ts'
+import type { RaftServer, RaftStatus } from '../raft/index.ts'
+import { Attempts, LinkLost, type AgentLink, type ForwardingHealth } from '../agent/link/index.ts'
+import {
+  type ApiReply,
+  canTryAnotherServer,
+  hadNoEffect,
+  isInDoubt,
+  replyOf,
+  wasWithLeader,
+} from '../ports/request.ts'
 import {
   type ClassifiedHandler,
   type ClassifiedRequest,
@@ -17,6 +24,7 @@ import {
 } from '../ports/route.ts'
 import type { ServerDirectory } from '../agent/membership/server-directory.ts'
 import { statusChange } from './raft-group/status-change.ts'
+import type { Commit } from '../ports/stamp.ts'
 
 /** How long to wait before a retry if no change of leadership is reported. */
 const retryMs = 100
@@ -26,6 +34,8 @@ interface HandlerParts {
   readonly link: AgentLink
   readonly servers: ServerDirectory
   readonly clock: Clock
+  readonly health: ForwardingHealth
+  readonly commit: () => Commit | undefined
   /** Serves from this server's own state; accepts writes only while it leads. */
   readonly api: ClassifiedHandler
 }
@@ -34,23 +44,19 @@ export function serverHandler(parts: HandlerParts, settings: { readonly holdMs: 
   const { raft, clock, api } = parts
 
   const write = async (request: ClassifiedRequest): Promise<ApiReply> => {
-    let deadlineMs = clock.nowMs() + settings.holdMs
-    for (;;) {
-      const askedMs = clock.nowMs()
-      const { role, leader: asked } = raft.status()
-      const reply = role === 'leader' ? await api(request) : await forward(parts, settings, request)
-      if (request.headers[forwardedHeader]) return withTerm(raft, reply)
-      if (!canTryAnotherServer(request, reply) || request.cancellation.cancelled) return reply
-      // The time that a leader had the request, such as a long restore, does not count as waiting for one.
-      if (wasWithLeader(reply)) deadlineMs += clock.nowMs() - askedMs
-      const { leader } = raft.status()
-      // An unresponsive leader may have had the request for a long time, and there may be a new one by now.
-      const isHopeless = leader === undefined || leader === asked
-      const reason = raft.whyNoLeader()
-      if (reason !== undefined) return noLeaderBecause(reason)
-      if (clock.nowMs() >= deadlineMs && isHopeless) return replyOf(failure('raft.no-leader'))
-      await statusChange({ raft, clock }, { limitMs: retryMs })
-    }
+    const isForwarded = request.headers[forwardedHeader] !== undefined
+    const beganMs = clock.nowMs()
+    const { role, term } = raft.status()
+    // A leader learns the outcome of its own proposals from the log, so they need no stamp.
+    const reply = role === 'leader' ? await api(request) : undefined
+    if (isForwarded) return reply ? withTerm(raft, reply) : replyOf(failure('raft.not-leader'))
+    if (reply && (!canTryAnotherServer(request, reply) || request.cancellation.cancelled)) return reply
+    const deadlineMs = (reply && wasWithLeader(reply) ? clock.nowMs() : beganMs) + settings.holdMs
+    if (reply && clock.nowMs() >= deadlineMs && raft.status().term === term) return reply
+    const attempts = new Attempts(request, parts.commit())
+    const last = await deliver(parts, { request, attempts, deadlineMs, holdMs: settings.holdMs })
+    if (request.route.isWrite && (isInDoubt(last) || hadNoEffect(last))) noteFailure(parts, { term, beganMs })
+    return attempts.conclude(last)
   }
 
   /** The body stays in memory until the write is committed, which may include an election. */
@@ -76,15 +82,54 @@ function withTerm(raft: RaftServer, reply: ApiReply): ApiReply {
   return reply.appliedIndex === undefined ? reply : { ...reply, appliedTerm: raft.status().term }
 }
 
-async function forward(
-  { raft, link, servers }: HandlerParts,
-  { holdMs }: { readonly holdMs: number },
-  request: ClassifiedRequest,
-): Promise<ApiReply> {
-  if (request.headers[forwardedHeader]) return replyOf(failure('raft.not-leader'))
-  const { leader, leaderAddress } = raft.status()
+function noteFailure(
+  { raft, health }: HandlerParts,
+  { term, beganMs }: { readonly term: number; readonly beganMs: number },
+): void {
+  const now = raft.status()
+  if (now.term !== term || now.role === 'leader' || now.leaderAddress === undefined) health.reset()
+  else health.noteFailure(now.leaderAddress, beganMs)
+}
+
+interface Delivery {
+  readonly request: ClassifiedRequest
+  readonly attempts: Attempts
+  readonly holdMs: number
+  deadlineMs: number
+}
+
+async function deliver(parts: HandlerParts, delivery: Delivery): Promise<ApiReply> {
+  const { raft, clock } = parts
+  const { request, attempts } = delivery
+  for (;;) {
+    const askedMs = clock.nowMs()
+    const status = raft.status()
+    const reply = await attempt(parts, delivery, status)
+    if (!reply) continue
+    if (!canTryAnotherServer(request, reply) || request.cancellation.cancelled) return reply
+    const { leader } = raft.status()
+    // The time that a leader had the request, such as a long restore, does not count as waiting for one. But a write that stalls every
+    // connection to the same leader must not be sent forever.
+    if (wasWithLeader(reply) && !(attempts.mayHaveEffect && leader === status.leader))
+      delivery.deadlineMs += clock.nowMs() - askedMs
+    const reason = raft.whyNoLeader()
+    if (reason !== undefined) return noLeaderBecause(reason)
+    // An unresponsive leader may have had the request for a long time, and there may be a new one by now.
+    if (leader !== undefined && leader !== status.leader) continue
+    if (clock.nowMs() >= delivery.deadlineMs) return replyOf(failure('raft.no-leader'))
+    await statusChange({ raft, clock }, { limitMs: retryMs })
+  }
+}
+
+/** Undefined if Raft names another leader before this one has replied, and the request can be sent again. */
+async function attempt(
+  { raft, link, servers, api }: HandlerParts,
+  { attempts, holdMs }: Delivery,
+  { role, leader, leaderAddress }: RaftStatus,
+): Promise<ApiReply | undefined> {
+  if (role === 'leader') return attempts.send(api)
   if (leader === undefined || leaderAddress === undefined) return replyOf(failure('raft.no-leader'))
-  try {
+  const forward: ClassifiedHandler = async (request) => {
     const headers = { ...request.headers, [forwardedHeader]: '1' }
     const reply = await link.request(servers.addressOf(leader, leaderAddress), { ...request, headers })
     // The caller can then read its own write from this server. If this server lags behind, the write has succeeded
@@ -92,8 +137,13 @@ async function forward(
     const { appliedIndex, appliedTerm } = reply
     if (appliedIndex !== undefined) await raft.waitApplied(appliedIndex, holdMs, appliedTerm).catch(() => {})
     return { ...reply, leader }
+  }
+  try {
+    return await attempts.send(forward, (leave) =>
+      raft.onStatus((now) => now.leader !== undefined && now.leader !== leader && leave()),
+    )
   } catch (error) {
-    if (!(error instanceof LinkLost) || !error.permitsAnother(request)) return replyOf(error)
+    if (!(error instanceof LinkLost) || !attempts.survives(error)) return replyOf(error)
     return replyOf(failure(error.reached ? 'raft.not-leader' : 'raft.no-leader'))
   }
 }

@@ -4,7 +4,9 @@ import {
   authorOf,
   decodeCommand,
   encodeCommand,
+  stampOf,
   timeOf,
+  type EntryStamp,
   withAuthor,
   type Author,
   type Command,
@@ -12,16 +14,20 @@ import {
   type StateStore,
 } from '../state/index.ts'
 import type { StateMachine } from '../raft/index.ts'
+import type { Receipts } from './receipts/receipts.ts'
 
 /** Data is copied for the network and the disk on its way here, and these copies are garbage by now. */
 const copiesPerEntry = 3
 
 /** Connects Raft to the state store: log entries in, results out. */
-export function stateMachine(state: StateStore): StateMachine {
+export function stateMachine(state: StateStore, receipts?: Receipts): StateMachine {
   return {
     apply(index, data) {
       memory.noteGrowth(copiesPerEntry * data.length)
-      return state.apply(index, decodeCommand(data, state.schema), timeOf(data), authorOf(data))
+      const result = state.apply(index, decodeCommand(data, state.schema), timeOf(data), authorOf(data))
+      const stamp = stampOf(data)
+      if (stamp) receipts?.add(stamp, index, result)
+      return result
     },
     flush: () => state.flush(),
     snapshot: () => state.snapshot(),
@@ -32,7 +38,10 @@ export function stateMachine(state: StateStore): StateMachine {
           memory.noteGrowth(copiesPerEntry * chunk.length)
           restore.add(chunk)
         },
-        finish: (index) => restore.finish(index),
+        finish(index) {
+          restore.finish(index)
+          if (origin === 'snapshot') receipts?.skipTo(index)
+        },
       }
     },
   }
@@ -43,10 +52,11 @@ export function entryOf(
   command: Command,
   { versionLimits, formatLevel, schema }: Pick<StateReader, 'versionLimits' | 'formatLevel' | 'schema'>,
   author?: Author,
+  stamp?: EntryStamp,
 ): Buffer {
   const isTimed = formatLevel >= gates.entryTimes || versionLimits.perKey > 0
   const writtenAt = isTimed ? Math.floor(Date.now() / 1_000) : undefined
-  const entry = encodeCommand(command, writtenAt, formatLevel, schema)
+  const entry = encodeCommand(command, writtenAt, formatLevel, schema, stamp)
   if (author === undefined || formatLevel < gates.authors) return entry
   const isAboutKeys = command.type.startsWith('kv-') || command.type === 'transaction'
   const keepsAuthor = versionLimits.perKey > 0 || (formatLevel >= gates.featureAuthors && !isAboutKeys)

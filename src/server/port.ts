@@ -11,7 +11,6 @@ import type { Methods } from '../consul-rpc/index.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
-import type { RaftServer } from '../raft/index.ts'
 import { openAgentPort } from '../rpc/agent-port.ts'
 import { linkLimits } from '../agent/link/limits.ts'
 import { newcomerMessages, serverOptions } from '../rpc/incoming/server-options.ts'
@@ -20,6 +19,7 @@ import { onlyOwnReports } from './conditions/own-reports.ts'
 import { ConsulAgents } from './consul-agents.ts'
 import type { CertificateApi } from './consul-certificates.ts'
 import { exactly, serveSubscriptions } from './consul-requests.ts'
+import { commitOf, type StampParts } from './receipts/at-most-once.ts'
 
 /** How long a stopping server may take to answer pending writes of other agents. */
 const drainMsMax = 2_000
@@ -31,7 +31,7 @@ interface PortParts {
   readonly network: Pick<Network, 'credentials' | 'servers'>
   /** Raft has added its service already. */
   readonly grpc: GrpcServer
-  readonly raft: Pick<RaftServer, 'status'>
+  readonly raft: StampParts['raft']
   readonly registry: Registry
   readonly answer: ApiHandler
   /** The equivalent handler for Consul agents. */
@@ -46,7 +46,9 @@ export async function openServerPort(parts: PortParts, shutdown: Shutdown): Prom
   const { config, limits, grpc, raft, registry, answer, methods, certificates, pools } = parts
   const { clock, log } = parts.tools
   const { credentials, servers } = parts.network
-  const forwarded = new LinkService(onlyOwnReports(answer, servers), config.datacenter)
+  const forwarded = new LinkService(onlyOwnReports(answer, servers), config.datacenter, linkLimits, () =>
+    commitOf({ raft, state: registry.state }),
+  )
   forwarded.addTo(grpc)
   const consulParts = { config, limits, credentials, registry, methods, certificates, pools, clock, log }
   const consul = new ConsulAgents(exactly(parts.answerConsul), consulParts)

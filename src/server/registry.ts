@@ -45,6 +45,7 @@ import { StateQuota, type StateQuotaParts } from './quota/state-quota.ts'
 import type { RaftGroup } from './group.ts'
 import { SessionKeeper } from './leader/session-keeper.ts'
 import { unchangedAt } from './unchanged.ts'
+import type { Stamping } from '../ports/stamp.ts'
 
 /** How long a restore waits for the one before. The HTTP API closes connections that stall for a minute. */
 const restoreMsMax = 30_000
@@ -209,17 +210,21 @@ export class ServerRegistry implements Registry {
   async write(
     command: Command,
     author?: Author,
+    { guard, recordId = '' }: Stamping = {},
   ): Promise<{ readonly index: number; readonly result: CommandResult }> {
     const { raft, levels } = this.#parts.group
     const { state } = this
     const clock = this.#clock
     const beganMs = clock.nowMs()
     levels.require(state.schema.levelFor(command))
-    const unchanged = unchangedAt({ raft, state }, command, this.#holdMs)
+    // A retry needs a receipt, which keeps the first attempt from taking effect later.
+    const unchanged = guard?.isRetry ? undefined : unchangedAt({ raft, state }, command, this.#holdMs)
     const at = unchanged && (await unchanged)
     if (at !== undefined) return { index: at, result: { done: true } }
+    const append = (key?: string): ReturnType<RaftServer['propose']> =>
+      raft.propose(entryOf(command, state, author, key === undefined ? undefined : { key, recordId }))
     const { index, result } = await this.quota.admit(command, () =>
-      raft.propose(entryOf(command, state, author)),
+      guard ? guard.propose(append) : append(),
     )
     this.#proposed.add(1)
     const tookMs = clock.nowMs() - beganMs

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto'
 import { findToken } from '../access/token-policies.ts'
 import type { Shutdown } from '../base/shutdown.ts'
-import { AgentLink } from '../agent/link/index.ts'
+import { AgentLink, ForwardingHealth } from '../agent/link/index.ts'
 import type { Network } from '../agent/network.ts'
 import type { Limits } from '../config/limits.ts'
 import type { ClassifiedRequest, Layer } from '../ports/route.ts'
@@ -16,6 +16,10 @@ import type { Agreement } from './raft-group/agreement/agreement.ts'
 import { Reachability } from './reachability.ts'
 import { withinRates } from './request-rates.ts'
 import { untilCaughtUp } from './until-caught-up.ts'
+import { AtMostOnce, commitOf, type StampParts } from './receipts/at-most-once.ts'
+import type { Receipts } from './receipts/receipts.ts'
+import type { Resources } from '../agent/telemetry/resources.ts'
+import type { AgentConfig } from '../config/config.ts'
 
 interface RouterParts {
   readonly datacenter: string
@@ -42,8 +46,10 @@ export function openRouter(
   return new DatacenterRouter({ datacenters, link, reachability, elsewhere, isLocalToken, isCaughtUp })
 }
 
-interface RequestParts {
-  readonly holdMs: number
+interface RequestParts extends StampParts {
+  readonly config: Pick<AgentConfig, 'holdMs'>
+  readonly resources: Pick<Resources, 'conditions'>
+  readonly receipts: Receipts
   readonly limits: () => Pick<Limits, 'requests'>
   readonly tools: Tools
   readonly network: Pick<Network, 'link' | 'servers'>
@@ -54,14 +60,26 @@ interface RequestParts {
 }
 
 export type ServerLayers = Readonly<
-  Record<'toOtherDatacenter' | 'withinRates' | 'refuseForOtherCluster' | 'untilCaughtUp' | 'toLeader', Layer>
+  Record<
+    | 'toOtherDatacenter'
+    | 'withinRates'
+    | 'refuseForOtherCluster'
+    | 'untilCaughtUp'
+    | 'toLeader'
+    | 'atMostOnce',
+    Layer
+  >
 >
 
 export function createLayers(parts: RequestParts): ServerLayers {
-  const { holdMs, limits, raft, router, snapshot, agreement } = parts
+  const { limits, raft, router, snapshot, agreement } = parts
+  const { holdMs } = parts.config
   const { clock, log, metrics } = parts.tools
   const { link, servers } = parts.network
   const leads = (): boolean => raft.status().role === 'leader'
+  const health = new ForwardingHealth(clock)
+  parts.resources.conditions.add(() => health.conditions())
+  const forwarding = { raft, link, servers, clock, health, commit: () => commitOf(parts) }
   return {
     toOtherDatacenter: (next) => router.around(next),
     withinRates: (next) =>
@@ -69,7 +87,7 @@ export function createLayers(parts: RequestParts): ServerLayers {
     refuseForOtherCluster: agreement.refuseForOtherCluster,
     untilCaughtUp: (next) =>
       untilCaughtUp(next, { raft, link, servers, clock, awaitsSnapshot: snapshot.isAwaited }, holdMs),
-    toLeader: (next) =>
-      serverHandler({ raft, link, servers, clock, api: snapshot.refuseUntilRestored(next) }, { holdMs }),
+    toLeader: (next) => serverHandler({ ...forwarding, api: snapshot.refuseUntilRestored(next) }, { holdMs }),
+    atMostOnce: (next) => new AtMostOnce(next, parts, holdMs).handle,
   }
 }

@@ -27,6 +27,7 @@ import { ServerRegistry } from './registry.ts'
 import { createLayers, openRouter, type ServerLayers } from './requests.ts'
 import { startTasks, type ServerTasks } from './tasks.ts'
 import { catchUpConditions } from './until-caught-up.ts'
+import { Receipts } from './receipts/receipts.ts'
 
 export interface ServerParts<Api extends ServerApi> {
   readonly config: AgentConfig
@@ -92,7 +93,8 @@ async function open<Api extends ServerApi>(
   const tools = { clock, random, log, metrics }
   const grpc = new GrpcServer(serverOptions(agentMessages))
   const state = new StateStore(parts.tables)
-  const group = await openGroup({ ...parts, grpc, state }, shutdown)
+  const receipts = new Receipts(config.receiptsMax)
+  const group = await openGroup({ ...parts, grpc, state, receipts }, shutdown)
   const { raft } = group
   const snapshot = bootstrapSnapshot(parts, { raft, state, log })
   const router = openRouter(
@@ -111,7 +113,7 @@ async function open<Api extends ServerApi>(
   addConditions(resources.conditions, group, registry)
 
   const api = await parts.openApi(registry)
-  const layers = createLayers({ ...group, holdMs: config.holdMs, limits, tools, network, router, snapshot })
+  const layers = createLayers({ ...parts, ...group, tools, router, snapshot, state, receipts })
   const handler = parts.stackLayers(layers, api.handler)
   const fromAgents = api.fromAgents(handler)
   const answer = countedRequests((request) => fromAgents(classify(request)), metrics)

@@ -1,7 +1,16 @@
 export { StateStore } from './store.ts'
 export { readSnapshot, type ListedRecord } from './snapshot/snapshot-listing.ts'
 export { type Author } from './author.ts'
-export { authorOf, decodeCommand, encodeCommand, timeOf, withAuthor } from './commands/command-codec.ts'
+export {
+  authorOf,
+  decodeCommand,
+  encodeCommand,
+  stampKeyBytes,
+  stampOf,
+  timeOf,
+  withAuthor,
+  type EntryStamp,
+} from './commands/command-codec.ts'
 export { levelOf } from './commands/core-commands.ts'
 export { formatLevelTopic, lockDelaysTopic, metadataTopic } from './topics.ts'
 export type * from './access.ts'
@@ -14,5 +23,6 @@ export { Schema } from './schema/schema.ts'
 export { table, type Table, type TableRef, type Unstamped } from './schema/table.ts'
 export type * from './reader.ts'
 export type * from './records.ts'
+export { keyBytes, recordBytes } from './usage/footprint.ts'
 export { isStoring, writeBytesMax } from './usage/growth.ts'
 export { firstEntries, OrderedMap, sortable } from './tables/ordered-map.ts'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { LinkLost } from '../../src/agent/link/index.ts'
+import { ForwardingHealth, LinkLost } from '../../src/agent/link/index.ts'
 import {
   type ApiHandler,
   type ApiReply,
@@ -36,7 +36,7 @@ function followerWith(
         status: () => ({ role: 'follower', leader: 'a', leaderAddress: 'a:8300' }),
         waitApplied: () => Promise.reject(failure('raft.no-leader')),
         onStatus(listener: () => void) {
-          setImmediate(listener)
+          setImmediate(listener, { leader: 'a' })
           return () => {}
         },
       } as unknown as Parts['raft'],
@@ -48,6 +48,8 @@ function followerWith(
         },
       } as unknown as Parts['link'],
       servers: new ServerDirectory(),
+      health: new ForwardingHealth(new ManualClock()),
+      commit: () => undefined,
       clock: new ManualClock(),
       api: () => Promise.reject(new Error('a follower does not write')),
     },
@@ -117,7 +119,7 @@ test('a write that an unresponsive leader rejects late goes to its successor', a
         whyNoLeader: () => undefined,
         status: () => ({ role: 'follower', leader, leaderAddress: `${leader}:8300` }),
         onStatus(listener: () => void) {
-          setImmediate(listener)
+          setImmediate(listener, { leader })
           return () => {}
         },
       } as unknown as Parts['raft'],
@@ -131,6 +133,8 @@ test('a write that an unresponsive leader rejects late goes to its successor', a
         },
       } as unknown as Parts['link'],
       servers: new ServerDirectory(),
+      health: new ForwardingHealth(new ManualClock()),
+      commit: () => undefined,
       clock,
       api: () => Promise.reject(new Error('a follower does not write')),
     },

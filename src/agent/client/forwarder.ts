@@ -1,18 +1,19 @@
 /**
- * A client agent stores no state: it forwards every request to a server. It keeps using one server, and switches when that server is lost
- * or periodically, so that servers share the load. While it writes often, writes go directly to the leader.
+ * A client agent stores no state: it forwards every request to a server. It keeps using one server, and switches when that server is lost,
+ * silent or cut off, and periodically, so that servers share the load. While it writes often, writes go directly to the leader.
  */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Meter, Metrics } from '../../base/metrics.ts'
 import type { Random } from '../../base/random.ts'
-import { LinkLost, type AgentLink } from '../link/index.ts'
+import { Attempts, ForwardingHealth, LinkLost, type AgentLink } from '../link/index.ts'
 import { LostServers } from '../membership/lost-servers.ts'
 import {
   type ApiReply,
   type ApiRequest,
   canTryAnotherServer,
+  isInDoubt,
   isLagging,
   replyOf,
   wasWithLeader,
@@ -22,8 +23,10 @@ import type { ServerDirectory } from '../membership/server-directory.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import { TokenBucket, type Rate } from '../token-bucket.ts'
 import { ClusterChoice } from './cluster-choice.ts'
-import { findLeader } from './find-leader.ts'
-import { withTimeout } from './with-timeout.ts'
+import { LeaderProbes } from './leader-probes.ts'
+import { ServerMonitor } from './server-monitor.ts'
+import { isLongRunning, withTimeout } from './with-timeout.ts'
+import type { Commit } from '../../ports/stamp.ts'
 
 interface ForwarderParts {
   readonly link: AgentLink
@@ -45,6 +48,7 @@ interface ForwarderSettings {
   readonly rate: () => Rate
   /** How long a server may take to respond, unless the request is a blocking query (`rpc_client_timeout`). */
   readonly answerMs: number
+  readonly raftMultiplier: number
 }
 
 const searchAgainMs = 50
@@ -56,7 +60,9 @@ const avoidMs = 15_000
  * every agent to the leader would cost more than it saves.
  */
 const leaderMs = 10_000
-/** If the leader is silent for this long, there may be a new one, which the other servers know before gossip does. */
+/** How long a request waits before its server is probed. Grows with `raft_multiplier`. */
+const patienceMs = 300
+/** A server is silent if nothing arrives for this long after a probe. Grows with `raft_multiplier`. */
 const silentMs = 500
 
 /** The keepalive closes a connection that is stalled from the start within this time. */
@@ -64,6 +70,10 @@ const stalledMs = 15_000
 
 /** The state of one request that looks for a server. */
 interface Search {
+  readonly request: ClassifiedRequest
+  readonly attempts: Attempts
+  /** Servers that the request has left on suspicion. It leaves each only once. */
+  left?: readonly string[]
   /** Servers that did not respond. */
   readonly lost: Set<string>
   untilMs: number
@@ -81,10 +91,13 @@ export class Forwarder {
   /** The server that responded last. Only its loss is logged, not that of each server tried after it. */
   #proven: ServerMember | undefined
   #chooseAgainAtMs = 0
-  #leader: { readonly id: string; readonly untilMs: number; unansweredSinceMs?: number } | undefined
+  #leader: { readonly id: string; readonly untilMs: number } | undefined
   readonly #lost: LostServers
-  /** Shared, because thousands of blocking queries fail simultaneously. */
-  #leaderSearch: Promise<ServerMember | undefined> | undefined
+  readonly #probes: LeaderProbes
+  readonly #monitor: ServerMonitor
+  /** From the latest reply. */
+  #commit: Commit | undefined
+  readonly health: ForwardingHealth
 
   constructor(parts: ForwarderParts, settings: ForwarderSettings) {
     this.#parts = parts
@@ -94,6 +107,18 @@ export class Forwarder {
     // Also applies between requests: the next one would otherwise wait for an address that may no longer respond.
     parts.link.onLost((address) => this.#lost.add(address))
     this.#exceeded = parts.metrics.meter('client.rpc.exceeded')
+    this.health = new ForwardingHealth(parts.clock)
+    this.#probes = new LeaderProbes(parts, silentMs * settings.raftMultiplier)
+    this.#monitor = new ServerMonitor(
+      {
+        ...parts,
+        probes: this.#probes,
+        alternativesTo: (server) => this.#alternativesTo(server),
+        onMove: (from, to) => this.#move(from, to),
+        onNoLeader: () => this.health.reset(),
+      },
+      patienceMs * settings.raftMultiplier,
+    )
   }
 
   readonly handle: ClassifiedHandler = async (request) => {
@@ -104,25 +129,25 @@ export class Forwarder {
     const { clock } = this.#parts
     // Requests for the leader's address report the current state without waiting; test kits start by polling them.
     const holdMs = request.route.failsFast ? 0 : this.#settings.holdMs
-    const search = { lost: new Set<string>(), untilMs: clock.nowMs() + holdMs }
+    // For another datacenter, the server that routes the write stamps it.
+    const attempts = new Attempts(request, this.#isForOurLeader(request) ? this.#commit : undefined)
+    const search: Search = { request, attempts, lost: new Set(), untilMs: clock.nowMs() + holdMs }
     for (;;) {
       const server = this.#leaderFor(request, search.lost) ?? this.#choose(search.lost)
-      const reply = server ? await this.#ask(server, request, search) : await this.#pause(search)
-      if (reply && !this.#canTryAnotherServer(request, reply)) return reply
+      const reply = server ? await this.#ask(server, search) : await this.#pause(search)
+      if (reply && !this.#canTryAnotherServer(request, reply)) return attempts.conclude(reply)
       if (clock.nowMs() < search.untilMs && !request.cancellation.cancelled) continue
-      if (!reply) return replyOf(failure('agent.no-servers'))
-      return (holdMs > 0 && (await this.#askLeader(request, search))) || reply
+      const last = reply && holdMs > 0 ? await this.#lastAttempt(search) : undefined
+      return attempts.conclude(last ?? reply ?? replyOf(failure('agent.no-servers')))
     }
   }
 
-  /** The last attempt. A server that is cut off uses up the whole time, while the others may have a new leader. */
-  async #askLeader(request: ClassifiedRequest, search: Search): Promise<ApiReply | undefined> {
-    if (request.cancellation.cancelled) return undefined
-    this.#leaderSearch ??= findLeader(this.#servers(), this.#parts).finally(
-      () => (this.#leaderSearch = undefined),
-    )
-    const leader = await this.#leaderSearch
-    return leader && this.#ask(leader, request, search)
+  /** A request that could not leave a cut-off server has used up its time there, while the others may have a leader. */
+  async #lastAttempt(search: Search): Promise<ApiReply | undefined> {
+    if (search.request.cancellation.cancelled) return undefined
+    const servers = this.#servers().filter(({ id }) => !search.lost.has(id))
+    const server = await this.#probes.firstWithLeader(servers)
+    return server && this.#ask(server, search)
   }
 
   /** All known servers were tried. Waits a moment, then starts again with the servers that gossip knows. */
@@ -131,35 +156,32 @@ export class Forwarder {
     await new Promise<void>((resolve) => this.#parts.clock.after(searchAgainMs, resolve))
   }
 
-  /** The reply, or undefined if the server was lost and the request can go to another. */
-  async #ask(
-    server: ServerMember,
-    request: ClassifiedRequest,
-    search: Search,
-  ): Promise<ApiReply | undefined> {
-    const { clock, link } = this.#parts
+  /** The reply, or undefined if the server was lost or left, and the request can go to another. */
+  async #ask(server: ServerMember, search: Search): Promise<ApiReply | undefined> {
+    const { clock } = this.#parts
+    const { request, attempts } = search
     const askedAtMs = clock.nowMs()
     try {
-      const ask = (asked: ApiRequest): Promise<ApiReply> => link.request(server.address, asked)
-      const reply = await withTimeout(ask, this.#addressed(request, server), {
-        clock,
-        limitMs: this.#settings.answerMs,
-      })
-      if (this.#canTryAnotherServer(request, reply)) {
+      const reply = await attempts.send(
+        (attempt) => this.#send(server, attempt),
+        (leave) => this.#watch(server, request, search.left?.includes(server.id) ? () => {} : leave),
+      )
+      if (!reply) {
+        search.left = [...(search.left ?? []), server.id]
+        // The agent may have moved to a server that this request has tried before.
+        search.lost.clear()
+        search.lost.add(server.id)
+        search.untilMs += clock.nowMs() - askedAtMs + searchAgainMs
+      } else if (this.#canTryAnotherServer(request, reply)) {
         if (wasWithLeader(reply)) search.untilMs += clock.nowMs() - askedAtMs
         this.#leave(server, search, 'server without a leader')
-      } else {
-        // Only replies from the leader have an applied index. Errors may come from any server, or from this agent.
-        if (reply.appliedIndex !== undefined) this.#rememberLeader(request, reply.leader ?? server.id)
-        this.#proven = server
-        if (isLagging(reply) && this.#parts.elsewhere(request) === undefined) this.#lost.add(server.address)
-        else this.#lost.delete(server.address)
-      }
+      } else if (isInDoubt(reply)) this.#noteFailure(server, request, askedAtMs)
       return reply
     } catch (error) {
       if (!(error instanceof LinkLost)) return replyOf(error)
       this.#leave(server, search, 'server lost')
-      if (!error.permitsAnother(request)) return replyOf(error)
+      if (!error.unsent) this.#noteFailure(server, request, askedAtMs)
+      if (!attempts.survives(error)) return replyOf(error)
       if (request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
       const tookMs = clock.nowMs() - askedAtMs
       // If large packets to this host are lost, the reply stalls every connection, and the request would fail over forever.
@@ -169,6 +191,55 @@ export class Forwarder {
       if (error.reached) search.untilMs += tookMs
       return undefined
     }
+  }
+
+  async #send(server: ServerMember, request: ClassifiedRequest): Promise<ApiReply> {
+    const { clock, link } = this.#parts
+    const sentAtMs = clock.nowMs()
+    const ask = (asked: ApiRequest): Promise<ApiReply> => link.request(server.address, asked)
+    const limitMs = this.#settings.answerMs
+    const reply = await withTimeout(ask, this.#addressed(request, server), { clock, limitMs })
+    if (request.cancellation.cancelled || this.#canTryAnotherServer(request, reply)) return reply
+    // Errors may come from this agent.
+    if (reply.status === 200 || reply.commit) {
+      this.#commit = reply.commit
+      this.#probes.noteReply(server, clock.nowMs() - sentAtMs)
+    }
+    // Only replies from the leader have an applied index.
+    if (reply.appliedIndex !== undefined) this.#rememberLeader(request, reply.leader ?? server.id)
+    this.#proven = server
+    if (isLagging(reply) && this.#parts.elsewhere(request) === undefined) this.#lost.add(server.address)
+    else this.#lost.delete(server.address)
+    if (!reply.stream || !request.route.isReopened) return reply
+    return { ...reply, stream: this.#monitor.untilMove(server, reply.stream, request.cancellation) }
+  }
+
+  #watch(server: ServerMember, request: ClassifiedRequest, leave: () => void): () => void {
+    return isLongRunning(request)
+      ? this.#monitor.followAt(server, leave)
+      : this.#monitor.waitAt(server, leave)
+  }
+
+  #noteFailure({ address }: ServerMember, request: ClassifiedRequest, askedAtMs: number): void {
+    if (request.route.isWrite && this.#isForOurLeader(request)) this.health.noteFailure(address, askedAtMs)
+  }
+
+  /** The usual server has a connection already. The others start at a point that differs between agents, to spread the load. */
+  #alternativesTo(suspect: ServerMember): readonly ServerMember[] {
+    const others = this.#servers().filter(({ id }) => id !== suspect.id)
+    const start = Math.floor(this.#chooseAgainAtMs) % others.length
+    const rank = ({ id, address }: ServerMember): number =>
+      this.#lost.has(address) ? 2 : Number(id !== this.#server?.id)
+    return [...others.slice(start), ...others.slice(0, start)].toSorted((a, b) => rank(a) - rank(b))
+  }
+
+  #move(from: ServerMember, to: ServerMember): void {
+    this.#lost.add(from.address)
+    this.#lost.delete(to.address)
+    this.#server = to
+    this.#proven = undefined
+    const fields = { server: from.node, address: from.address, next: to.node }
+    this.#parts.log.warn('server is silent or without a leader, switching to another', fields)
   }
 
   #servers(): readonly ServerMember[] {
@@ -209,12 +280,9 @@ export class Forwarder {
     const { clock, servers, link } = this.#parts
     const known = this.#leader
     if (!known || lost.has(known.id) || !this.#isForOurLeader(request)) return undefined
-    const nowMs = clock.nowMs()
     const leader = servers.byId(known.id)
-    if (nowMs >= known.untilMs || leader?.status !== 'alive' || !link.isReady(leader.address))
-      return undefined
-    known.unansweredSinceMs ??= nowMs
-    return nowMs < known.unansweredSinceMs + silentMs ? leader : undefined
+    if (clock.nowMs() >= known.untilMs || leader?.status !== 'alive') return undefined
+    return !this.#lost.has(leader.address) && link.isReady(leader.address) ? leader : undefined
   }
 
   #choose(lost: ReadonlySet<string>): ServerMember | undefined {

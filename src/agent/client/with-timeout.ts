@@ -5,8 +5,8 @@ import { type ApiHandler, type ApiReply, replyOf } from '../../ports/request.ts'
 import type { ClassifiedRequest } from '../../ports/route.ts'
 
 /** Blocking queries and files have no time limit. */
-function isLongRunning({ query, route }: ClassifiedRequest): boolean {
-  return route.isFile || /(^|&)index=/.test(query)
+export function isLongRunning({ query, route }: ClassifiedRequest): boolean {
+  return route.isFile || /(^|&)index=(?!0?(&|$))/.test(query)
 }
 
 /** Limits how long a server that is reachable but unresponsive can hold a request (`rpc_client_timeout`). */

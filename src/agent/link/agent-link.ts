@@ -56,6 +56,11 @@ export class AgentLink {
     return this.#connectionTo({ address, datacenter: this.#datacenter })?.isOpen ?? false
   }
 
+  /** A counter that changes whenever anything arrives from this server. */
+  arrivalsFrom(address: string): number {
+    return this.#connections.get(keyOf({ address, datacenter: this.#datacenter }))?.arrivals ?? 0
+  }
+
   /** Calls `run` when a stream ended that we did not close, or that failed to open. */
   onLost(run: (address: string) => void): void {
     this.#onLost = run

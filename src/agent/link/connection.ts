@@ -12,6 +12,8 @@ import { Outbox } from './outbox.ts'
 import { withRelayMark } from './relayed-replies.ts'
 import { linkService } from './service-definition.ts'
 import { StreamedBodies } from './streamed-bodies.ts'
+import type { Commit } from '../../ports/stamp.ts'
+import { gates } from '../../base/format-level.ts'
 
 /** After this time another server is tried. */
 const openTimeoutMs = 3_000
@@ -53,6 +55,12 @@ export class LinkConnection {
   #wasUsed = false
   /** The server is about to stop: it has declined a request, and handles none that follow. */
   #isStopping = false
+  /** The server's release would execute a retry as a new write. */
+  #ignoresStamps = false
+  #hasRetries = false
+  #commit: Commit | undefined
+  /** Increases whenever anything arrives from the server. */
+  arrivals = 0
 
   constructor(target: Target, { credentials, limits, onEnd }: ConnectionParts) {
     this.target = target
@@ -60,11 +68,19 @@ export class LinkConnection {
     const metadata = { datacenter: target.datacenter }
     const exchange = { ...target, credentials, metadata, method: linkService.Exchange, openTimeoutMs }
     this.#stream = new OutgoingStream<Frames, Frames__Output>(exchange, {
-      onOpen: () => {
+      onOpen: (received) => {
+        this.#ignoresStamps = !(Number(received.get('format')[0]) >= gates.stamps)
+        if (this.#ignoresStamps && this.#hasRetries) {
+          onEnd('the server is too old for a retried write')
+          return this.close()
+        }
+        this.arrivals++
         this.#opened = true
         this.#outbox.open()
       },
-      onMessage: ({ frames = [] }) => {
+      onMessage: ({ frames = [], position, cluster = this.#commit?.cluster }) => {
+        this.arrivals++
+        if (cluster && position) this.#commit = { cluster, position }
         for (const frame of frames) this.#receive(frame)
       },
       onEnd: (reason) => {
@@ -77,19 +93,20 @@ export class LinkConnection {
   }
 
   request(request: ApiRequest): Promise<ApiReply> {
-    const { method, path, query, body, stream, cancellation } = request
+    const { method, path, query, body, stream, cancellation, stamp = null } = request
     const headers = withRelayMark(request)
     const refusal = this.#refusal(request)
     if (refusal) return Promise.resolve(replyOf(refusal))
     // If the connection closed now, it would be unknown whether the server had handled the request.
     if (this.#isStopping) return Promise.reject(this.#declined())
     this.#wasUsed = true
+    if (stamp?.isRetry) this.#hasRetries = true
     return new Promise((resolve, reject) => {
       const id = this.#nextId()
       if (stream) {
         this.#outbox.add({ id, request: { method, path, query, headers, streamed: true } })
         this.#bodies.send(id, stream)
-      } else this.#outbox.addWithBody(id, { request: { method, path, query, headers } }, body)
+      } else this.#outbox.addWithBody(id, { request: { method, path, query, headers, stamp } }, body)
       const forget = cancellation.onCancel(() => this.#cancel(id))
       this.#waiting.set(id, { resolve, reject, forget, head: {}, body: new Body(this.#limits.bodyBytesMax) })
     })
@@ -112,9 +129,10 @@ export class LinkConnection {
     this.#loseAll()
   }
 
-  #refusal({ body, cancellation }: ApiRequest): Error | undefined {
+  #refusal({ body, cancellation, stamp }: ApiRequest): Error | undefined {
     const { requestsMax, bodyBytesMax, queueBytesMax } = this.#limits
     if (cancellation.cancelled) return failure('api.cancelled')
+    if (stamp && this.#ignoresStamps) return failure('raft.stamp-refused')
     if (body.length > bodyBytesMax) {
       return failure('api.too-large', { reason: `the body is longer than ${bodyBytesMax} bytes` })
     }
@@ -155,13 +173,16 @@ export class LinkConnection {
       this.#outbox.add({ id, cancel: true })
       const reason = `the reply of server ${this.target.address} is longer than ${this.#limits.bodyBytesMax} bytes`
       this.#take(id)?.resolve(replyOf(failure('api.failed', { reason })))
-    } else if (end) this.#take(id)?.resolve(replyFrom(waiting))
+    } else if (end) this.#take(id)?.resolve(replyFrom(waiting, this.#commit))
   }
 
   /** The request is kept until its body has been read, because it can still be cancelled. */
   #expectBody(id: number, waiting: Waiting): void {
     this.#bodies.stopSending(id)
-    waiting.resolve({ ...replyFrom(waiting), stream: this.#bodies.expect(id, () => this.#cancel(id)) })
+    waiting.resolve({
+      ...replyFrom(waiting, this.#commit),
+      stream: this.#bodies.expect(id, () => this.#cancel(id)),
+    })
   }
 
   #cancel(id: number): void {
@@ -190,14 +211,16 @@ export class LinkConnection {
   }
 }
 
-function replyFrom({ head, body }: Waiting): ApiReply {
-  const { status = 500, headers = {}, appliedIndex, appliedTerm, leader } = head
+function replyFrom({ head, body }: Waiting, commit: Commit | undefined): ApiReply {
+  const { status = 500, headers = {}, appliedIndex, appliedTerm, leader, hasReceipt } = head
   return {
     status,
     headers,
     body: body.join(),
+    commit,
     ...(appliedIndex !== undefined && { appliedIndex }),
     ...(appliedTerm !== undefined && { appliedTerm }),
     ...(leader !== undefined && { leader }),
+    ...(hasReceipt && { hasReceipt }),
   }
 }

@@ -1,5 +1,4 @@
 import { RegistryError, failures } from '../../base/failure.ts'
-import type { ClassifiedRequest } from '../../ports/route.ts'
 
 const { status, say } = failures['link.lost']
 
@@ -19,10 +18,5 @@ export class LinkLost extends RegistryError {
     super('link.lost', status, say({ address }))
     this.unsent = unsent
     this.reached = reached
-  }
-
-  /** Whether the request can go to another server: this one changed nothing, or repeating the request is harmless. */
-  permitsAnother({ route }: Pick<ClassifiedRequest, 'route'>): boolean {
-    return this.unsent || !route.isWrite || route.isRepeatable === true
   }
 }

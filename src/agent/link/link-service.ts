@@ -5,7 +5,7 @@ import { levelMetadata } from '../../rpc/stream-level.ts'
 import type { ApiHandler } from '../../ports/request.ts'
 import { linkLimits, type LinkLimits } from './limits.ts'
 import { guardedLinkService } from './service-definition.ts'
-import { LinkSession, type IncomingStream } from './session.ts'
+import { LinkSession, type CommitSource, type IncomingStream } from './session.ts'
 
 /** Enough time for a caller whose request was declined to send it to another server. */
 const drainMs = 250
@@ -17,10 +17,17 @@ export class LinkService {
   readonly #limits: LinkLimits
   readonly #sessions = new Set<LinkSession>()
   readonly #arriving: MemoryPool
+  readonly #commit: CommitSource
   #draining = false
 
   /** Rejects streams for a server of another `datacenter`. */
-  constructor(handler: ApiHandler, datacenter: string, limits: LinkLimits = linkLimits) {
+  constructor(
+    handler: ApiHandler,
+    datacenter: string,
+    limits: LinkLimits = linkLimits,
+    commit: CommitSource = () => undefined,
+  ) {
+    this.#commit = commit
     this.#handler = handler
     this.#datacenter = datacenter
     this.#limits = limits
@@ -61,7 +68,11 @@ export class LinkService {
       return void stream.emit('error', { code: status.FAILED_PRECONDITION, details })
     }
     stream.sendMetadata(Metadata.fromHttp2Headers(levelMetadata))
-    const session = new LinkSession(stream, this.#handler, this.#limits, this.#arriving)
+    const session = new LinkSession(stream, this.#handler, {
+      limits: this.#limits,
+      arriving: this.#arriving,
+      commit: this.#commit,
+    })
     this.#sessions.add(session)
     if (this.#draining) void session.drain()
     const end = () => {

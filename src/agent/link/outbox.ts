@@ -7,7 +7,7 @@ const messageBytes = 131_072
 /** Overhead counted for each frame, so that a message holds at most about 500 frames. */
 const frameBytes = 256
 
-interface Sink {
+export interface Sink {
   /** Returns false if the caller must wait for `drain`. `written` is called when gRPC has accepted the message. */
   write(frames: Frames, written?: () => void): boolean
   once(event: 'drain', run: () => void): unknown

@@ -19,11 +19,22 @@ import {
 } from '../../ports/request.ts'
 import { isWriteMethod } from '../../ports/route.ts'
 import type { LinkLimits } from './limits.ts'
-import { Outbox } from './outbox.ts'
+import { Outbox, type Sink } from './outbox.ts'
 import { readRelayMark, streamedIfLong } from './relayed-replies.ts'
 import { StreamedBodies } from './streamed-bodies.ts'
+import type { Commit, Stamp } from '../../ports/stamp.ts'
+import type { Stamp__Output } from '../../gen/proconsul/agent/v1/Stamp.ts'
 
 export type IncomingStream = ServerDuplexStream<Frames__Output, Frames>
+
+export type CommitSource = () => Commit | undefined
+
+interface SessionParts {
+  readonly limits: LinkLimits
+  /** Shared by all sessions. */
+  readonly arriving: MemoryPool
+  readonly commit: CommitSource
+}
 
 interface Incoming {
   readonly head: RequestHead__Output
@@ -47,15 +58,14 @@ export class LinkSession {
   readonly #writes = new Set<Promise<void>>()
   #draining = false
 
-  /** `arriving` is shared by all sessions. */
-  constructor(stream: IncomingStream, handler: ApiHandler, limits: LinkLimits, arriving: MemoryPool) {
+  constructor(stream: IncomingStream, handler: ApiHandler, { limits, arriving, commit }: SessionParts) {
     this.#stream = stream
     this.#handler = handler
     const address = peerAddress(stream.getPeer(), { hasPort: true })
     this.#peer = { address, isLegacy: false, certificate: () => stream.getAuthContext().sslPeerCertificate }
     this.#limits = limits
     this.#arriving = arriving
-    this.#outbox = new Outbox(stream)
+    this.#outbox = new Outbox(withCommit(stream, commit))
     this.#bodies = new StreamedBodies(this.#outbox)
     this.#outbox.open()
   }
@@ -103,7 +113,9 @@ export class LinkSession {
     // Only a faulty agent reuses an ID. The size of its earlier data must not be counted forever.
     if (this.#requests.has(id)) this.#forget(id)
     const body = new Body(bodyBytesMax, this.#arriving)
-    const held = holdRequest(memoryOf(head))
+    const held = holdRequest(
+      memoryOf(head) + (head.stamp?.id?.length ?? 0) + (head.stamp?.cluster?.length ?? 0),
+    )
     const release = held instanceof Error ? undefined : held
     const cancellation = new Cancellation()
     if (release) cancellation.onCancel(release)
@@ -119,7 +131,8 @@ export class LinkSession {
     incoming.isComplete = true
     const { head, body, cancellation } = incoming
     const { method = 'GET', path = '/', query = '', headers = {}, streamed } = head
-    const request = { method, path, query, body: body.join(), cancellation, ...readRelayMark(headers) }
+    const stamp = head.stamp && stampFrom(head.stamp)
+    const request = { method, path, query, body: body.join(), cancellation, stamp, ...readRelayMark(headers) }
     const stream = streamed && { stream: this.#bodies.expect(id, () => {}) }
     const answered = this.#handler({ ...request, peer: this.#peer, ...stream }).then((reply) =>
       this.#reply(id, request.caller ? this.#relayed(incoming, reply) : reply),
@@ -163,13 +176,16 @@ export class LinkSession {
     if (this.#outbox.queuedBytes + reply.body.length > queueBytesMax) {
       const reason = `${queueBytesMax} bytes of replies are already waiting for this agent`
       if (reply.stream) incoming.cancellation.cancel()
-      reply = replyOf(failure('link.busy', { reason }))
+      // "Try again" would make the caller repeat a write that has been executed.
+      const isExecuted = incoming.isComplete && !isRead(incoming.head)
+      reply = replyOf(isExecuted ? failure('raft.outcome-unknown') : failure('link.busy', { reason }))
     }
     const { status, headers, body, stream, appliedIndex, appliedTerm, leader } = reply
     const head: ReplyHead = { status, headers }
     if (appliedIndex !== undefined) head.appliedIndex = appliedIndex
     if (appliedTerm !== undefined) head.appliedTerm = appliedTerm
     if (leader !== undefined) head.leader = leader
+    if (reply.hasReceipt) head.hasReceipt = true
     this.#bodies.cancel(id)
     if (!stream) {
       incoming.release?.()
@@ -187,6 +203,24 @@ export class LinkSession {
     incoming?.body.drop()
     return incoming
   }
+}
+
+/** Tells the caller with each message what it can stamp its writes with. */
+function withCommit(stream: IncomingStream, source: CommitSource): Sink {
+  let cluster: string | undefined
+  return {
+    once: (event, run) => stream.once(event, run),
+    write(message, written) {
+      const commit = source()
+      if (commit) message.position = commit.position
+      if (commit && commit.cluster !== cluster) message.cluster = cluster = commit.cluster
+      return stream.write(message, written)
+    },
+  }
+}
+
+function stampFrom({ id = '', cluster = '', position = 0, isRetry = false }: Stamp__Output): Stamp {
+  return { id, cluster, position, isRetry }
 }
 
 async function* until(stream: AsyncIterable<Buffer>, end: () => void): AsyncGenerator<Buffer> {

@@ -21,7 +21,7 @@ export interface CopiedRead {
 export type CopiedReads = (target: string, rights: Rights) => CopiedRead | undefined
 
 export function copiedReads(routes: RouteTable, bound: readonly BoundRoute[]): CopiedReads {
-  const answers = new Map(bound.filter(([route]) => route.isCopied))
+  const answers = new Map(bound.filter(([route]) => route.isCopied).map(([route, answer]) => [route, answer]))
   return (target, rights) => {
     const asked = apiRequest('GET', target)
     const headers = { [omissionsHeader]: '1' }

@@ -17,6 +17,7 @@ import { consistencyOf, dependsOnTime, readOptions, refuseForeign, type ReadOpti
 import type { Rights } from '../rights.ts'
 import { runSteps } from '../../base/steps.ts'
 import { doneReply, encodedReply } from '../replies.ts'
+import type { Receipt, Stamping } from '../../ports/stamp.ts'
 
 export interface AddressOwner {
   readonly kind: 'node' | 'service'
@@ -169,17 +170,28 @@ export function freshness(registry: Pick<Registry, 'contact'>, index: number): R
 
 const nothing = Buffer.alloc(0)
 
-/** Returns `true` or `false` after the command is in the log and applied here. */
+/** Returns `true` or `false` after the command is in the log and applied here. `stamping` is usually the request. */
 export async function write(
   { registry }: RegistryContext,
+  stamping: Stamping,
   command: Command,
   author?: Author,
 ): Promise<ApiReply> {
-  const { index, result } = await registry.write(command, author)
-  if ('refused' in result) {
-    // As in Consul, only for keys.
-    const where = command.type.startsWith('kv-') ? 'raft apply failed: ' : ''
-    throw failure('api.failed', { reason: where + result.refused })
-  }
-  return doneReply(result.done, index)
+  const { index, result } = await registry.write(command, author, stamping)
+  return resultReply({ position: index, result }, command.type.startsWith('kv-') ? keyErrorPrefix : '')
+}
+
+/** As in Consul, only for keys. */
+const keyErrorPrefix = 'raft apply failed: '
+
+/** The replay for handlers that end with `write`. */
+export const replayWrite = (_context: unknown, _call: Call, receipt: Receipt): ApiReply =>
+  resultReply(receipt, '')
+
+export const replayKeyWrite = (_context: unknown, _call: Call, receipt: Receipt): ApiReply =>
+  resultReply(receipt, keyErrorPrefix)
+
+function resultReply({ position, result }: Omit<Receipt, 'recordId'>, errorPrefix: string): ApiReply {
+  if ('refused' in result) throw failure('api.failed', { reason: errorPrefix + result.refused })
+  return doneReply(result.done, position)
 }

@@ -4,7 +4,7 @@
  */
 import type { ApiRequest } from '../../ports/request.ts'
 import type { AnsweredBy, ClassifiedRequest } from '../../ports/route.ts'
-import type { RegistryContext } from '../reading/registry-context.ts'
+import { replayKeyWrite, replayWrite, type RegistryContext } from '../reading/registry-context.ts'
 import {
   aclWrite,
   eventWrite,
@@ -17,7 +17,7 @@ import {
   peeringRead,
   peeringWrite,
 } from './permissions.ts'
-import { del, get, post, put, sharing, type Route } from './route.ts'
+import { del, get, post, put, sharing, stamped, type Route } from './route.ts'
 import * as catalog from '../v1/catalog.ts'
 import * as cluster from '../v1/cluster.ts'
 import { listConditions, takeConditionReport } from '../v1/conditions.ts'
@@ -46,7 +46,7 @@ const leaderUnlessStale = ({ scope }: ClassifiedRequest): AnsweredBy =>
   scope.consistency === 'stale' && scope.maxStaleMs === Infinity ? 'any-server' : 'leader'
 
 /** Gossip keys and events are not in the log, so any server can handle them, even without a leader. */
-const withoutLeader = { answeredBy: 'any-server', needsNoState: true } as const
+const withoutLeader = { answeredBy: 'any-server', needsNoState: true, retry: 'never' } as const
 
 const discovery = { isDiscovery: true, hasAddresses: true } as const
 
@@ -54,16 +54,22 @@ const discovery = { isDiscovery: true, hasAddresses: true } as const
 export const registryRoutes: readonly Route<RegistryContext>[] = [
   ...sharing({ isShareable: true, permission: 'by-record' }, [
     get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' }, isLeasable: true }),
-    put('/v1/kv/', kv.writeKv, { permission: keyWrite, mayExpire: true }),
-    del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
-    put('/v1/txn', txn.runTransaction, {
-      answeredBy: leaderIfChanging,
-      scope: 'cluster',
-      changesCatalog: txn.changesCatalog,
-    }),
-    put('/v1/session/create', session.createSession, { wantsNodeName: true, wantsCallerAddress: true }),
-    put('/v1/session/destroy/', session.destroySession),
-    put('/v1/session/renew/', session.renewSession, { isRepeatable: true }),
+    ...stamped(replayKeyWrite, [
+      put('/v1/kv/', kv.writeKv, { permission: keyWrite, mayExpire: true }),
+      del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),
+    ]),
+    ...stamped(txn.replayTransaction, [
+      put('/v1/txn', txn.runTransaction, {
+        answeredBy: leaderIfChanging,
+        scope: 'cluster',
+        changesCatalog: txn.changesCatalog,
+      }),
+    ]),
+    ...stamped(session.replayCreation, [
+      put('/v1/session/create', session.createSession, { wantsNodeName: true, wantsCallerAddress: true }),
+    ]),
+    ...stamped(replayWrite, [put('/v1/session/destroy/', session.destroySession)]),
+    put('/v1/session/renew/', session.renewSession, { retry: 'always' }),
     get('/v1/session/info/', session.readOneSession, { isLeasable: true }),
     get('/v1/session/node/', session.listNodeSessions, { isLeasable: true }),
     get('/v1/session/list', session.listSessions, { isLeasable: true }),
@@ -77,15 +83,17 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/health/node/', health.readNodeChecks),
     get('/v1/health/checks/', health.readServiceChecks),
     get('/v1/health/state/', health.readChecksInState),
-    put('/v1/catalog/register', registration.register, {
-      hasDatacenterInBody: true,
-      wantsNodeName: true,
-      takesResults: true,
-    }),
-    put('/v1/catalog/deregister', registration.deregister, {
-      hasDatacenterInBody: true,
-      wantsNodeName: true,
-    }),
+    ...stamped(replayWrite, [
+      put('/v1/catalog/register', registration.register, {
+        hasDatacenterInBody: true,
+        wantsNodeName: true,
+        takesResults: true,
+      }),
+      put('/v1/catalog/deregister', registration.deregister, {
+        hasDatacenterInBody: true,
+        wantsNodeName: true,
+      }),
+    ]),
     get('/v1/catalog/datacenters', catalog.listDatacenters, {
       needsNoState: true,
       coversAllDatacenters: true,
@@ -111,7 +119,10 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     }),
     get('/v1/coordinate/nodes', coordinates.ifEnabled(coordinates.listNodes), { permission: 'by-record' }),
     get('/v1/coordinate/node/', coordinates.ifEnabled(coordinates.readNode), { permission: nodeRead }),
-    put('/v1/coordinate/update', coordinates.ifEnabled(coordinates.update), { permission: 'by-record' }),
+    put('/v1/coordinate/update', coordinates.ifEnabled(coordinates.update), {
+      permission: 'by-record',
+      retry: 'always',
+    }),
   ]),
 
   put('/v1/event/fire/', events.fire, { ...withoutLeader, scope: 'cluster', permission: eventWrite }),
@@ -141,9 +152,9 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
       get('/v1/operator/usage', readUsage),
     ]),
     ...sharing({ permission: operatorWrite }, [
-      del('/v1/operator/raft/peer', operator.removePeer),
-      post('/v1/operator/raft/transfer-leader', operator.transferLeader),
-      put('/v1/operator/autopilot/configuration', operator.writeAutopilot),
+      del('/v1/operator/raft/peer', operator.removePeer, { retry: 'never' }),
+      post('/v1/operator/raft/transfer-leader', operator.transferLeader, { retry: 'never' }),
+      ...stamped(replayWrite, [put('/v1/operator/autopilot/configuration', operator.writeAutopilot)]),
     ]),
     ...sharing({ coversAllDatacenters: true, permission: keyringWrite }, [
       get('/v1/operator/keyring', keyring('list'), { needsNoState: true, permission: keyringRead }),
@@ -153,7 +164,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     ]),
   ]),
 
-  ...sharing({ permission: peeringWrite }, [
+  ...sharing({ permission: peeringWrite, retry: 'always' }, [
     get('/v1/peerings', peering.listPeerings, { permission: peeringRead }),
     get('/v1/peering/', peering.readPeering, { permission: peeringRead }),
     del('/v1/peering/', peering.refusePeering),
@@ -163,8 +174,8 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
 
   ...sharing({ isFile: true, scope: 'cluster', permission: aclWrite }, [
     get('/v1/snapshot', snapshot.saveSnapshot),
-    // Only the last of two restores matters.
-    put('/v1/snapshot', snapshot.restoreSnapshot, { isRepeatable: true }),
+    // Only the last of two restores matters, but a late copy would erase acknowledged writes.
+    put('/v1/snapshot', snapshot.restoreSnapshot, { retry: 'after-loss' }),
   ]),
 
   ...sharing({ hasAddresses: true, isShareable: true, permission: 'by-record' }, [
@@ -189,7 +200,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     exposes: ['/v1/catalog/register'],
     needsNoState: true,
     isRateExempt: true,
-    isRepeatable: true,
+    retry: 'after-loss',
     failsFast: true,
     scope: 'cluster',
     permission: 'none',

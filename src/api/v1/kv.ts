@@ -150,13 +150,18 @@ export function writeKv(
   // Consul reads session IDs as numbers, so their case does not matter.
   const [acquirer, releaser] = ['acquire', 'release'].map((name) => query.first(name)?.toLowerCase())
   if (acquirer !== undefined)
-    return write(context, { type: 'kv-lock', ...entry, session: acquirer }, rights.author)
+    return write(context, request, { type: 'kv-lock', ...entry, session: acquirer }, rights.author)
   if (releaser !== undefined)
-    return write(context, { type: 'kv-unlock', ...entry, session: releaser }, rights.author)
+    return write(context, request, { type: 'kv-unlock', ...entry, session: releaser }, rights.author)
   const expected = cas === undefined ? undefined : Number(cas)
   if (expireMs !== undefined)
-    return write(context, { type: 'kv-set-expiring', ...entry, cas: expected, expireMs }, rights.author)
-  return write(context, { type: 'kv-set', ...entry, cas: expected }, rights.author)
+    return write(
+      context,
+      request,
+      { type: 'kv-set-expiring', ...entry, cas: expected, expireMs },
+      rights.author,
+    )
+  return write(context, request, { type: 'kv-set', ...entry, cas: expected }, rights.author)
 }
 
 export function deleteKv(
@@ -179,7 +184,7 @@ export function deleteKv(
     recurse,
     cas: cas === undefined ? undefined : Number(cas),
   }
-  return write(context, command, rights.author)
+  return write(context, request, command, rights.author)
 }
 
 export function requireKey(key: string): void {

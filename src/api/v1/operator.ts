@@ -55,7 +55,7 @@ export async function writeAutopilot(context: RegistryContext, { query, request 
     )
   }
   const body = decodeBody(request.body, readSettings, 'Error parsing autopilot config')
-  return write(context, {
+  return write(context, request, {
     type: 'set-autopilot',
     settings: {
       cleanupDeadServers: body.CleanupDeadServers ?? true,

@@ -142,8 +142,8 @@ function writeOnNode(
   request: ApiRequest,
   command: RegisterCommand | DeregisterCommand,
 ): Promise<ApiReply> {
-  if (askingNode(request) === '') return write(context, command)
-  return notingChanges(context.registry, entriesOf(command), () => write(context, command))
+  if (askingNode(request) === '') return write(context, request, command)
+  return notingChanges(context.registry, entriesOf(command), () => write(context, request, command))
 }
 
 function entriesOf(command: RegisterCommand | DeregisterCommand): readonly NodeEntry[] {

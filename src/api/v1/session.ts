@@ -15,6 +15,7 @@ import { read, write, type RegistryContext } from '../reading/registry-context.t
 import { visibleSession, visibleSessions } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
 import { nodeNameIn } from './catalog-rights.ts'
+import type { Receipt } from '../../ports/stamp.ts'
 
 /** The node of the agent that received the request. New sessions belong to it by default. */
 const nodeHeader = 'x-proconsul-node'
@@ -51,10 +52,18 @@ export async function createPlacedSession(
   rights.require('session', 'write', nodeNameIn(registry.state, placed.node))
   const session: SessionData = { ...placed, behavior: behaviorOf(body) }
   refuseTtl(body.ttl, settings.sessionTtlMinMs)
-  const { index, result } = await registry.write({ type: 'create-session', session })
+  const { index, result } = await registry.write({ type: 'create-session', session }, undefined, {
+    guard: request.guard,
+    recordId: id,
+  })
   if ('refused' in result)
     throw refusal(`apply failed: ${result.refused}${sessionCheckAdvice(context, session)}`)
   return { ...jsonReply({ ID: id }), appliedIndex: index }
+}
+
+export function replayCreation(_context: unknown, _call: Call, { result, recordId }: Receipt): ApiReply {
+  if ('refused' in result) throw refusal(`apply failed: ${result.refused}`)
+  return jsonReply({ ID: recordId })
 }
 
 /** Consul lets a session begin on a critical check of this type, and keeps the check passing while the session lasts. */
@@ -73,7 +82,7 @@ export function destroySession(context: RegistryContext, call: Call): Promise<Ap
   const { rest, request } = call
   refuseForeign(request, context.registry.datacenter)
   requireSession(context, call)
-  return write(context, { type: 'end-sessions', ids: [idOf(rest)] })
+  return write(context, request, { type: 'end-sessions', ids: [idOf(rest)] })
 }
 
 /** Writes no log entry, because only the leader measures time. */

@@ -22,6 +22,8 @@ import { endingOf } from './ending.ts'
 import { notingChanges, type NodeEntry } from './foreign-changes.ts'
 import { isRowShown, refusedOperations } from './txn-rights.ts'
 import { readTransaction, type TransactionBody } from './txn-body.ts'
+import type { Receipt } from '../../ports/stamp.ts'
+import type { CommandResult } from '../../state/commands/command.ts'
 
 const operationsMax = 128
 
@@ -65,11 +67,30 @@ export async function runTransaction(context: RegistryContext, call: Call): Prom
   const author = operations.some(({ on }) => on === 'key') ? call.rights.author : undefined
   const explained = withEnding(operations, call, registry.state.formatLevel)
   const { index, result } = await notingChanges(registry, operations.flatMap(entriesOf), () =>
-    registry.write({ type: 'transaction', operations: explained }, author),
+    registry.write({ type: 'transaction', operations: explained }, author, call.request),
   )
+  return { ...(await resultReply(result, call, registry)), appliedIndex: index }
+}
+
+/** A caller that has lost its permissions would get only some of the rows. */
+export function replayTransaction(
+  { registry }: RegistryContext,
+  call: Call,
+  { result }: Receipt,
+): Promise<ApiReply> {
+  const { operations } = bodyOf(call.request)
+  if (refusedOperations(call.rights, registry.state, operations).length > 0)
+    throw failure('raft.outcome-unknown')
+  return resultReply(result, call, registry)
+}
+
+function resultReply(
+  result: CommandResult,
+  call: Call,
+  registry: RegistryContext['registry'],
+): Promise<ApiReply> {
   if ('refused' in result) throw failure('api.failed', { reason: result.refused })
-  const reply = await replyWith(result.outcome ?? { rows: [] }, call, registry)
-  return { ...reply, appliedIndex: index }
+  return replyWith(result.outcome ?? { rows: [] }, call, registry)
 }
 
 /** Agents send no transactions for their own node. */

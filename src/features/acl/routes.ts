@@ -5,11 +5,11 @@ import type { AgentTokenApi, AgentTokenContext } from './agent-token.ts'
 import type { AclContext } from './api/context.ts'
 import type { AclApi } from './handlers.ts'
 
-const { get, put, post, del } = featureRoutes<AclApi, AclContext>()
+const { get, put, post, del, stamped } = featureRoutes<AclApi, AclContext>()
 const onAgent = featureRoutes<AgentTokenApi, AgentTokenContext>()
 
 /** Any server can handle these without the leader, although they have a body. */
-const question = { answeredBy: 'any-server', isRepeatable: true, permission: 'by-record' } as const
+const question = { answeredBy: 'any-server', retry: 'always', permission: 'by-record' } as const
 
 export const aclAgentRoutes: readonly FeatureRoute<AgentTokenApi, AgentTokenContext>[] = answeredHere([
   onAgent.put('/v1/agent/token/', (api) => api.setAgentToken, {
@@ -20,24 +20,32 @@ export const aclAgentRoutes: readonly FeatureRoute<AgentTokenApi, AgentTokenCont
 
 export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ needsAccessControl: true }, [
   ...sharing({ permission: 'none' }, [
-    put('/v1/acl/bootstrap', (api) => api.bootstrap),
-    post('/v1/acl/login', (api) => api.login),
+    ...stamped((api) => api.replayBootstrap, [put('/v1/acl/bootstrap', (api) => api.bootstrap)]),
+    ...stamped((api) => api.replayToken, [post('/v1/acl/login', (api) => api.login)]),
     post('/v1/acl/oidc/auth-url', (api) => api.beginOidcLogin, {
       answeredBy: 'any-server',
-      isRepeatable: true,
+      retry: 'always',
     }),
-    post('/v1/acl/oidc/callback', (api) => api.finishOidcLogin, { wantsSocketAddress: true }),
+    // The identity provider accepts a code only once.
+    post('/v1/acl/oidc/callback', (api) => api.finishOidcLogin, { wantsSocketAddress: true, retry: 'never' }),
     get('/v1/internal/ui/oidc-auth-methods', (api) => api.listOidcMethods),
     get('/v1/acl/replication', (api) => api.readReplication, { answeredBy: 'leader' }),
     get('/v1/acl/token/self', (api) => api.readOwnToken, { isAboutToken: true }),
   ]),
-  post('/v1/acl/logout', (api) => api.logout, { permission: 'by-record', isAboutToken: true }),
+  ...stamped(
+    (api) => api.replayWrite,
+    [post('/v1/acl/logout', (api) => api.logout, { permission: 'by-record', isAboutToken: true })],
+  ),
   post('/v1/internal/acl/authorize', (api) => api.authorize, question),
   post('/v1/internal/acl/explain', (api) => api.explainAccess, {
     ...question,
     exposes: ['/v1/internal/acl/authorize', '/v1/acl/policy/'],
   }),
-  put('/v1/internal/acl/usage', (api) => api.noteUsage, { ...question, exposes: ['/v1/acl/token/self'] }),
+  put('/v1/internal/acl/usage', (api) => api.noteUsage, {
+    ...question,
+    retry: 'after-loss',
+    exposes: ['/v1/acl/token/self'],
+  }),
   get('/v1/internal/acl/rights', (api) => api.readTokenRights, {
     exposes: ['/v1/acl/token/self', '/v1/acl/policy/'],
     permission: 'by-record',
@@ -73,24 +81,45 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ 
     get('/v1/acl/templated-policy/name/', (api) => api.readTemplate),
     post('/v1/acl/templated-policy/preview/', (api) => api.previewTemplate, {
       answeredBy: 'any-server',
-      isRepeatable: true,
+      retry: 'always',
     }),
   ]),
   ...sharing({ permission: aclWrite }, [
-    put('/v1/acl/token', (api) => api.createToken),
-    put('/v1/acl/token/', (api) => api.writeToken),
-    del('/v1/acl/token/', (api) => api.deleteToken),
-    put('/v1/acl/policy', (api) => api.createPolicy),
-    put('/v1/acl/policy/', (api) => api.updatePolicy),
-    del('/v1/acl/policy/', (api) => api.deletePolicy),
-    put('/v1/acl/role', (api) => api.writeRole),
-    put('/v1/acl/role/', (api) => api.writeRole),
-    del('/v1/acl/role/', (api) => api.deleteRole),
-    put('/v1/acl/auth-method', (api) => api.writeAuthMethod),
-    put('/v1/acl/auth-method/', (api) => api.writeAuthMethod),
-    del('/v1/acl/auth-method/', (api) => api.deleteAuthMethod),
-    put('/v1/acl/binding-rule', (api) => api.writeBindingRule),
-    put('/v1/acl/binding-rule/', (api) => api.writeBindingRule),
-    del('/v1/acl/binding-rule/', (api) => api.deleteBindingRule),
+    ...stamped(
+      (api) => api.replayToken,
+      [put('/v1/acl/token', (api) => api.createToken), put('/v1/acl/token/', (api) => api.writeToken)],
+    ),
+    ...stamped(
+      (api) => api.replayPolicy,
+      [put('/v1/acl/policy', (api) => api.createPolicy), put('/v1/acl/policy/', (api) => api.updatePolicy)],
+    ),
+    ...stamped(
+      (api) => api.replayRole,
+      [put('/v1/acl/role', (api) => api.writeRole), put('/v1/acl/role/', (api) => api.writeRole)],
+    ),
+    ...stamped(
+      (api) => api.replayAuthMethod,
+      [
+        put('/v1/acl/auth-method', (api) => api.writeAuthMethod),
+        put('/v1/acl/auth-method/', (api) => api.writeAuthMethod),
+      ],
+    ),
+    ...stamped(
+      (api) => api.replayBindingRule,
+      [
+        put('/v1/acl/binding-rule', (api) => api.writeBindingRule),
+        put('/v1/acl/binding-rule/', (api) => api.writeBindingRule),
+      ],
+    ),
+    ...stamped(
+      (api) => api.replayWrite,
+      [
+        del('/v1/acl/token/', (api) => api.deleteToken),
+        del('/v1/acl/policy/', (api) => api.deletePolicy),
+        del('/v1/acl/role/', (api) => api.deleteRole),
+        del('/v1/acl/auth-method/', (api) => api.deleteAuthMethod),
+        del('/v1/acl/binding-rule/', (api) => api.deleteBindingRule),
+      ],
+    ),
   ]),
 ])

@@ -10,6 +10,7 @@ export const cacheRoutes: readonly FeatureRoute<undefined, Publisher>[] = [
   get(streamPath, () => (publisher, call) => publisher.open(call), {
     permission: 'by-record',
     failsFast: true,
+    isReopened: true,
     scope: 'cluster',
     exposes: ['/v1/catalog/services', '/v1/health/service/', '/v1/kv/'],
   }),

@@ -3,7 +3,7 @@ import { gates } from '../../base/format-level.ts'
 import type { OwnerContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
 import { countMaxFor } from '../../api/count-limit.ts'
-import { errorReply } from '../../api/replies.ts'
+import { emptyReply, errorReply } from '../../api/replies.ts'
 import type { BoundRoute, Run } from '../../api/routing/route.ts'
 import * as checks from '../../api/v1/agent-checks.ts'
 import * as services from '../../api/v1/agent-services.ts'
@@ -22,8 +22,9 @@ import { ownerRoutes } from './routes.ts'
 import { checksMax, type Rules } from './registration.ts'
 import { checkTable } from './tables.ts'
 import { callerOf, targetOf } from './targets.ts'
+import type { Receipt } from '../../ports/stamp.ts'
 
-const ownerApi = { services, checks }
+const ownerApi = { services, checks, replayRemoval }
 export type OwnerApi = typeof ownerApi
 
 /** Only agents can set this header. In a registration it holds the address of the instance's host, and otherwise `-`. */
@@ -51,8 +52,14 @@ export interface LeaderParts extends Pick<Rules, 'isStarting'> {
 export function leaderHandlers(parts: LeaderParts): readonly BoundRoute[] {
   return ownerRoutes.map((route) => {
     const run = route.handler(ownerApi)
-    return [route, (call) => answer(parts, run, call)]
+    return [route, (call) => answer(parts, run, call), route.replay && replayRemoval.bind(undefined, parts)]
   })
+}
+
+/** After a conflict, the handler tries again without a receipt. */
+function replayRemoval(_context: unknown, _call: Call, { result }: Receipt): ApiReply {
+  if ('refused' in result || !result.done) throw failure('raft.outcome-unknown')
+  return emptyReply
 }
 
 async function answer(parts: LeaderParts, run: Run<OwnerContext>, call: Call): Promise<ApiReply> {
@@ -109,6 +116,7 @@ async function runAsOwner(
       isStarting,
       checksMaxFor,
       caller,
+      stamping: call.request,
       ...place,
     })
     const nodeName = checkOf(viewOf(registry.state), rest)?.node ?? parts.nodeName

@@ -27,6 +27,7 @@ import {
   type Rules,
 } from './registration.ts'
 import { catalogCommand, checkTable, hasInstanceRow, instanceOf, type View } from './tables.ts'
+import type { Stamping } from '../../ports/stamp.ts'
 
 /** The components that exist only on the leader. */
 export interface Leading {
@@ -44,6 +45,7 @@ export interface OwnerParts extends Rules {
   /** The IP address of the host that the request is about. Other hosts' checks are hidden from the request. */
   readonly host: string | undefined
   readonly caller: string
+  readonly stamping?: Stamping
 }
 
 /** An ID changed owner between the permission check and the write, so the request must be retried. */
@@ -191,7 +193,7 @@ export class ClusterOwner implements ServiceOwner {
   }
 
   async #write(command: Command): Promise<void> {
-    const { index, result } = await this.#parts.registry.write(command)
+    const { index, result } = await this.#parts.registry.write(command, undefined, this.#parts.stamping)
     if ('refused' in result || !result.done) throw new OwnerChangedError()
     this.appliedIndex = index
   }

@@ -22,12 +22,20 @@ export const ownerRoutes: readonly FeatureRoute<OwnerApi, OwnerContext>[] = shar
     exposes: ['/v1/agent/services', '/v1/agent/checks'],
   },
   [
-    owner.put(`${ownerPrefix}service/deregister/`, (api) => api.services.deregister),
-    owner.put(`${ownerPrefix}check/deregister/`, (api) => api.checks.deregister),
-    ...sharing({ isRepeatable: true }, [
+    ...owner.stamped(
+      (api) => api.replayRemoval,
+      [
+        owner.put(`${ownerPrefix}service/deregister/`, (api) => api.services.deregister),
+        owner.put(`${ownerPrefix}check/deregister/`, (api) => api.checks.deregister),
+      ],
+    ),
+    ...sharing({ retry: 'after-loss' }, [
       owner.put(`${ownerPrefix}service/register`, (api) => api.services.register),
       owner.put(`${ownerPrefix}service/maintenance/`, (api) => api.services.setMaintenance),
       owner.put(`${ownerPrefix}check/register`, (api) => api.checks.register),
+    ]),
+    // Like the renewal of a session, a heartbeat must not wait for a silent leader.
+    ...sharing({ retry: 'always' }, [
       owner.put(`${ownerPrefix}check/pass/`, (api) => api.checks.pass),
       owner.put(`${ownerPrefix}check/warn/`, (api) => api.checks.warn),
       owner.put(`${ownerPrefix}check/fail/`, (api) => api.checks.fail),
@@ -44,7 +52,7 @@ export const proberRoutes: readonly FeatureRoute<typeof proberApi, Coordinator>[
   {
     permission: 'none',
     scope: 'cluster',
-    isRepeatable: true,
+    retry: 'after-loss',
     isRateExempt: true,
     exposes: ['/v1/agent/checks'],
   },

@@ -142,7 +142,7 @@ const isWell = (timeline: Timeline): boolean =>
 /** A sidecar leaves with its service, so it is dismissed with it. */
 export async function dismissService(
   context: RegistryContext,
-  { rest: name, rights }: Call,
+  { rest: name, rights, request }: Call,
 ): Promise<ApiReply> {
   if (name === '')
     throw failure('api.bad-request', { reason: 'missing service name; use /v1/health/gone/NAME' })
@@ -151,7 +151,7 @@ export async function dismissService(
   if (gone) rights.require('service', 'write', gone.serviceName)
   const sidecar = (gone?.serviceName ?? name) + sidecarSuffix
   const names = rights.allows('service', 'write', sidecar) ? [name, sidecar] : [name]
-  return write(context, { type: 'dismiss-gone-services', names })
+  return write(context, request, { type: 'dismiss-gone-services', names })
 }
 
 const nowSeconds = (): number => Math.floor(Date.now() / 1_000)
@@ -230,3 +230,5 @@ function requireHistory(reply: ApiReply, state: StateReader): ApiReply {
       : 'the cluster keeps no health history; set limits.health_history_size above 0 on the servers'
   throw failure('api.not-found', { reason })
 }
+
+export { replayWrite } from '../../api/reading/registry-context.ts'

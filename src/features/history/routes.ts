@@ -4,7 +4,7 @@ import type * as handlers from './handlers.ts'
 
 type HistoryApi = typeof handlers
 
-const { get, del } = featureRoutes<HistoryApi, RegistryContext>()
+const { get, del, stamped } = featureRoutes<HistoryApi, RegistryContext>()
 
 export const historyRoutes: readonly FeatureRoute<HistoryApi, RegistryContext>[] = sharing(
   { permission: 'by-record', exposes: ['/v1/health/state/', '/v1/health/service/', '/v1/health/node/'] },
@@ -14,9 +14,14 @@ export const historyRoutes: readonly FeatureRoute<HistoryApi, RegistryContext>[]
     get('/v1/health/traffic-changes', (api) => api.readTrafficChanges, {
       exposes: ['/v1/config/', '/v1/connect/intentions', '/v1/catalog/node/', '/v1/catalog/service/'],
     }),
-    del('/v1/health/gone/', (api) => api.dismissService, {
-      permission: { resource: 'service', access: 'write', on: 'name-in-path' },
-      exposes: ['/v1/catalog/deregister'],
-    }),
+    ...stamped(
+      (api) => api.replayWrite,
+      [
+        del('/v1/health/gone/', (api) => api.dismissService, {
+          permission: { resource: 'service', access: 'write', on: 'name-in-path' },
+          exposes: ['/v1/catalog/deregister'],
+        }),
+      ],
+    ),
   ],
 )

@@ -13,6 +13,7 @@ export const notificationRoutes: readonly FeatureRoute<NotificationApi, Registry
     exposes: ['/v1/operator/autopilot/state'],
   }),
   post('/v1/operator/notifications/test', (api) => api.test, {
+    retry: 'never',
     permission: { resource: 'operator', access: 'write' },
     exposes: ['/v1/operator/autopilot/configuration'],
   }),
@@ -23,7 +24,7 @@ export const notificationRoutes: readonly FeatureRoute<NotificationApi, Registry
   ...sharing(
     {
       permission: 'by-record',
-      isRepeatable: true,
+      retry: 'after-loss',
       exposes: ['/v1/agent/maintenance', '/v1/agent/service/maintenance/'],
     },
     [

@@ -68,7 +68,7 @@ export async function setOverride(context: RegistryContext, call: Call): Promise
     count,
     isUrgent: () => isUrgent(registry.state, changes),
   })
-  return write(context, changeOverrides(changes, countMax), call.rights.author)
+  return write(context, call.request, changeOverrides(changes, countMax), call.rights.author)
 }
 
 /** A new leader must not treat an instance as absent just because it has not applied the registration yet. */

@@ -25,6 +25,7 @@ import { emptyReply, encodedReply, errorReply, jsonReply, notAllowed } from '../
 import { runSteps } from '../../base/steps.ts'
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import { askingNode } from '../../api/v1/session.ts'
+import type { Receipt } from '../../ports/stamp.ts'
 
 export function listQueries(context: RegistryContext, call: Call): Promise<ApiReply> {
   return read(context, call, {
@@ -35,40 +36,36 @@ export function listQueries(context: RegistryContext, call: Call): Promise<ApiRe
   })
 }
 
-export async function createQuery(context: RegistryContext, { request, rights }: Call): Promise<ApiReply> {
+export async function createQuery(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { request, rights } = call
   refuseForeign(request, context.registry.datacenter)
   const body = readPreparedQuery(request.body)
   if (body.id !== '') throw refusal('ID must be empty when creating a new prepared query')
   requireWrite(rights, body.query)
   const id = context.registry.newId()
-  const appliedIndex = await set(context, { id, isNew: true, query: body.query })
-  return { ...jsonReply({ ID: id }), appliedIndex }
+  return set(context, call, { id, isNew: true, query: body.query })
 }
 
 const nothing = Buffer.from('null')
 
-export async function updateQuery(
-  context: RegistryContext,
-  { request, rest, rights }: Call,
-): Promise<ApiReply> {
+export async function updateQuery(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { request, rest, rights } = call
   if (parts(rest).verb !== undefined) return notAllowed(request.method, ['GET'])
   refuseForeign(request, context.registry.datacenter)
   const id = idOf(rest, 'Prepared Query lookup failed: ')
   const body = readPreparedQuery(request.body.length === 0 ? nothing : request.body)
   requireWrite(rights, body.query)
   requireWrite(rights, context.registry.state.table(preparedQueries).get(id).run().value)
-  return { ...emptyReply, appliedIndex: await set(context, { id, isNew: false, query: body.query }) }
+  return set(context, call, { id, isNew: false, query: body.query })
 }
 
-export async function deleteQuery(
-  context: RegistryContext,
-  { request, rest, rights }: Call,
-): Promise<ApiReply> {
+export async function deleteQuery(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { request, rest, rights } = call
   if (parts(rest).verb !== undefined) return notAllowed(request.method, ['GET'])
   refuseForeign(request, context.registry.datacenter)
   const id = idOf(rest, 'Prepared Query lookup failed: ')
   requireWrite(rights, context.registry.state.table(preparedQueries).get(id).run().value)
-  return { ...emptyReply, appliedIndex: await set(context, { id, isNew: false, query: undefined }) }
+  return set(context, call, { id, isNew: false, query: undefined })
 }
 
 /** Queries without a name can be changed by everyone who knows their ID. */
@@ -77,18 +74,29 @@ function requireWrite(rights: Rights, query: PreparedQueryData | undefined): voi
 }
 
 async function set(
-  { registry }: RegistryContext,
+  context: RegistryContext,
+  call: Call,
   command: Omit<SetPreparedQueryCommand, 'type'>,
-): Promise<number> {
+): Promise<ApiReply> {
   if (command.query) checkTemplate(command.query)
   const type = command.query?.search.connect ? 'set-connect-query' : 'set-prepared-query'
-  const { index, result } = await registry.write({ type, ...command })
+  const stamping = { guard: call.request.guard, recordId: command.id }
+  const { index, result } = await context.registry.write({ type, ...command }, undefined, stamping)
+  return replayQuery(context, call, { position: index, result, recordId: command.id })
+}
+
+export function replayQuery(
+  { registry }: RegistryContext,
+  { request }: Call,
+  { position, result, recordId }: Receipt,
+): ApiReply {
+  const isNew = request.method === 'POST'
   if ('refused' in result) {
     // Consul looks up the query before the write, and reports all other errors when it applies the write.
-    const isUnknown = !command.isNew && !registry.state.table(preparedQueries).get(command.id).run().value
+    const isUnknown = !isNew && !registry.state.table(preparedQueries).get(recordId).run().value
     throw refusal(isUnknown ? result.refused : `raft apply failed: ${result.refused}`)
   }
-  return index
+  return { ...(isNew ? jsonReply({ ID: recordId }) : emptyReply), appliedIndex: position }
 }
 
 /** A query by its ID, or the result of `/execute` and `/explain` for a name. */

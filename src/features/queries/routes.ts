@@ -3,7 +3,7 @@ import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
 import type { QueryApi } from './api.ts'
 
-const { get, put, post, del } = featureRoutes<QueryApi, RegistryContext>()
+const { get, put, post, del, stamped } = featureRoutes<QueryApi, RegistryContext>()
 
 /** A query may find its instances in another datacenter, which the response names. */
 function datacenterInReply(body: Buffer): string | undefined {
@@ -14,7 +14,7 @@ export const queryRoutes: readonly FeatureRoute<QueryApi, RegistryContext>[] = s
   { scope: 'cluster', permission: 'by-record' },
   [
     get('/v1/query', (api) => api.listQueries),
-    post('/v1/query', (api) => api.createQuery),
+    ...stamped((api) => api.replayQuery, [post('/v1/query', (api) => api.createQuery)]),
     get('/v1/query/', (api) => api.readQuery, {
       wantsCallerAddress: true,
       wantsNodeName: true,
@@ -22,8 +22,10 @@ export const queryRoutes: readonly FeatureRoute<QueryApi, RegistryContext>[] = s
       datacenterInReply,
       consumes: { kind: 'query', suffix: '/execute' },
     }),
-    put('/v1/query/', (api) => api.updateQuery),
-    del('/v1/query/', (api) => api.deleteQuery),
+    ...stamped(
+      (api) => api.replayQuery,
+      [put('/v1/query/', (api) => api.updateQuery), del('/v1/query/', (api) => api.deleteQuery)],
+    ),
     get('/v1/internal/query/', (api) => api.followQuery, {
       wantsNodeName: true,
       exposes: ['/v1/query/*/execute'],

@@ -26,6 +26,7 @@ import { MeasuredStore } from './raft-metrics.ts'
 import { checkRecovery } from './recovery-check.ts'
 import { finishRecovery, readPeersFile } from './recovery.ts'
 import { watchedSnapshots, type Timeline } from './timeline.ts'
+import type { Receipts } from '../receipts/receipts.ts'
 
 export interface RaftNodeParts {
   readonly config: AgentConfig
@@ -34,6 +35,7 @@ export interface RaftNodeParts {
   readonly network: Pick<Network, 'servers' | 'credentials' | 'link'>
   readonly grpc: GrpcServer
   readonly state: StateStore
+  readonly receipts: Receipts
   readonly onFatal: (error: Error) => void
 }
 
@@ -76,7 +78,7 @@ export async function joinRaft(
       store: new MeasuredStore(disk ?? new MemoryLogStore(), { ...tools, timeline }),
       snapshots: measuredSnapshots(watchedSnapshots(snapshots, timeline), tools),
       transport: measuredTransport(transport, tools),
-      machine: measuredMachine(agreement.samples.watching(stateMachine(state)), tools),
+      machine: measuredMachine(agreement.samples.watching(stateMachine(state, parts.receipts)), tools),
       clock,
       random,
       log: raftLog,

@@ -7,7 +7,8 @@ import { coreCommands, hasLevel4Service, isCoreType, otherNumbers } from './core
 import { registrationOf, rowOf } from './registration-row.ts'
 
 const kvSet = coreCommands['kv-set'].number
-const { timed, authored, registrationRow, registrationWithPorts, transactionWithPorts } = otherNumbers
+const { timed, authored, stamped, registrationRow, registrationWithPorts, transactionWithPorts } =
+  otherNumbers
 const typesByByte = new Map<number, string>([
   ...Object.entries(coreCommands).map(([type, { number }]) => [number, type] as const),
   [registrationWithPorts, 'register'],
@@ -17,32 +18,49 @@ type KvSetBody = [key: string, value: Buffer, flags: number | bigint, cas: numbe
 
 const timeBytes = 5
 const authorStart = timeBytes + 3
+export const stampKeyBytes = 16
+const recordIdStart = stampKeyBytes + 2
+/** The longest ID is the name of an auth method, with 128 characters. */
+const recordIdBytesMax = 200
 const noTables = new Schema([])
+
+export interface EntryStamp {
+  /** One character for each byte. */
+  readonly key: string
+  readonly recordId: string
+}
 
 const packr = new Packr({ useRecords: false })
 
 /**
  * The same command always gives the same bytes. The caller may keep the buffer. `writtenAt` is in seconds since 1970, and
  * requires the level of `limit-key-versions`. `formatLevel` is that of the cluster. Commands of tables need the `schema`.
+ * A `stamp` requires `writtenAt` and `gates.stamps`.
  */
 export function encodeCommand(
   command: Command,
   writtenAt?: number,
   formatLevel = firstLevel,
   schema = noTables,
+  stamp?: EntryStamp,
 ): Buffer {
   if (command.type === 'kv-set') {
     const { key, value, flags, cas } = command
-    return encode(kvSet, [key, value, flags, cas] satisfies KvSetBody, writtenAt)
+    return encode(kvSet, [key, value, flags, cas] satisfies KvSetBody, writtenAt, stamp)
   }
   if (command.type === 'register' && formatLevel >= gates.registrationRows) {
     const row = rowOf(command)
-    if (row) return encode(registrationRow, row, writtenAt)
+    if (row) return encode(registrationRow, row, writtenAt, stamp)
   }
   const { type, ...body } = command
   if (hasLevel4Service(command))
-    return encode(type === 'transaction' ? transactionWithPorts : registrationWithPorts, body, writtenAt)
-  return encode((isCoreType(type) ? coreCommands[type] : schema.command(type)).number, body, writtenAt)
+    return encode(
+      type === 'transaction' ? transactionWithPorts : registrationWithPorts,
+      body,
+      writtenAt,
+      stamp,
+    )
+  return encode((isCoreType(type) ? coreCommands[type] : schema.command(type)).number, body, writtenAt, stamp)
 }
 
 /** In seconds since 1970. Undefined if the entry does not have it. */
@@ -51,11 +69,23 @@ export function timeOf(bytes: Buffer): number | undefined {
 }
 
 export function authorOf(bytes: Buffer): Author | undefined {
-  const end = commandStart(bytes)
+  const end = stampStart(bytes)
   return end > timeBytes ? bytes.toString('utf8', authorStart, end) : undefined
 }
 
+export function stampOf(bytes: Buffer): EntryStamp | undefined {
+  const at = stampStart(bytes)
+  if (bytes[at] !== stamped) return undefined
+  const key = bytes.toString('latin1', at + 1, at + 1 + stampKeyBytes)
+  return { key, recordId: bytes.toString('utf8', at + recordIdStart, commandStart(bytes)) }
+}
+
 function commandStart(bytes: Buffer): number {
+  const at = stampStart(bytes)
+  return bytes[at] === stamped ? at + recordIdStart + bytes.readUInt8(at + recordIdStart - 1) : at
+}
+
+function stampStart(bytes: Buffer): number {
   if (bytes[0] !== timed) return 0
   return bytes[timeBytes] === authored ? authorStart + bytes.readUInt16BE(timeBytes + 1) : timeBytes
 }
@@ -82,12 +112,20 @@ export function decodeCommand(bytes: Buffer, schema = noTables): Command {
   return { type, ...packr.unpack(bytes, body) }
 }
 
-function encode(type: number, body: unknown, writtenAt: number | undefined): Buffer {
-  const at = writtenAt === undefined ? 0 : timeBytes
+function encode(type: number, body: unknown, writtenAt?: number, stamp?: EntryStamp): Buffer {
+  const idBytes = stamp ? Buffer.byteLength(stamp.recordId) : 0
+  if (idBytes > recordIdBytesMax) throw new Error(`a record ID of ${idBytes} bytes does not fit in a stamp`)
+  const at = writtenAt === undefined ? 0 : timeBytes + (stamp ? recordIdStart + idBytes : 0)
   const bytes = packr.pack(body, RESERVE_START_SPACE | (at + 1))
   if (writtenAt !== undefined) {
     bytes[0] = timed
     bytes.writeUInt32BE(writtenAt, 1)
+  }
+  if (stamp) {
+    bytes[timeBytes] = stamped
+    bytes.write(stamp.key, timeBytes + 1, 'latin1')
+    bytes[timeBytes + recordIdStart - 1] = idBytes
+    if (idBytes > 0) bytes.write(stamp.recordId, timeBytes + recordIdStart)
   }
   bytes[at] = type
   return bytes

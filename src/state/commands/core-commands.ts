@@ -34,6 +34,8 @@ export const otherNumbers = {
   timed: 11,
   /** After the time, an entry may have this number, two bytes with a length, and its author. */
   authored: 93,
+  /** Then it may have this number, the key of its stamp, a byte with a length, and the ID of a record. */
+  stamped: 94,
   /** A registration as a row, which format level 3 permits. */
   registrationRow: 12,
   /** These two have the bodies of `register` and `transaction`, with a service that has named ports, `Proxy` or `Connect`. */

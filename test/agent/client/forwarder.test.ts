@@ -37,7 +37,12 @@ function clientAgent({ servers, ask, rate = () => ({ perSecond: Infinity, burst:
   const lost: ((address: string) => void)[] = []
   const connected = new Set<string>()
   const isReady = (address: string): boolean => connected.has(address) || !connected.add(address)
-  const link: Partial<AgentLink> = { request: ask, onLost: (run) => void lost.push(run), isReady }
+  const link: Partial<AgentLink> = {
+    request: ask,
+    onLost: (run) => void lost.push(run),
+    isReady,
+    arrivalsFrom: () => 0,
+  }
   const telemetry = new Telemetry(
     { clock, wallNowMs: () => clock.nowMs(), table: metricTable },
     { prefix: 'consul' },
@@ -52,7 +57,7 @@ function clientAgent({ servers, ask, rate = () => ({ perSecond: Infinity, burst:
       metrics: telemetry,
       elsewhere: ({ query }) => /dc=(\w+)/.exec(query)?.[1],
     },
-    { holdMs: 7_000, rebalanceMs: 120_000, answerMs: 60_000, rate },
+    { holdMs: 7_000, rebalanceMs: 120_000, raftMultiplier: 1, answerMs: 60_000, rate },
   )
   const lose = (address: string): void => lost.forEach((run) => run(address))
   return { handle: classified(handle), clock, warnings, telemetry, lose }

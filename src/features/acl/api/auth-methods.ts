@@ -83,7 +83,7 @@ export async function writeAuthMethod(context: AclContext, { request, rest }: Ca
     ...(type === 'oidc' && { salt: context.registry.newId() }),
   }
   await check(context, data)
-  return save(context, { kind: 'authMethods', id: name, data }, authMethodJson)
+  return save(context, request, { kind: 'authMethods', id: name, data }, authMethodJson)
 }
 
 /** Writing back a copy that was read without `acl:write`, and so has redacted secrets, would break all logins. */

@@ -66,7 +66,12 @@ export async function writeBindingRule(context: AclContext, { request, rest }: C
     bindVariable: body.bindVariable,
   }
   checkRule(data, await authMethodOf(method, context), context)
-  return save(context, { kind: 'bindingRules', id: data.id, data, existing, method }, bindingRuleJson)
+  return save(
+    context,
+    request,
+    { kind: 'bindingRules', id: data.id, data, existing, method },
+    bindingRuleJson,
+  )
 }
 
 function typeOf(text: string): BindingRuleData['bindType'] {

@@ -12,6 +12,8 @@ import { isPrimary, refusal, type AclContext } from './context.ts'
 import { nameOf } from './names.ts'
 import type { Call } from '../../../api/call.ts'
 import { jsonReply } from '../../../api/replies.ts'
+import type { Receipt } from '../../../ports/stamp.ts'
+import { savedRecord } from './replays.ts'
 
 export async function bootstrap(context: AclContext, { request }: Call): Promise<ApiReply> {
   const { registry } = context
@@ -40,13 +42,23 @@ export async function bootstrap(context: AclContext, { request }: Call): Promise
     },
     registry,
   )
-  const { index, result } = await registry.write({ type: 'bootstrap-access', token, resetIndex })
+  const { index, result } = await registry.write({ type: 'bootstrap-access', token, resetIndex }, undefined, {
+    guard: request.guard,
+    recordId: token.accessorId,
+  })
   if ('refused' in result) throw refusal(result.refused)
   if (!result.done) throw noLongerAllowed(access.bootstrappedAt)
   const record = access.one('tokens', token.accessorId).run().value
   if (!record) throw refusal('the token was deleted right after it was written')
   const body = { ID: secretId, ...tokenJson(record, nameOf(access)) }
   return { ...jsonReply(body), appliedIndex: index }
+}
+
+export function replayBootstrap(context: AclContext, call: Call, receipt: Receipt): ApiReply {
+  const { access } = context.registry.state
+  if ('done' in receipt.result && !receipt.result.done) throw noLongerAllowed(access.bootstrappedAt)
+  const record = savedRecord('tokens', context, call, receipt)
+  return jsonReply({ ID: record.secretId, ...tokenJson(record, nameOf(access)) })
 }
 
 /** Clients match this text. */

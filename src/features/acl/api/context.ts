@@ -16,6 +16,7 @@ import { askInPrimary } from '../../../api/remote-datacenter.ts'
 import { doneReply, errorReply, jsonReply } from '../../../api/replies.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Run } from '../../../api/routing/route.ts'
+import type { Stamping } from '../../../ports/stamp.ts'
 
 export interface AclContext extends RegistryContext {
   readonly acl: AclSettings
@@ -53,18 +54,27 @@ export function refusal(reason: string): RegistryError {
 
 export const missing = (what: string): RegistryError => badRequest(`Missing ${what}`)
 
-async function change({ registry }: AclContext, command: Omit<ChangeAccessCommand, 'type'>): Promise<number> {
-  const { index, result } = await registry.write({ type: 'change-access', ...command })
+async function change(
+  { registry }: AclContext,
+  stamping: Stamping,
+  command: Omit<ChangeAccessCommand, 'type'>,
+): Promise<number> {
+  const { index, result } = await registry.write({ type: 'change-access', ...command }, undefined, stamping)
   if ('refused' in result) throw refusal(result.refused)
   return index
 }
 
 /** Deletes one record. */
-export async function remove(context: AclContext, kind: AccessKind, id: string): Promise<ApiReply> {
+export async function remove(
+  context: AclContext,
+  request: Stamping,
+  kind: AccessKind,
+  id: string,
+): Promise<ApiReply> {
   const deletion = { kind, id: foldCase(id) }
   context.deletions.add(deletion)
   try {
-    return doneReply(true, await change(context, { set: {}, remove: { [kind]: [id] } }))
+    return doneReply(true, await change(context, request, { set: {}, remove: { [kind]: [id] } }))
   } finally {
     context.deletions.delete(deletion)
   }
@@ -83,6 +93,7 @@ interface Saved<K extends AccessKind> {
 /** Writes one record and returns it. Rejects a write that would undo a deletion which precedes it in the log. */
 export async function save<K extends AccessKind>(
   context: AclContext,
+  { guard }: Stamping,
   { kind, id, data, existing, method }: Saved<K>,
   toJson: (record: AccessRecord<K>) => object,
 ): Promise<ApiReply> {
@@ -90,7 +101,7 @@ export async function save<K extends AccessKind>(
   if (existing || method) await context.registry.readBarrier('default')
   if (method) refuseDeleted(context, { kind: 'authMethods', id: method.name }, method)
   if (existing) refuseDeleted(context, { kind, id }, existing)
-  const appliedIndex = await change(context, { set: { [kind]: [data] }, remove: {} })
+  const appliedIndex = await change(context, { guard, recordId: id }, { set: { [kind]: [data] }, remove: {} })
   const record = context.registry.state.access.one(kind, id).run().value
   if (!record) throw refusal('the record was deleted right after it was written')
   return { ...jsonReply(toJson(record)), appliedIndex }
@@ -110,10 +121,10 @@ interface Named {
 
 /** Handles the deletion of the record that the path names. */
 export function deletes<K extends AccessKind>(kind: K, { noun, id }: Named): Run<AclContext> {
-  return async (context, { rest }) => {
+  return async (context, { request, rest }) => {
     if (rest === '') throw missing(id)
     if (!context.registry.state.access.one(kind, rest).run().value) throw cannotDelete(noun)
-    return remove(context, kind, rest)
+    return remove(context, request, kind, rest)
   }
 }
 

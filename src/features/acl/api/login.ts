@@ -13,6 +13,7 @@ import { nameOf } from './names.ts'
 import type { Call } from '../../../api/call.ts'
 import { tokenOf } from '../../../api/rights.ts'
 import { tokenBySecret } from './tokens.ts'
+import type { Stamping } from '../../../ports/stamp.ts'
 
 /** A JWT contains JSON, which is parsed before its signature is verified. */
 const bearerTokenMax = 131_072
@@ -25,7 +26,7 @@ export async function login(context: AclContext, { request }: Call): Promise<Api
       `BearerToken has ${BearerToken.length} characters, but at most ${bearerTokenMax} are allowed`,
     )
   }
-  return logInWith(context, AuthMethod, { bearerToken: BearerToken.trim(), note: noteOf(Meta) })
+  return logInWith(context, request, AuthMethod, { bearerToken: BearerToken.trim(), note: noteOf(Meta) })
 }
 
 /** The login's metadata, formatted for the token's description. */
@@ -37,7 +38,12 @@ interface Login {
   readonly note: string
 }
 
-async function logInWith(context: AclContext, methodName: string, given: Login): Promise<ApiReply> {
+async function logInWith(
+  context: AclContext,
+  request: Stamping,
+  methodName: string,
+  given: Login,
+): Promise<ApiReply> {
   const { registry } = context
   const current = registry.state.access.one('authMethods', methodName)
   const record = current.run().value
@@ -45,7 +51,7 @@ async function logInWith(context: AclContext, methodName: string, given: Login):
   const method = await authMethodOf(record, context)
   const identity = await method.login(given.bearerToken)
   // An issuer can take seconds to respond, and the auth method may have stopped trusting it in the meantime.
-  if (current.run().value !== record) return logInWith(context, methodName, given)
+  if (current.run().value !== record) return logInWith(context, request, methodName, given)
   const bindings = bindingsFor(identity, rulesFor(context, record, method, identity), context)
   if (allowsNothing(bindings)) {
     const withheld = identity.withheld?.join(', ')
@@ -53,7 +59,7 @@ async function logInWith(context: AclContext, methodName: string, given: Login):
     throw failure('access.refused', { reason: `no binding rule matches${hint}` })
   }
   const description = `token created via login${given.note}`
-  return saveLogin(context, record, {
+  return saveLogin(context, request, record, {
     accessorId: registry.newId(),
     description,
     bindings,
@@ -86,6 +92,7 @@ interface Admission extends Pick<TokenData, 'accessorId' | 'description' | 'pers
 /** Creates the token and returns it as the response. */
 export function saveLogin(
   context: AclContext,
+  request: Stamping,
   method: AuthMethodRecord,
   { accessorId, description, person, bindings, ttlMs }: Admission,
 ): Promise<ApiReply> {
@@ -104,6 +111,7 @@ export function saveLogin(
   }
   return save(
     context,
+    request,
     { kind: 'tokens', id: accessorId, data: withHashes(token, registry), method },
     (saved) => tokenJson(saved, nameOf(registry.state.access)),
   )
@@ -120,7 +128,7 @@ export async function logout(context: AclContext, call: Call): Promise<ApiReply>
   if (token.authMethod === '') {
     throw failure('access.refused', { reason: "token wasn't created via login" })
   }
-  return remove(context, 'tokens', token.accessorId)
+  return remove(context, call.request, 'tokens', token.accessorId)
 }
 
 export function requireLocalTokens(context: AclContext): void {

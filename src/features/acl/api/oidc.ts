@@ -95,7 +95,13 @@ export async function finishOidcLogin(context: AclContext, { request }: Call): P
   }
   const description = `token created via OIDC login${note}`
   const ttlMs = record.maxTokenTtlMs || defaultTtlMs
-  const reply = await saveLogin(context, record, { accessorId, description, bindings, ttlMs, person })
+  const reply = await saveLogin(context, request, record, {
+    accessorId,
+    description,
+    bindings,
+    ttlMs,
+    person,
+  })
   log.info('a user logged in', { method: record.name, person, token: accessorId })
   return reply
 }

@@ -22,6 +22,7 @@ import {
 import type { Call } from '../../../api/call.ts'
 import { read } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
+import type { Stamping } from '../../../ports/stamp.ts'
 
 export function listPolicies(context: AclContext, call: Call): Promise<ApiReply> {
   return read(context, call, {
@@ -57,7 +58,7 @@ export const createPolicy = inPrimary((context, { request }) => {
   if (body.id !== '') {
     throw failure('api.bad-request', { reason: 'Cannot specify the ID when creating a new policy' })
   }
-  return savePolicy(context, body)
+  return savePolicy(context, request, body)
 })
 
 export const updatePolicy = inPrimary((context, { request, rest }) => {
@@ -65,12 +66,12 @@ export const updatePolicy = inPrimary((context, { request, rest }) => {
   if (body.id !== '' && body.id !== rest) {
     throw failure('api.bad-request', { reason: 'Policy ID in URL and payload do not match' })
   }
-  return savePolicy(context, { ...body, id: rest })
+  return savePolicy(context, request, { ...body, id: rest })
 })
 
 type Body = ReturnType<typeof readPolicyBody>
 
-function savePolicy(context: AclContext, body: Body): Promise<ApiReply> {
+function savePolicy(context: AclContext, request: Stamping, body: Body): Promise<ApiReply> {
   const { registry } = context
   const { name, description, rules, datacenters } = body
   const existing = body.id === '' ? undefined : registry.state.access.one('policies', body.id).run().value
@@ -87,7 +88,7 @@ function savePolicy(context: AclContext, body: Body): Promise<ApiReply> {
   const id = existing?.id ?? registry.newId()
   const hash = registry.hashOf(JSON.stringify([name, description, rules, datacenters]))
   const data = { id, name, description, rules, datacenters, hash }
-  return save(context, { kind: 'policies', id, data, existing }, policyJson)
+  return save(context, request, { kind: 'policies', id, data, existing }, policyJson)
 }
 
 function checkName(name: string): void {
@@ -126,11 +127,11 @@ function checkBuiltIn({ rules, datacenters }: Body, existing: PolicyRecord | und
   }
 }
 
-export const deletePolicy = inPrimary(async (context, { rest }) => {
+export const deletePolicy = inPrimary(async (context, { request, rest }) => {
   if (rest === '') throw missing('policy ID')
   const policy = context.registry.state.access.one('policies', rest).run().value
   if (!policy) throw cannotDelete('policy')
   const builtIn = builtInPolicies.find(({ id }) => id === policy.id)
   if (builtIn) throw refusal(`Delete operation not permitted on the builtin ${builtIn.name} policy`)
-  return remove(context, 'policies', policy.id)
+  return remove(context, request, 'policies', policy.id)
 })

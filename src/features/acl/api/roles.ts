@@ -71,7 +71,9 @@ export const writeRole = inPrimary((context, { request, rest }) => {
   const id = existing?.id ?? registry.newId()
   const hash = registry.hashOf(JSON.stringify([name, description, grants]))
   const data = { id, name, description, ...grants, hash }
-  return save(context, { kind: 'roles', id, data, existing }, (role) => roleJson(role, nameOf(access)))
+  return save(context, request, { kind: 'roles', id, data, existing }, (role) =>
+    roleJson(role, nameOf(access)),
+  )
 })
 
 export const deleteRole = inPrimary(deletes('roles', { noun: 'role', id: 'role ID' }))

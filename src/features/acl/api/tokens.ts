@@ -30,6 +30,7 @@ import type { QueryString } from '../../../api/query-string.ts'
 import { read } from '../../../api/reading/registry-context.ts'
 import type { Visibility } from '../../../api/reading/visibility.ts'
 import { tokenOf } from '../../../api/rights.ts'
+import type { Stamping } from '../../../ports/stamp.ts'
 
 const hidden = '<hidden>'
 
@@ -147,7 +148,7 @@ export async function createToken(context: AclContext, call: Call): Promise<ApiR
   const body = readTokenBody(call.request.body)
   if (body.Local && !hasLocalTokens(context)) throw refusal('Local tokens are disabled')
   if (!body.Local && !isPrimary(context)) return askPrimary(context, call)
-  return saveToken(context, newToken(body, context.registry))
+  return saveToken(context, call.request, newToken(body, context.registry))
 }
 
 /** `PUT /v1/acl/token/:id`, and `…/clone`. */
@@ -163,8 +164,8 @@ export async function writeToken(context: AclContext, call: Call): Promise<ApiRe
   if (!token || isExpired(token, registry.nowMs())) {
     throw verb ? failure('access.unknown-token') : refusal(`Cannot find token ${JSON.stringify(id)}`)
   }
-  if (verb) return saveToken(context, copyOf(context, token, body.Description))
-  return saveToken(context, changedToken(body, token, registry), token)
+  if (verb) return saveToken(context, call.request, copyOf(context, token, body.Description))
+  return saveToken(context, call.request, changedToken(body, token, registry), token)
 }
 
 function copyOf({ registry }: AclContext, token: TokenRecord, description: string): TokenData {
@@ -179,10 +180,15 @@ function copyOf({ registry }: AclContext, token: TokenRecord, description: strin
   return withHashes({ ...data, ...fresh }, registry)
 }
 
-function saveToken(context: AclContext, data: TokenData, existing?: TokenRecord): Promise<ApiReply> {
+function saveToken(
+  context: AclContext,
+  request: Stamping,
+  data: TokenData,
+  existing?: TokenRecord,
+): Promise<ApiReply> {
   const { access } = context.registry.state
   const method = access.one('authMethods', data.authMethod).run().value
-  return save(context, { kind: 'tokens', id: data.accessorId, data, existing, method }, (token) =>
+  return save(context, request, { kind: 'tokens', id: data.accessorId, data, existing, method }, (token) =>
     tokenJson(token, nameOf(access)),
   )
 }
@@ -199,5 +205,5 @@ export async function deleteToken(context: AclContext, call: Call): Promise<ApiR
     throw refusal("Deletion of the request's authorization token is not permitted")
   }
   await markDeleted(context.registry, [token])
-  return remove(context, 'tokens', token.accessorId)
+  return remove(context, request, 'tokens', token.accessorId)
 }

@@ -21,15 +21,15 @@ export const serverRoutes: readonly FeatureRoute<typeof handlers, CaContext>[] =
     get(rootsPath, (api) => api.listAllRoots, { permission: 'none', isCopied: true }),
     ...sharing({ permission: operatorWrite }, [
       get(configurationPath, (api) => api.readConfiguration),
-      put(configurationPath, (api) => api.setConfiguration),
+      put(configurationPath, (api) => api.setConfiguration, { retry: 'never' }),
       post(intermediatePath, (api) => api.signIntermediate, {
-        isRepeatable: true,
+        retry: 'always',
         exposes: [configurationPath],
       }),
     ]),
     post(signPath, (api) => api.signLeaf, {
       permission: 'by-record',
-      isRepeatable: true,
+      retry: 'always',
       exposes: [leafPath],
     }),
   ],

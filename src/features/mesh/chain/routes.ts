@@ -10,7 +10,7 @@ export const chainRoutes: readonly FeatureRoute<typeof handlers, RegistryContext
   [
     get('/v1/discovery-chain/', (api) => api.getChain, { isCopied: true }),
     // A read that uses POST, because the overrides are in the body.
-    post('/v1/discovery-chain/', (api) => api.postChain, { answeredBy: 'any-server', isRepeatable: true }),
+    post('/v1/discovery-chain/', (api) => api.postChain, { answeredBy: 'any-server', retry: 'always' }),
     get('/v1/internal/mesh/defaults/', (api) => api.getDefaults, {
       isCopied: true,
       exposes: ['/v1/config/service-defaults/*'],

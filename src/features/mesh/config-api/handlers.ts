@@ -5,7 +5,7 @@ import { selectorsOf, type Fields } from '../../../api/filter/fields.ts'
 import { filterOf } from '../../../api/filter/filter.ts'
 import { countMaxFor } from '../../../api/count-limit.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
-import { read, write } from '../../../api/reading/registry-context.ts'
+import { read, replayWrite, write } from '../../../api/reading/registry-context.ts'
 import { visibleToAll } from '../../../api/reading/visibility.ts'
 import { errorReply } from '../../../api/replies.ts'
 import type { Budget } from '../../../base/budget.ts'
@@ -34,6 +34,7 @@ import { unsupportedKind } from '../entries/unsupported.ts'
 import { patternsBudget } from '../entries/validation/patterns.ts'
 import { acceptContents, acceptInSteps } from '../entries/validation/validate.ts'
 import { warnedWrite } from '../writes/warned-write.ts'
+import type { Receipt } from '../../../ports/stamp.ts'
 
 export { listExported } from './exported.ts'
 export { readChanges } from './changes.ts'
@@ -139,8 +140,7 @@ export const deleteEntry = inPrimary<MeshContext>(async (context, call) => {
   if (name === undefined)
     throw failure('api.not-found', { reason: 'Must provide both a kind and name to delete' })
   const cas = casOf(call)
-  const reply = await applyChanges(context, call, [{ delete: idToDelete(kind, name), cas }])
-  return cas === undefined ? { ...reply, body: Buffer.from('{}') } : reply
+  return applyChanges(context, call, [{ delete: idToDelete(kind, name), cas }])
 })
 
 function idToDelete(given: unknown, name: string): EntryId {
@@ -206,9 +206,10 @@ function refuseGatewayModes(entry: EntryData): void {
 
 async function applyChanges(
   context: MeshContext,
-  { rights, request }: Call,
+  call: Call,
   changes: readonly EntryChange[],
 ): Promise<ApiReply> {
+  const { rights, request } = call
   refuseForeign(request, context.registry.datacenter)
   // Validating may have taken seconds.
   if (rights.areOutdated) await rights.renew()
@@ -226,8 +227,18 @@ async function applyChanges(
     for (const entry of written) refuseGatewayModes(entry)
   const deleted = changes.flatMap((change) => ('delete' in change ? [change.delete] : []))
   const reply = await warnedWrite(context, { rights, written, deleted }, () =>
-    write(context, changeEntries(changes, countMax), rights.author),
+    write(context, request, changeEntries(changes, countMax), rights.author),
   )
+  return changesReply(context, call, reply)
+}
+
+/** Without the warnings of the first reply. */
+export function replayChanges(context: MeshContext, call: Call, receipt: Receipt): ApiReply {
+  return changesReply(context, call, replayWrite(context, call, receipt))
+}
+
+function changesReply(context: MeshContext, call: Call, reply: ApiReply): ApiReply {
+  const body = call.request.method === 'DELETE' && casOf(call) === undefined ? Buffer.from('{}') : reply.body
   // The CLI of release 0.4.0 derives a warning from this header.
-  return { ...reply, headers: { ...reply.headers, [defaultPolicyHeader]: context.defaultPolicy } }
+  return { ...reply, body, headers: { ...reply.headers, [defaultPolicyHeader]: context.defaultPolicy } }
 }

@@ -7,21 +7,26 @@ import type { MeshContext } from '../entries/primary.ts'
 export const changesPath = '/v1/internal/config-changes'
 export const consentPath = '/v1/config-accept-primary'
 
-const { get, put, del } = featureRoutes<typeof handlers, MeshContext>()
+const { get, put, del, stamped } = featureRoutes<typeof handlers, MeshContext>()
 
 export const entryRoutes: readonly FeatureRoute<typeof handlers, MeshContext>[] = sharing(
   { permission: 'by-record' },
   [
     get('/v1/config/', (api) => api.readEntries, { isCopied: true, isShareable: true }),
-    put('/v1/config', (api) => api.putEntry),
-    del('/v1/config/', (api) => api.deleteEntry),
-    put('/v1/config-batch', (api) => api.applyBatch, { exposes: ['/v1/config', '/v1/config/'] }),
+    ...stamped(
+      (api) => api.replayChanges,
+      [
+        put('/v1/config', (api) => api.putEntry),
+        del('/v1/config/', (api) => api.deleteEntry),
+        put('/v1/config-batch', (api) => api.applyBatch, { exposes: ['/v1/config', '/v1/config/'] }),
+      ],
+    ),
     get('/v1/exported-services', (api) => api.listExported),
     get(changesPath, (api) => api.readChanges, { exposes: ['/v1/config/'] }),
     // This endpoint can cause any config entry or intention to be deleted.
     put(consentPath, (api) => api.acceptPrimary, {
       permission: aclWrite,
-      isRepeatable: true,
+      retry: 'after-loss',
       exposes: ['/v1/config/'],
     }),
     // Not cached on client agents, because the response may contain private keys.

@@ -6,7 +6,7 @@ import type { ApiReply } from '../../../ports/request.ts'
 import type { MeshContext } from '../entries/primary.ts'
 import type { IntentionApi } from './server.ts'
 
-const { get, put, post, del } = featureRoutes<IntentionApi, MeshContext>()
+const { get, put, post, del, stamped } = featureRoutes<IntentionApi, MeshContext>()
 
 export const matchPattern = '/v1/connect/intentions/match'
 export const checkPattern = '/v1/connect/intentions/check'
@@ -28,11 +28,16 @@ export const intentionRoutes: readonly FeatureRoute<IntentionApi, MeshContext>[]
     get('/v1/internal/ui/gateway-intentions/', (api) => api.listForGateway, {
       permission: { resource: 'service', access: 'read', on: 'name-in-path' },
     }),
-    put('/v1/connect/intentions/exact', (api) => api.putByNames),
-    del('/v1/connect/intentions/exact', (api) => api.deleteByNames),
-    post('/v1/connect/intentions', (api) => api.createWithId),
-    put('/v1/connect/intentions/', (api) => api.updateById),
-    del('/v1/connect/intentions/', (api) => api.deleteById),
+    ...stamped(
+      (api) => api.replayChange,
+      [
+        put('/v1/connect/intentions/exact', (api) => api.putByNames),
+        del('/v1/connect/intentions/exact', (api) => api.deleteByNames),
+        post('/v1/connect/intentions', (api) => api.createWithId),
+        put('/v1/connect/intentions/', (api) => api.updateById),
+        del('/v1/connect/intentions/', (api) => api.deleteById),
+      ],
+    ),
   ],
 )
 

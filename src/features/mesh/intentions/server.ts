@@ -15,6 +15,7 @@ export { intentionMethods as consulMethods } from './consul-methods.ts'
 
 const api = {
   ...reads,
+  replayChange: writes.replayChange,
   putByNames: inPrimary(writes.putByNames),
   deleteByNames: inPrimary(writes.deleteByNames),
   createWithId: inPrimary(writes.createWithId),

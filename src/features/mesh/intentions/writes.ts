@@ -2,7 +2,7 @@
 import type { Call } from '../../../api/call.ts'
 import { countMaxFor } from '../../../api/count-limit.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
-import { write } from '../../../api/reading/registry-context.ts'
+import { replayWrite, write } from '../../../api/reading/registry-context.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import { failure } from '../../../base/failure.ts'
 import { runSteps } from '../../../base/steps.ts'
@@ -24,6 +24,7 @@ import { emptyIntentions, noSuchId, type SourceChange } from './change.ts'
 import { intentionFields, type Intention } from './intention.ts'
 import { connectionIn, refusal } from './parameters.ts'
 import { findById, type Stored } from './sources.ts'
+import type { Receipt } from '../../../ports/stamp.ts'
 
 const requested = record(intentionFields, {
   alsoAccepted: {
@@ -79,7 +80,7 @@ export async function createWithId(context: MeshContext, call: Call): Promise<Ap
   call.rights.require('intention', 'write', given.destinationName)
   if (given.id !== '') throw refusal('ID must be empty when creating a new intention')
   const source = await sourceWithId({ ...given, id: context.registry.newId(), createdAt: undefined })
-  return withId(await change(context, call, given.destinationName, { operation: 'create', source }), source)
+  return change(context, call, given.destinationName, { operation: 'create', source })
 }
 
 export async function updateById(context: MeshContext, call: Call): Promise<ApiReply> {
@@ -92,7 +93,7 @@ export async function updateById(context: MeshContext, call: Call): Promise<ApiR
     )
   }
   const source = await sourceWithId({ ...given, id: before.legacyId, createdAt: before.legacyCreateTime })
-  return withId(await change(context, call, entry.name, { operation: 'update', source }), source)
+  return change(context, call, entry.name, { operation: 'update', source })
 }
 
 export async function deleteById(context: MeshContext, call: Call): Promise<ApiReply> {
@@ -109,7 +110,7 @@ async function storedFor({ registry }: MeshContext, call: Call, verb: 'modify' |
   return stored
 }
 
-function change(
+async function change(
   context: MeshContext,
   call: Call,
   destination: string,
@@ -124,13 +125,22 @@ function change(
   })
   const limits = { bytesMax: entryBytesMax, countMax }
   const written = 'source' in wanted ? [{ ...emptyIntentions(destination), sources: [wanted.source] }] : []
-  return warnedWrite(context, { rights: call.rights, written }, () =>
-    write(context, { type: 'change-intention', destination, change: wanted, ...limits }, call.rights.author),
+  const recordId = 'source' in wanted ? wanted.source.legacyId : ''
+  const command = { type: 'change-intention', destination, change: wanted, ...limits } as const
+  const reply = await warnedWrite(context, { rights: call.rights, written }, () =>
+    write(context, { guard: call.request.guard, recordId }, command, call.rights.author),
   )
+  return withId(reply, recordId)
 }
 
-function withId(reply: ApiReply, { legacyId }: IntentionSource): ApiReply {
-  return { ...reply, body: jsonReply({ ID: legacyId }).body }
+/** Without the warnings of the first reply. */
+export function replayChange(context: MeshContext, call: Call, receipt: Receipt): ApiReply {
+  return withId(replayWrite(context, call, receipt), receipt.recordId)
+}
+
+/** Only the legacy API writes intentions with an ID. */
+function withId(reply: ApiReply, id: string): ApiReply {
+  return id === '' ? reply : { ...reply, body: jsonReply({ ID: id }).body }
 }
 
 /** Validates the intention as if it were the only source in its entry. */

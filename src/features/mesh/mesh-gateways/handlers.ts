@@ -66,5 +66,5 @@ export const readModes: Handler = (context, call) => {
 
 export const switchModesOn: Handler = (context, { request, rights }) => {
   refuseForeign(request, context.registry.datacenter)
-  return write(context, endPause, rights.author)
+  return write(context, request, endPause, rights.author)
 }

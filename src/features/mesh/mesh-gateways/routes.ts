@@ -24,7 +24,7 @@ export const meshGatewayRoutes: readonly FeatureRoute<typeof handlers, RegistryC
   ]),
   put(modesPath, (api) => api.switchModesOn, {
     permission: operatorWrite,
-    isRepeatable: true,
+    retry: 'after-loss',
     exposes: ['/v1/config'],
   }),
 ]

@@ -74,7 +74,7 @@ export async function setSilence(context: RegistryContext, call: Call): Promise<
     expiresAt: setAt + Math.round(TTL),
     ...authorFields(call.rights.author),
   }
-  return write(context, changeTable(silenceTable, [{ put }]))
+  return write(context, call.request, changeTable(silenceTable, [{ put }]))
 }
 
 /** Returns `false` if there was nothing to remove. */
@@ -83,7 +83,7 @@ export async function removeSilence(context: RegistryContext, call: Call): Promi
   await authorize(context, call, target)
   const key = silenceKey(target)
   if (!context.registry.state.table(silenceTable).rows().get(key)) return jsonReply(false)
-  return write(context, changeTable(silenceTable, [{ delete: key }]))
+  return write(context, call.request, changeTable(silenceTable, [{ delete: key }]))
 }
 
 /** Anyone who may put something into maintenance may also silence it. So may operators, who are on call for everything. */

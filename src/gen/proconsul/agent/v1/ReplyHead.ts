@@ -9,6 +9,7 @@ export interface ReplyHead {
   'streamed'?: (boolean);
   'appliedTerm'?: (number | string | Long);
   'leader'?: (string);
+  'hasReceipt'?: (boolean);
   '_appliedIndex'?: "appliedIndex";
   '_appliedTerm'?: "appliedTerm";
   '_leader'?: "leader";
@@ -21,4 +22,5 @@ export interface ReplyHead__Output {
   'streamed'?: (boolean);
   'appliedTerm'?: (number);
   'leader'?: (string);
+  'hasReceipt'?: (boolean);
 }

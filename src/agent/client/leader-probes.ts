@@ -1,0 +1,73 @@
+/** Asks servers whether they have a leader. Concurrent callers share one probe for each server. */
+import type { Clock } from '../../base/clock.ts'
+import { apiRequest } from '../../ports/request.ts'
+import type { AgentLink } from '../link/index.ts'
+import type { ServerMember } from '../membership/tags.ts'
+
+/** `busy`: the server responds, but has not answered the probe. */
+export type ProbeResult = 'has-leader' | 'no-leader' | 'busy' | 'silent'
+
+export interface ProbeParts {
+  readonly link: Pick<AgentLink, 'request' | 'arrivalsFrom'>
+  readonly clock: Clock
+}
+
+/** A new connection with TLS needs three of them before anything arrives. */
+const silentRoundTrips = 4
+/** Also applies until a server has replied. */
+const roundTripMsMax = 750
+
+export class LeaderProbes {
+  readonly #parts: ProbeParts
+  readonly #silentMsMin: number
+  readonly #probes = new Map<string, Promise<ProbeResult>>()
+  /** The time of the last probe, or of any faster reply since. */
+  readonly #roundTripsMs = new WeakMap<ServerMember, number>()
+  #lastRoundTripMs = roundTripMsMax
+
+  constructor(parts: ProbeParts, silentMsMin: number) {
+    this.#parts = parts
+    this.#silentMsMin = silentMsMin
+  }
+
+  noteReply(server: ServerMember, tookMs: number): void {
+    if (tookMs >= (this.#roundTripsMs.get(server) ?? roundTripMsMax)) return
+    this.#roundTripsMs.set(server, tookMs)
+    this.#lastRoundTripMs = tookMs
+  }
+
+  probe(server: ServerMember): Promise<ProbeResult> {
+    const { address } = server
+    const probe = this.#probes.get(address) ?? this.#send(server).finally(() => this.#probes.delete(address))
+    this.#probes.set(address, probe)
+    return probe
+  }
+
+  /** The first of these servers that names a leader. */
+  firstWithLeader(servers: readonly ServerMember[]): Promise<ServerMember | undefined> {
+    return new Promise((resolve) => {
+      const probes = servers.map(
+        async (server) => (await this.probe(server)) === 'has-leader' && resolve(server),
+      )
+      void Promise.all(probes).then(() => resolve(undefined))
+    })
+  }
+
+  async #send(server: ServerMember): Promise<ProbeResult> {
+    const { link, clock } = this.#parts
+    const request = apiRequest('GET', '/v1/status/leader')
+    const [sentAtMs, arrivals] = [clock.nowMs(), link.arrivalsFrom(server.address)]
+    const roundTripMs = this.#roundTripsMs.get(server) ?? this.#lastRoundTripMs
+    const limitMs = Math.max(this.#silentMsMin, silentRoundTrips * roundTripMs)
+    // If this process was too busy to read, the answer may be waiting in the socket.
+    const stop = clock.after(limitMs, () => clock.soon(() => request.cancellation.cancel()))
+    const reply = await link.request(server.address, request).catch(() => undefined)
+    stop()
+    if (!reply) return 'silent'
+    if (request.cancellation.cancelled)
+      return link.arrivalsFrom(server.address) === arrivals ? 'silent' : 'busy'
+    if (reply.status !== 200) return 'busy'
+    this.#roundTripsMs.set(server, Math.min(roundTripMsMax, clock.nowMs() - sentAtMs))
+    return reply.body.toString() === '""' ? 'no-leader' : 'has-leader'
+  }
+}

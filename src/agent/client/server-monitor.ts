@@ -1,0 +1,155 @@
+/**
+ * Decides when a client agent leaves a server that keeps requests waiting: if that server is silent or has no leader, while another one
+ * names a leader. It judges servers, not requests, and closes no connection.
+ */
+import type { Clock } from '../../base/clock.ts'
+import type { Random } from '../../base/random.ts'
+import type { ServerMember } from '../membership/tags.ts'
+import type { LeaderProbes } from './leader-probes.ts'
+import type { Cancellation } from '../../base/cancellation.ts'
+
+interface MonitorParts {
+  readonly probes: Pick<LeaderProbes, 'probe'>
+  readonly clock: Clock
+  readonly random: Random
+  /** The servers that could replace this one, best first. */
+  readonly alternativesTo: (server: ServerMember) => readonly ServerMember[]
+  /** Called before the requests leave. */
+  readonly onMove: (from: ServerMember, to: ServerMember) => void
+  readonly onNoLeader: () => void
+}
+
+/** The requests at one server. */
+interface Load {
+  readonly server: ServerMember
+  /** Those that expect a reply at once, with the time at which they were sent. Oldest first. */
+  readonly waiting: Map<() => void, number>
+  /** Blocking queries and streams. They follow a move but cause none, or one pause of a server would start thousands of handshakes. */
+  readonly following: Set<() => void>
+  /** A timer or the probes are running. */
+  isWatched: boolean
+}
+
+const followJitterMs = 1_000
+const pauseMsMin = 100
+const pauseMsMax = 2_000
+
+export class ServerMonitor {
+  readonly #parts: MonitorParts
+  readonly #patienceMs: number
+  readonly #loads = new Map<string, Load>()
+
+  /** `patienceMs`: how long a request waits before its server is probed. */
+  constructor(parts: MonitorParts, patienceMs: number) {
+    this.#parts = parts
+    this.#patienceMs = patienceMs
+  }
+
+  /** Calls `leave` when the agent moves away from this server. The returned function ends this. */
+  waitAt(server: ServerMember, leave: () => void): () => void {
+    const load = this.#loadOf(server)
+    load.waiting.set(leave, this.#parts.clock.nowMs())
+    if (!load.isWatched) this.#schedule(load)
+    return () => void load.waiting.delete(leave)
+  }
+
+  /** Like `waitAt`, for a request that may take any time. */
+  followAt(server: ServerMember, leave: () => void): () => void {
+    const load = this.#loadOf(server)
+    load.following.add(leave)
+    return () => {
+      load.following.delete(leave)
+      if (!load.isWatched) this.#schedule(load)
+    }
+  }
+
+  /** Ends the stream without an error when the agent moves, so that its reader opens it again. */
+  async *untilMove(
+    server: ServerMember,
+    stream: AsyncIterable<Buffer>,
+    cancellation: Cancellation,
+  ): AsyncGenerator<Buffer> {
+    let hasMoved = false
+    const stop = this.followAt(server, () => {
+      hasMoved = true
+      cancellation.cancel()
+    })
+    try {
+      yield* stream
+    } catch (error) {
+      if (!hasMoved) throw error
+    } finally {
+      stop()
+    }
+  }
+
+  #loadOf(server: ServerMember): Load {
+    const known = this.#loads.get(server.address)
+    if (known) return known
+    const load: Load = { server, waiting: new Map(), following: new Set(), isWatched: false }
+    this.#loads.set(server.address, load)
+    return load
+  }
+
+  #schedule(load: Load): void {
+    const dueInMs = this.#dueInMs(load)
+    load.isWatched = dueInMs < Infinity
+    if (load.isWatched) this.#parts.clock.after(Math.ceil(dueInMs), () => void this.#examine(load))
+    const isUnused = !load.isWatched && load.following.size === 0
+    if (isUnused && this.#loads.get(load.server.address) === load) this.#loads.delete(load.server.address)
+  }
+
+  #dueInMs({ waiting }: Load): number {
+    const [oldestAtMs = Infinity] = waiting.values()
+    return Math.max(0, oldestAtMs + this.#patienceMs - this.#parts.clock.nowMs())
+  }
+
+  async #examine(load: Load): Promise<void> {
+    const { clock } = this.#parts
+    const beganAtMs = clock.nowMs()
+    while (this.#dueInMs(load) === 0) {
+      const better = await this.#findBetter(load, beganAtMs)
+      if (better) return this.#move(load, better)
+      await this.#pause(beganAtMs, 2 * pauseMsMin)
+    }
+    this.#schedule(load)
+  }
+
+  /** Undefined as soon as the server turns out to work, or no request is overdue. */
+  async #findBetter(load: Load, beganAtMs: number): Promise<ServerMember | undefined> {
+    const { probes, alternativesTo, onNoLeader } = this.#parts
+    const { server } = load
+    let own = await probes.probe(server)
+    const isSuspect = (): boolean => (own === 'silent' || own === 'no-leader') && this.#dueInMs(load) === 0
+    for (let turn = 0; isSuspect(); turn++) {
+      // Waiting for a silent server again would only delay the move.
+      if (own === 'silent') void probes.probe(server).then((result) => (own = result))
+      const others = alternativesTo(server)
+      const other = others[turn % others.length]
+      const result = other && (await probes.probe(other))
+      if (result !== 'has-leader') {
+        if (own === 'no-leader' || result === 'no-leader') onNoLeader()
+        await this.#pause(beganAtMs, pauseMsMin)
+      }
+      if (own === 'no-leader') own = await probes.probe(server)
+      if (result === 'has-leader' && isSuspect()) return other
+    }
+    return undefined
+  }
+
+  /** Probes back off, so that they add little to an overload or an outage. */
+  #pause(beganAtMs: number, leastMs: number): Promise<void> {
+    const { clock } = this.#parts
+    const pauseMs = Math.min(pauseMsMax, Math.max(leastMs, (clock.nowMs() - beganAtMs) / 5))
+    return new Promise((resolve) => void clock.after(pauseMs, resolve))
+  }
+
+  #move({ server, waiting, following }: Load, to: ServerMember): void {
+    const { clock, random, onMove } = this.#parts
+    this.#loads.delete(server.address)
+    onMove(server, to)
+    for (const leave of waiting.keys()) leave()
+    for (const leave of following)
+      clock.after(random.below(followJitterMs), () => following.has(leave) && leave())
+  }
+}

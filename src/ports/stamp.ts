@@ -1,0 +1,37 @@
+/** What makes a write safe to retry. See src/server/receipts/DESIGN.md. */
+import type { CommandResult } from '../state/commands/command.ts'
+
+/** A committed position in the Raft log of a cluster. Unlike the indexes of the API, a restore does not shift it. */
+export interface Commit {
+  readonly cluster: string
+  readonly position: number
+}
+
+/** Identifies all attempts of one write. Its log entry, if any, lies above `position`. */
+export interface Stamp extends Commit {
+  /** Random and secret: together with the caller's token, it obtains the reply. */
+  readonly id: string
+  /** Another attempt may have taken effect, or may still. */
+  readonly isRetry: boolean
+}
+
+/** What every server remembers about a stamped log entry. */
+export interface Receipt {
+  readonly position: number
+  readonly result: CommandResult
+  /** The ID of the record that the reply contains; empty if there is none. */
+  readonly recordId: string
+}
+
+/** Admits the log entry of a stamped write on the leader, unless another attempt has one. */
+export interface StampGuard {
+  readonly isRetry: boolean
+  /** Calls `append` in the same turn as its checks. `key` belongs in the entry. Rejects with `raft.stamp-refused`. */
+  propose<T extends { readonly index: number }>(append: (key?: string) => Promise<T>): Promise<T>
+}
+
+/** Given with the last command of a request. Earlier commands must be safe to repeat. */
+export interface Stamping {
+  readonly guard?: StampGuard | undefined
+  readonly recordId?: string | undefined
+}
