@@ -50,6 +50,8 @@ export const scenarios: readonly Scenario[] = [
   { name: 'Register', at: 'leader', script: 'register.lua' },
   { name: 'Register with a check', at: 'leader', script: 'register-check.lua' },
   { name: 'Register through a client agent', at: 'client', script: 'register.lua' },
+  { name: 'Put through a client agent', at: 'client', script: 'put.lua' },
+  { name: 'Get through a client agent', at: 'client', script: 'get-distinct.lua' },
   { name: 'TLS, stale key', at: 'follower', path: '/v1/kv/read?stale', tls: 'kept' },
   { name: 'TLS, stale key, from Go', at: 'follower', path: '/v1/kv/read?stale', tls: 'go' },
   { name: 'TLS, 50 instances', at: 'leader', path: '/v1/health/service/fifty?passing', tls: 'kept' },
