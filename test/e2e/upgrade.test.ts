@@ -266,9 +266,8 @@ async function replaceClient(program: string): Promise<void> {
   expect(await eventually('the client finds a server', () => writers.lost(client))).toEqual([])
 }
 
-/** Both releases have the same newest level, so no setting is needed to go back. */
 test('servers are upgraded one by one, the leader first, and all agents go back, without failed requests', async () => {
-  await start()
+  await start({ format_level: 5 })
   const first = await cluster.leader()
   const others = cluster.servers.filter((server) => server !== first)
   await replace(first, proconsul)
@@ -285,7 +284,7 @@ test('servers are upgraded one by one, the leader first, and all agents go back,
   await useLevel5(first, 'under-old')
 
   const expectAllWith = async (program: string): Promise<void> => {
-    await expectLevel(newestLevel)
+    await expectLevel(5)
     await expectNothingLost()
     await replaceClient(program)
     for (const name of ['under-new', 'under-old'])
@@ -323,9 +322,12 @@ test('a format level that is held down allows going back, also after a backup of
   configure({})
   await expectEachWriteOnce(async () => {
     for (const server of cluster.servers) await server.put('/v1/agent/reload')
-    await expectLevel(newestLevel)
+    await expectLevel(5)
   })
   await useLevel5(first, 'shop')
+  await replace(last, proconsul)
+  await expectLevel(newestLevel)
+  await replace(await cluster.leader(), proconsul)
   await expectNothingLost()
   await Promise.all([expectFeatures('shop'), expectLevel5('shop')])
   expect(await client.get('/v1/kv/newer')).toHaveLength(1)

@@ -252,3 +252,11 @@ test('another cluster with the same name is only used if no server of the first 
   expect(await ask('GET /a?dc2')).toBe('other')
   expect(noted.at(-1)).toBe('dc2 new old')
 })
+
+test('the retry of a write with a stamp of this datacenter is not sent to another', async () => {
+  const write = classify(apiRequest('PUT', '/v1/acl/token'))
+  const stamp = { id: 'a', cluster: 'ours', position: 1, isRetry: true }
+  expect(await router.send('dc2', { ...write, stamp })).toEqual(replyOf(failure('raft.stamp-refused')))
+  expect(asked).toEqual([])
+  expect((await router.send('dc2', { ...write, stamp: { ...stamp, isRetry: false } })).status).toBe(200)
+})

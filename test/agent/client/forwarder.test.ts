@@ -1,67 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { Forwarder } from '../../../src/agent/client/forwarder.ts'
-import { LinkLost, type AgentLink } from '../../../src/agent/link/index.ts'
+import { LinkLost } from '../../../src/agent/link/index.ts'
 import { type ApiReply, type ApiRequest, replyOf } from '../../../src/ports/request.ts'
-import type { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
-import { Telemetry } from '../../../src/agent/telemetry/telemetry.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { failure } from '../../../src/base/failure.ts'
-import { silentLogger } from '../../../src/base/logger.ts'
-import { seededRandom } from '../../../src/base/random.ts'
-import { metricTable } from '../../../src/features/features.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
-import { classified } from '../../support/routes.ts'
-
-const request: ApiRequest = {
-  method: 'GET',
-  path: '/v1/kv/a',
-  query: '',
-  headers: {},
-  body: Buffer.alloc(0),
-  cancellation: new Cancellation(),
-}
-const done: ApiReply = { status: 200, headers: {}, body: Buffer.from('done') }
-
-interface World {
-  /** Their ids; the address of `s1` is `s1:8300`. */
-  readonly servers: readonly string[]
-  readonly ask: (address: string, request: ApiRequest) => Promise<ApiReply>
-  readonly rate?: () => { readonly perSecond: number; readonly burst: number }
-}
-
-function clientAgent({ servers, ask, rate = () => ({ perSecond: Infinity, burst: 0 }) }: World) {
-  const members = servers.map((id) => ({ id, node: id, address: `${id}:8300`, status: 'alive' }))
-  const directory = { alive: () => members, byId: (id: string) => members.find((each) => each.id === id) }
-  const clock = new ManualClock()
-  const warnings: string[] = []
-  const lost: ((address: string) => void)[] = []
-  const connected = new Set<string>()
-  const isReady = (address: string): boolean => connected.has(address) || !connected.add(address)
-  const link: Partial<AgentLink> = {
-    request: ask,
-    onLost: (run) => void lost.push(run),
-    isReady,
-    arrivalsFrom: () => 0,
-  }
-  const telemetry = new Telemetry(
-    { clock, wallNowMs: () => clock.nowMs(), table: metricTable },
-    { prefix: 'consul' },
-  )
-  const { handle } = new Forwarder(
-    {
-      link: link as AgentLink,
-      servers: directory as unknown as ServerDirectory,
-      clock,
-      random: seededRandom(1),
-      log: { ...silentLogger, warn: (sentence) => warnings.push(sentence) },
-      metrics: telemetry,
-      elsewhere: ({ query }) => /dc=(\w+)/.exec(query)?.[1],
-    },
-    { holdMs: 7_000, rebalanceMs: 120_000, raftMultiplier: 1, answerMs: 60_000, rate },
-  )
-  const lose = (address: string): void => lost.forEach((run) => run(address))
-  return { handle: classified(handle), clock, warnings, telemetry, lose }
-}
+import { clientAgent, done, request } from './client-agent.ts'
 
 test('the loss of a server is logged once, however often a client agent looks for another', async () => {
   let isUp = true
@@ -99,25 +41,6 @@ test.each([
     expect(new Set(asked).size).toBe(2)
   },
 )
-
-test('a client agent leaves a server that is cut off from its leader', async () => {
-  const asked: string[] = []
-  const { handle, clock, warnings } = clientAgent({
-    servers: ['s1', 's2', 's3'],
-    async ask(address) {
-      asked.push(address)
-      if (address !== asked[0]) return done
-      await new Promise<void>((resolve) => clock.after(7_000, resolve))
-      return replyOf(failure('raft.no-leader'))
-    },
-  })
-  let first: ApiReply | undefined
-  void handle(request).then((reply) => (first = reply))
-  await clock.advanceUntil(() => first !== undefined)
-  expect(first?.body.toString()).toBe('No cluster leader')
-  for (let time = 0; time < 20; time++) expect(await handle(request)).toBe(done)
-  expect(warnings).toEqual([])
-})
 
 test('a client agent leaves a server that lags behind its leader, but not for the lag of another datacenter', async () => {
   const asked: string[] = []
@@ -171,6 +94,7 @@ test('a client that disconnects from a stream is noticed immediately', async () 
   })
   const cancellation = new Cancellation()
   expect(await handle({ ...request, cancellation })).toHaveProperty('stream')
+  clock.advance(300)
   expect(clock.pending).toBe(0)
   cancellation.cancel()
   await released.promise
@@ -212,10 +136,10 @@ test('a request to an unresponsive server times out, unless it is a blocking que
   const cancelled: string[] = []
   const { handle, clock } = clientAgent({
     servers: ['s1'],
-    ask: (_, { query, cancellation }) =>
+    ask: (_, { path, query, cancellation }) =>
       new Promise((resolve) => {
         cancellation.onCancel(() => {
-          cancelled.push(query)
+          if (path === request.path) cancelled.push(query)
           resolve({ status: 499, headers: {}, body: Buffer.alloc(0) })
         })
       }),
@@ -267,18 +191,13 @@ describe('writes', () => {
   /** Servers that forward writes to the leader, and a client agent whose own server does not lead. */
   function cluster() {
     const asked: string[] = []
-    const state = { leader: '', down: '', hanging: '' }
+    const state = { leader: '', down: '' }
     const agent = clientAgent({
       servers: ['s1', 's2', 's3'],
-      async ask(address, { method, cancellation }) {
+      async ask(address, { method }) {
         const id = address.slice(0, 2)
         if (id === state.down) throw new LinkLost(address, { unsent: true })
         asked.push(id)
-        if (id === state.hanging) {
-          return new Promise((resolve) =>
-            cancellation.onCancel(() => resolve(replyOf(failure('api.cancelled')))),
-          )
-        }
         state.leader ||= id === 's1' ? 's2' : 's1'
         if (method === 'GET') return done
         return { ...done, appliedIndex: 7, ...(id !== state.leader && { leader: state.leader }) }
@@ -309,20 +228,6 @@ describe('writes', () => {
     state.down = state.leader
     state.leader = 's3'
     expect((await handle(write)).status).toBe(200)
-  })
-
-  test('avoid a leader that hangs, long before gossip reports it', async () => {
-    const { handle, asked, state, clock } = cluster()
-    for (let time = 0; time < 3; time++) await handle(write)
-    state.hanging = state.leader
-    state.leader = 's3'
-    const cancellation = new Cancellation()
-    const pending = handle({ ...write, cancellation })
-    clock.advance(600)
-    cancellation.cancel()
-    await pending
-    expect((await handle(write)).status).toBe(200)
-    expect(asked.slice(3)).toEqual([state.hanging, asked[0]])
   })
 
   test('that are rare do not keep a connection to the leader', async () => {

@@ -1,0 +1,69 @@
+/** A forwarder whose servers are a function. */
+import { Forwarder } from '../../../src/agent/client/forwarder.ts'
+import type { AgentLink } from '../../../src/agent/link/index.ts'
+import type { ApiReply, ApiRequest } from '../../../src/ports/request.ts'
+import type { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
+import { Telemetry } from '../../../src/agent/telemetry/telemetry.ts'
+import { Cancellation } from '../../../src/base/cancellation.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import { seededRandom } from '../../../src/base/random.ts'
+import { metricTable } from '../../../src/features/features.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+import { classified } from '../../support/routes.ts'
+
+export const request: ApiRequest = {
+  method: 'GET',
+  path: '/v1/kv/a',
+  query: '',
+  headers: {},
+  body: Buffer.alloc(0),
+  cancellation: new Cancellation(),
+}
+export const done: ApiReply = { status: 200, headers: {}, body: Buffer.from('done') }
+
+interface World {
+  /** Their ids; the address of `s1` is `s1:8300`. */
+  readonly servers: readonly string[]
+  readonly ask: (address: string, request: ApiRequest) => Promise<ApiReply>
+  readonly arrivalsFrom?: () => number
+  readonly rate?: () => { readonly perSecond: number; readonly burst: number }
+}
+
+export function clientAgent({
+  servers,
+  ask,
+  arrivalsFrom = () => 0,
+  rate = () => ({ perSecond: Infinity, burst: 0 }),
+}: World) {
+  const members = servers.map((id) => ({ id, node: id, address: `${id}:8300`, status: 'alive' }))
+  const directory = { alive: () => members, byId: (id: string) => members.find((each) => each.id === id) }
+  const clock = new ManualClock()
+  const warnings: string[] = []
+  const lost: ((address: string) => void)[] = []
+  const connected = new Set<string>()
+  const isReady = (address: string): boolean => connected.has(address) || !connected.add(address)
+  const link: Partial<AgentLink> = {
+    request: ask,
+    onLost: (run) => void lost.push(run),
+    isReady,
+    arrivalsFrom,
+  }
+  const telemetry = new Telemetry(
+    { clock, wallNowMs: () => clock.nowMs(), table: metricTable },
+    { prefix: 'consul' },
+  )
+  const { handle } = new Forwarder(
+    {
+      link: link as AgentLink,
+      servers: directory as unknown as ServerDirectory,
+      clock,
+      random: seededRandom(1),
+      log: { ...silentLogger, warn: (sentence) => warnings.push(sentence) },
+      metrics: telemetry,
+      elsewhere: ({ query }) => /dc=(\w+)/.exec(query)?.[1],
+    },
+    { holdMs: 7_000, rebalanceMs: 120_000, raftMultiplier: 1, answerMs: 60_000, rate },
+  )
+  const lose = (address: string): void => lost.forEach((run) => run(address))
+  return { handle: classified(handle), clock, warnings, telemetry, lose }
+}

@@ -1,0 +1,134 @@
+import { expect, test } from 'vitest'
+import { Attempts, LinkLost } from '../../../src/agent/link/index.ts'
+import { codeOf } from '../../../src/base/error-code.ts'
+import { failure } from '../../../src/base/failure.ts'
+import { apiRequest, replyOf, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
+import { classify } from '../../support/routes.ts'
+import { settle } from '../../support/settle.ts'
+
+const commit = { cluster: 'ours', position: 7 }
+const plain: ApiReply = { status: 200, headers: {}, body: Buffer.from('true') }
+const logged = { ...plain, hasReceipt: true }
+const refused = { ...replyOf(failure('raft.stamp-refused')), commit: { ...commit, position: 9 } }
+const lost = new LinkLost('s1', { unsent: false })
+
+function hop(request = apiRequest('PUT', '/v1/kv/a')) {
+  const attempts = new Attempts(classify(request), commit)
+  const sent: (PromiseWithResolvers<ApiReply> & ApiRequest)[] = []
+  const leaves: (() => void)[] = []
+  const send = () =>
+    attempts.send(
+      (each) => {
+        const attempt = { ...each, ...Promise.withResolvers<ApiReply>() }
+        sent.push(attempt)
+        return attempt.promise
+      },
+      (leave) => (leaves.push(leave), () => {}),
+    )
+  return {
+    attempts,
+    sent,
+    finish: async () => attempts.conclude((await send()) as ApiReply),
+    /** Resolves with true if the request has left its server. */
+    suspect() {
+      const left = send().then(() => true)
+      leaves.at(-1)?.()
+      return Promise.race([left, settle().then(() => false)])
+    },
+    async lose(loss = lost) {
+      const attempt = send()
+      sent.at(-1)?.reject(loss)
+      await expect(attempt).rejects.toBe(loss)
+    },
+  }
+}
+
+test.each([
+  { line: 'GET /v1/kv/a', leaves: true, survives: true },
+  { line: 'PUT /v1/session/renew/a', leaves: true, survives: true },
+  { line: 'PUT /v1/kv/a', leaves: true, survives: true },
+  { line: 'PUT /v1/snapshot', leaves: false, survives: true },
+  { line: 'PUT /v1/event/fire/a', leaves: false, survives: false },
+  { line: 'PUT /v1/unknown', leaves: false, survives: false },
+])('$line leaves on suspicion: $leaves, and survives a loss: $survives', async ({ line, ...expected }) => {
+  const { attempts, suspect } = hop(apiRequest(...(line.split(' ') as [string, string])))
+  expect({ leaves: await suspect(), survives: attempts.survives(lost) }).toEqual(expected)
+})
+
+test('without a commit to stamp it with, a write is not repeated, but a transaction that only reads is', () => {
+  const survives = ['set', 'get'].map((Verb) =>
+    new Attempts(classify(apiRequest('PUT', '/v1/txn', [{ KV: { Verb, Key: 'a' } }])), undefined).survives(
+      lost,
+    ),
+  )
+  expect(survives).toEqual([false, true])
+})
+
+test.each([0, 1])('a reply with a receipt to attempt %i wins at once, and ends the other', async (winner) => {
+  const { sent, suspect, finish } = hop()
+  await suspect()
+  const reply = finish()
+  expect(sent[1]?.stamp).toEqual({ ...sent[0]?.stamp, isRetry: true })
+  sent[winner]?.resolve(logged)
+  expect(await reply).toBe(logged)
+  expect(sent.map(({ cancellation }) => cancellation.cancelled)).toEqual([winner === 1, winner === 0])
+})
+
+test.each([
+  refused,
+  plain,
+  replyOf(failure('raft.no-leader')),
+  replyOf(failure('raft.overloaded', { waiting: 1 })),
+])('after a lost attempt, a reply without a receipt means that the outcome is unknown (%#)', async (last) => {
+  const { sent, lose, finish } = hop()
+  await lose()
+  const reply = finish()
+  sent[1]?.resolve(last)
+  await settle()
+  expect(sent).toHaveLength(2)
+  expect(codeOf(await reply)).toBe('raft.outcome-unknown')
+})
+
+test.each([refused, replyOf(failure('raft.overloaded', { waiting: 1 }))])(
+  'a server that was only slow still decides after the retry has failed (%#)',
+  async (last) => {
+    const { sent, suspect, finish } = hop()
+    await suspect()
+    const reply = finish()
+    sent[1]?.resolve(last)
+    await settle()
+    sent[0]?.resolve(plain)
+    expect(await reply).toBe(plain)
+  },
+)
+
+test('a request is not sent again once an attempt that was left has succeeded without a receipt', async () => {
+  const { sent, suspect, finish } = hop()
+  await suspect()
+  sent[0]?.resolve(plain)
+  await settle()
+  expect(await finish()).toBe(plain)
+})
+
+test('an expired stamp is renewed twice while no attempt is in doubt, and then dropped', async () => {
+  const { sent, lose, finish } = hop()
+  await lose(new LinkLost('s1', { unsent: true }))
+  const reply = finish()
+  for (const each of [refused, refused, refused, plain]) {
+    sent.at(-1)?.resolve(each)
+    await settle()
+  }
+  expect(await reply).toBe(plain)
+  expect(sent.map(({ stamp }) => stamp?.position)).toEqual([7, 7, 9, 9, undefined])
+  expect(sent.some(({ stamp }) => stamp?.isRetry)).toBe(false)
+})
+
+test('only the agent that made a stamp may renew it', async () => {
+  const { sent, finish } = hop({
+    ...apiRequest('PUT', '/v1/kv/a'),
+    stamp: { ...commit, id: 'a', isRetry: false },
+  })
+  const reply = finish()
+  sent[0]?.resolve(refused)
+  expect(await reply).toBe(refused)
+})

@@ -1,0 +1,48 @@
+import { hash } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { Receipts } from '../../../src/server/receipts/receipts.ts'
+import {
+  authorOf,
+  decodeCommand,
+  encodeCommand,
+  stampOf,
+  timeOf,
+  withAuthor,
+} from '../../../src/state/index.ts'
+
+const keyOf = (number: number) => hash('md5', String(number), 'binary')
+
+test.each([2, 3, 8, 33])('a ring of %i has exactly the receipts above its floor', (capacity) => {
+  const receipts = new Receipts(capacity)
+  const numbers = Array.from({ length: 150 }, (_, at) => at + 1)
+  for (const newest of numbers) {
+    receipts.add({ key: keyOf(newest), recordId: '' }, 2 * newest, { done: newest % 3 === 0 })
+    expect(receipts.floor).toBe(2 * Math.max(0, newest - capacity))
+    expect(numbers.flatMap((number) => receipts.find(keyOf(number)) ?? [])).toEqual(
+      numbers
+        .slice(receipts.floor / 2, newest)
+        .map((number) => ({ position: 2 * number, result: { done: number % 3 === 0 }, recordId: '' })),
+    )
+  }
+})
+
+test('the oldest details make room for new ones, and their receipts stay', () => {
+  const receipts = new Receipts(100)
+  for (let number = 1; number <= 100; number++)
+    receipts.add({ key: keyOf(number), recordId: `r${number}` }, number, { done: true })
+  expect(receipts.find(keyOf(1))).toEqual({ position: 1 })
+  expect(receipts.find(keyOf(100))).toMatchObject({ recordId: 'r100' })
+})
+
+test('the layout of a stamped log entry never changes', () => {
+  const command = { type: 'reap-tombstones', upTo: 1 } as const
+  const stamp = { key: '\u00ff'.repeat(16), recordId: 'id' }
+  const entry = withAuthor(encodeCommand(command, 7, 6, undefined, stamp), 'a')
+  expect(entry.toString('hex', 0, 30)).toBe(`0b000000075d0001615e${'ff'.repeat(16)}02696405`)
+  expect([timeOf(entry), authorOf(entry), stampOf(entry), decodeCommand(entry)]).toEqual([
+    7,
+    'a',
+    stamp,
+    command,
+  ])
+})
