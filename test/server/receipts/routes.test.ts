@@ -65,7 +65,7 @@ async function writeMesh(twice: Twice): Promise<void> {
 
 const encode = (part: object) => Buffer.from(JSON.stringify(part)).toString('base64url')
 
-async function writeAcls(twice: Twice, nowMs: number): Promise<void> {
+async function writeAcls(twice: Twice): Promise<void> {
   await twice('PUT /v1/acl/bootstrap')
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 })
   const Config = {
@@ -88,7 +88,7 @@ async function writeAcls(twice: Twice, nowMs: number): Promise<void> {
   }
   await twice(`PUT ${paths.at(-1)}/clone`, {})
   await twice('PUT /v1/acl/policy', bodies.policy, { status: 500 })
-  const signed = `${encode({ alg: 'RS256' })}.${encode({ iat: nowMs / 1_000, exp: nowMs / 1_000 + 60 })}`
+  const signed = `${encode({ alg: 'RS256' })}.${encode({ nbf: 1, exp: 2 ** 33 })}`
   const BearerToken = `${signed}.${sign('sha256', Buffer.from(signed), privateKey).toString('base64url')}`
   const { SecretID = '' } = await twice(
     'POST /v1/acl/login',
@@ -117,6 +117,6 @@ test('the retry of every stamped write gets the first reply, and writes nothing'
   }
   await writeCore(twice)
   await writeMesh(twice)
-  await writeAcls(twice, leader.world.nowMs)
+  await writeAcls(twice)
   expect(routes.all.filter((route) => route.retry === 'stamped' && !tried.has(route)).map(nameOf)).toEqual([])
 })
