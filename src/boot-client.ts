@@ -62,6 +62,7 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
       rate,
       answerMs: config.limits.rpcClientMs,
       raftMultiplier: config.raftMultiplier,
+      defaultWaitMs: config.queries.defaultWaitMs,
     },
   )
   parts.resources.conditions.add(() => health.conditions())

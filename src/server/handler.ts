@@ -54,8 +54,10 @@ export function serverHandler(parts: HandlerParts, settings: { readonly holdMs: 
     const deadlineMs = (reply && wasWithLeader(reply) ? clock.nowMs() : beganMs) + settings.holdMs
     if (reply && clock.nowMs() >= deadlineMs && raft.status().term === term) return reply
     const attempts = new Attempts(request, parts.commit())
-    const last = await deliver(parts, { request, attempts, deadlineMs, holdMs: settings.holdMs })
-    if (request.route.isWrite && (isInDoubt(last) || hadNoEffect(last))) noteFailure(parts, { term, beganMs })
+    const delivery = { request, attempts, deadlineMs, holdMs: settings.holdMs, hasReply: false }
+    const last = await deliver(parts, delivery)
+    if (request.route.isWrite && !delivery.hasReply && (isInDoubt(last) || hadNoEffect(last)))
+      noteFailure(parts, { term, beganMs })
     return attempts.conclude(last)
   }
 
@@ -96,6 +98,8 @@ interface Delivery {
   readonly attempts: Attempts
   readonly holdMs: number
   deadlineMs: number
+  /** The leader has answered the last attempt, if only with an error from the primary datacenter. */
+  hasReply: boolean
 }
 
 async function deliver(parts: HandlerParts, delivery: Delivery): Promise<ApiReply> {
@@ -124,14 +128,17 @@ async function deliver(parts: HandlerParts, delivery: Delivery): Promise<ApiRepl
 /** Undefined if Raft names another leader before this one has replied, and the request can be sent again. */
 async function attempt(
   { raft, link, servers, api }: HandlerParts,
-  { attempts, holdMs }: Delivery,
+  delivery: Delivery,
   { role, leader, leaderAddress }: RaftStatus,
 ): Promise<ApiReply | undefined> {
+  const { attempts, holdMs } = delivery
+  delivery.hasReply = false
   if (role === 'leader') return attempts.send(api)
   if (leader === undefined || leaderAddress === undefined) return replyOf(failure('raft.no-leader'))
   const forward: ClassifiedHandler = async (request) => {
     const headers = { ...request.headers, [forwardedHeader]: '1' }
     const reply = await link.request(servers.addressOf(leader, leaderAddress), { ...request, headers })
+    delivery.hasReply = !request.cancellation.cancelled
     // The caller can then read its own write from this server. If this server lags behind, the write has succeeded
     // anyway.
     const { appliedIndex, appliedTerm } = reply

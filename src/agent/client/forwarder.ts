@@ -27,6 +27,8 @@ import { LeaderProbes } from './leader-probes.ts'
 import { ServerMonitor } from './server-monitor.ts'
 import { isLongRunning, withTimeout } from './with-timeout.ts'
 import type { Commit } from '../../ports/stamp.ts'
+import { isBlocking, waitMsOf, withWait } from '../../ports/blocking-query.ts'
+import { codeOf } from '../../base/error-code.ts'
 
 interface ForwarderParts {
   readonly link: AgentLink
@@ -49,6 +51,7 @@ interface ForwarderSettings {
   /** How long a server may take to respond, unless the request is a blocking query (`rpc_client_timeout`). */
   readonly answerMs: number
   readonly raftMultiplier: number
+  readonly defaultWaitMs: number
 }
 
 const searchAgainMs = 50
@@ -76,6 +79,7 @@ interface Search {
   left?: readonly string[]
   /** Servers that did not respond. */
   readonly lost: Set<string>
+  readonly beganAtMs: number
   untilMs: number
   /** A connection broke while its server had the request. */
   wasInterrupted?: true
@@ -131,7 +135,8 @@ export class Forwarder {
     const holdMs = request.route.failsFast ? 0 : this.#settings.holdMs
     // For another datacenter, the server that routes the write stamps it.
     const attempts = new Attempts(request, this.#isForOurLeader(request) ? this.#commit : undefined)
-    const search: Search = { request, attempts, lost: new Set(), untilMs: clock.nowMs() + holdMs }
+    const beganAtMs = clock.nowMs()
+    const search: Search = { request, attempts, lost: new Set(), beganAtMs, untilMs: beganAtMs + holdMs }
     for (;;) {
       const server = this.#leaderFor(request, search.lost) ?? this.#choose(search.lost)
       const reply = server ? await this.#ask(server, search) : await this.#pause(search)
@@ -163,7 +168,7 @@ export class Forwarder {
     const askedAtMs = clock.nowMs()
     try {
       const reply = await attempts.send(
-        (attempt) => this.#send(server, attempt),
+        (attempt) => this.#send(server, this.#resumed(attempt, search)),
         (leave) => this.#watch(server, request, search.left?.includes(server.id) ? () => {} : leave),
       )
       if (!reply) {
@@ -175,7 +180,8 @@ export class Forwarder {
       } else if (this.#canTryAnotherServer(request, reply)) {
         if (wasWithLeader(reply)) search.untilMs += clock.nowMs() - askedAtMs
         this.#leave(server, search, 'server without a leader')
-      } else if (isInDoubt(reply)) this.#noteFailure(server, request, askedAtMs)
+      } else if (isInDoubt(reply) && codeOf(reply) !== 'raft.outcome-unknown')
+        this.#noteFailure(server, request, askedAtMs)
       return reply
     } catch (error) {
       if (!(error instanceof LinkLost)) return replyOf(error)
@@ -191,6 +197,13 @@ export class Forwarder {
       if (error.reached) search.untilMs += tookMs
       return undefined
     }
+  }
+
+  /** Callers of a blocking query time out soon after its `wait`, so the wait must not start again on the next server. */
+  #resumed(request: ClassifiedRequest, { left, wasInterrupted, beganAtMs }: Search): ClassifiedRequest {
+    if (!(left || wasInterrupted) || !isBlocking(request)) return request
+    const waitMs = waitMsOf(request) ?? this.#settings.defaultWaitMs
+    return withWait(request, beganAtMs + waitMs - this.#parts.clock.nowMs())
   }
 
   async #send(server: ServerMember, request: ClassifiedRequest): Promise<ApiReply> {

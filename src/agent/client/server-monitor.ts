@@ -117,7 +117,7 @@ export class ServerMonitor {
 
   /** Undefined as soon as the server turns out to work, or no request is overdue. */
   async #findBetter(load: Load, beganAtMs: number): Promise<ServerMember | undefined> {
-    const { probes, alternativesTo, onNoLeader } = this.#parts
+    const { clock, probes, alternativesTo, onNoLeader } = this.#parts
     const { server } = load
     let own = await probes.probe(server)
     const isSuspect = (): boolean => (own === 'silent' || own === 'no-leader') && this.#dueInMs(load) === 0
@@ -129,7 +129,9 @@ export class ServerMonitor {
       const result = other && (await probes.probe(other))
       if (result !== 'has-leader') {
         if (own === 'no-leader' || result === 'no-leader') onNoLeader()
-        await this.#pause(beganAtMs, pauseMsMin)
+        // Without a quorum, all agents probe at once, and a move would not help.
+        const isOutage = own === 'no-leader' && result === 'no-leader'
+        await this.#pause(beganAtMs, pauseMsMin + (isOutage ? clock.nowMs() - beganAtMs : 0))
       }
       if (own === 'no-leader') own = await probes.probe(server)
       if (result === 'has-leader' && isSuspect()) return other

@@ -3,10 +3,11 @@ import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import { type ApiHandler, type ApiReply, replyOf } from '../../ports/request.ts'
 import type { ClassifiedRequest } from '../../ports/route.ts'
+import { isBlocking } from '../../ports/blocking-query.ts'
 
 /** Blocking queries and files have no time limit. */
-export function isLongRunning({ query, route }: ClassifiedRequest): boolean {
-  return route.isFile || /(^|&)index=(?!0?(&|$))/.test(query)
+export function isLongRunning(request: ClassifiedRequest): boolean {
+  return request.route.isFile || isBlocking(request)
 }
 
 /** Limits how long a server that is reachable but unresponsive can hold a request (`rpc_client_timeout`). */

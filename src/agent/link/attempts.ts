@@ -119,7 +119,8 @@ export class Attempts {
   #settle(attempt: Cancellation, { isRetry }: Stamp, reply: ApiReply): void {
     if (this.#answer?.hasReceipt) return
     this.#open = this.#open.filter((other) => other !== attempt)
-    if (reply.hasReceipt) {
+    // If a replay cannot build the reply, the first attempt may still deliver it.
+    if (reply.hasReceipt && !isInDoubt(reply)) {
       this.#answer = reply
       for (const other of this.#open) other.cancel()
       this.#open = []

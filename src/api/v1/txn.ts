@@ -79,7 +79,9 @@ export function replayTransaction(
   { result }: Receipt,
 ): Promise<ApiReply> {
   const { operations } = bodyOf(call.request)
-  if (refusedOperations(call.rights, registry.state, operations).length > 0)
+  const rows = 'outcome' in result && result.outcome && 'rows' in result.outcome ? result.outcome.rows : []
+  const isComplete = areShort(rows) && rows.every((row) => isRowShown(call.rights, row))
+  if (!isComplete && refusedOperations(call.rights, registry.state, operations).length > 0)
     throw failure('raft.outcome-unknown')
   return resultReply(result, call, registry)
 }

@@ -62,7 +62,14 @@ export function clientAgent({
       metrics: telemetry,
       elsewhere: ({ query }) => /dc=(\w+)/.exec(query)?.[1],
     },
-    { holdMs: 7_000, rebalanceMs: 120_000, raftMultiplier: 1, answerMs: 60_000, rate },
+    {
+      holdMs: 7_000,
+      rebalanceMs: 120_000,
+      raftMultiplier: 1,
+      defaultWaitMs: 300_000,
+      answerMs: 60_000,
+      rate,
+    },
   )
   const lose = (address: string): void => lost.forEach((run) => run(address))
   return { handle: classified(handle), clock, warnings, telemetry, lose }

@@ -4,6 +4,7 @@ import { failure } from '../../../src/base/failure.ts'
 import { streamPath } from '../../../src/features/cache/protocol.ts'
 import { apiRequest, replyOf, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
 import { clientAgent, done } from './client-agent.ts'
+import { waitMsOf } from '../../../src/ports/blocking-query.ts'
 
 type Fault = 'silent' | 'cut-off' | 'slow' | 'rate-limited' | 'streaming'
 
@@ -91,6 +92,13 @@ test.each(['slow', 'rate-limited', 'streaming'] as const)(
   },
 )
 
+test('a blocking query waits on the next server only for the rest of its time', async () => {
+  const { asked, send, timeOf } = await cluster('silent')
+  const query = send('GET /v1/kv/a?index=7&wait=5s')
+  const tookMs = await timeOf(Promise.all([query, send('GET /v1/kv/a')]))
+  expect(waitMsOf(asked.at(-1) as ApiRequest)).toBeCloseTo(5_000 - tookMs, -2)
+})
+
 test('a distant server is not mistaken for a silent one', async () => {
   const { asked, send, timeOf } = await cluster('slow', { roundTripMs: 600 })
   await timeOf(send('GET /v1/kv/a'))
@@ -101,7 +109,7 @@ test('a request stays where it is while no other server has a leader', async () 
   const { asked, send, timeOf } = await cluster('cut-off', { others: 'cut-off' })
   await timeOf(send('PUT /v1/kv/a'))
   expect(asked.filter(({ path }) => path !== probePath)).toHaveLength(1)
-  expect(asked.length).toBeLessThan(40)
+  expect(asked.length).toBeLessThan(20)
 })
 
 test('blocking queries and cache streams cause no move, but follow one over a second', async () => {

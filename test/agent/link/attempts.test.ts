@@ -132,3 +132,14 @@ test('only the agent that made a stamp may renew it', async () => {
   sent[0]?.resolve(refused)
   expect(await reply).toBe(refused)
 })
+
+test('a replay that cannot build the reply leaves it to the first attempt', async () => {
+  const { sent, suspect, finish } = hop()
+  await suspect()
+  const reply = finish()
+  sent[1]?.resolve({ ...replyOf(failure('raft.outcome-unknown')), hasReceipt: true })
+  await settle()
+  expect(sent[0]?.cancellation.cancelled).toBe(false)
+  sent[0]?.resolve(logged)
+  expect(await reply).toBe(logged)
+})

@@ -21,6 +21,7 @@ import { contentParameters } from './endpoints.ts'
 import { LastReplies, type LastReply } from './last-replies.ts'
 import type { OwnNode } from './own/own-node.ts'
 import { isUnknownToken } from './stream.ts'
+import { withWait } from '../../../ports/blocking-query.ts'
 
 /** If the cache has a response, a server gets this long to provide a better one. */
 export const timeoutMs = 1_000
@@ -53,11 +54,6 @@ export function isOutage(reply: ApiReply): boolean {
 
 const mayKnowLess = (reply: ApiReply): boolean =>
   isOutage(reply) || codeOf(reply) === 'dc.unknown' || (reply.status === 200 && isUnconfirmed(reply))
-
-/** The same blocking query, for the rest of its time. */
-export function withWait(request: ClassifiedRequest, waitMs: number): ClassifiedRequest {
-  return { ...request, query: `wait=${Math.max(1, Math.ceil(waitMs))}ms&${request.query}` }
-}
 
 export class ForwardedReads {
   readonly #parts: ForwardParts

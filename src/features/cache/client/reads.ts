@@ -25,12 +25,12 @@ import {
   isOutage,
   optionsAt,
   timeoutMs,
-  withWait,
   type ForwardParts,
   type LeaderContact,
 } from './forwarded-reads.ts'
 import { OwnWrites } from './own/writes.ts'
 import { isRevocation } from './stream.ts'
+import { withWait } from '../../../ports/blocking-query.ts'
 
 export interface ReadParts extends ForwardParts, Tools {}
 

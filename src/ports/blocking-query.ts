@@ -1,0 +1,13 @@
+import { parseDurationMs } from '../base/duration.ts'
+import type { ApiRequest } from './request.ts'
+
+export const isBlocking = ({ query }: ApiRequest): boolean => /(^|&)index=(?!0?(&|$))/.test(query)
+
+/** Undefined if the default applies. */
+export const waitMsOf = ({ query }: ApiRequest): number | undefined =>
+  parseDurationMs(new URLSearchParams(query).get('wait') ?? '') || undefined
+
+/** The same blocking query, for the rest of its time. */
+export function withWait<Request extends ApiRequest>(request: Request, waitMs: number): Request {
+  return { ...request, query: `wait=${Math.max(1, Math.ceil(waitMs))}ms&${request.query}` }
+}
