@@ -106,10 +106,18 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     fault:
       'Writes keep failing on their way to a leader that gets no large packets, and no condition says so.',
     issue: 85,
+    fixedIn: 'agents',
     matches: (failure) =>
       failure.breaks('has-condition', /writes have failed/) &&
       failure.follows('lose-large-packets', { withinMs: 15_000 }) &&
       failure.followsLine({ text: /leads without large packets/ }),
+  },
+  'router-stays-with-cut-off-server': {
+    fault:
+      'A request from another datacenter waits and fails at a server without a leader, while the others have one.',
+    issue: 85,
+    matches: (failure) =>
+      failure.breaks('fails-over', /^at w\d, /) && failure.follows('split-servers', { withinMs: 8_000 }),
   },
   'established-server-rejects-requests': {
     fault: 'A single server stops serving when it hears of an older cluster.',

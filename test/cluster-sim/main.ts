@@ -39,6 +39,7 @@ Replay:  npm run simulate -- --seed=N
 
 Both:
   --compare        score each plan on ${lastRelease} and on the current code, and print the plans that got worse
+  --receipts=N     servers remember only so many writes, whatever the seed has drawn
   --mutation=NAME  plant a bug of test/cluster-sim/mutations.ts`
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const
@@ -58,6 +59,7 @@ const options = {
   save: text,
   log: flag,
   compare: flag,
+  receipts: text,
   mutation: text,
   help: flag,
 }
@@ -77,7 +79,10 @@ function parse() {
 
 const values = parse()
 
-function numberOf(name: 'minutes' | 'from' | 'runs' | 'workers' | 'seed', fallback: number): number {
+function numberOf(
+  name: 'minutes' | 'from' | 'runs' | 'workers' | 'seed' | 'receipts',
+  fallback: number,
+): number {
   const number = Number(values[name] ?? fallback)
   const isValid = number > 0 && (name === 'minutes' || values[name] === undefined || Number.isInteger(number))
   return isValid
@@ -102,13 +107,14 @@ function selection(): Selection {
     refuse(`--keep=${values.keep} is not valid; give numbers of steps, such as 2,5`)
   const plain =
     values.plain?.split(',').map((name) => oneOf<keyof Settings>('plain', name, plainSettings)) ?? []
-  return { seed: numberOf('seed', 1), keep: values.keep?.split(',').map(Number), plain }
+  return { seed: numberOf('seed', 1), receipts, keep: values.keep?.split(',').map(Number), plain }
 }
 
 function savedPlan(file: string): Plan {
   try {
     const plan = loadPlan(file)
-    return { ...plan, seed: numberOf('seed', plan.seed) }
+    const settings = { ...plan.settings, writeReceipts: receipts ?? plan.settings.writeReceipts }
+    return { ...plan, settings, seed: numberOf('seed', plan.seed) }
   } catch (error) {
     return refuse(
       `--plan=${file} is no plan (${(error as Error).message}); give a file that --save has written`,
@@ -132,6 +138,8 @@ for (const [name, others] of [
 if (values.log && !values.plan && !values.seed) refuse('--log needs --seed or --plan')
 for (const name of ['keep', 'plain', 'shrink'] as const)
   if (values[name] && values.seed === undefined) refuse(`--${name} needs --seed`)
+const receipts = values.receipts === undefined ? undefined : numberOf('receipts', 0)
+if (receipts === 1) refuse('--receipts=1 is not valid; give at least 2')
 const edit =
   values.mutation === undefined ? undefined : mutations[oneOf('mutation', values.mutation, mutations)]
 const replayed = values.plan
@@ -143,6 +151,7 @@ const bounds = {
   firstSeed: numberOf('from', 1 + (Date.now() % 1_000_000_000)),
   runs: numberOf('runs', Infinity),
   minutes: numberOf('minutes', values.runs ? Infinity : 2),
+  receipts,
   keepsGoing: values['keep-going'],
   operations: values.with?.split(',').map((name) => oneOf('with', name, operations)),
 }
@@ -210,7 +219,7 @@ async function explain(failure: Outcome): Promise<void> {
   const kindOf = (outcome: Outcome): string | undefined => outcome.violation?.promise ?? outcome.expected[0]
   const fails = async (plan: Plan): Promise<boolean> =>
     kindOf(await worker.attempt({ plan, bundles })) === kindOf(failure)
-  const shortest = await shrink(failure.plan.seed, failure.violation?.atMs ?? Infinity, fails)
+  const shortest = await shrink(failure.plan.seed, failure.violation?.atMs ?? Infinity, fails, receipts)
   await print(await worker.attempt({ plan: select(shortest), bundles }))
   console.log(
     `Replay it with: ${commandFor(shortest)}${values.mutation ? ` --mutation=${values.mutation}` : ''}`,

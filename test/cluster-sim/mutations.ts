@@ -70,10 +70,34 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'forwarded-write-repeated': {
     file: 'src/server/handler.ts',
-    find: `if (!(error instanceof LinkLost) || !error.permitsAnother(request)) return replyOf(error)`,
+    find: `if (!(error instanceof LinkLost) || !attempts.survives(error)) return replyOf(error)`,
     replace: `if (!(error instanceof LinkLost)) return replyOf(error)`,
     effect:
-      'A write whose reply is lost between the leader and a follower is applied twice, so it overwrites a later write, or a check-and-set that succeeded answers false.',
+      'A write without a stamp whose reply is lost between the leader and a follower is applied twice, so it overwrites a later write, or a check-and-set that succeeded answers false.',
+  },
+  'follower-waits-for-silent-leader': {
+    file: 'src/server/handler.ts',
+    find: 'now.leader !== leader && leave()',
+    replace: 'now.leader !== leader',
+    effect: 'A write at a follower waits for a paused leader, although there is a new one.',
+  },
+  'late-original-runs-again': {
+    file: 'src/server/receipts/at-most-once.ts',
+    find: 'if (this.#isKnown(key)) return',
+    replace: 'if (this.#isKnown(key)) return !stamp.isRetry ? this.#next(request) :',
+    effect: 'A write runs again when a paused follower delivers its first attempt after the retry.',
+  },
+  'retry-leaves-datacenter': {
+    file: 'src/server/datacenter-router.ts',
+    find: 'if (request.stamp?.isRetry)',
+    replace: 'if (false)',
+    effect: 'When a server of a secondary datacenter fails, one request creates two tokens in the primary.',
+  },
+  'removal-leaves-no-receipt': {
+    file: 'src/features/cluster-services/owner.ts',
+    find: 'write(command, undefined, this.#parts.stamping)',
+    replace: 'write(command)',
+    effect: 'The deregistration of a cluster service fails during a failover.',
   },
   'cache-stays-with-cut-off-server': {
     file: 'src/features/cache/server/publisher.ts',

@@ -1,7 +1,8 @@
 /** What a seed decides before its run: the settings, a few kinds of operations, and the steps. */
 import { Dice } from '../model/run/dice.ts'
 import { operations, type OperationName, type Parameters } from './operations/operations.ts'
-import { drawSettings, type Settings } from './settings.ts'
+import { releaseOperations } from './operations/releases.ts'
+import { drawLateSettings, drawSettings, type Settings } from './settings.ts'
 
 /** A step begins at its time, whatever the others do, and does nothing if it is impossible then. So any step can be left out. */
 export type Step = Parameters & { readonly atMs: number }
@@ -13,12 +14,13 @@ export interface Plan {
   readonly steps: readonly Step[]
 }
 
-const names = Object.keys(operations) as OperationName[]
+const names = Object.keys(operations).filter((name) => !(name in releaseOperations)) as OperationName[]
 const [faults, routines] = [true, false].map((isFault) =>
   names.filter((name) => operations[name].isFault === isFault),
 ) as [OperationName[], OperationName[]]
 
-export function planOf(seed: number): Plan {
+/** `receipts` replaces the drawn `writeReceipts`. */
+export function planOf(seed: number, receipts?: number): Plan {
   const dice = new Dice(seed)
   // Few kinds make each of their pairs likely.
   const kinds = {
@@ -43,5 +45,8 @@ export function planOf(seed: number): Plan {
   if (settings.servers > 1) mayAdd('fail-over')
   if (settings.database !== 'none')
     for (const type of ['switch-over', 'freeze-member', 'reload'] as const) mayAdd(type)
+  Object.assign(settings, drawLateSettings(dice, settings), receipts && { writeReceipts: receipts })
+  if (settings.oldRelease !== 'none') mayAdd('downgrade')
+  if (settings.oldRelease !== 'none' || settings.holdsFormatLevel) mayAdd('finish-upgrade')
   return { seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) }
 }

@@ -24,10 +24,12 @@ import { watchClocks } from './users/clocks.ts'
 import { watchConditions } from './users/conditions.ts'
 import { Creations } from './users/creations.ts'
 import { Database } from './users/database/database.ts'
+import { callDuringFailover } from './users/failover.ts'
 import { Keys } from './users/keys.ts'
 import { handoverMs, Lock } from './users/locks.ts'
 import { Programs } from './users/programs.ts'
 import { Receiver } from './users/receiver.ts'
+import { Removals } from './users/removals.ts'
 import { StoreClients } from './users/store/clients.ts'
 
 export interface RunOptions {
@@ -55,6 +57,7 @@ export class Run {
   readonly backups = new Backups(this)
   readonly lock = new Lock()
   readonly creations = new Creations(this)
+  readonly removals = new Removals(this)
   readonly database = new Database(this)
   readonly neighbour = new Neighbour(this)
   readonly keys: Keys
@@ -255,6 +258,7 @@ export class Run {
     if (isFault) await this.keys.startWrites()
     if (isFault && this.#isExclusive) return
     if (isFault) this.#runningFaults++
+    if (isFault) void callDuringFailover(this)
     let action: Action | undefined
     const deadline = setTimeout(async () => {
       this.giveUp(`the step ${step.type} does not end: ${await differenceIn(this)}`)

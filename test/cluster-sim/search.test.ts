@@ -22,10 +22,10 @@ test.each(['leader-skips-read-barrier', 'lock-delay-skipped', 'cas-always-succee
 test('a seed has the same hash in a new process as after other runs', { timeout: 300_000 }, async () => {
   const seeds = Array.from({ length: 200 }, (_, at) => at + 1)
   const mixed = seeds
-    .map(planOf)
+    .map((seed) => planOf(seed))
     .find(({ settings }) => settings.oldRelease === 'some' && settings.hasAccessControl)
   const federated = seeds
-    .map(planOf)
+    .map((seed) => planOf(seed))
     .find(({ settings }) => settings.hasSecondDatacenter && settings.hasLocks)
   const hashes = []
   for (const plan of [mixed!, federated!]) {

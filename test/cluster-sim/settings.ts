@@ -11,8 +11,14 @@ export interface Settings {
   /** The token of an agent may write its node, but read no service. */
   readonly hasNarrowAgentTokens: boolean
   readonly hasSecondDatacenter: boolean
+  /** The second datacenter also has a client agent, which stamps writes that belong in the primary. */
+  readonly hasWestClient: boolean
   /** The hosts that start with the last release. */
   readonly oldRelease: 'none' | 'clients' | 'some' | 'all'
+  /** Servers start with the `format_level` of the last release. They always do if one of them runs that release. */
+  readonly holdsFormatLevel: boolean
+  /** `limits.write_receipts` on servers that know it. */
+  readonly writeReceipts: number | 'default'
   readonly leavesOnTerminate: boolean
   /** Each new server happens to get a higher ID than all before it. */
   readonly hasAscendingIds: boolean
@@ -51,7 +57,10 @@ export const plainSettings: Settings = {
   hasAccessControl: false,
   hasNarrowAgentTokens: false,
   hasSecondDatacenter: false,
+  hasWestClient: false,
   oldRelease: 'none',
+  holdsFormatLevel: false,
+  writeReceipts: 'default',
   leavesOnTerminate: false,
   hasAscendingIds: false,
   forgetsQuickly: false,
@@ -98,5 +107,14 @@ export function drawSettings(dice: Dice): Settings {
     database: dice.pick(['none', 'agent', 'agent', 'file', 'cluster', 'cluster']),
     rolesSetBy: dice.pick(['application', 'tool']),
     isNeighbourOlder: dice.chance(0.75),
+  }
+}
+
+/** Drawn after the steps, so that a seed keeps those. */
+export function drawLateSettings(dice: Dice, { hasSecondDatacenter }: Settings): Partial<Settings> {
+  return {
+    writeReceipts: dice.chance(0.25) ? dice.pick([2, 8, 8, 32]) : 'default',
+    holdsFormatLevel: dice.chance(0.1),
+    hasWestClient: dice.chance(0.6) && hasSecondDatacenter,
   }
 }

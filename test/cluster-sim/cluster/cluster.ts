@@ -3,7 +3,7 @@ import { Dice } from '../../model/run/dice.ts'
 import type { World } from '../host/world.ts'
 import type { Run } from '../run.ts'
 import type { Settings } from '../settings.ts'
-import { joinNames } from './config.ts'
+import { joinNames, westJoinName } from './config.ts'
 import { Host, nodeIdFile, type Datacenter, type Role } from './host.ts'
 import type { Reply, Sending } from './http.ts'
 
@@ -32,6 +32,8 @@ export class Cluster {
   isChanging = false
   /** The operator knows that empty servers may found a cluster now. */
   expectsFounding = true
+  /** The files of the servers in `east` have the `format_level` of the last release. */
+  holdsFormatLevel = false
   /** Called after a host was added. */
   readonly onNewHost = new Set<() => void>()
   readonly #run: Run
@@ -90,6 +92,11 @@ export class Cluster {
   publishServers(servers: readonly Host[] = this.servers): void {
     for (const [at, name] of joinNames.entries())
       this.world.network.addressByName.set(name, (servers[at % servers.length] as Host).address)
+    this.publishWest()
+  }
+
+  publishWest(): void {
+    if (this.west) this.world.network.addressByName.set(westJoinName, this.west.address)
   }
 
   async find(target: Target): Promise<Host | undefined> {

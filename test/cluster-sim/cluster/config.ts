@@ -1,5 +1,7 @@
 /** The configuration file of an agent. */
+import { lastReleaseLevel } from '../host/world.ts'
 import type { Settings } from '../settings.ts'
+import type { Cluster } from './cluster.ts'
 import type { Host } from './host.ts'
 import { secrets } from './tokens.ts'
 
@@ -11,10 +13,12 @@ export const externalNode = { Node: 'outside', Address: outside.address }
 
 /** They follow the servers when those are replaced. */
 export const joinNames = ['first', 'second', 'third'].map((name) => `${name}.servers.example`)
+export const westJoinName = 'west.servers.example'
 
 export const [watchForMs, tokenTtlMs] = [5_000, 5_000]
 
-export function configOf(host: Host, settings: Settings): object {
+export function configOf(host: Host, { settings, holdsFormatLevel }: Cluster): object {
+  const limitsReceipts = host.isServer && host.release === 'current' && settings.writeReceipts !== 'default'
   return {
     node_name: host.name,
     datacenter: host.datacenter,
@@ -22,12 +26,18 @@ export function configOf(host: Host, settings: Settings): object {
     bind_addr: host.address,
     client_addr: host.address,
     retry_interval: '5s',
-    limits: { http_max_conns_per_client: -1 },
+    limits: {
+      http_max_conns_per_client: -1,
+      ...(limitsReceipts && { write_receipts: settings.writeReceipts }),
+    },
     performance: { raft_multiplier: settings.raftMultiplier },
     ...(host.datacenter === 'east' && { retry_join: joinNames }),
     ...(settings.forgetsQuickly && { reconnect_timeout: '20s' }),
     ...(settings.hasAccessControl && accessControl(host)),
     ...(host.isServer && server(host, settings)),
+    ...(host.isServer &&
+      host.datacenter === 'east' &&
+      holdsFormatLevel && { format_level: lastReleaseLevel }),
     ...host.config,
   }
 }

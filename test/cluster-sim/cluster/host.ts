@@ -3,6 +3,7 @@ import { Agent } from 'node:http'
 import { lastRelease, type AgentProcess, type Machine, type Release, type Signal } from '../host/world.ts'
 import type { Run } from '../run.ts'
 import { patienceMs } from '../scores/scores.ts'
+import { judgeCall } from '../users/failover.ts'
 import { configOf } from './config.ts'
 import { isFailure, jsonOf, send, type Reply, type Sending } from './http.ts'
 import { secrets } from './tokens.ts'
@@ -121,9 +122,11 @@ export class Host {
   async ask(line: string, sending: Sending = {}): Promise<Reply> {
     if (!this.machine.isOn) return { status: 0, headers: {}, body: Buffer.from('the host is off') }
     const isCounted = sending.token === secrets.programs && this.isServing
-    const lateMs = line.includes('wait=') ? Infinity : this.#run.world.nowMs + patienceMs
+    const askedMs = this.#run.world.nowMs
+    const lateMs = line.includes('wait=') ? Infinity : askedMs + patienceMs
     const reply = await send(this.#connections, this.address, line, { token: secrets.management, ...sending })
     if (isCounted && (isFailure(reply) || this.#run.world.nowMs > lateMs)) this.#run.scores.failedCalls++
+    judgeCall(this.#run, { host: this, line, sending, askedMs, reply })
     return reply
   }
 
@@ -141,7 +144,7 @@ export class Host {
   }
 
   #writeConfig(): void {
-    this.machine.disk.write(configFile, JSON.stringify(configOf(this, this.#run.settings)))
+    this.machine.disk.write(configFile, JSON.stringify(configOf(this, this.#run.cluster)))
   }
 
   async #onExit(crash: string | undefined): Promise<void> {

@@ -21,6 +21,7 @@ export async function setUp(run: Run): Promise<void> {
     settings.oldRelease
   ]
   for (const host of old) if (host) host.isOld = true
+  cluster.holdsFormatLevel = settings.holdsFormatLevel || servers.some(({ isOld }) => isOld)
   for (const server of servers) cluster.group.add(server)
   cluster.publishServers()
   run.database.install(clients)
@@ -35,6 +36,7 @@ export async function setUp(run: Run): Promise<void> {
   await cluster.insist('PUT /v1/catalog/register', { body: externalNode })
   await run.keys.setUp()
   await run.database.start()
+  await Promise.all(servers.map((server) => run.removals.register(server)))
   if (settings.hasNeighbour && !settings.isNeighbourOlder) await run.neighbour.found()
   for (let count = 0; count < settings.instances; count++)
     programs.deploy('web', clients[count % 2] as Host, 0)

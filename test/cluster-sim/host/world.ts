@@ -7,6 +7,7 @@ export type Release = 'current' | '0.6.0'
 
 /** The only release that runs beside the current one. */
 export const lastRelease: Release = '0.6.0'
+export const lastReleaseLevel = 5
 
 export type Signal = 'SIGKILL' | 'SIGTERM' | 'SIGINT' | 'SIGHUP' | 'SIGUSR2'
 

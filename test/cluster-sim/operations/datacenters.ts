@@ -1,4 +1,5 @@
 /** What happens to the second datacenter, which has one server. */
+import { westJoinName } from '../cluster/config.ts'
 import { expectStalledReplication } from '../users/conditions.ts'
 import { followAnswers } from '../users/readers.ts'
 import { separate } from './network.ts'
@@ -18,10 +19,15 @@ export const datacenterOperations = {
       const host = cluster.add('w1', { isServer: true, datacenter: 'west' })
       host.config['bootstrap_expect'] = 1
       cluster.group.add(host)
-      const end = disruptions.begin([host, 'wan'], { aftermathMs: 20_000 })
+      cluster.publishWest()
+      const clients = run.settings.hasWestClient
+        ? [cluster.add('w2', { isServer: false, datacenter: 'west' })]
+        : []
+      for (const { config } of clients) config['retry_join'] = [westJoinName]
+      const end = disruptions.begin([host, ...clients, 'wan'], { aftermathMs: 20_000 })
       host.isBusy = true
       await run.tokens.provide()
-      host.start()
+      for (const each of [host, ...clients]) each.start()
       host.isBusy = false
       end()
       run.programs.deploy('web', host, 0)
@@ -37,7 +43,8 @@ export const datacenterOperations = {
       if (!west) return
       tell(`the datacenters are cut off from each other for ${seconds(forMs)}`)
       void expectStalledReplication(run, west, forMs)
-      await sustain(run, ['wan'], { aftermathMs: wanReconnectMs }, forMs, separate(run, [west]))
+      const side = run.cluster.hosts.filter(({ datacenter }) => datacenter === 'west')
+      await sustain(run, ['wan'], { aftermathMs: wanReconnectMs }, forMs, separate(run, side))
     },
   }),
 }

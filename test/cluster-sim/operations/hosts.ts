@@ -42,7 +42,12 @@ export async function restart(
       : isAnnounced
         ? []
         : whileSilent(run, meanwhile ? Infinity : forMs)
-    return run.disruptions.begin([host], { aftermathMs: startMs, mayShow, silence: leaves ? 'left' : 'dead' })
+    return run.disruptions.begin([host], {
+      aftermathMs: startMs,
+      mayShow,
+      silence: leaves ? 'left' : 'dead',
+      failover: signal === 'SIGKILL' ? 'killed' : undefined,
+    })
   })
   await Promise.all(hosts.map((host) => host.stop(signal)))
   await run.world.sleep(forMs)
@@ -58,6 +63,7 @@ export async function reboot(run: Run, host: Host, forMs: number, meanwhile?: ()
     aftermathMs: startMs,
     mayShow: whileSilent(run),
     silence: 'dead',
+    failover: 'silent',
   })
   for (const instance of run.programs.registered(host)) instance.change({ program: 'dead' })
   await host.powerOff()
@@ -120,6 +126,7 @@ export const hostOperations = {
           aftermathMs: reconnectMs,
           mayShow: whileSilent(run, forMs),
           silence: 'unreachable',
+          failover: 'silent',
         } as const
         await Promise.all([agent.pause(forMs), sustain(run, [agent], disruption, forMs)])
       }),
@@ -191,7 +198,11 @@ export const hostOperations = {
     draw: (dice) => ({ host: drawClient(dice) }),
     perform: async (run, { host }, tell) =>
       control([await run.cluster.find(host)], async (agent) => {
-        if (run.cluster.hosts.filter(({ isServer }) => !isServer).length < 2) return
+        if (
+          run.cluster.hosts.filter(({ isServer, datacenter }) => !isServer && datacenter === 'east').length <
+          2
+        )
+          return
         tell(`${agent.name} dies for good`)
         run.disruptions.begin([agent], { aftermathMs: 0, mayShow: whileSilent(run), silence: 'dead' })
         for (const instance of run.programs.registered(agent)) instance.change({ program: 'dead' })

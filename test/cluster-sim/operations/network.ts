@@ -63,7 +63,13 @@ export const networkOperations = {
           ? run.cluster.hosts.filter(({ datacenter }) => datacenter === agent.datacenter)
           : []
       await Promise.all([
-        sustain(run, [agent], { ...disruption, silence: 'unreachable' }, forMs, separate(run, [agent])),
+        sustain(
+          run,
+          [agent],
+          { ...disruption, silence: 'unreachable', failover: 'silent' },
+          forMs,
+          separate(run, [agent]),
+        ),
         sustain(run, others, disruption, forMs),
       ])
     },
@@ -81,7 +87,12 @@ export const networkOperations = {
       await sustain(
         run,
         side,
-        { aftermathMs: reconnectMs, mayShow: whileSilent(run, forMs), silence: 'unreachable' },
+        {
+          aftermathMs: reconnectMs,
+          mayShow: whileSilent(run, forMs),
+          silence: 'unreachable',
+          failover: 'silent',
+        },
         forMs,
         separate(run, side),
       )
@@ -105,7 +116,7 @@ export const networkOperations = {
       await sustain(
         run,
         [alone],
-        { aftermathMs: reconnectMs, mayShow: whileSilent(run, forMs) },
+        { aftermathMs: reconnectMs, mayShow: whileSilent(run, forMs), failover: 'silent' },
         forMs,
         ...undos,
       )

@@ -8,6 +8,7 @@ import { networkOperations } from './network.ts'
 import type { Operation, Tell } from './operation.ts'
 import { rebuildOperations } from './rebuild.ts'
 import { recoveryOperations } from './recovery.ts'
+import { releaseOperations } from './releases.ts'
 import { replicaOperations } from './replicas.ts'
 import { serverOperations } from './servers.ts'
 import { serviceOperations } from './services.ts'
@@ -25,6 +26,7 @@ export const operations = {
   ...serviceOperations,
   ...replicaOperations,
   ...databaseOperations,
+  ...releaseOperations,
 }
 
 export type OperationName = keyof typeof operations

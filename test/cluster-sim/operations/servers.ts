@@ -191,6 +191,7 @@ export const serverOperations = {
           aftermathMs: reconnectMs,
           mayShow: whileSilent(run),
           silence: 'unreachable',
+          failover: 'silent',
         } as const
         if (how === 'cut off') return sustain(run, [leader], disruption, forMs, separate(run, [leader]))
         await Promise.all([leader.pause(forMs), sustain(run, [leader], disruption, forMs)])

@@ -8,12 +8,19 @@ export interface Bounds {
   readonly minutes: number
   /** Seeds without any of these operations are skipped. */
   readonly operations?: readonly string[] | undefined
+  readonly receipts?: number | undefined
 }
 
-export function* plansWithin({ firstSeed, runs, minutes, operations }: Bounds): Generator<Plan, void> {
+export function* plansWithin({
+  firstSeed,
+  runs,
+  minutes,
+  operations,
+  receipts,
+}: Bounds): Generator<Plan, void> {
   const untilMs = performance.now() + minutes * 60_000
   for (let [seed, count] = [firstSeed, 0]; count < runs && performance.now() < untilMs; seed++) {
-    const plan = planOf(seed)
+    const plan = planOf(seed, receipts)
     if (operations && !plan.steps.some(({ type }) => operations.includes(type))) continue
     count++
     yield plan

@@ -5,14 +5,15 @@ import { plainSettings, type Settings } from '../settings.ts'
 /** A part of the plan of a seed. */
 export interface Selection {
   readonly seed: number
+  readonly receipts?: number | undefined
   /** The numbers of the steps, from 1. All if undefined. */
   readonly keep?: readonly number[] | undefined
   /** The settings that have their plain value. */
   readonly plain: readonly (keyof Settings)[]
 }
 
-export function select({ seed, keep, plain }: Selection): Plan {
-  const { settings, steps } = planOf(seed)
+export function select({ seed, receipts, keep, plain }: Selection): Plan {
+  const { settings, steps } = planOf(seed, receipts)
   return {
     seed,
     settings: { ...settings, ...Object.fromEntries(plain.map((name) => [name, plainSettings[name]])) },
@@ -28,10 +29,11 @@ export async function shrink(
   seed: number,
   failedAtMs: number,
   fails: (plan: Plan) => Promise<boolean>,
+  receipts?: number,
 ): Promise<Selection> {
-  const { steps, settings } = planOf(seed)
+  const { steps, settings } = planOf(seed, receipts)
   const begun = steps.flatMap(({ atMs }, at) => (atMs <= failedAtMs ? [at + 1] : []))
-  let best = { seed, keep: begun, plain: [] as (keyof Settings)[] }
+  let best = { seed, receipts, keep: begun, plain: [] as (keyof Settings)[] }
   // The observation begins when the last step has ended, so even later steps can matter.
   if (!(await fails(select(best)))) best.keep = steps.map((_, at) => at + 1)
   const adopt = async (change: Partial<typeof best>): Promise<void> => {

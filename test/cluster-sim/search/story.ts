@@ -23,9 +23,10 @@ export function storyOf({ plan, story, violation, expected, isAbandoned }: Outco
   ].join('\n')
 }
 
-export function commandFor({ seed, keep, plain }: Selection): string {
+export function commandFor({ seed, receipts, keep, plain }: Selection): string {
   const flags = [
     `--seed=${seed}`,
+    ...(receipts ? [`--receipts=${receipts}`] : []),
     ...(keep ? [`--keep=${keep.join() || 0}`] : []),
     ...(plain.length > 0 ? [`--plain=${plain.join()}`] : []),
   ]

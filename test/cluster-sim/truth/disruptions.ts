@@ -18,6 +18,8 @@ export interface Disruption {
   readonly mayShow?: readonly Health[]
   /** The agent is silent, so the others must notice: it still runs, has died, or was asked to leave. */
   readonly silence?: 'unreachable' | 'dead' | 'left'
+  /** If this hits a single server, applications on other hosts must not notice. */
+  readonly failover?: 'killed' | 'silent' | undefined
 }
 
 interface Episode extends Disruption {
@@ -64,6 +66,16 @@ export class Disruptions {
   count(subjects: readonly Subject[], sinceMs: number): number {
     const forMs = this.#nowMs - sinceMs
     return this.#episodes.filter((each) => subjects.some((one) => this.#disturbs(each, one, forMs))).length
+  }
+
+  /** How these servers have failed since then, with the aftermath. */
+  failovers(servers: readonly Host[], sinceMs: number): NonNullable<Disruption['failover']>[] {
+    const forMs = this.#nowMs - sinceMs
+    return this.#episodes.flatMap((each) =>
+      servers.flatMap((server) =>
+        each.failover && this.#disturbs(each, server, forMs) ? each.failover : [],
+      ),
+    )
   }
 
   /** Whether one has begun at any of these subjects within that time. */

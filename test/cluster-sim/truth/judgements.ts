@@ -5,6 +5,7 @@ const subjects = {
   calm: 'health of instances otherwise',
   keys: 'values of keys',
   tags: 'role tags',
+  failover: 'calls at other agents while a server is killed or silent',
   histories: 'histories too ambiguous to check for linearizability',
 }
 type Subject = keyof typeof subjects

@@ -17,6 +17,9 @@ export const promises = {
   'latest-tags': 'An instance has the tags of their last acknowledged change.',
   'heartbeat-restores': 'An instance that was removed for missing heartbeats returns with them.',
   available: 'An undisturbed agent answers while a majority of the servers is undisturbed.',
+  'fails-over':
+    'When one server fails, reads and stamped writes at the other agents succeed after a short delay.',
+  'hides-stamps': 'No application gets the error raft.stamp-refused.',
   'stable-leader': 'The leader stays while no server is disturbed.',
   'one-holder': 'A lock has one holder at a time, and its fencing token grows.',
   'session-lasts': 'A session that is renewed on an undisturbed host does not end.',

@@ -27,7 +27,9 @@ export function watchConditions(run: Run): void {
     unknownSinceMs.set(host, since)
     for (const [code, sinceMs] of since) {
       const isLate = nowMs > Math.max(sinceMs, host.runningSinceMs) + reportedMs
-      if (isLate && run.disruptions.hasQuorum(host.datacenter, reportedMs))
+      // Reports take the same way as writes.
+      const canReport = run.disruptions.isCalm('forwarding', reportedMs)
+      if (isLate && canReport && run.disruptions.hasQuorum(host.datacenter, reportedMs))
         run.fail('has-condition', `the leader does not know that ${host.name} has the condition ${code}`, [
           host,
         ])

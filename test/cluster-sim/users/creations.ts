@@ -43,7 +43,7 @@ export class Creations {
   async create(host: Host): Promise<void> {
     const { settings, world } = this.#run
     const [name, sentMs] = [`counted-${++this.#count}`, world.nowMs]
-    const kind = settings.hasAccessControl && this.#count % 2 === 0 ? 'token' : 'session'
+    const kind = settings.hasAccessControl && Math.random() < 0.5 ? 'token' : 'session'
     const { create, fields, label } = kinds[kind]
     const reply = await host.ask(create, { body: { ...fields, [label]: name }, timeoutMs: 60_000 })
     this.#ended.push({ kind, name, host, sentMs, reply })

@@ -39,14 +39,15 @@ export class Keys {
 
   /** Resolves while these writes are still on their way, so that a fault can hit them anywhere. */
   startWrites(): Promise<void> {
-    const { cluster, settings, world, creations, store } = this.#run
-    for (const host of cluster.hosts) void Promise.all([this.#create(host), creations.create(host)])
+    const { cluster, settings, world, creations, removals, store } = this.#run
+    for (const host of cluster.hosts) void Promise.all([this.create(host), creations.create(host)])
+    for (const server of cluster.servers) void removals.replace(server)
     store.work(this.#dice.some(cluster.hosts, 3))
     return world.sleep(Math.random() * (1 + 6 * settings.latencyMs))
   }
 
   /** Nobody else writes this key, so only a repetition of the request can find that it exists. */
-  async #create(host: Host): Promise<void> {
+  async create(host: Host): Promise<void> {
     const key = `once/${++this.#creations}`
     const reply = await host.ask(`PUT /v1/kv/${key}?cas=0`, { token: secrets.programs, timeoutMs: 60_000 })
     if (reply.status === 200 && !jsonOf<boolean>(reply))
