@@ -4,6 +4,7 @@ import type { DatacenterDirectory } from '../../src/agent/membership/datacenter-
 import { type ApiReply, type ApiRequest, apiRequest, replyOf } from '../../src/ports/request.ts'
 import { DatacenterRouter } from '../../src/server/datacenter-router.ts'
 import { Reachability } from '../../src/server/reachability.ts'
+import type { Commit, Stamp } from '../../src/ports/stamp.ts'
 import { failure } from '../../src/base/failure.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { classify } from '../support/routes.ts'
@@ -18,6 +19,9 @@ let silent: Set<string>
 let leaderless: string | undefined
 /** A server that has a leader, but an old state. */
 let lagging: string | undefined
+/** Undefined while dc2 is below format level 6. */
+let commit: Commit | undefined
+let stamps: Stamp[]
 let asked: string[]
 let lastHeaders: ApiRequest['headers']
 /** Servers of another cluster that has the same name. */
@@ -32,7 +36,8 @@ let handler: ReturnType<DatacenterRouter['around']>
 function fakeLink(take: (address: string, headers: ApiRequest['headers']) => void): AgentLink {
   const waiting = new Map<string, Set<() => void>>()
   return {
-    async request(address: string, { cancellation, headers }: ApiRequest) {
+    async request(address: string, { cancellation, headers, stamp }: ApiRequest) {
+      if (stamp) stamps.push(stamp)
       take(address, headers)
       if (silent.has(address)) {
         const hungUp = Promise.withResolvers<ApiReply>()
@@ -45,7 +50,9 @@ function fakeLink(take: (address: string, headers: ApiRequest['headers']) => voi
       if (loss) throw new LinkLost(address, loss)
       const old = { 'X-Consul-Knownleader': 'true', 'X-Consul-Lastcontact': '8000' }
       if (lagging === address) return { ...text(address), headers: old }
-      return leaderless === address ? replyOf(failure('raft.no-leader')) : text(address)
+      return leaderless === address
+        ? replyOf(failure('raft.no-leader'))
+        : { ...text(address), commit, hasReceipt: stamp !== undefined }
     },
     hangUp: (address: string) => waiting.get(address)?.forEach((end) => end()),
   } as unknown as AgentLink
@@ -54,7 +61,8 @@ function fakeLink(take: (address: string, headers: ApiRequest['headers']) => voi
 beforeEach(() => {
   lost = new Map()
   silent = new Set()
-  leaderless = lagging = undefined
+  leaderless = lagging = commit = undefined
+  stamps = []
   asked = []
   namesakes = []
   noted = []
@@ -260,3 +268,18 @@ test('the retry of a write with a stamp of this datacenter is not sent to anothe
   expect(asked).toEqual([])
   expect((await router.send('dc2', { ...write, stamp: { ...stamp, isRetry: false } })).status).toBe(200)
 })
+
+const localStamp = { id: 'local', cluster: 'ours', position: 90, isRetry: false }
+const writeWith = (stamp: Stamp | undefined) =>
+  router.send('dc2', classify({ ...apiRequest('PUT', '/v1/acl/token'), stamp }))
+
+test.each([undefined, localStamp])(
+  'a write with the stamp %j gets one for the other cluster, and outlasts a server there',
+  async (stamp) => {
+    commit = { cluster: 'theirs', position: 7 }
+    await ask('GET /a?dc2')
+    lost.set('near', { unsent: false })
+    expect((await writeWith(stamp)).body.toString()).toBe('far')
+    expect(stamps).toEqual([false, true].map((isRetry) => ({ ...commit, id: stamps[0]?.id, isRetry })))
+  },
+)

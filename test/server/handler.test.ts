@@ -14,6 +14,7 @@ import { memory } from '../../src/base/system/memory.ts'
 import { exhaustMemory } from '../support/memory-account.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { classified } from '../support/routes.ts'
+import { settle } from '../support/settle.ts'
 
 type Parts = Parameters<typeof serverHandler>[0]
 
@@ -161,3 +162,46 @@ test('without memory, a large write is rejected before it has any effect, and a 
   expect(sent).toEqual([])
   expect(await handler(putOf(65_536))).toMatchObject(done)
 })
+
+test.each([
+  ['PUT', '/v1/kv/a', ['a first', 'b retry']],
+  ['PUT', '/v1/session/renew/x', ['a', 'b']],
+  ['GET', '/v1/operator/raft/configuration', ['a', 'b']],
+  ['PUT', '/v1/snapshot', ['a']],
+  ['PUT', '/v1/catalog/override', ['a']],
+])(
+  'when Raft names the successor of a silent leader, %s %s has gone to %j',
+  async (method, path, expected) => {
+    const clock = new ManualClock()
+    const listeners = new Set<(status: object) => void>()
+    const sent: string[] = []
+    const stampIds = new Set<string | undefined>()
+    let leader: string | undefined = 'a'
+    const status = () => ({ role: 'follower', leader, leaderAddress: leader })
+    const onStatus = (listener: () => void) => (listeners.add(listener), () => listeners.delete(listener))
+    const request = (address: string, { stamp }: ApiRequest) => {
+      sent.push(stamp ? `${address} ${stamp.isRetry ? 'retry' : 'first'}` : address)
+      stampIds.add(stamp?.id)
+      return new Promise(() => {})
+    }
+    const handler = serverHandler(
+      {
+        raft: { whyNoLeader: () => undefined, status, onStatus } as unknown as Parts['raft'],
+        link: { request } as unknown as Parts['link'],
+        servers: new ServerDirectory(),
+        health: new ForwardingHealth(clock),
+        commit: () => ({ cluster: 'ours', position: 1 }),
+        clock,
+        api: () => Promise.reject(new Error('a follower does not write')),
+      },
+      { holdMs: 7_000 },
+    )
+    void classified(handler)(apiRequest(method, path))
+    for (leader of [undefined, 'a', undefined, 'b']) {
+      for (const listener of listeners) listener(status())
+      await settle()
+    }
+    expect(sent).toEqual(expected)
+    expect(stampIds.size).toBe(1)
+  },
+)

@@ -1,8 +1,11 @@
 /** When a client agent leaves a server that keeps requests waiting. */
 import { expect, test } from 'vitest'
+import { LeaderProbes } from '../../../src/agent/client/leader-probes.ts'
+import type { ServerMember } from '../../../src/agent/membership/tags.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { streamPath } from '../../../src/features/cache/protocol.ts'
 import { apiRequest, replyOf, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
 import { clientAgent, done } from './client-agent.ts'
 import { waitMsOf } from '../../../src/ports/blocking-query.ts'
 
@@ -31,7 +34,8 @@ async function cluster(
     arrivalsFrom: (): number => (fault === 'streaming' ? clock.nowMs() : 0),
     async ask(address, request) {
       const isOwn = address === (own ??= address)
-      if (request.path === streamPath) return { ...done, stream: endless(request) }
+      if (request.path === streamPath && request.query !== 'miss')
+        return { ...done, stream: endless(request) }
       if (isBroken) asked.push({ ...request, isOwn })
       await new Promise<void>((resolve) => clock.after(roundTripMs, resolve))
       const state = isBroken && (isOwn ? fault : others)
@@ -52,7 +56,7 @@ async function cluster(
   const send = (line: string) => handle(apiRequest(...(line.split(' ') as [string, string])))
   await timeOf(send('GET /v1/kv/a'))
   isBroken = true
-  return { asked, send, timeOf }
+  return { asked, send, timeOf, clock }
 }
 
 test.each([
@@ -123,4 +127,61 @@ test('blocking queries and cache streams cause no move, but follow one over a se
   const tookMs = await timeOf(Promise.all(all))
   expect(tookMs).toBeGreaterThan(500)
   expect(tookMs).toBeLessThan(1_100)
+})
+
+test('a cache stream that has no reply yet counts as a waiting request', async () => {
+  const { send, timeOf } = await cluster('silent')
+  const miss = send(`GET ${streamPath}?miss`)
+  expect(await timeOf(miss)).toBeLessThan(1_000)
+  expect((await miss).status).toBe(200)
+})
+
+test('a write for another datacenter gets no stamp of this cluster', async () => {
+  const { asked, send, timeOf } = await cluster('slow')
+  await timeOf(Promise.any([send('PUT /v1/kv/a'), send('PUT /v1/kv/a?dc=dc2')]))
+  expect(asked.slice(0, 2).map(({ stamp }) => stamp?.cluster)).toEqual(['c', undefined])
+})
+
+/** Servers that answer only probes. Resolves with those that got the read within five seconds. */
+async function serversOfRead(hasLeader: (isAsked: boolean, probes: number) => boolean): Promise<string[]> {
+  const asked: string[] = []
+  let probes = 0
+  const { handle, clock } = clientAgent({
+    servers: ['s1', 's2'],
+    async ask(address, request) {
+      if (request.path === probePath)
+        return { ...done, body: Buffer.from(hasLeader(address === asked.at(-1), ++probes) ? '"s1"' : '""') }
+      asked.push(address)
+      return cancelled(request)
+    },
+  })
+  void handle(apiRequest('GET', '/v1/kv/a'))
+  const untilMs = clock.nowMs() + 5_000
+  await clock.advanceUntil(() => clock.nowMs() > untilMs, 10)
+  return asked
+}
+
+test('an agent stays if its server finds the leader while another is probed', async () => {
+  expect(await serversOfRead((_, probes) => probes > 1)).toHaveLength(1)
+})
+
+test('a request leaves each server only once on suspicion', async () => {
+  expect(await serversOfRead((isAsked) => !isAsked)).toHaveLength(3)
+})
+
+test('every write has its own stamp, and requests that become overdue one by one share the probes', async () => {
+  const { asked, send, timeOf, clock } = await cluster('slow')
+  for (let at = 1; at < 100; at++) clock.after(10 * at, () => void send('PUT /v1/kv/a'))
+  await timeOf(send('PUT /v1/kv/a'))
+  expect(new Set(asked.flatMap(({ stamp }) => stamp?.id ?? [])).size).toBe(100)
+  expect(asked.length - 100).toBeLessThan(20)
+})
+
+test('concurrent callers share the probe of a server', async () => {
+  let count = 0
+  const link = { arrivalsFrom: () => 0, request: async () => (count++, done) }
+  const probes = new LeaderProbes({ link, clock: new ManualClock() }, 500)
+  const server = { address: 's1:8300' } as ServerMember
+  await Promise.all([probes.probe(server), probes.firstWithLeader([server])])
+  expect(count).toBe(1)
 })

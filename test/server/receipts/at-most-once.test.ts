@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { managementPolicyId } from '../../../src/access/built-in.ts'
 import { codeOf } from '../../../src/base/error-code.ts'
+import { commitOf } from '../../../src/server/receipts/at-most-once.ts'
 import { management } from '../../support/acl-world.ts'
 import { settle } from '../../support/settle.ts'
 import { Leader } from './leader.ts'
@@ -182,4 +183,20 @@ test('a transaction whose rows are too large to retain is not executed again', a
   ])
   const { appliedIndex } = await write.first()
   expect([codeOf(await write.retry()), leader.lastIndex]).toEqual(['raft.outcome-unknown', appliedIndex])
+})
+
+test('below format level 6, a server offers nothing to stamp with', () => {
+  const raft = { status: () => ({ commit: 7, lastIndex: 9 }) }
+  const commitAt = (formatLevel: number) =>
+    commitOf({ raft, state: { formatLevel, indexOffset: 100, metadata: () => 'ours' } } as never)
+  expect([5, 6].map(commitAt)).toEqual([undefined, { cluster: 'ours', position: 7 }])
+})
+
+test('of the two commands that delete the initial token, only the last has the stamp', async () => {
+  const leader = new Leader()
+  const token = await leader.world.ask('PUT /v1/acl/token', { Description: 'Initial Management Token' })
+  const write = leader.stamp(`DELETE /v1/acl/token/${(token.json as { AccessorID: string }).AccessorID}`)
+  const before = leader.lastIndex
+  await write.first()
+  expect(await write.retry()).toMatchObject({ json: true, appliedIndex: before + 2 })
 })

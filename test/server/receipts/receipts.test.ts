@@ -46,3 +46,9 @@ test('the layout of a stamped log entry never changes', () => {
     command,
   ])
 })
+
+test('a receipt does not keep the tree of a transaction in memory', () => {
+  const receipts = new Receipts(100)
+  receipts.add({ key: keyOf(1), recordId: '' }, 1, { done: true, outcome: { rows: [{ tree: {} } as never] } })
+  expect(receipts.find(keyOf(1))).toEqual({ position: 1 })
+})
