@@ -36,7 +36,7 @@ function followerWith(
         whyNoLeader: () => whyNoLeader,
         status: () => ({ role: 'follower', leader: 'a', leaderAddress: 'a:8300' }),
         waitApplied: () => Promise.reject(failure('raft.no-leader')),
-        onStatus(listener: () => void) {
+        onStatus(listener: (status: object) => void) {
           setImmediate(listener, { leader: 'a' })
           return () => {}
         },
@@ -119,7 +119,7 @@ test('a write that an unresponsive leader rejects late goes to its successor', a
       raft: {
         whyNoLeader: () => undefined,
         status: () => ({ role: 'follower', leader, leaderAddress: `${leader}:8300` }),
-        onStatus(listener: () => void) {
+        onStatus(listener: (status: object) => void) {
           setImmediate(listener, { leader })
           return () => {}
         },

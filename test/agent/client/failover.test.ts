@@ -1,4 +1,5 @@
 /** When a client agent leaves a server that keeps requests waiting. */
+import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { LeaderProbes } from '../../../src/agent/client/leader-probes.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
@@ -120,7 +121,7 @@ test('blocking queries and cache streams cause no move, but follow one over a se
   const { asked, send, timeOf } = await cluster('silent')
   const { stream } = await send(`GET ${streamPath}`)
   const queries = Array.from({ length: 50 }, () => send('GET /v1/kv/a?index=7'))
-  const all = [...queries, Array.fromAsync(stream as AsyncIterable<Buffer>)]
+  const all = [...queries, buffer(stream as AsyncIterable<Buffer>)]
   expect(await timeOf(Promise.any(all))).toBe(Infinity)
   expect(asked).toHaveLength(50)
   await timeOf(send('GET /v1/kv/a'))
