@@ -17,6 +17,7 @@ const settings = {
   holdMs: 7_000,
   rebalanceMs: 120_000,
   raftMultiplier: 1,
+  defaultWaitMs: 300_000,
   answerMs: 60_000,
   rate: () => ({ perSecond: Infinity, burst: 0 }),
 }
