@@ -4,7 +4,7 @@
  */
 import { failure } from '../base/failure.ts'
 import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
-import { Attempts, LinkLost, type AgentLink } from '../agent/link/index.ts'
+import { Attempts, LinkLost, type AgentLink, type Suspicion } from '../agent/link/index.ts'
 import { type ApiReply, hadNoEffect, isLagging, replyOf } from '../ports/request.ts'
 import {
   clusterHeader,
@@ -17,6 +17,7 @@ import type { Cluster } from '../agent/membership/duplicate-datacenters.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
 import type { Reachability } from './reachability.ts'
 import type { Commit } from '../ports/stamp.ts'
+import { isBlocking } from '../ports/blocking-query.ts'
 
 interface RouterParts {
   readonly datacenters: DatacenterDirectory
@@ -92,19 +93,30 @@ export class DatacenterRouter {
     const { link, reachability } = this.#parts
     let left = [...servers]
     let isLost = false
+    let better: ServerMember | undefined
     while (left.length > 0) {
       const trusted = isLost ? undefined : left.find(({ address }) => !reachability.lost.has(address))
       // Checking first costs a round trip, but avoids waiting for a dead server, and writes that it may have
       // received.
-      const server = trusted ?? (await reachability.firstOf(left, datacenter))
+      const server = better ?? trusted ?? (await reachability.firstOf(left, datacenter))
       if (!server) return undefined
       left = left.filter((other) => other !== server)
-      const stopWatching = reachability.watch(server, left, datacenter)
+      better = undefined
+      const suspicion: Suspicion = (leave) =>
+        reachability.watch(server, left, datacenter, (other) => {
+          reachability.lost.add(server.address)
+          // A blocking query would start its wait again.
+          if (isBlocking(request) || !left.includes(other)) return
+          better = other
+          leave()
+        })
       try {
         const cluster = server.expect === 1 && servers.length > 1 ? server.cluster : undefined
-        const reply = (await attempts.send((each) =>
-          link.request(server.address, forCluster(each, cluster), datacenter),
-        )) as ApiReply
+        const reply = await attempts.send(
+          (each) => link.request(server.address, forCluster(each, cluster), datacenter),
+          suspicion,
+        )
+        if (!reply) continue
         // A caller that gives up early reveals nothing about the server, and may do so every time.
         if (request.cancellation.cancelled) reachability.look(server, datacenter)
         // Maybe only this server is cut off from its leader. The next request should not wait for it too.
@@ -118,8 +130,6 @@ export class DatacenterRouter {
         // The agent that the file came from may be able to send it again.
         if (request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
         isLost = true
-      } finally {
-        stopWatching()
       }
     }
     return undefined

@@ -36,8 +36,8 @@ export class Reachability {
   readonly #parts: Parts
   /** Includes unresponsive servers and servers without a leader. */
   readonly lost: LostServers
-  /** Probes in progress or just finished, by address. They reject if the server did not respond. */
-  readonly #probes = new Map<string, Promise<void>>()
+  /** Probes in progress or just finished, by address. False if the server has no leader; rejected if it did not respond. */
+  readonly #probes = new Map<string, Promise<boolean>>()
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -60,15 +60,26 @@ export class Reachability {
 
   /**
    * Call when `server` receives a request. If it stops responding, its connection is closed. The returned function
-   * ends this. `others` are probed too, so that a replacement is known by then.
+   * ends this. `others` are probed too, so that a replacement is known by then. `onBetter` gets one that has a leader while
+   * `server` has none.
    */
-  watch(server: ServerMember, others: readonly ServerMember[], datacenter: string): () => void {
+  watch(
+    server: ServerMember,
+    others: readonly ServerMember[],
+    datacenter: string,
+    onBetter: (other: ServerMember) => void,
+  ): () => void {
     const { clock, link } = this.#parts
     let isOver = false
     const check = async (): Promise<void> => {
       for (const other of others) this.look(other, datacenter)
       try {
-        await this.#probe(server, datacenter)
+        const hasLeader = await this.#probe(server, datacenter)
+        for (const other of hasLeader ? [] : others)
+          this.#probe(other, datacenter).then(
+            (isBetter) => isBetter && !isOver && onBetter(other),
+            () => {},
+          )
       } catch (error) {
         // A server that is shutting down rejects probes, but still finishes its requests.
         if (isFailure(error, 'link.timeout')) return link.hangUp(server.address, datacenter)
@@ -82,7 +93,7 @@ export class Reachability {
     }
   }
 
-  #probe(server: ServerMember, datacenter: string): Promise<void> {
+  #probe(server: ServerMember, datacenter: string): Promise<boolean> {
     const { address } = server
     const known = this.#probes.get(address)
     if (known) return known
@@ -96,8 +107,7 @@ export class Reachability {
     return call
   }
 
-  /** Any response will do. */
-  async #sendProbe(address: string, datacenter: string): Promise<void> {
+  async #sendProbe(address: string, datacenter: string): Promise<boolean> {
     const { probes, clock } = this.#parts
     const question = { ...apiRequest('GET', '/v1/status/leader'), headers: { [routedHeader]: '1' } }
     const { cancellation } = question
@@ -108,11 +118,8 @@ export class Reachability {
       else stop = clock.after(stepMs, step)
     }
     let stop = clock.after(stepMs, step)
-    try {
-      await probes.request(address, question, datacenter)
-    } finally {
-      stop()
-    }
+    const { body } = await probes.request(address, question, datacenter).finally(() => stop())
     if (cancellation.cancelled) throw failure('link.timeout', { seconds: silentMs / 1_000 })
+    return body.toString() !== '""'
   }
 }

@@ -116,6 +116,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     fault:
       'A request from another datacenter waits and fails at a server without a leader, while the others have one.',
     issue: 85,
+    fixedIn: 'servers',
     matches: (failure) =>
       failure.breaks('fails-over', /^at w\d, /) && failure.follows('split-servers', { withinMs: 8_000 }),
   },
