@@ -7,6 +7,7 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'raft.not-leader': 'Nothing was changed, except perhaps by a restore, which may be repeated; retry.',
   'raft.outcome-unknown': 'Read the data before you retry. Writes with `?cas` can simply be repeated.',
   'raft.stamp-refused': 'None. The agent that sent the write handles this, and applications never see it.',
+  'sync.ticket-void': 'None. The agent fetches a new ticket, and applications never see this.',
   'raft.overloaded': 'Reduce the write rate, or find the slow disk.',
   'raft.cannot-write':
     "Nothing was changed. Check the servers' disks and the network between them; writes resume automatically.",

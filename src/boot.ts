@@ -54,7 +54,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   for (const warning of checkNodeInternals()) log.warn(warning)
   const resources = watchResources(config, tools, shutdown)
   const network = await openNetwork({ config, nodeId, tools }, shutdown)
-  const { certificates, keyrings, servers } = network
+  const { certificates, keyrings, servers, processSecret } = network
   const routes = new RouteTable(features.flatMap((feature) => feature.routes ?? []))
   const { conditions } = resources
   const opened = await openAgentFeatures({ config, tools, conditions }, () => conditions.current())
@@ -75,7 +75,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
 
   const catalog = catalogApi({ routes, role, tokens })
   const host = await startHost(
-    { config, nodeId, tools, certificates, pool: pools.lan, catalog, tokens, server },
+    { config, nodeId, processSecret, tools, certificates, pool: pools.lan, catalog, tokens, server },
     shutdown,
   )
   const { local } = host

@@ -10,7 +10,6 @@ import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { LocalServices } from './local/local-services.ts'
 import { openLocalAgent } from './local/open.ts'
-import { onConfirmationRequest } from './membership/confirmation.ts'
 import { reportCoordinate } from './membership/coordinate-reports.ts'
 import { onSyncRequest } from './membership/sync-requests.ts'
 import { taggedAddressesOf } from './membership/tagged-addresses.ts'
@@ -22,6 +21,7 @@ import type { Certificates } from './tls/certificates.ts'
 interface HostParts {
   readonly config: AgentConfig
   readonly nodeId: string
+  readonly processSecret: string
   readonly tools: Tools
   readonly certificates: Pick<Certificates, 'forChecks'>
   readonly pool: GossipPool
@@ -46,19 +46,24 @@ export async function startHost(parts: HostParts, shutdown: Shutdown): Promise<H
   shutdown.push(() => local.stop())
   // The first listeners receive all events since the pool was opened, if they are added in one turn of the event loop.
   syncWithNewServers(local, parts)
-  onConfirmationRequest(pool, () => local.witness.confirm())
   const events = receiveEvents(local, parts)
   if (config.coordinates) shutdown.push(reportCoordinate({ pool, catalog, clock, random, log }))
   return { local, events }
 }
 
 function openLocal(parts: HostParts): Promise<LocalServices> {
-  const { config, nodeId, pool, catalog, tokens } = parts
+  const { config, nodeId, processSecret, pool, catalog, tokens } = parts
   const clusterSize = (): number => pool.members().length
   const ownTls = parts.certificates.forChecks
   return openLocalAgent(
     { ...parts.tools, wallNowMs: Date.now, boot: currentBoot(), catalog, clusterSize, ownTls, tokens },
-    { ...config, nodeId, address: config.advertiseHost, taggedAddresses: taggedAddressesOf(config) },
+    {
+      ...config,
+      nodeId,
+      processSecret,
+      address: config.advertiseHost,
+      taggedAddresses: taggedAddressesOf(config),
+    },
   )
 }
 
@@ -66,7 +71,7 @@ function openLocal(parts: HostParts): Promise<LocalServices> {
 function syncWithNewServers(local: LocalServices, { pool, server }: HostParts): void {
   server?.onNewLeader(() => local.syncSoon())
   onNewLeader(pool, () => local.syncSoon())
-  onSyncRequest(pool, () => local.syncSoon())
+  onSyncRequest(pool, () => local.syncOnRequest())
   pool.onEvent(({ kind, member }) => {
     if (!server && kind === 'join' && member.tags['role'] === 'consul') local.syncSoon()
   })

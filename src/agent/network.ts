@@ -24,6 +24,8 @@ export interface Network {
   readonly keyrings: Keyrings
   readonly credentials: Credentials
   readonly link: AgentLink
+  /** Proves to the leader that a request comes from this gossip member. */
+  readonly processSecret: string
   /** Both directories are empty until `openGossip`. */
   readonly servers: ServerDirectory
   readonly datacenters: DatacenterDirectory
@@ -52,7 +54,16 @@ export async function openNetwork(
   shutdown.push(() => link.close())
   tls.onChange(() => link.renew())
   const [servers, datacenters] = [new ServerDirectory(), new DatacenterDirectory(datacenter)]
-  return { certificates, autoEncrypt, keyrings, credentials, link, servers, datacenters }
+  return {
+    certificates,
+    autoEncrypt,
+    keyrings,
+    credentials,
+    link,
+    processSecret: crypto.randomUUID(),
+    servers,
+    datacenters,
+  }
 }
 
 interface GossipParts extends NetworkParts {
@@ -76,6 +87,7 @@ export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promis
     nameTaken: onFatal,
     servers,
     keyrings,
+    processSecret: parts.network.processSecret,
     accepts: credentials.accepts,
   }
   const pools = await openPools({ clock, random, log }, owner)

@@ -32,17 +32,15 @@ export function dispatcher(
   return async (request) => {
     try {
       if (request.receipt) {
+        // The write was permitted, and may have deleted its own token. A replay checks permissions only for the records that it shows.
         const replay = replays.get(request.route)
         if (!replay) throw failure('raft.outcome-unknown')
-        return await replay(
-          callOf(request, access && (await remainingRights(access, request))),
-          request.receipt,
-        )
+        return await replay(callOf(request, access && (await rightsOrNone(access, request))), request.receipt)
       }
       if (request.route.needsAccessControl && !access) throw aclDisabled()
       const answer = answers.get(request.route)
       if (!answer) return noRoute(routes, request)
-      const found = access && rightsOf(access, request)
+      const found = access && (request.route.isTokenOptional ? rightsOrNone : rightsOf)(access, request)
       const call = callOf(request, found instanceof Promise ? await found : found)
       if (isHeavy(call)) await new TimeSlice().renew()
       refuseEnterprise(request, call.query)
@@ -54,8 +52,7 @@ export function dispatcher(
   }
 }
 
-/** The write was permitted, and may have deleted its own token. A replay checks permissions only for the records that it shows. */
-async function remainingRights(access: AccessControl, request: ClassifiedRequest): Promise<Rights> {
+async function rightsOrNone(access: AccessControl, request: ClassifiedRequest): Promise<Rights> {
   try {
     return await rightsOf(access, request)
   } catch (error) {

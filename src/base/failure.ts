@@ -230,6 +230,7 @@ export const failures = {
     say: (d: { seconds: number }) =>
       `rpc error making call: the server did not answer within ${d.seconds} s (limits.rpc_client_timeout)`,
   },
+  'sync.ticket-void': { status: 409, say: () => 'the leader has voided the ticket of this sync' },
   'link.busy': { status: 429, say: (d: { reason: string }) => `${d.reason}; try again` },
   'dc.unknown': { status: 500, say: () => 'No path to datacenter' },
   'dc.unreachable': { status: 500, say: () => 'Remote DC has no server currently reachable' },

@@ -78,4 +78,6 @@ export const gates = {
   // Level 6
   /** Log entries may carry the stamp of their write, which makes it safe to retry. */
   stamps: 6,
+  /** Services and checks record that their node's agent has written them, and its writes can keep the stored tags. */
+  ownership: 6,
 } as const

@@ -51,6 +51,11 @@ export interface Query {
   /** Only members with one of these names answer. */
   readonly nodes?: readonly string[]
   /**
+   * Sends the query straight to these members instead of broadcasting it, so that it waits behind no other gossip. Their handler may run
+   * more than once.
+   */
+  readonly directTo?: readonly Pick<PoolMember, 'name' | 'host' | 'port'>[]
+  /**
    * Only members whose tags match all of these patterns answer. Patterns
    * are RE2 and may match any part of the value.
    */
@@ -233,6 +238,7 @@ export type Rumors = ReadonlyMap<string, 'present' | 'left'>
 export interface GossipPool {
   /** Includes this member. */
   members(): readonly PoolMember[]
+  member(name: string): PoolMember | undefined
   /** Changes without an event. */
   rumors(): Rumors
   self(): PoolMember

@@ -106,6 +106,16 @@ export interface ProxyProgress {
   exposedPort(checkId: string): number
 }
 
+/** An instance that was deregistered because its TTL had expired. Both methods take effect at once, and resolve when that is on disk. */
+export interface RestorableInstance {
+  /** The instance, and its sidecar if it has one. */
+  readonly services: readonly [ServiceData, ...ServiceData[]]
+  readonly checkIds: readonly string[]
+  /** Without a secret, the registration keeps its token. */
+  restore(secret: string | undefined): Promise<void>
+  forget(): Promise<void>
+}
+
 export interface LocalAgent {
   services(): ReadonlyMap<string, ServiceData>
   checks(): ReadonlyMap<string, CheckData>
@@ -129,7 +139,9 @@ export interface LocalAgent {
   /** Only an agent has this. */
   readonly table?: ProxyProgress
   /** Only an agent has this. A heartbeat offers its token as a replacement for a registration's rejected token. */
-  readonly tokens?: { offer(check: CheckData, secret: string): void }
+  offerToken?(check: CheckData, secret: string): void
+  /** Only an agent has this. Finds removed instances by their own ID, or by that of the check whose TTL expired. */
+  restorable?(kind: 'service' | 'check', id: string): readonly RestorableInstance[]
   /** Also removes its sidecar. Resolves with false if the service does not exist. The health history shows `ending`. */
   deregisterService(id: string, ending?: Ending): Promise<boolean>
   registerCheck(check: CheckDefinition, token?: string): Promise<void>

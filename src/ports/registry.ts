@@ -10,6 +10,7 @@ import type { UserEvent } from './events.ts'
 import type { GroupOperator, RaftView, TimelineEntry } from './operator.ts'
 import type { ApiReply, ApiRequest } from './request.ts'
 import type { Stamping } from './stamp.ts'
+import type { AgentSync } from './agent-sync.ts'
 
 export type Consistency = 'default' | 'consistent' | 'stale'
 
@@ -36,13 +37,19 @@ export interface RegistryReader {
   contact(): { readonly knownLeader: boolean; readonly lastContactMs: number }
 }
 
+export interface WriteOptions extends Stamping {
+  /** Runs in the same turn as the proposal, and prevents it by throwing. */
+  readonly fence?: () => void
+}
+
 /** Changes the registry. */
 export interface RegistryWriter {
+  readonly agentSync: AgentSync
   /** Leader only: replicates and applies the command. Rejects with a `raft.…` failure. Key versions name the `author`. */
   write(
     command: Command,
     author?: Author,
-    stamping?: Stamping,
+    options?: WriteOptions,
   ): Promise<{ readonly index: number; readonly result: CommandResult }>
   /** Leader only: restarts the TTL of a session. Resolves with undefined if the session has ended. */
   renewSession(id: string): Promise<SessionRecord | undefined>

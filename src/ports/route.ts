@@ -38,6 +38,8 @@ export interface RouteFacts {
   readonly isWrite: boolean
   /** While access control is enabled, a route without a permission requires `acl:write`. */
   readonly permission?: RoutePermission
+  /** The handler has another way to authorize the caller, so an unknown token merely has no permissions. */
+  readonly isTokenOptional?: boolean
   /** A function if it depends on the query or the body. */
   readonly answeredBy: AnsweredBy | ((request: ClassifiedRequest) => AnsweredBy)
   /**

@@ -3,7 +3,7 @@ import { parseExact } from '../base/syntax/exact-json.ts'
 import { asSent } from './as-sent.ts'
 import { membersOf, small } from './decode.ts'
 import { serviceConnect, serviceProxy, unlessZero } from './proxy.ts'
-import { field, optional, record, stamps, type ObjectOf, type Stamped } from './record.ts'
+import { field, internal, optional, record, stamps, type ObjectOf, type Stamped } from './record.ts'
 import {
   count,
   dictionary,
@@ -66,6 +66,8 @@ export const serviceFields = {
   /** These two need format level 4. `proxy` is absent for a gateway without settings, and `connect` unless it is native. */
   proxy: optional(field('Proxy', unlessZero(serviceProxy))),
   connect: optional(field('Connect', unlessZero(serviceConnect))),
+  /** From format level 6: the node's agent has written it, so its inventory may remove it. */
+  isOwned: optional(internal(flag)),
   asSent,
 }
 

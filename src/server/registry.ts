@@ -26,6 +26,7 @@ import type {
   Restored,
   RestoreOptions,
   StateSnapshot,
+  WriteOptions,
 } from '../ports/registry.ts'
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
 import type { ClassifiedRequest } from '../ports/route.ts'
@@ -45,7 +46,7 @@ import { StateQuota, type StateQuotaParts } from './quota/state-quota.ts'
 import type { RaftGroup } from './group.ts'
 import { SessionKeeper } from './leader/session-keeper.ts'
 import { unchangedAt } from './unchanged.ts'
-import type { Stamping } from '../ports/stamp.ts'
+import { SyncTickets } from './leader/sync-tickets.ts'
 
 /** How long a restore waits for the one before. The HTTP API closes connections that stall for a minute. */
 const restoreMsMax = 30_000
@@ -80,6 +81,7 @@ export class ServerRegistry implements Registry {
   readonly operator: GroupOperator
   readonly quota: StateQuota
   readonly sessions: SessionKeeper
+  readonly agentSync: SyncTickets
   readonly age: AgeMonitor
   readonly reportedConditions: ConditionReports
   readonly foreignChanges = new Listeners<[node: string]>()
@@ -109,6 +111,10 @@ export class ServerRegistry implements Registry {
     this.operator = autopilot
     this.quota = new StateQuota({ raft, state, servers, nodeId, limits, disk, clock, log, metrics })
     this.sessions = new SessionKeeper({ raft, state, clock })
+    this.agentSync = new SyncTickets(
+      { raft, registry: this, member: (name) => this.#pools?.lan.member(name) },
+      settings.holdMs,
+    )
     this.reportedConditions = new ConditionReports({ clock, metrics })
     this.datacenter = datacenters.here
     this.#holdMs = settings.holdMs
@@ -210,12 +216,13 @@ export class ServerRegistry implements Registry {
   async write(
     command: Command,
     author?: Author,
-    { guard, recordId = '' }: Stamping = {},
+    { guard, recordId = '', fence }: WriteOptions = {},
   ): Promise<{ readonly index: number; readonly result: CommandResult }> {
     const { raft, levels } = this.#parts.group
     const { state } = this
     const clock = this.#clock
     const beganMs = clock.nowMs()
+    fence?.()
     levels.require(state.schema.levelFor(command))
     // A retry needs a receipt, which keeps the first attempt from taking effect later.
     const unchanged = guard?.isRetry ? undefined : unchangedAt({ raft, state }, command, this.#holdMs)
@@ -223,9 +230,10 @@ export class ServerRegistry implements Registry {
     if (at !== undefined) return { index: at, result: { done: true } }
     const append = (key?: string): ReturnType<RaftServer['propose']> =>
       raft.propose(entryOf(command, state, author, key === undefined ? undefined : { key, recordId }))
-    const { index, result } = await this.quota.admit(command, () =>
-      guard ? guard.propose(append) : append(),
-    )
+    const { index, result } = await this.quota.admit(command, () => {
+      fence?.()
+      return guard ? guard.propose(append) : append()
+    })
     this.#proposed.add(1)
     const tookMs = clock.nowMs() - beganMs
     this.#commitTime.add(tookMs)

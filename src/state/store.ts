@@ -17,6 +17,7 @@ import { Tables } from './tables/tables.ts'
 import { nodeLimitErrorOf } from './usage/node-limit.ts'
 import { growthOf, sweepStepsMax } from './usage/growth.ts'
 import { Watchers } from './watchers.ts'
+import { resolved } from './catalog/ownership.ts'
 
 /** The replicated state. The same log entries lead to the same state, answers and indexes on every server. */
 export class StateStore extends StateQueries implements StateReader {
@@ -199,7 +200,7 @@ export class StateStore extends StateQueries implements StateReader {
 
   /** True if the command would change nothing. */
   isRegistered(command: RegisterCommand): boolean {
-    return this.tables.catalog.isRegistered(command)
+    return this.tables.catalog.isRegistered(resolved(command, this.tables.catalog))
   }
 
   watch(watched: readonly Topic[], run: () => void): () => void {

@@ -24,6 +24,10 @@ const restampsMax = 2
 
 const isStampRefused = (reply: ApiReply): boolean => codeOf(reply) === 'raft.stamp-refused'
 
+/** After a void ticket, the agent's next ticket fences all attempts. */
+const isFinal = (reply: ApiReply): boolean =>
+  (reply.hasReceipt === true && !isInDoubt(reply)) || codeOf(reply) === 'sync.ticket-void'
+
 const stampAt = (commit: Commit | undefined): Stamp | undefined =>
   commit && { id: randomUUID(), cluster: commit.cluster, position: commit.position, isRetry: false }
 
@@ -69,7 +73,7 @@ export class Attempts {
 
   /** The reply for the caller. One without a receipt counts only if no attempt can take effect any more. */
   conclude(last: ApiReply): ApiReply | Promise<ApiReply> {
-    if (this.#answer?.hasReceipt) return this.#answer
+    if (this.#answer && isFinal(this.#answer)) return this.#answer
     if (this.#open.length > 0) return this.#settled().then(() => this.conclude(last))
     if (this.#isLost) return isInDoubt(last) ? last : replyOf(failure('raft.outcome-unknown'))
     return this.#answer ?? last
@@ -117,10 +121,9 @@ export class Attempts {
   }
 
   #settle(attempt: Cancellation, { isRetry }: Stamp, reply: ApiReply): void {
-    if (this.#answer?.hasReceipt) return
+    if (this.#answer && isFinal(this.#answer)) return
     this.#open = this.#open.filter((other) => other !== attempt)
-    // If a replay cannot build the reply, the first attempt may still deliver it.
-    if (reply.hasReceipt && !isInDoubt(reply)) {
+    if (isFinal(reply)) {
       this.#answer = reply
       for (const other of this.#open) other.cancel()
       this.#open = []

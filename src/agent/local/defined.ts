@@ -18,10 +18,6 @@ export interface Defined {
   readonly checks: ReadonlyMap<string, HeldCheck>
 }
 
-export function idsOf({ services, checks }: Defined): Record<keyof Defined, Set<string>> {
-  return { services: new Set(services.keys()), checks: new Set(checks.keys()) }
-}
-
 /** Lists the sidecars as services of their own. `present`: the services that the agent has. Throws as `placeSidecar` does. */
 export function withSidecars(
   definitions: Definitions,

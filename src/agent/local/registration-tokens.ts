@@ -3,6 +3,7 @@ import type { CheckData } from '../../state/records.ts'
 import type { Definitions } from '../../config/definitions.ts'
 import { membersOf, text } from '../../records/decode.ts'
 import { sidecarSuffix } from '../../records/proxy.ts'
+import { Listeners } from '../../base/listeners.ts'
 
 export type Kind = 'service' | 'check'
 
@@ -16,15 +17,13 @@ interface TokenParts {
   readonly isDefined: (kind: Kind, id: string) => boolean
   /** The agent's current token for this purpose. Empty if it has none. */
   readonly agentToken: (purpose: 'default' | 'config_file_service_registration') => string
-  /** The registrations that the catalog rejects, by `keyOf`. */
-  readonly denials: () => ReadonlyMap<string, string>
-  /** The registration has another token, which must be saved and sent. */
-  readonly onChange: (kind: Kind, id: string) => void
 }
 
 type Check = Pick<CheckData, 'id' | 'serviceId'>
 
 export class RegistrationTokens {
+  /** Notified when a registration has another token, which must be saved and sent. */
+  readonly changes = new Listeners<[kind: Kind, id: string]>()
   readonly #parts: TokenParts
   readonly #saved: Map<string, SavedToken>
   /** The tokens that no longer exist. */
@@ -74,12 +73,12 @@ export class RegistrationTokens {
 
   /**
    * Called when a heartbeat for this check carries a token that may write it. That token replaces a rejected one, so an
-   * application that renews its login need not re-register.
+   * application that renews its login need not re-register. `rejected`: what the catalog rejects, by `keyOf`.
    */
-  offer({ id, serviceId }: Check, secret: string): void {
+  offer({ id, serviceId }: Check, secret: string, rejected: () => ReadonlyMap<string, string>): void {
     const used = this.forCheck({ id, serviceId })
     if (secret === '' || secret === used) return
-    const denials = this.#parts.denials()
+    const denials = rejected()
     const sharers = serviceId === '' ? [] : [serviceId, serviceId + sidecarSuffix]
     for (const key of [keyOf('check', id), ...sharers.map((each) => keyOf('service', each))]) {
       const [kind, own] = partsOf(key)
@@ -128,7 +127,7 @@ export class RegistrationTokens {
 
   #replace(kind: Kind, id: string, secret: string): void {
     this.set(kind, id, secret)
-    this.#parts.onChange(kind, id)
+    this.changes.notify(kind, id)
   }
 }
 

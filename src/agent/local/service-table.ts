@@ -32,12 +32,7 @@ export class ServiceTable implements ProxyProgress {
   readonly #shown = new Map<string, ServiceData>()
   readonly #incomplete = new Map<string, string>()
   readonly #watchers = new Set<() => void>()
-  readonly #onRefreshed: () => void
   #completer: Completer | undefined
-
-  constructor(onRefreshed: () => void) {
-    this.#onRefreshed = onRefreshed
-  }
 
   get registered(): ReadonlyMap<string, LocalService> {
     return this.#registered
@@ -93,7 +88,6 @@ export class ServiceTable implements ProxyProgress {
     const service = this.#registered.get(id)
     if (!service) return
     this.#show(service)
-    this.#onRefreshed()
     this.notify()
   }
 

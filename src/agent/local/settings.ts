@@ -42,6 +42,8 @@ export interface LocalAgentTerms {
 export interface LocalAgentSettings extends LocalAgentTerms {
   readonly nodeName: string
   readonly nodeId: string
+  /** Without it, the agent gets a ticket only with `node:write`. */
+  readonly processSecret?: string
   readonly datacenter: string
   readonly address: string
   readonly taggedAddresses: Readonly<Record<string, string>>

@@ -8,6 +8,7 @@ import { loopback } from '../../consul-json/proxy-rules.ts'
 import type { CheckDefinition, ServiceRegistration } from '../../ports/local-services.ts'
 import { proxyKind, sidecarSuffix } from '../../records/proxy.ts'
 import type { ServiceData } from '../../state/records.ts'
+import { type HeldCheck, holdServiceChecks } from './checks/held-check.ts'
 
 export interface LocalService extends ServiceData {
   /** The service came from another service's `Connect.SidecarService`, and is deregistered with that service. */
@@ -41,6 +42,34 @@ export function placeSidecar(
   const port = service.port || service.socketPath ? service.port : freePort(service.id, others, range)
   const placed: LocalService = { ...withLiteralAddress({ ...service, port }), isSidecar: true }
   return { service: placed, checks: checks.length > 0 ? checks : defaultChecks(placed), token }
+}
+
+interface HeldSidecar {
+  readonly service: LocalService
+  readonly checks: readonly HeldCheck[]
+}
+
+/**
+ * The sidecar of a restored instance; undefined if its ID is taken. If its port has been assigned to another, it gets a new one and the
+ * default checks. Throws as `placeSidecar` does.
+ */
+export function returningSidecar(
+  sidecar: HeldSidecar,
+  others: ReadonlyMap<string, ServiceData>,
+  range: PortRange | undefined,
+): HeldSidecar | undefined {
+  const { id, address, port } = sidecar.service
+  if (others.has(id)) return undefined
+  const isTaken =
+    port !== 0 && others.values().some((other) => other.port === port && other.address === address)
+  if (!isTaken) return sidecar
+  const { service, checks } = placeSidecar(
+    { service: { ...sidecar.service, port: 0, taggedAddresses: undefined }, checks: [] },
+    others,
+    range,
+  )
+  const maintenance = sidecar.checks.filter(({ action }) => !action)
+  return { service, checks: [...holdServiceChecks(service, checks), ...maintenance] }
 }
 
 function freePort(

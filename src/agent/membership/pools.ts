@@ -19,6 +19,7 @@ import {
   tlsTag,
   tlsTagOf,
 } from './tags.ts'
+import { processTag, processTagOf } from './sync-requests.ts'
 
 export interface Pools {
   /** All agents of this datacenter. */
@@ -36,6 +37,7 @@ interface Owner {
   readonly nameTaken: (error: Error) => void
   readonly servers: Pick<ServerDirectory, 'refused'>
   readonly keyrings: Keyrings
+  readonly processSecret: string
   /** See `tlsTag`. */
   readonly accepts: readonly SecurityMode[]
 }
@@ -75,7 +77,7 @@ async function nameFlags<T>(pool: 'lan' | 'wan', opening: Promise<T>): Promise<T
 
 function openLanPool(
   { clock, random, log }: PoolParts,
-  { config, nodeId, clusterId, nameTaken, servers, keyrings, accepts }: Owner,
+  { config, nodeId, clusterId, nameTaken, servers, keyrings, processSecret, accepts }: Owner,
 ): Promise<GossipPool> {
   const { datacenter, wan, gossip, nodeName } = config
   const cluster = clusterId()
@@ -88,6 +90,7 @@ function openLanPool(
       tags: {
         ...tagsOf(config, nodeId),
         ...tlsTagOf(accepts),
+        [processTag]: processTagOf(processSecret),
         ...firstKeyTag(gossip.encryptKey, keyrings.lan),
         // The tag must be present at the first join, or another cluster would admit this server.
         ...(cluster !== undefined && { [clusterTag]: cluster }),

@@ -1,103 +1,100 @@
 /**
- * Lets the leader send requests to individual agents over gossip, for example to sync their node with the catalog. This costs
+ * Lets the leader ask individual agents to sync their node with the catalog. A request goes straight to the agent's gossip address. It costs
  * nothing when idle, and needs neither a token nor a connection to the leader.
  */
+import { hash } from 'node:crypto'
 import type { Clock } from '../../base/clock.ts'
 import { invariant } from '../../base/invariant.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { Stop } from '../../base/stop.ts'
-import type { GossipPool, QueryListener } from '../../gossip/index.ts'
+import { stopAll, type Stop } from '../../base/stop.ts'
+import type { GossipPool } from '../../gossip/index.ts'
 
-export const syncQuery = 'proconsul:sync'
+/** Proconsul-only tag: the hash of a secret with which this process can sync without a token. Agents that have it send an inventory. */
+export const processTag = 'process'
+export const processTagOf = (secret: string): string => hash('sha256', secret, 'base64url').slice(0, 16)
+
+const syncQuery = 'proconsul:sync'
+/** A leader of 0.6.0 keeps a returning node failed until this is answered. An empty answer confirms everything. */
+const confirmationQuery = 'proconsul:confirm'
 const payload = Buffer.alloc(0)
-/**
- * The minimum interval between queries. Each query passes through all agents, and the limit keeps a burst of changes from causing
- * a burst of reads.
- */
-const everyMs = 1_000
-/** Leaves room for the rest of a query, which may have 1,024 bytes. */
-const namesBytesMax = 600
-/** Gossip may lose a query. */
-const attemptsMax = 3
+
+/** Together these limit the burst of reads after a mass return, to 2,000 agents a second. */
+const [batchMax, batchEveryMs] = [100, 50]
+/** How long an answer may take, and the minimum interval between two requests to one agent. */
+const timeoutMs = 1_000
+/** Packets get lost, and an agent that has just joined may still be loading its registrations. */
+const attemptsMax = 5
 
 export function onSyncRequest(pool: Pick<GossipPool, 'onQuery'>, run: () => void): Stop {
-  return pool.onQuery(syncQuery, () => {
+  const answer = (): Buffer => {
     run()
     return payload
-  })
+  }
+  return stopAll([pool.onQuery(syncQuery, answer), pool.onQuery(confirmationQuery, () => payload)])
 }
 
-export interface QueryParts {
-  readonly pool: Pick<GossipPool, 'query'>
+interface RequestParts {
+  readonly pool: Pick<GossipPool, 'query' | 'member'>
   readonly clock: Clock
   readonly log: Logger
 }
 
-/** The payload is undefined if the agent answered none of the attempts. */
-type OnEnd = (node: string, payload: Buffer | undefined) => void
-
-export class AgentQueries {
-  readonly #parts: QueryParts
-  readonly #name: string
-  readonly #onEnd: OnEnd
-  /** The remaining attempts by node name, with at most one entry per member. */
-  readonly #waiting = new Map<string, number>()
-  #cancelPause: Stop | undefined
+export class SyncRequests {
+  readonly #parts: RequestParts
+  /** The remaining attempts by member name, until an answer arrives. */
+  readonly #waiting = new Map<string, { attemptsLeft: number }>()
+  /** When each member may be asked again. Oldest first. */
+  readonly #pausedUntilMs = new Map<string, number>()
+  #cancelBatch: Stop | undefined
   #isStopped = false
 
-  constructor(parts: QueryParts, name: string, onEnd: OnEnd = () => {}) {
+  constructor(parts: RequestParts) {
     this.#parts = parts
-    this.#name = name
-    this.#onEnd = onEnd
   }
 
   add(node: string): void {
-    this.#enqueue(node, attemptsMax)
-  }
-
-  delete(node: string): void {
-    this.#waiting.delete(node)
+    if (this.#isStopped) return
+    this.#waiting.set(node, { attemptsLeft: attemptsMax })
+    if (!this.#cancelBatch) this.#send()
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#cancelPause?.()
-  }
-
-  #enqueue(node: string, attempts: number): void {
-    if (this.#isStopped) return
-    if (attempts === 0 && !this.#waiting.has(node)) return this.#onEnd(node, undefined)
-    if (attempts <= (this.#waiting.get(node) ?? 0)) return
-    this.#waiting.set(node, attempts)
-    if (!this.#cancelPause) this.#send()
+    this.#cancelBatch?.()
   }
 
   #send(): void {
     const { pool, clock, log } = this.#parts
     invariant(!this.#isStopped, 'a former leader sends no queries to agents')
-    const asked = this.#takeSome()
-    this.#cancelPause = asked.size > 0 ? clock.after(everyMs, () => this.#send()) : undefined
-    if (asked.size === 0) return
-    const onAnswer: QueryListener['onAnswer'] = (answer) => {
-      if (asked.delete(answer.from) && !this.#isStopped) this.#onEnd(answer.from, answer.payload)
+    this.#cancelBatch = this.#waiting.size > 0 ? clock.after(batchEveryMs, () => this.#send()) : undefined
+    const batch = this.#takeDue(clock.nowMs())
+    const directTo = [...batch.keys()].flatMap((node) => pool.member(node) ?? [])
+    if (directTo.length === 0) return
+    const onAnswer = ({ from }: { readonly from: string }): void => {
+      // A request that was added since needs another sync.
+      if (this.#waiting.get(from) === batch.get(from)) this.#waiting.delete(from)
     }
-    void pool
-      .query({ name: this.#name, payload, nodes: [...asked.keys()] }, { onAnswer })
-      .catch((error: unknown) =>
-        log.warn('could not ask agents to sync their nodes', { query: this.#name, error }),
-      )
-      .then(() => asked.forEach((attempts, node) => this.#enqueue(node, attempts - 1)))
+    pool
+      .query({ name: syncQuery, payload, directTo, timeoutMs }, { onAnswer })
+      .catch((error: unknown) => log.warn('could not ask agents to sync their nodes', { error }))
   }
 
-  #takeSome(): Map<string, number> {
-    const taken = new Map<string, number>()
-    let bytes = 0
-    for (const [node, attempts] of this.#waiting) {
-      bytes += Buffer.byteLength(node) + 3
-      if (bytes > namesBytesMax && taken.size > 0) break
-      taken.set(node, attempts)
-      this.#waiting.delete(node)
+  #takeDue(nowMs: number): ReadonlyMap<string, object> {
+    for (const [node, untilMs] of this.#pausedUntilMs) {
+      if (untilMs > nowMs) break
+      this.#pausedUntilMs.delete(node)
     }
-    return taken
+    const due = this.#waiting
+      .entries()
+      .filter(([node]) => !this.#pausedUntilMs.has(node))
+      .take(batchMax)
+      .toArray()
+    for (const [node, request] of due) {
+      this.#pausedUntilMs.set(node, nowMs + timeoutMs)
+      // Further attempts queue behind the first attempts of others.
+      this.#waiting.delete(node)
+      if (--request.attemptsLeft > 0) this.#waiting.set(node, request)
+    }
+    return new Map(due)
   }
 }

@@ -1,4 +1,4 @@
-import type { Registry } from '../../ports/registry.ts'
+import type { Registry, WriteOptions } from '../../ports/registry.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
@@ -17,7 +17,7 @@ import { consistencyOf, dependsOnTime, readOptions, refuseForeign, type ReadOpti
 import type { Rights } from '../rights.ts'
 import { runSteps } from '../../base/steps.ts'
 import { doneReply, encodedReply } from '../replies.ts'
-import type { Receipt, Stamping } from '../../ports/stamp.ts'
+import type { Receipt } from '../../ports/stamp.ts'
 
 export interface AddressOwner {
   readonly kind: 'node' | 'service'
@@ -170,14 +170,14 @@ export function freshness(registry: Pick<Registry, 'contact'>, index: number): R
 
 const nothing = Buffer.alloc(0)
 
-/** Returns `true` or `false` after the command is in the log and applied here. `stamping` is usually the request. */
+/** Returns `true` or `false` after the command is in the log and applied here. The request itself serves as `options`. */
 export async function write(
   { registry }: RegistryContext,
-  stamping: Stamping,
+  options: WriteOptions,
   command: Command,
   author?: Author,
 ): Promise<ApiReply> {
-  const { index, result } = await registry.write(command, author, stamping)
+  const { index, result } = await registry.write(command, author, options)
   return resultReply({ position: index, result }, command.type.startsWith('kv-') ? keyErrorPrefix : '')
 }
 

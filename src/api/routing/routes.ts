@@ -36,6 +36,8 @@ import * as snapshot from '../v1/snapshot.ts'
 import * as txn from '../v1/txn.ts'
 import { readUsage } from '../v1/usage.ts'
 import * as watch from '../v1/watch.ts'
+import * as agentSync from '../v1/agent-sync.ts'
+import { inventoryPath, ticketPath } from '../../ports/agent-sync.ts'
 
 /** Transactions that only read need no leader. */
 const leaderIfChanging = (request: ApiRequest): AnsweredBy =>
@@ -205,6 +207,17 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     scope: 'cluster',
     permission: 'none',
   }),
+  ...sharing(
+    {
+      exposes: ['/v1/catalog/deregister'],
+      permission: 'by-record',
+      isTokenOptional: true,
+      isRateExempt: true,
+      retry: 'always',
+      scope: 'cluster',
+    },
+    [put(ticketPath, agentSync.issueTicket), put(inventoryPath, agentSync.takeInventory)],
+  ),
   get('/v1/internal/dns/resident/', readAddressOwner, {
     exposes: ['/v1/catalog/nodes', '/v1/catalog/service/'],
     permission: 'by-record',

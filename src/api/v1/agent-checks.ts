@@ -15,6 +15,7 @@ import { tokenOf, type Rights } from '../rights.ts'
 import { withSyncError } from './agent-services.ts'
 import { permissionFor, requireCheckRegistration, requireOwner } from './check-rights.ts'
 import { emptyReply, jsonReply } from '../replies.ts'
+import { forgetExpired, restoreByHeartbeat } from './expired-instances.ts'
 
 const readUpdate = object({ Status: text, Output: text })
 
@@ -65,7 +66,10 @@ export async function deregister(context: OwnerContext, call: Call): Promise<Api
   const { local } = context
   const { rest: id, rights } = call
   const check = local.checks().get(id) ?? firstSharer(context, id)
-  if (!check) throw unknownCheck(id)
+  if (!check) {
+    await forgetExpired(context, call, 'check')
+    throw unknownCheck(id)
+  }
   requireOwner(context, rights, check)
   const sharers = check.id === id && check.serviceId !== '' ? writableChecks(context, id, rights) : []
   const others = sharers.filter((each) => local.checks().get(each)?.serviceId !== check.serviceId)
@@ -141,6 +145,7 @@ async function setStatus(
 ): Promise<ApiReply> {
   const { local } = context
   const { rest: id } = call
+  const restored = status === 'passing' ? restoreByHeartbeat(context, call) : undefined
   const only = call.rights.authorizer && writableChecks(context, id, call.rights)
   const outcome = local.updateCheck(id, status, output, only)
   if (outcome === 'unknown') throw unknownCheck(id)
@@ -150,9 +155,9 @@ async function setStatus(
   // An application that renews its login sends an expiring token. An operator's token must not end up in a registration.
   if (call.rights.expiresAtMs !== undefined && !call.rights.allows('acl', 'write'))
     for (const check of only?.flatMap((each) => local.checks().get(each) ?? []) ?? [])
-      local.tokens?.offer(check, tokenOf(call.request))
+      local.offerToken?.(check, tokenOf(call.request))
   // Clients with many checks must be able to renew them in time even if the cluster does not respond.
-  if (outcome === 'updated') await local.settled()
+  if (outcome === 'updated') await Promise.all([restored, local.settled()])
   return emptyReply
 }
 

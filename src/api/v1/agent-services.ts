@@ -22,6 +22,7 @@ import { tokenOf, type Rights } from '../rights.ts'
 import { emptyReply, jsonReply, textReply } from '../replies.ts'
 import { requireOwnNames } from './catalog-rights.ts'
 import { requireServiceChecks } from './check-rights.ts'
+import { forgetExpired } from './expired-instances.ts'
 
 export async function list({ self, local }: AgentContext, { query, rights }: Call): Promise<ApiReply> {
   const { keep } = filterOf(query, agentServiceFields)
@@ -152,7 +153,12 @@ export async function register(context: OwnerContext, { request, query, rights }
   return { ...emptyReply, headers: { ...emptyReply.headers, ...warningsHeaders(warnings) } }
 }
 
-export async function deregister({ local }: OwnerContext, { rest: id, rights }: Call): Promise<ApiReply> {
+export async function deregister(context: OwnerContext, call: Call): Promise<ApiReply> {
+  const [{ local }, { rest: id, rights }] = [context, call]
+  if (!local.services().get(id)) {
+    await forgetExpired(context, call, 'service')
+    throw unknownService(id)
+  }
   requireWrite(local, id, rights)
   if (await local.deregisterService(id)) return emptyReply
   throw unknownService(id)

@@ -36,6 +36,8 @@ import { notingChanges, type NodeEntry } from './foreign-changes.ts'
 import { askingNode } from './session.ts'
 import { write, type RegistryContext } from '../reading/registry-context.ts'
 import { mayReportResults, requireDeregistration, requireRegistration } from './catalog-rights.ts'
+import { keepTagsHeader, ticketHeader } from '../../ports/agent-sync.ts'
+import { withStoredTags } from '../../state/catalog/ownership.ts'
 
 const ownFields = {
   ...each(ignored, 'CreateIndex', 'ModifyIndex'),
@@ -133,7 +135,19 @@ export function register(context: RegistryContext, { request, query, rights }: C
   const asked = { ...command, service: sent }
   if (!query.has('results') || !mayReportResults(rights, state, asked))
     requireRegistration(rights, state, asked)
-  return writeOnNode(context, request, command)
+  return writeOnNode(context, request, asSynced(command, request, state))
+}
+
+/** Without ownership, tags are kept as they are now, and another write in flight may lose its tags. */
+function asSynced(command: RegisterCommand, { headers }: ApiRequest, state: StateReader): RegisterCommand {
+  const keepsTags = headers[keepTagsHeader] !== undefined
+  if (
+    headers[ticketHeader] !== undefined &&
+    command.type === 'register' &&
+    state.formatLevel >= gates.ownership
+  )
+    return { ...command, byAgent: keepsTags ? 'keep-tags' : 'set-tags' }
+  return keepsTags ? withStoredTags(command, state.catalog) : command
 }
 
 /** Only client requests name the agent that received them; anti-entropy requests do not. */
@@ -142,6 +156,12 @@ function writeOnNode(
   request: ApiRequest,
   command: RegisterCommand | DeregisterCommand,
 ): Promise<ApiReply> {
+  const ticket = request.headers[ticketHeader]
+  if (ticket !== undefined) {
+    const node = typeof command.node === 'string' ? command.node : command.node.name
+    const fence = (): void => context.registry.agentSync.requireTicket(node, ticket)
+    return write(context, { guard: request.guard, fence }, command)
+  }
   if (askingNode(request) === '') return write(context, request, command)
   return notingChanges(context.registry, entriesOf(command), () => write(context, request, command))
 }
@@ -197,7 +217,7 @@ export function deregister(context: RegistryContext, { request, query, rights }:
   return writeOnNode(context, request, { type: 'deregister', ...what })
 }
 
-/** An agent that repeats a removal must not remove an entry that has reused the ID. */
+/** A caller that repeats a removal must not remove an entry that has reused the ID. */
 function isCreatedLater(
   { catalog }: StateReader,
   { node, serviceId, checkId }: Omit<DeregisterCommand, 'type'>,

@@ -3,10 +3,6 @@
 export const nodeMaintenanceId = '_node_maintenance'
 export const serviceMaintenancePrefix = '_service_maintenance:'
 
-/** The leader adds this check to an instance that its agent has not confirmed since its node failed. */
-export const unconfirmedPrefix = '_unconfirmed:'
-export const unconfirmedCheckId = (serviceId: string): string => unconfirmedPrefix + serviceId
-
 export const isMaintenanceId = (checkId: string): boolean =>
   checkId === nodeMaintenanceId || checkId.startsWith(serviceMaintenancePrefix)
 

@@ -31,7 +31,8 @@ export function leavingOf(
   const isStopping = ending?.cause === 'stopped' && time - old.since <= stoppingSeconds
   const fails = old.status === 'critical' && !isStopping
   const critical = fails ? [...checks, ...nodeChecks].filter(({ status }) => status === 'critical') : []
-  const isMissing = !fails && !ending && hasJustReturned(old, node, time)
+  // An agent that owns its instances has removed the missing ones before its node returns.
+  const isMissing = !fails && !ending && !departure?.service.isOwned && hasJustReturned(old, node, time)
   const gossip = (isMissing ? nodeChecks : critical).find(({ id }) => id === serfHealth)
   const check = gossip ?? critical.find(({ output }) => output) ?? critical[0]
   const isBad =

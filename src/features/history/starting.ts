@@ -59,9 +59,11 @@ function awaitsResult({ type, output, definition }: CheckRecord, { listensLate }
   return (listensLate && type !== 'ttl') || isNoResult(output)
 }
 
-/** Checks are reset when an agent starts without saved results, and when a container restarts. */
-function wasReset({ type, output }: CheckRecord, old: CheckState): boolean {
+/** Checks are reset when an agent starts without confirmed results, and when a container restarts. */
+function wasReset({ type, output, interval, isOwned }: CheckRecord, old: CheckState): boolean {
   if (old.status === 'critical') return false
+  // A TTL check has an interval only while it is unconfirmed.
+  if (isOwned && type === 'ttl' && interval !== '' && output === '') return true
   return saysStarting(output) || (output === '' && typesWithOutput.has(type) && !old.isSilent)
 }
 

@@ -6,7 +6,6 @@ import type { Timers } from './timers.ts'
 const responsesMax = 131_072
 
 interface PendingQuery {
-  readonly id: number
   readonly listener: QueryListener
   /** Acknowledgements and answers received so far. */
   readonly received: Set<string>
@@ -25,8 +24,8 @@ interface Expectation {
 /** Our own queries that are waiting for answers. */
 export class PendingQueries {
   readonly #timers: Timers
-  /** By Lamport time, which is different for each of our queries. */
-  readonly #open = new Map<number, PendingQuery>()
+  /** By Lamport time and ID. */
+  readonly #open = new Map<string, PendingQuery>()
 
   constructor(timers: Timers) {
     this.#timers = timers
@@ -35,7 +34,7 @@ export class PendingQueries {
   /** `done` is called once, after the timeout or when all members have answered. */
   open({ lTime, id, flags, timeoutNs }: QueryMessage, { members, listener, done }: Expectation): void {
     const end = (): void => {
-      if (!this.#open.delete(lTime)) return
+      if (!this.#open.delete(`${lTime} ${id}`)) return
       stopWaiting()
       done()
     }
@@ -43,14 +42,14 @@ export class PendingQueries {
     const expected = [0, flags & queryFlag.ack].flatMap((kind) =>
       members.map((name) => responseKey(kind, name)),
     )
-    this.#open.set(lTime, { id, listener, received: new Set(), expected: new Set(expected), end })
+    this.#open.set(`${lTime} ${id}`, { listener, received: new Set(), expected: new Set(expected), end })
   }
 
   receive({ lTime, id, from, flags, payload }: ResponseMessage): void {
-    const query = this.#open.get(lTime)
+    const query = this.#open.get(`${lTime} ${id}`)
     const kind = flags & queryFlag.ack
     const response = responseKey(kind, from)
-    if (query?.id !== id || query.received.has(response) || query.received.size >= responsesMax) return
+    if (!query || query.received.has(response) || query.received.size >= responsesMax) return
     query.received.add(response)
     if (kind) query.listener.onAck?.(from)
     else query.listener.onAnswer({ from, payload })

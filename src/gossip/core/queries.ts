@@ -70,12 +70,20 @@ export class Queries {
 
   /** Sends a query. `done` is called once. Throws `gossip.query-refused` or `pattern.malformed`. */
   ask(query: Query, listener: QueryListener, done: () => void): void {
-    const { members, queue } = this.#parts
+    const { members, queue, self, swim } = this.#parts
     const message = this.#messageOf(query)
     const bytes = encodeSerf('query', message)
     if (bytes.length > queryBytesMax) {
       const reason = `it takes ${bytes.length} bytes, but at most ${queryBytesMax} are allowed`
       throw failure('gossip.query-refused', { reason })
+    }
+    if (query.directTo) {
+      this.#pending.open(message, { members: query.directTo.map(({ name }) => name), listener, done })
+      for (const { name, host, port } of query.directTo) {
+        if (name === self().name) this.receive(message)
+        else swim.send({ host, port }, asUserMessage(bytes))
+      }
+      return
     }
     const asked = members().filter(({ status }) => status === 'alive')
     const expected = asked.filter((member) => isFor(message.filters, member)).map(({ name }) => name)
@@ -86,9 +94,11 @@ export class Queries {
 
   /** Returns true if the query is new and must be passed on, whether or not it is meant for us. */
   receive(message: QueryMessage): boolean {
-    if (!this.#recent.isNew(message.lTime, message.id)) return false
+    // Direct queries leave the Lamport clocks alone, because most members never see them and would fall behind.
+    const isBroadcast = (message.flags & queryFlag.noRebroadcast) === 0
+    if (isBroadcast && !this.#recent.isNew(message.lTime, message.id)) return false
     if (isFor(message.filters, this.#parts.self())) this.#reply(message)
-    return (message.flags & queryFlag.noRebroadcast) === 0
+    return isBroadcast
   }
 
   receiveResponse(response: ResponseMessage): void {
@@ -118,7 +128,7 @@ export class Queries {
       port: self().port,
       sourceNode: self().name,
       filters,
-      flags: wantAck ? queryFlag.ack : 0,
+      flags: (wantAck ? queryFlag.ack : 0) | (query.directTo ? queryFlag.noRebroadcast : 0),
       relayFactor,
       timeoutNs: Math.round(1e6 * (timeoutMs ?? queryTimeoutMs(context.timing.gossipIntervalMs, alive))),
       name,

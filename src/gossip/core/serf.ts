@@ -110,6 +110,10 @@ export class Serf implements SwimListener {
     return this.#members.all()
   }
 
+  member(name: string): PoolMember | undefined {
+    return this.#members.get(name)
+  }
+
   rumors(): Rumors {
     return this.#members.rumors()
   }

@@ -140,6 +140,10 @@ class Pool implements GossipPool {
     return this.#core.serf.members()
   }
 
+  member(name: string): PoolMember | undefined {
+    return this.#core.serf.member(name)
+  }
+
   rumors(): Rumors {
     return this.#core.serf.rumors()
   }

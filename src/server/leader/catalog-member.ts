@@ -5,6 +5,7 @@
 import type {
   CheckRecord,
   Command,
+  DeregisterCommand,
   NodeRecord,
   NodeWithServices,
   ServiceData,
@@ -13,8 +14,11 @@ import type {
 import type { PoolMember } from '../../gossip/index.ts'
 import { serverOf } from '../../agent/membership/tags.ts'
 import { healthCheck, serfHealth } from '../../state/catalog/serf-health.ts'
+import { levelOf } from '../../state/commands/core-commands.ts'
 
 export { serfHealth }
+
+const unknownToGossip = { cause: 'failing', output: 'its agent is not a member of the cluster' } as const
 
 function consulService(member: PoolMember): ServiceData | undefined {
   if (!serverOf(member)) return undefined
@@ -52,21 +56,48 @@ export function catalogCommand(state: StateReader, member: PoolMember): Command 
     case 'failed':
       return known ? failedCommand(state, known.node) : undefined
     case 'left':
-      return absentCommand(state, member.name, true)
+      return known && isRevived(state, known.node, member)
+        ? removeNode(known.node.name)
+        : absentCommand(state, member.name, true)
   }
+}
+
+/** A late write has registered the node of an agent that has left, so nothing checks its instances. Metadata marks hosts without an agent. */
+function isRevived(state: StateReader, { name, address, meta }: NodeRecord, member: PoolMember): boolean {
+  const isMonitored = meta?.['external-node'] === 'true' || meta?.['cluster-services'] === 'true'
+  return address === member.host && !isMonitored && !healthOf(state, name)
+}
+
+/** Removes the checks with which a leader of 0.6.0 held back unconfirmed instances. */
+export function leftoverMarks(state: StateReader, node: string): readonly Command[] {
+  const marks = state
+    .registeredChecks(node)
+    .run()
+    .value.filter(({ id, serviceId }) => id === `_unconfirmed:${serviceId}`)
+  return marks.map(({ id }) => ({ type: 'deregister', node, serviceId: '', checkId: id }))
 }
 
 /**
  * For a node that gossip does not know. `gone`: it will not come back by itself. Otherwise it may only be late,
  * because after a restart of all servers its agent must find them again. Then it becomes critical instead of being
- * removed.
+ * removed. `isLost`: nobody has seen it leave.
  */
-export function absentCommand(state: StateReader, name: string, gone: boolean): Command | undefined {
+export function absentCommand(
+  state: StateReader,
+  name: string,
+  gone: boolean,
+  { isLost } = { isLost: false },
+): Command | undefined {
   const known = state.node(name).run().value
   const health = healthOf(state, name)
   if (!known || !health) return undefined
   if (health.isFromConsul) return withoutConsulServer(state, known)
-  return gone ? removeNode(known.node.name) : failedCommand(state, known.node)
+  if (!gone) return failedCommand(state, known.node)
+  // Instances that are healthy in a restored backup would appear to have stopped normally.
+  const needsCause =
+    isLost && health.status !== 'critical' && state.formatLevel >= levelOf('deregister-with-cause')
+  const removal = removeNode(known.node.name)
+  return needsCause ? { ...removal, type: 'deregister-with-cause', ending: unknownToGossip } : removal
 }
 
 /**
@@ -129,7 +160,7 @@ export function releaseName(state: StateReader, { name, tags }: PoolMember): Com
   return holder && holder.id !== '' && holder.id !== tags['id'] ? failedCommand(state, holder) : undefined
 }
 
-function removeNode(node: string): Command {
+function removeNode(node: string): DeregisterCommand {
   return { type: 'deregister', node, serviceId: '', checkId: '' }
 }
 

@@ -8,20 +8,22 @@ import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool, MemberEvent, PoolMember } from '../../gossip/index.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { RaftServer } from '../../raft/index.ts'
-import { levelOf } from '../../state/commands/core-commands.ts'
-import type { Command, CommandResult } from '../../state/index.ts'
-import { AgentQueries, syncQuery } from '../../agent/membership/sync-requests.ts'
+import type { CommandResult } from '../../state/index.ts'
+import { SyncRequests } from '../../agent/membership/sync-requests.ts'
 import { releaseTag, serverOf } from '../../agent/membership/tags.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
-import { absentCommand, catalogCommand, releaseName, serfHealth } from './catalog-member.ts'
+import { absentCommand, catalogCommand, leftoverMarks, releaseName, serfHealth } from './catalog-member.ts'
 import { isFounded } from './founding.ts'
 import { fullPassMs, type Job, type Pass } from './passes.ts'
 import { ReturningNodes } from './returning-nodes.ts'
+import { MemberIndex } from './member-index.ts'
+import type { SyncTickets } from './sync-tickets.ts'
 
 interface ReconcilerParts {
   readonly raft: Pick<RaftServer, 'status'>
   readonly registry: Pick<Registry, 'state' | 'write'> & {
     readonly foreignChanges: Listeners<[node: string]>
+    readonly agentSync: Pick<SyncTickets, 'inventories' | 'voidTicket' | 'noteNodeId'>
   }
   readonly autopilot: Pick<Autopilot, 'settings'>
   readonly pool: GossipPool
@@ -34,8 +36,8 @@ interface ReconcilerParts {
 }
 
 const postponeMs = 2_000
-/** For a minute after a node returns, the history treats a removal without a cause as a lost instance. */
-const returnedMs = 70_000
+/** Members whose writes are in flight together, so that thousands of returning hosts share their commits. */
+const batchMax = 128
 
 /** Lives for one leader term. It notifies each agent whose node it has brought back, or whose entries others have changed. */
 export class CatalogReconciler implements Job {
@@ -43,11 +45,7 @@ export class CatalogReconciler implements Job {
   readonly #parts: ReconcilerParts
   /** Since when this server has been the leader with reliable gossip. */
   #informedSinceMs: number
-  /**
-   * Members known from gossip, by name in lower case. With thousands of members, a linear search for each would take
-   * seconds per pass.
-   */
-  #members = new Map<string, PoolMember>()
+  #members = new MemberIndex()
   readonly #pending = new Set<string>()
   /** Members that gossip has removed permanently and that must be removed from the catalog. */
   readonly #reaped = new Set<string>()
@@ -59,24 +57,29 @@ export class CatalogReconciler implements Job {
   readonly #postponed = new Set<string>()
   #cancelRetry: Stop | undefined
   #wake = (): void => {}
-  readonly #syncRequests: AgentQueries
+  readonly #syncRequests: SyncRequests
   readonly #returning: ReturningNodes
 
   constructor(parts: ReconcilerParts) {
     this.#parts = parts
     this.#informedSinceMs = parts.clock.nowMs()
-    this.#syncRequests = new AgentQueries(parts, syncQuery)
+    this.#syncRequests = new SyncRequests(parts)
     const onDue = (name: string): void => {
       this.#pending.add(name)
       this.#wake()
     }
-    this.#returning = new ReturningNodes({ ...parts, state: () => parts.registry.state, onDue })
+    const onReturn = (member: PoolMember): void => {
+      // A sync from before the return may be outdated.
+      parts.registry.agentSync.voidTicket(member.name)
+      this.#requestSync(member)
+    }
+    this.#returning = new ReturningNodes({ ...parts, state: parts.registry.state, onReturn, onDue })
   }
 
   start(wake: () => void): Stop {
     this.#wake = wake
     const unwatch = this.#parts.registry.foreignChanges.add((node) => {
-      const member = this.#members.get(node.toLowerCase())
+      const member = this.#members.get(node)
       if (!member) return
       this.#requestSync(member)
       // The change may also have removed what the leader maintains.
@@ -85,6 +88,7 @@ export class CatalogReconciler implements Job {
     })
     return stopAll([
       unwatch,
+      this.#parts.registry.agentSync.inventories.add((node) => this.#returning.confirm(node)),
       () => this.#syncRequests.stop(),
       () => this.#returning.stop(),
       () => this.#cancelRetry?.(),
@@ -93,11 +97,12 @@ export class CatalogReconciler implements Job {
 
   onMember({ kind, member }: MemberEvent): boolean {
     if (kind === 'reap') {
-      this.#members.delete(member.name.toLowerCase())
+      this.#members.delete(member)
       this.#reaped.add(member.name)
     } else {
-      this.#members.set(member.name.toLowerCase(), member)
+      this.#members.set(member)
     }
+    if (kind !== 'join' && kind !== 'update') this.#returning.forget(member.name)
     this.#pending.add(member.name)
     if (kind === 'join' || kind === 'update') this.#fresh.add(member.name)
     else for (const name of this.#displaced) this.#pending.add(name)
@@ -111,18 +116,34 @@ export class CatalogReconciler implements Job {
     if (pass.isFull) this.#addAll()
     const slice = new TimeSlice(clock)
     // Includes members that are added during the loop.
-    for (const name of this.#pending) {
-      if (pass.isStopped()) return
-      this.#pending.delete(name)
-      await this.#reconcile(name, pass)
+    while (this.#pending.size > 0 && !pass.isStopped()) {
+      const batch = this.#takeBatch().map((name) => this.#reconcile(name, pass))
+      // Passes must not overlap, even if one write fails.
+      await Promise.allSettled(batch)
+      await Promise.all(batch)
       if (slice.isUsedUp) await slice.renew()
     }
+  }
+
+  /** Writes for the same name or node ID depend on each other, so they go into different batches. */
+  #takeBatch(): readonly string[] {
+    const { catalog } = this.#parts.registry.state
+    const batch: string[] = []
+    const taken = new Set<string | undefined>()
+    for (const name of this.#pending) {
+      const keys = [name.toLowerCase(), this.#members.get(name)?.tags['id'], catalog.nodeRecord(name)?.id]
+      if (batch.length === batchMax || keys.some((key) => key && taken.has(key))) break
+      for (const key of keys) taken.add(key)
+      this.#pending.delete(name)
+      batch.push(name)
+    }
+    return batch
   }
 
   #addAll(): void {
     const { pool, registry } = this.#parts
     const members = pool.members()
-    this.#members = new Map(members.map((member) => [member.name.toLowerCase(), member]))
+    this.#members = new MemberIndex(members)
     for (const { name } of members) this.#pending.add(name)
     for (const { id, node } of registry.state.checksInState('any').run().value) {
       if (id === serfHealth) this.#pending.add(node)
@@ -131,7 +152,7 @@ export class CatalogReconciler implements Job {
 
   async #reconcile(name: string, pass: Pass): Promise<void> {
     const { pool, registry, clock, log } = this.#parts
-    const member = this.#members.get(name.toLowerCase())
+    const member = this.#members.get(name)
     const isMissing = !member || member.status === 'failed'
     if (isMissing && this.#parts.isGossipReliable?.() === false) return this.#postpone(name)
     const twin = member && this.#duplicateInCatalog(member)
@@ -143,49 +164,32 @@ export class CatalogReconciler implements Job {
     // returns.
     if (member?.status === 'left' && member.name === pool.self().name) return
     if (member && this.#isGivenUp(member)) return pool.forceLeave(name, false)
+    const isAlive = member?.status === 'alive' || member?.status === 'leaving'
+    if (isAlive) registry.agentSync.noteNodeId(name, member.tags['id'] ?? '')
     const release = member && releaseName(registry.state, member)
     if (release) await registry.write(release)
-    const isAlive = member?.status === 'alive' || member?.status === 'leaving'
-    if (isAlive && !(await this.#confirm(member))) return
-    const hasJustReturned = !isAlive && this.#returning.forget(member?.name ?? name) < returnedMs
+    const returnState = member && this.#returning.review(member)
+    if (returnState === 'waiting') return
+    for (const removal of isAlive ? leftoverMarks(registry.state, name) : []) await registry.write(removal)
     const isReaped = this.#reaped.delete(name)
     if (!member && !isReaped && pass.isStarting()) return
     if (!member && !isReaped && this.#isExpected(name)) return this.#retryLater(name)
     const gone = isReaped || clock.nowMs() >= this.#informedSinceMs + fullPassMs
     const command = member
       ? catalogCommand(registry.state, member)
-      : absentCommand(registry.state, name, gone)
+      : absentCommand(registry.state, name, gone, { isLost: !isReaped })
     if (!command) return
-    const { result } = await registry
-      .write(hasJustReturned ? this.#inOrder(command) : command)
-      .catch(quotaAsRefusal)
+    if (!isAlive) registry.agentSync.voidTicket(name)
+    const { result } = await registry.write(command).catch(quotaAsRefusal)
     if ('refused' in result)
       log.warn('the catalog rejected a member', { member: name, reason: result.refused })
     else {
       // After a restore, gossip may not know a node yet. It becomes critical, and is removed only later.
       const status = member?.status ?? (gone ? 'reaped' : 'absent')
       log.info('updated a member in the catalog', { member: name, status })
-      if (member) this.#requestSync(member)
+      if (member && returnState !== 'confirmed') this.#requestSync(member)
       if (twin) this.#displaced.add(twin.name)
     }
-  }
-
-  /** False if the node must stay failed until its agent has answered. */
-  async #confirm(member: PoolMember): Promise<boolean> {
-    const { registry } = this.#parts
-    const holder = registry.state.catalog.nodeRecord(member.name)
-    if (holder?.id && holder.id !== member.tags['id']) this.#returning.noteReplaced(member.name)
-    const commands = this.#returning.review(member)
-    if (!commands?.length) return commands !== undefined
-    await Promise.all(commands.map((command) => registry.write(command).catch(quotaAsRefusal)))
-    this.#requestSync(member)
-    return true
-  }
-
-  #inOrder(command: Command): Command {
-    const hasCauses = this.#parts.registry.state.formatLevel >= levelOf('deregister-with-cause')
-    if (command.type !== 'deregister' || !hasCauses) return command
-    return { ...command, type: 'deregister-with-cause', ending: { cause: 'stopped', output: '' } }
   }
 
   #requestSync({ name, status, tags }: PoolMember): void {

@@ -25,12 +25,14 @@ export function serviceRecordOf(
   old: ServiceRecord | undefined,
   index: number,
 ): Mutable<ServiceRecord> {
-  return {
+  const record = {
     ...data,
     node: host.record.name,
     createIndex: old?.createIndex ?? index,
     modifyIndex: old?.modifyIndex ?? index,
   }
+  if (old?.isOwned) record.isOwned = true
+  return record
 }
 
 export function checkRecordOf(
@@ -40,7 +42,7 @@ export function checkRecordOf(
   index: number,
 ): Mutable<CheckRecord> {
   const service = host.instance(data.serviceId)?.service
-  return {
+  const record = {
     ...data,
     node: host.record.name,
     // Reuse the service's string, so that it is in memory only once.
@@ -50,6 +52,8 @@ export function checkRecordOf(
     createIndex: old?.createIndex ?? index,
     modifyIndex: old?.modifyIndex ?? index,
   }
+  if (old?.isOwned) record.isOwned = true
+  return record
 }
 
 /** Whether readers find both records in the same query results. */

@@ -10,6 +10,7 @@ import type {
 } from './command.ts'
 import { expireKeys } from '../tables/expiring-keys.ts'
 import { transact } from './transaction.ts'
+import { claimEntries, resolved } from '../catalog/ownership.ts'
 
 /** Hands a command to the table that it changes. */
 export function applyCommand(tables: Tables, command: Command, index: number): CommandResult {
@@ -24,7 +25,9 @@ export function applyCommand(tables: Tables, command: Command, index: number): C
       return kv.delete(command, index)
     case 'register':
     case 'register-as-sent':
-      return catalog.register(command, index)
+      return catalog.register(resolved(command, catalog), index)
+    case 'claim-entries':
+      return claimEntries(catalog, command, index)
     case 'deregister':
     case 'deregister-with-cause':
       return catalog.deregister(command, index)

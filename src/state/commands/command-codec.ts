@@ -2,19 +2,27 @@ import { Packr, RESERVE_START_SPACE } from 'msgpackr'
 import { firstLevel, gates } from '../../base/format-level.ts'
 import type { Author } from '../author.ts'
 import { Schema } from '../schema/schema.ts'
-import type { Command } from './command.ts'
+import type { Command, RegisterCommand } from './command.ts'
 import { coreCommands, hasLevel4Service, isCoreType, otherNumbers } from './core-commands.ts'
-import { registrationOf, rowOf } from './registration-row.ts'
+import { registrationOf, rowOf, type RegistrationRow } from './registration-row.ts'
 
 const kvSet = coreCommands['kv-set'].number
-const { timed, authored, stamped, registrationRow, registrationWithPorts, transactionWithPorts } =
-  otherNumbers
+const {
+  timed,
+  authored,
+  stamped,
+  agentRegistration,
+  registrationRow,
+  registrationWithPorts,
+  transactionWithPorts,
+} = otherNumbers
 const typesByByte = new Map<number, string>([
   ...Object.entries(coreCommands).map(([type, { number }]) => [number, type] as const),
   [registrationWithPorts, 'register'],
   [transactionWithPorts, 'transaction'],
 ])
 type KvSetBody = [key: string, value: Buffer, flags: number | bigint, cas: number | undefined]
+type AgentRegistrationBody = [keepsTags: boolean, registration: RegistrationRow | RegisterCommand]
 
 const timeBytes = 5
 const authorStart = timeBytes + 3
@@ -47,6 +55,10 @@ export function encodeCommand(
   if (command.type === 'kv-set') {
     const { key, value, flags, cas } = command
     return encode(kvSet, [key, value, flags, cas] satisfies KvSetBody, writtenAt, stamp)
+  }
+  if (command.type === 'register' && command.byAgent) {
+    const body: AgentRegistrationBody = [command.byAgent === 'keep-tags', rowOf(command) ?? command]
+    return encode(agentRegistration, body, writtenAt, stamp)
   }
   if (command.type === 'register' && formatLevel >= gates.registrationRows) {
     const row = rowOf(command)
@@ -103,6 +115,12 @@ export function decodeCommand(bytes: Buffer, schema = noTables): Command {
     return { type: 'kv-set', key, value, flags, cas }
   }
   if (first === registrationRow) return registrationOf(packr.unpack(bytes, body))
+  if (first === agentRegistration) {
+    const [keepsTags, given]: AgentRegistrationBody = packr.unpack(bytes, body)
+    return Array.isArray(given)
+      ? { ...registrationOf(given), byAgent: keepsTags ? 'keep-tags' : 'set-tags' }
+      : given
+  }
   const type = typesByByte.get(first) ?? schema.commandNumbered(first)?.type
   if (!type) {
     throw new Error(

@@ -25,6 +25,16 @@ export interface RegisterCommand {
   readonly skipNodeUpdate: boolean
   readonly service: ServiceData | undefined
   readonly checks: readonly CheckData[]
+  /** The node's agent writes this, and then owns the entries. Needs `gates.ownership`. */
+  readonly byAgent?: 'set-tags' | 'keep-tags'
+}
+
+/** Marks entries as owned by their node's agent. Unknown IDs are ignored. */
+export interface ClaimEntriesCommand {
+  readonly type: 'claim-entries'
+  readonly node: string
+  readonly serviceIds: readonly string[]
+  readonly checkIds: readonly string[]
 }
 
 /**
@@ -168,6 +178,7 @@ export interface TransactionCommand {
 
 export type CoreCommand =
   | RegisterCommand
+  | ClaimEntriesCommand
   | DeregisterCommand
   | KvSetCommand
   | KvSetExpiringCommand

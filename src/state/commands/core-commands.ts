@@ -26,6 +26,7 @@ export const coreCommands = {
   'kv-set-expiring': { number: 80, level: 4 },
   'expire-keys': { number: 81, level: 4 },
   'deregister-with-cause': { number: 140, level: 5 },
+  'claim-entries': { number: 191, level: 6 },
 } as const satisfies Record<CoreCommand['type'], { number: number; level: number }>
 
 /** First bytes that are not the number of a command. */
@@ -41,6 +42,8 @@ export const otherNumbers = {
   /** These two have the bodies of `register` and `transaction`, with a service that has named ports, `Proxy` or `Connect`. */
   registrationWithPorts: 83,
   transactionWithPorts: 84,
+  /** A registration with `byAgent`, which format level 6 permits. */
+  agentRegistration: 190,
 } as const
 
 /** Older servers would not show these fields of a service, so a command with them has a number and a level of its own. */

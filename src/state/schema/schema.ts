@@ -86,6 +86,7 @@ export class Schema {
 
   /** Like `levelOf`, for a command whose content may need a higher level than its type. */
   levelFor(command: Command): number {
+    if (command.type === 'register' && command.byAgent) return gates.ownership
     return hasLevel4Service(command) ? gates.serviceFields : this.levelOf(command.type)
   }
 }

@@ -11,7 +11,7 @@ import { levelOf } from '../commands/core-commands.ts'
 import { BlockWriter } from './blocks.ts'
 import { encodeFrames, type Frame } from './frames.ts'
 import { countLoss, lossOf, lostVersions, type Losses } from './losses.ts'
-import type { AutopilotRecord, LockDelay, ServiceRecord, Stamped } from '../records.ts'
+import type { AutopilotRecord, CheckRecord, LockDelay, ServiceRecord, Stamped } from '../records.ts'
 import {
   byKind,
   kinds,
@@ -178,6 +178,12 @@ function withoutLaterFields(
   )
 }
 
+/** Older servers would drop the mark with the next write, and newer ones would keep it. */
+function withOwnershipAt<T extends ServiceRecord | CheckRecord>(formatLevel: number, record: T): T {
+  if (!record.isOwned || formatLevel >= gates.ownership) return record
+  return withoutLaterFields(record, { isOwned: gates.ownership }, formatLevel) as T
+}
+
 const adopters = byKind<Adopt>({
   head(head: Head, lower, { formatLevel, metadata }): Head {
     const reaped = { reapedKeys: lower(head.reapedKeys), reapedScopes: lower(head.reapedScopes) }
@@ -213,7 +219,8 @@ const adopters = byKind<Adopt>({
   },
   lockDelay: (delay: LockDelay, lower): LockDelay => ({ ...delay, since: lower(delay.since) }),
   node: stamped,
-  service(record: ServiceRecord, lower, { formatLevel }, lose) {
+  service(saved: ServiceRecord, lower, { formatLevel }, lose) {
+    const record = withOwnershipAt(formatLevel, saved)
     if (formatLevel >= gates.serviceFields) return stamped(withSentProxy(record), lower)
     if (record.ports) lose('named ports of instances')
     const kept: ServiceRecord = withoutLevel4Fields(record)
@@ -225,7 +232,8 @@ const adopters = byKind<Adopt>({
     }
     return stamped(kept, lower)
   },
-  check: stamped,
+  check: (record: CheckRecord, lower, { formatLevel }) =>
+    stamped(withOwnershipAt(formatLevel, record), lower),
   session: stamped,
   endedKey: indexRow,
   endedPrefix: indexRow,

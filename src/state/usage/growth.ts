@@ -43,6 +43,7 @@ export function growthOf(tables: Tables, command: Command, roomBytes: number): n
       return transactionGrowth(tables, command.operations, roomBytes)
     case 'kv-delete':
     case 'expire-keys':
+    case 'claim-entries':
     case 'deregister':
     case 'deregister-with-cause':
     case 'end-sessions':

@@ -31,14 +31,17 @@ export class Aliases {
     this.#follow = createFollow({ ...parts, handler: parts.catalog })
   }
 
+  isLocal({ node }: Alias): boolean {
+    return node === '' || node.toLowerCase() === this.#parts.nodeName.toLowerCase()
+  }
+
   /** The returned function stops following. `checkId` is the alias itself, which must not depend on itself. */
   follow(checkId: string, alias: Alias, report: Report): () => void {
-    const isRemote = alias.node !== '' && alias.node.toLowerCase() !== this.#parts.nodeName.toLowerCase()
     const { local } = this.#parts
     const secret = (): string =>
       local.tokens.forReading('check', checkId, local.checks().get(checkId)?.serviceId)
     const onUnknown = (): void => local.tokens.noteUnknown(secret())
-    if (isRemote) return followRemoteAlias(this.#follow, alias, { secret, onUnknown }, report)
+    if (!this.isLocal(alias)) return followRemoteAlias(this.#follow, alias, { secret, onUnknown }, report)
     const look = (): void => {
       // Also ignores aliases of the node itself. They would wait for each other to pass, and they affect the node
       // anyway.

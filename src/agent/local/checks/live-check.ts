@@ -13,6 +13,8 @@ export interface LiveCheckParts {
   /** For checks that follow others: reports now and at every change. The returned function stops following. */
   readonly watch?: (report: (result: ProbeResult) => void) => () => void
   readonly onResult: (result: ProbeResult) => void
+  /** A success has confirmed the saved status, but is not published yet because of `SuccessBeforePassing`. */
+  readonly onConfirmed?: () => void
   /** The application did not report within its TTL. */
   readonly onExpired: () => void
   /** The check was critical for longer than the registration allows. */
@@ -23,9 +25,6 @@ export interface LiveCheckParts {
 
 /** Maximum delay before the first run of a new check, however long its interval is. */
 const firstRunMsMax = 10_000
-
-/** A check with a longer TTL is not treated as a heartbeat, since its next report may be hours away. */
-const heartbeatMsMax = 300_000
 
 const nothing = (): void => {}
 
@@ -44,7 +43,13 @@ export class LiveCheck {
   #hasReported = false
   /** The check's status dates from before the agent started. */
   #isResumed = false
-  #wasHealthy = false
+  /** A probe has not passed since the agent started, so its application may have started later than the agent. */
+  #awaitsSuccess = false
+  /** Such a probe has been critical for too long. If its next regular run fails too, the service is deregistered. */
+  #isOverdue = false
+  #regular = { atMs: 0, pauseMs: 0 }
+  /** Set from the first call of `confirm`. */
+  #confirmation: PromiseWithResolvers<void> | undefined
   #cancelNext = nothing
   #abortRun = nothing
   #cancelGivingUp: (() => void) | undefined
@@ -62,23 +67,31 @@ export class LiveCheck {
   }
 
   /** Whether the check's status was determined by this process. */
-  get isConfirmed(): boolean {
-    const { action } = this.held
-    return !this.#isResumed || this.#hasReported || (action?.kind === 'ttl' && action.ttlMs > heartbeatMsMax)
+  get hasResult(): boolean {
+    return !this.#isResumed || this.#hasReported
   }
 
-  /** Whether a probe counts as healthy only because it did before the agent restarted. */
-  get hasSavedSuccess(): boolean {
-    const { action } = this.held
-    return this.#isResumed && this.#wasHealthy && action !== undefined && 'intervalMs' in action
+  /** Whether the check has neither a saved result nor a new one. */
+  get lacksResult(): boolean {
+    return this.#lacksResult
   }
 
-  /** The check starts over as a new one does, unless a run has confirmed its status. */
-  discardSavedSuccess(output: string): void {
-    if (this.#stopped || !this.hasSavedSuccess) return
-    this.#isResumed = false
-    this.#results = new ResultCounter(this.held)
-    this.#parts.onResult({ status: 'critical', output })
+  /**
+   * Runs the probe once beside its schedule, unless a run is in progress. A failure of that run counts for nothing. Resolves when it has
+   * ended; undefined if there is nothing to run, or after the first call. Call it only after `start`.
+   */
+  confirm(): Promise<void> | undefined {
+    if (this.#confirmation || !this.#awaitsSuccess || this.#stopped) return undefined
+    this.#confirmation = Promise.withResolvers()
+    if (this.#abortRun === nothing && !this.#requested) {
+      this.#cancelNext()
+      this.#execute((result) => {
+        const { atMs, pauseMs } = this.#regular
+        this.#runAfter(this.#requested ? 0 : atMs - this.#parts.clock.nowMs(), { pauseMs })
+        if (result.status !== 'critical') this.#count(result)
+      })
+    }
+    return this.#confirmation.promise
   }
 
   /** `ttlLeftMs`: what remained of the application's TTL before a restart. */
@@ -105,6 +118,7 @@ export class LiveCheck {
     this.#cancelGivingUp?.()
     this.#abortRun()
     this.#requested?.resolve(undefined)
+    this.#confirmation?.resolve()
   }
 
   /**
@@ -141,7 +155,10 @@ export class LiveCheck {
     const { clock, onExpired } = this.#parts
     const ttlMs = Math.min(leftMs ?? action.ttlMs, action.ttlMs)
     this.#cancelNext()
-    this.#cancelNext = clock.after(ttlMs, onExpired)
+    this.#cancelNext = clock.after(ttlMs, () => {
+      this.#isResumed = false
+      onExpired()
+    })
     this.#ttlEndsAtMs = clock.nowMs() + ttlMs
   }
 
@@ -149,8 +166,7 @@ export class LiveCheck {
   restartTimers(): void {
     if (this.held.action?.kind === 'ttl') this.noteReport()
     if (!this.#cancelGivingUp) return
-    this.#cancelGivingUp()
-    this.#cancelGivingUp = undefined
+    this.follow('passing')
     this.follow('critical')
   }
 
@@ -169,8 +185,8 @@ export class LiveCheck {
   resume(status: CheckStatus | undefined): void {
     this.#lacksResult = status === undefined
     this.#isResumed = true
-    this.#wasHealthy = status !== undefined && status !== 'critical'
-    if (this.#wasHealthy) this.#results.forgetFailures()
+    this.#awaitsSuccess = this.held.action !== undefined && 'intervalMs' in this.held.action
+    if (status !== undefined && status !== 'critical') this.#results.forgetFailures()
   }
 
   /**
@@ -199,6 +215,7 @@ export class LiveCheck {
     if (status !== 'critical') {
       this.#cancelGivingUp?.()
       this.#cancelGivingUp = undefined
+      this.#isOverdue = false
     } else if (limitMs && !this.#cancelGivingUp) {
       this.#giveUpAfter(limitMs, 0)
     }
@@ -209,45 +226,66 @@ export class LiveCheck {
     this.#cancelGivingUp = clock.after(limitMs - passedMs, () => {
       const neededMs = criticalMsMin?.() ?? 0
       if (neededMs > limitMs) this.#giveUpAfter(neededMs, limitMs)
+      else if (this.#awaitsSuccess) this.#isOverdue = true
       else onGivenUp()
     })
   }
 
   /** `pauseMs`: time between that run and the next one. */
   #runAfter(delayMs: number, { pauseMs }: { readonly pauseMs: number }): void {
+    this.#regular = { atMs: this.#parts.clock.nowMs() + delayMs, pauseMs }
     this.#cancelNext = this.#parts.clock.after(delayMs, () => this.#run(pauseMs))
   }
 
   #run(pauseMs: number): void {
     const { action } = this.held
     if (!action || !('intervalMs' in action)) return
-    const { clock, onResult } = this.#parts
+    const { clock, onGivenUp } = this.#parts
     this.#lastRunAtMs = clock.nowMs()
-    const requested = this.#requested
+    const [requested, wasOverdue] = [this.#requested, this.#isOverdue]
     this.#requested = undefined
+    const onEnd = (result: ProbeResult): void => {
+      const hasFailed = result.status === 'critical'
+      // A short pause would count one outage as two consecutive failures.
+      const nextAtMs = this.#lastRunAtMs + (requested && hasFailed ? action.intervalMs : pauseMs)
+      const delayMs = this.#requested ? this.#minimumDelayMs() : nextAtMs - clock.nowMs()
+      this.#runAfter(delayMs, { pauseMs: action.intervalMs })
+      this.#count(result)
+      requested?.resolve(result)
+      if (wasOverdue && this.#isOverdue && hasFailed && !result.isInconclusive) onGivenUp()
+    }
+    this.#execute(onEnd, () => requested?.resolve(undefined))
+  }
+
+  #count(result: ProbeResult): void {
+    if (result.isInconclusive) return
+    const wasResumed = this.#isResumed
+    const news = this.#results.weigh(result)
+    this.#lacksResult = false
+    if (result.status !== 'critical') this.#awaitsSuccess = false
+    // A failure below `FailuresBeforeCritical` may be published as a warning, which confirms nothing.
+    if (news?.status === result.status || result.status === 'passing') this.#isResumed = false
+    if (news) this.#parts.onResult(news)
+    else if (wasResumed && !this.#isResumed) this.#parts.onConfirmed?.()
+  }
+
+  #execute(onEnd: (result: ProbeResult) => void, onStop = nothing): void {
+    const { action } = this.held
+    if (!action || !('intervalMs' in action)) return
     let over = false
     const abort = this.#probe((result) => {
       if (over || this.#stopped) return
       over = true
       cancelTimeout()
       this.#abortRun = nothing
-      // A short pause would count one outage as two consecutive failures.
-      const hasFailedEarly = requested !== undefined && result.status === 'critical'
-      const nextAtMs = this.#lastRunAtMs + (hasFailedEarly ? action.intervalMs : pauseMs)
-      const delayMs = this.#requested ? this.#minimumDelayMs() : nextAtMs - clock.nowMs()
-      this.#runAfter(delayMs, { pauseMs: action.intervalMs })
-      const news = result.isInconclusive ? undefined : this.#results.weigh(result)
-      if (!result.isInconclusive) this.#lacksResult = false
-      // A failure below `FailuresBeforeCritical` may be published as a warning, which confirms nothing.
-      if (news?.status === result.status || result.status === 'passing') this.#isResumed = false
-      if (news) onResult(news)
-      requested?.resolve(result)
+      onEnd(result)
+      this.#confirmation?.resolve()
     })
-    const cancelTimeout = clock.after(action.timeoutMs, () => abort('timeout'))
+    const cancelTimeout = this.#parts.clock.after(action.timeoutMs, () => abort('timeout'))
     this.#abortRun = () => {
       cancelTimeout()
       abort('stop')
-      requested?.resolve(undefined)
+      onStop()
     }
   }
 

@@ -31,20 +31,30 @@ export class SavedStates {
     return bootId === this.#boot?.id
   }
 
-  /** A reboot stops containers and the probed applications, so their checks are reset. Release 0.5.0 did not save a boot ID. */
-  afterBoot({ action }: HeldCheck, state?: CheckState, service?: ServiceData): CheckState | undefined {
+  /** A reboot stops containers and the probed applications. Release 0.5.0 did not save a boot ID. */
+  isUnconfirmed({ action }: HeldCheck, state: CheckState, service: ServiceData | undefined): boolean {
+    if (state.isMasked) return true
     const lasts = action?.kind === 'ttl' && !(service && ownerOf(service))
-    if (!state?.bootId || state.status === 'critical' || lasts) return state
-    return this.#boot?.isLaterThan(state.bootId) ? { ...state, status: 'critical', output: '' } : state
+    return !lasts && state.bootId !== undefined && this.#boot?.isLaterThan(state.bootId) === true
   }
 
   /** Without `data`, the state is removed. */
-  save(id: string, data: CheckData | undefined, live: LiveCheck | undefined): void {
+  save(id: string, data: CheckData | undefined, live: LiveCheck | undefined, isMasked: boolean): void {
     if (!this.#journal) return
     const leftMs = live?.ttlLeftMs(this.restartMs) ?? this.ttlLeftMs.get(id)
     const ttlEndsAtMs = leftMs === undefined ? undefined : this.#wallNowMs() + leftMs
     const bootId = this.#boot?.id
-    this.#journal.write(id, data && { id, status: data.status, output: data.output, ttlEndsAtMs, bootId })
+    this.#journal.write(
+      id,
+      data && {
+        id,
+        status: data.status,
+        output: data.output,
+        ttlEndsAtMs,
+        bootId,
+        isMasked: isMasked || undefined,
+      },
+    )
   }
 
   /** The check with its saved result. It is critical if its TTL expired in the meantime. */

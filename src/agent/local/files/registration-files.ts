@@ -13,6 +13,8 @@ import { keyOf, type Kind, noteToken, type SavedToken, tokenFields } from '../re
 import { RemovalFiles } from '../sync/removal-files.ts'
 import { RecordFolder } from './record-folder.ts'
 import { type CheckState, StateJournal } from './state-journal.ts'
+import type { ExpiredInstance } from '../expired-instances.ts'
+import { readDefinedTags, type DefinedTags } from '../own-tags.ts'
 
 export interface Registered {
   readonly services: readonly LocalService[]
@@ -22,21 +24,39 @@ export interface Registered {
   readonly tokens: ReadonlyMap<string, SavedToken>
 }
 
+/** Adds what Consul's files lack. */
+export interface Saved extends Registered {
+  /** The IDs of the registered services whose tags the catalog has not acknowledged. */
+  readonly pendingTags: readonly string[]
+  readonly definedTags: readonly DefinedTags[]
+  readonly expired: readonly ExpiredInstance[]
+}
+
 /** Both are undefined for an agent that saves nothing. */
 export interface Memory {
   readonly files: RegistrationFiles | undefined
-  readonly registered: Registered | undefined
+  readonly registered: Saved | undefined
 }
 
-export const nothingRegistered: Registered = { services: [], checks: [], states: [], tokens: new Map() }
+export const nothingRegistered: Saved = {
+  services: [],
+  checks: [],
+  states: [],
+  tokens: new Map(),
+  pendingTags: [],
+  definedTags: [],
+  expired: [],
+}
 
 /** Hosts with hundreds of services start sooner if many files are written concurrently. */
 const savesAtOnce = 64
 
-/** The directories `services`, `endings` and `checks` in the data directory; the last also has a journal of states. */
+/** The directories `services`, `tags`, `expired`, `endings` and `checks` in the data directory; the last also has a journal of states. */
 export class RegistrationFiles {
   readonly services: RecordFolder
   readonly checks: RecordFolder
+  readonly tags: RecordFolder
+  readonly expired: RecordFolder
   readonly states: StateJournal
   readonly removals: RemovalFiles
   /** No agent has run with this data directory before. Known after `load`. */
@@ -47,6 +67,8 @@ export class RegistrationFiles {
   constructor(dataDir: string, log: Logger) {
     this.services = new RecordFolder(join(dataDir, 'services'), log)
     this.checks = new RecordFolder(join(dataDir, 'checks'), log)
+    this.tags = new RecordFolder(join(dataDir, 'tags'), log)
+    this.expired = new RecordFolder(join(dataDir, 'expired'), log)
     this.states = new StateJournal(join(dataDir, 'checks', 'states'), log)
     this.#endingsFolder = new RecordFolder(join(dataDir, 'endings'), log)
     this.removals = new RemovalFiles(log, this.#endingsFolder)
@@ -54,7 +76,7 @@ export class RegistrationFiles {
   }
 
   /** Includes registrations that Consul left behind and that were not imported before. */
-  async load(): Promise<Registered> {
+  async load(): Promise<Saved> {
     await this.removals.load()
     const own = await this.#read()
     const consuls = await this.#consul.load()
@@ -81,39 +103,72 @@ export class RegistrationFiles {
     return this.#read()
   }
 
-  async #read(): Promise<Registered> {
+  async #read(): Promise<Saved> {
     const tokens = new Map<string, SavedToken>()
+    const pendingTags: string[] = []
     const services = await this.services.load((json) => {
-      const service = readSavedService(membersOf(json))
-      if (service) noteToken(tokens, keyOf('service', service.id), json)
+      const service = serviceIn(json, tokens)
+      if (service && membersOf(json)['HasPendingTags'] === true) pendingTags.push(service.id)
       return service
     })
-    const checks = await this.checks.load((json) => {
-      const check = readHeldCheck(json)
-      if (check) noteToken(tokens, keyOf('check', check.data.id), json)
-      return check
-    })
-    return { services, checks, states: await this.states.load(), tokens }
+    const checks = await this.checks.load((json) => checkIn(json, tokens))
+    const [definedTags, expired] = await Promise.all([
+      this.tags.load(readDefinedTags),
+      this.expired.load(readExpired),
+    ])
+    return { services, checks, states: await this.states.load(), tokens, pendingTags, definedTags, expired }
   }
 
   /** Resolves when no writes are pending, whether they succeeded or not, or when the disk stalls. */
   async idle(): Promise<void> {
-    const folders = [this.services, this.checks, this.#endingsFolder]
+    const folders = [this.services, this.checks, this.tags, this.expired, this.#endingsFolder]
     const records = fileWrites.unlessStalled(() => Promise.all(folders.map((each) => each.idle())))
     await Promise.all([records.catch(() => {}), this.states.close()])
   }
 }
 
-export function serviceRecord(service: LocalService, token?: SavedToken): unknown {
+export function serviceRecord(service: LocalService, token?: SavedToken, hasPendingTags = false): unknown {
   return {
     Service: serviceJson(service),
     LocallyRegisteredAsSidecar: service.isSidecar,
+    HasPendingTags: hasPendingTags || undefined,
     ...tokenFields(token),
   }
 }
 
 export function checkRecord({ data, action, ...rules }: HeldCheck, token?: SavedToken): unknown {
   return { Check: checkDataJson(data), action, rules, ...tokenFields(token) }
+}
+
+export function expiredRecord({ services, checks, tokens, ...others }: ExpiredInstance): unknown {
+  return {
+    ...others,
+    services: services.map((service) => serviceRecord(service, tokens.get(keyOf('service', service.id)))),
+    checks: checks.map((check) => checkRecord(check, tokens.get(keyOf('check', check.data.id)))),
+  }
+}
+
+function readExpired(json: unknown): ExpiredInstance | undefined {
+  const { removedAtMs, checkId, services, checks } = membersOf(json)
+  if (typeof removedAtMs !== 'number' || !Array.isArray(services) || !Array.isArray(checks)) return undefined
+  const tokens = new Map<string, SavedToken>()
+  const [service, ...sidecars] = services.flatMap((each) => serviceIn(each, tokens) ?? [])
+  const held = checks.flatMap((each) => checkIn(each, tokens) ?? [])
+  // An instance without one of its checks could count as healthy.
+  if (!service || held.length < checks.length) return undefined
+  return { removedAtMs, checkId: text(checkId), services: [service, ...sidecars], checks: held, tokens }
+}
+
+function serviceIn(json: unknown, tokens: Map<string, SavedToken>): LocalService | undefined {
+  const service = readSavedService(membersOf(json))
+  if (service) noteToken(tokens, keyOf('service', service.id), json)
+  return service
+}
+
+function checkIn(json: unknown, tokens: Map<string, SavedToken>): HeldCheck | undefined {
+  const check = readHeldCheck(json)
+  if (check) noteToken(tokens, keyOf('check', check.data.id), json)
+  return check
 }
 
 function readHeldCheck(value: unknown): HeldCheck | undefined {

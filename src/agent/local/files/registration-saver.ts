@@ -4,12 +4,16 @@ import { writeRetryMs } from '../../../base/files/write-queue.ts'
 import type { Kind } from '../registration-tokens.ts'
 import type { RegistrationFiles } from './registration-files.ts'
 
+/** The files of a service ID: its expired instance, its registration, and the tags of its definition. */
+const folders = { service: ['expired', 'services', 'tags'], check: ['checks'] } as const
+export type Folder = (typeof folders)[Kind][number]
+
 interface SaverParts {
   readonly clock: Clock
   /** Undefined if nothing is saved. */
-  readonly files: Pick<RegistrationFiles, 'services' | 'checks' | 'removals'> | undefined
+  readonly files: Pick<RegistrationFiles, Folder | 'removals'> | undefined
   /** The current content of a file; undefined if there must be none. */
-  readonly compose: (kind: Kind, id: string) => unknown
+  readonly compose: (folder: Folder, id: string) => unknown
 }
 
 /** The IDs of records that were added, changed or removed. */
@@ -71,7 +75,7 @@ export class RegistrationSaver {
   async #retry(): Promise<void> {
     this.#cancelRetry = undefined
     const { service, check } = this.#unsaved
-    const isLive = (id: string): boolean => this.#parts.compose('check', id) !== undefined
+    const isLive = (id: string): boolean => this.#parts.compose('checks', id) !== undefined
     const { checks = [], dropped = [] } = Object.groupBy(check, (id) => (isLive(id) ? 'checks' : 'dropped'))
     const services = [...service]
     service.clear()
@@ -83,7 +87,8 @@ export class RegistrationSaver {
   #remember(kind: Kind, ids: readonly string[]): void {
     const { files, compose } = this.#parts
     for (const id of ids) {
-      if (compose(kind, id) !== undefined || files?.[`${kind}s`].mayHold(id)) this.#unsaved[kind].add(id)
+      if (folders[kind].some((each) => compose(each, id) !== undefined || files?.[each].mayHold(id)))
+        this.#unsaved[kind].add(id)
       else this.#unsaved[kind].delete(id)
     }
   }
@@ -95,7 +100,11 @@ export class RegistrationSaver {
       const removal = files?.removals.writeOf({ kind, id })
       if (removal) await removal
       try {
-        await files?.[`${kind}s`].save(id, () => compose(kind, id))
+        // A record that moves between folders is written before it is deleted.
+        const { written = [], deleted = [] } = Object.groupBy(folders[kind], (each) =>
+          compose(each, id) === undefined ? 'deleted' : 'written',
+        )
+        for (const each of [...written, ...deleted]) await files?.[each].save(id, () => compose(each, id))
       } catch (error) {
         const reason = `${kind} "${id}" could not be saved and would be lost on restart: ${(error as Error).message}`
         throw failure('api.failed', { reason })

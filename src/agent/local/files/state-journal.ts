@@ -15,6 +15,8 @@ export interface CheckState {
   readonly ttlEndsAtMs: number | undefined
   /** The ID of the host boot during which the state was saved. */
   readonly bootId?: string | undefined
+  /** The result is unconfirmed. Release 0.6.0 knows no mask, so the file has `critical` as the status, and the result beside it. */
+  readonly isMasked?: boolean | undefined
 }
 
 /** The file is rewritten after growing by this much, and by a multiple of its minimum size. */
@@ -145,7 +147,9 @@ export class StateJournal {
 }
 
 function lineOf(state: CheckState | { readonly id: string }): string {
-  return `${JSON.stringify(state)}\n`
+  if (!('status' in state) || !state.isMasked) return `${JSON.stringify(state)}\n`
+  const { isMasked: _, status, output, ...others } = state
+  return `${JSON.stringify({ ...others, status: 'critical', output: '', masked: { status, output } })}\n`
 }
 
 /** A string is the ID of a removed check; undefined: damaged. */
@@ -156,7 +160,8 @@ function readLine(line: string): CheckState | string | undefined {
   } catch {
     return undefined // Counted and reported by the caller.
   }
-  const { id, status, output, ttlEndsAtMs, bootId } = membersOf(json)
+  const { id, ttlEndsAtMs, bootId, masked } = membersOf(json)
+  const { status, output } = membersOf(masked ?? json)
   if (!text(id) || status === undefined) return text(id) || undefined
   return {
     id: text(id),
@@ -164,6 +169,7 @@ function readLine(line: string): CheckState | string | undefined {
     output: text(output),
     ttlEndsAtMs: typeof ttlEndsAtMs === 'number' ? ttlEndsAtMs : undefined,
     bootId: text(bootId) || undefined,
+    ...(masked !== undefined && { isMasked: true }),
   }
 }
 

@@ -1,25 +1,26 @@
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
-import { Listeners } from '../../../base/listeners.ts'
+import type { Listeners } from '../../../base/listeners.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Stop } from '../../../base/stop.ts'
-import type { CheckData } from '../../../state/records.ts'
 import type { NodeContents } from './core/compare.ts'
 import { SyncMachine } from './core/sync-machine.ts'
-import type { Reading, Refusal, Removal, SyncEffect, SyncEvent, SyncInputs } from './core/types.ts'
+import type { Removal, SyncEffect, SyncEvent, SyncInputs } from './core/types.ts'
 import type { NodeCatalog } from './node-catalog.ts'
 import type { RemovalFiles } from './removal-files.ts'
+import type { Registrations } from '../registrations.ts'
+import { endingOf } from './core/endings.ts'
 
-export interface AntiEntropyParts extends SyncInputs {
+export interface AntiEntropyParts extends Pick<
+  SyncInputs,
+  'random' | 'clusterSize' | 'outputsEveryMs' | 'hasLostData'
+> {
+  readonly registrations: Registrations
   readonly clock: Clock
   readonly log: Logger
   readonly catalog: NodeCatalog
   /** Undefined if the agent saves nothing. */
   readonly files: RemovalFiles | undefined
-  readonly onTagsOverridden: (serviceId: string, tags: readonly string[]) => void
-  readonly onEarlierResult: (check: CheckData) => void
-  /** Also called for each failed attempt. If it returns a promise, the first writes wait for it. */
-  readonly onFirstRead: (result: Reading | Refusal) => Promise<void> | undefined
 }
 
 /** The sync state, for code that serves reads about this node while the catalog is unavailable. */
@@ -43,7 +44,7 @@ const settleMsMax = 2_000
 
 /** Keeps this node up to date in the catalog: gives `SyncMachine` its events, and carries out its effects. */
 export class AntiEntropy implements CatalogSync {
-  readonly changes = new Listeners()
+  readonly changes: CatalogSync['changes']
   readonly #parts: AntiEntropyParts
   readonly #machine: SyncMachine
   /** The waiting callers, each with the version that it waits for. */
@@ -52,7 +53,19 @@ export class AntiEntropy implements CatalogSync {
 
   constructor(parts: AntiEntropyParts) {
     this.#parts = parts
-    this.#machine = new SyncMachine(parts, parts.files?.takeLoaded())
+    const { registrations } = parts
+    const { tokens, table, tags, changes, removals } = registrations
+    const inputs = {
+      ...parts,
+      tokens,
+      heldBack: table.incomplete,
+      pendingTags: tags.pending,
+      local: () => registrations.contents(),
+    }
+    this.#machine = new SyncMachine(inputs, parts.files?.takeLoaded())
+    this.changes = changes
+    changes.add(() => this.#step({ kind: 'changed' }))
+    removals.add((removal) => this.#step({ kind: 'removed', removal: this.#withEnding(removal) }))
   }
 
   /** Why something is not in the catalog, by names like `service web`. */
@@ -65,16 +78,11 @@ export class AntiEntropy implements CatalogSync {
   }
 
   registrations(): NodeContents {
-    return this.#parts.local()
+    return this.#parts.registrations.contents()
   }
 
   published(): NodeContents | undefined {
     return this.#machine.known
-  }
-
-  /** The time since the catalog first responded to this process. Negative until then. */
-  knownForMs(): number {
-    return this.#parts.clock.nowMs() - this.#machine.knownSinceMs
   }
 
   isUnanswered(): boolean {
@@ -94,25 +102,19 @@ export class AntiEntropy implements CatalogSync {
     this.#parts.catalog.stop()
   }
 
-  /** Something changed locally. While the cluster does not respond, the next attempt includes the change. */
-  changed(): void {
-    this.changes.notify()
-    this.#step({ kind: 'changed' })
-  }
-
-  removed(removal: Removal): void {
-    this.#step({ kind: 'removed', removal })
-  }
-
   /** Publishes the output of a check now. Resolves like `settled`. */
   publishOutput(checkId: string): Promise<void> {
-    this.changes.notify()
+    this.#parts.registrations.changes.notify()
     this.#step({ kind: 'changed', urgentOutput: checkId })
     return this.settled()
   }
 
   syncSoon(): void {
     this.#step({ kind: 'sync-soon' })
+  }
+
+  syncOnRequest(): void {
+    this.#step({ kind: 'sync-requested' })
   }
 
   /** Compares everything now. Resolves like `settled`. */
@@ -136,33 +138,50 @@ export class AntiEntropy implements CatalogSync {
     })
   }
 
+  #withEnding(removal: Removal): Removal {
+    if (removal.kind === 'check') return removal
+    const { checks, table } = this.#parts.registrations
+    const evidence = {
+      service: table.shown.get(removal.id),
+      checks: checks.results.values(),
+      hasResult: (id: string) => checks.hasResult(id),
+      published: this.published(),
+      isUnanswered: this.isUnanswered(),
+    }
+    return { ...removal, ending: endingOf(removal.ending, evidence) }
+  }
+
   #step(event: SyncEvent): void {
     for (const effect of this.#machine.step(event, this.#parts.clock.nowMs())) this.#perform(effect)
     this.#setTimer(this.#machine.wakeAtMs)
   }
 
   #perform(effect: SyncEffect): void {
-    const { catalog, files, log, onEarlierResult, onFirstRead, onTagsOverridden } = this.#parts
+    const { catalog, files, log, registrations } = this.#parts
     switch (effect.kind) {
+      case 'ticket':
+        return void catalog.fetchTicket().then((result) => this.#step({ kind: 'ticket-done', result }))
       case 'read':
-        return void catalog.read().then(async (result) => {
-          const preparation = this.#machine.known ? undefined : onFirstRead(result)
-          if (preparation) await preparation
-          this.#step({ kind: 'read-done', result })
-          // The writes only wait for the effects of the read. A turn later, the leader may have created the node without its addresses.
-          this.#step({ kind: 'timer' })
-        })
+        return void catalog.read().then((result) => this.#step({ kind: 'read-done', result }))
+      case 'prepare':
+        return void registrations.checks.confirm(effect.standing).then(() => this.#step({ kind: 'prepared' }))
+      case 'inventory':
+        return void catalog
+          .sendInventory(effect.inventory, effect.ticket)
+          .then((result) => this.#step({ kind: 'inventory-done', result }))
       case 'write':
         return void catalog
-          .write(effect.sent)
+          .write(effect.sent, effect.ticket)
           .then((refusal) => this.#step({ kind: 'write-done', id: effect.id, refusal }))
       case 'settled':
         for (const [settle, version] of this.#waiting) if (version <= effect.version) settle()
         return
       case 'inherit-result':
-        return onEarlierResult(effect.check)
+        return registrations.checks.inherit(effect.check)
       case 'adopt-tags':
-        return onTagsOverridden(effect.serviceId, effect.tags)
+        return registrations.adoptTags(effect.serviceId, effect.tags)
+      case 'tags-acknowledged':
+        return registrations.acknowledgeTags(effect.serviceId, effect.tags)
       case 'save-removal':
         return files?.save(effect.key, effect.removal)
       case 'log':

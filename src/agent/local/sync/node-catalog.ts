@@ -9,22 +9,32 @@ import {
   type ApiReply,
   type ApiRequest,
   apiRequest,
-  indexIn,
   isPartial,
 } from '../../../ports/request.ts'
 import { omissionsHeader } from '../../../ports/route.ts'
 import { readService, serviceJson } from '../../../consul-json/service.ts'
 import { checkDataJson, readCheck } from '../../../consul-json/check.ts'
-import { membersOf } from '../../../records/decode.ts'
+import { membersOf, text } from '../../../records/decode.ts'
 import { outerNodeJson, readNode } from '../../../consul-json/node.ts'
-import { ofLeader, type CatalogChange } from './core/compare.ts'
+import type { CatalogChange } from './core/compare.ts'
 import { isDenial, type Reading, type Refusal, type SentChange } from './core/types.ts'
+import {
+  inventoryPath,
+  keepTagsHeader,
+  processHeader,
+  ticketHeader,
+  ticketPath,
+  type Inventory,
+  type InventoryReceipt,
+  type IssuedTicket,
+} from '../../../ports/agent-sync.ts'
 
 export interface NodeCatalogParts {
   readonly clock: Clock
   readonly catalog: ApiHandler
   readonly datacenter: string
   readonly node: NodeData
+  readonly processSecret: string
 }
 
 /** After this time without a response, the request is retried later. */
@@ -45,20 +55,53 @@ export class NodeCatalog {
     this.#stopped.cancel()
   }
 
+  async fetchTicket(): Promise<IssuedTicket | Refusal> {
+    const { node, processSecret } = this.#parts
+    const reply = await this.#ask('PUT', ticketPath, {
+      body: { Node: node.name, ID: node.id },
+      headers: { [processHeader]: processSecret },
+    })
+    return decoded(reply, ({ Ticket, Standing }) => ({
+      ticket: text(Ticket),
+      standing: Standing === 'failed' || Standing === 'unlisted' ? Standing : 'serving',
+    }))
+  }
+
+  async sendInventory(
+    { serviceIds, checkIds, hasLostData }: Inventory,
+    ticket: string,
+  ): Promise<InventoryReceipt | Refusal> {
+    const body = {
+      Node: this.#parts.node.name,
+      ServiceIDs: serviceIds,
+      CheckIDs: checkIds,
+      HasLostData: hasLostData,
+    }
+    const reply = await this.#ask('PUT', inventoryPath, { body, headers: { [ticketHeader]: ticket } })
+    return decoded(reply, ({ Ticket, HasRemoved }) => ({
+      ticket: text(Ticket),
+      hasRemoved: HasRemoved === true,
+    }))
+  }
+
   async read(): Promise<Reading | Refusal> {
     const name = encodeURIComponent(this.#parts.node.name)
     const headers = { [omissionsHeader]: '1' }
     const replies = await Promise.all([
-      this.#ask('GET', `/v1/catalog/node-services/${name}?registered`, { headers }),
-      this.#ask('GET', `/v1/health/node/${name}?registered`, { headers }),
+      this.#ask('GET', `/v1/catalog/node-services/${name}?registered&consistent`, { headers }),
+      this.#ask('GET', `/v1/health/node/${name}?registered&consistent`, { headers }),
     ])
     const refusals = replies.flatMap((reply) => refusalOf(reply) ?? [])
     return refusals.find(isDenial) ?? refusals[0] ?? readingOf(...replies)
   }
 
   /** Undefined when the catalog accepted the change. */
-  async write(sent: SentChange): Promise<Refusal | undefined> {
-    const headers = sent.token === '' ? {} : { 'x-consul-token': sent.token }
+  async write(sent: SentChange, ticket: string | undefined): Promise<Refusal | undefined> {
+    const headers = {
+      ...(sent.token !== '' && { 'x-consul-token': sent.token }),
+      ...(ticket !== undefined && { [ticketHeader]: ticket }),
+      ...(sent.keepsTags && { [keepTagsHeader]: '1' }),
+    }
     return refusalOf(await this.#ask('PUT', targetOf(sent), { body: this.#bodyOf(sent.change), headers }))
   }
 
@@ -100,11 +143,8 @@ export class NodeCatalog {
 function targetOf({ change, isResults }: SentChange): string {
   if (change.kind === 'register' || change.kind === 'register-node')
     return `/v1/catalog/register${isResults ? '?results' : ''}`
-  const query = [
-    change.kind === 'deregister-service' && change.ending && endingQuery(change.ending),
-    change.createIndexMax !== undefined && `max-create-index=${change.createIndexMax}`,
-  ].filter(Boolean)
-  return `/v1/catalog/deregister${query.length > 0 ? `?${query.join('&')}` : ''}`
+  const ending = change.kind === 'deregister-service' && change.ending
+  return `/v1/catalog/deregister${ending ? `?${endingQuery(ending)}` : ''}`
 }
 
 const byErrorCode: Readonly<Record<string, Refusal['code']>> = {
@@ -112,6 +152,8 @@ const byErrorCode: Readonly<Record<string, Refusal['code']>> = {
   'limits.state-quota': 'over-quota',
   'cluster.too-old': 'unsupported',
   'api.bad-request': 'unsupported',
+  'api.not-found': 'unsupported',
+  'sync.ticket-void': 'void-ticket',
   'raft.no-leader': 'no-leader',
   'catalog.unknown-id': 'absent',
   'api.failed': 'conflict',
@@ -123,30 +165,24 @@ function refusalOf(reply: ApiReply): Refusal | undefined {
   return { code: byErrorCode[code] ?? (code.startsWith('access.') ? 'bad-token' : 'failed'), reason }
 }
 
-function readingOf(services: ApiReply, checks: ApiReply): Reading | Refusal {
+function decoded<T>(reply: ApiReply, decode: (json: ReturnType<typeof membersOf>) => T): T | Refusal {
   try {
-    const { Node, Services } = membersOf(JSON.parse(services.body.toString()))
-    const checkRows: unknown = JSON.parse(checks.body.toString())
-    const serfHealth = (Array.isArray(checkRows) ? checkRows : []).find(
-      (row) => membersOf(row)['CheckID'] === ofLeader.check,
-    )
-    const nodeIndex = modifyIndexOf(Node)
-    return {
-      contents: {
-        node: readNode(Node),
-        services: byId(Services, readService),
-        checks: byId(checkRows, readCheck),
-      },
-      isPartial: [services, checks].some(isPartial),
-      indexes: { service: indexIn(services), check: indexIn(checks) },
-      nodeIndexes: { service: nodeIndex, check: Math.max(nodeIndex, modifyIndexOf(serfHealth)) },
-    }
+    return refusalOf(reply) ?? decode(membersOf(JSON.parse(reply.body.toString())))
   } catch (error) {
     return { code: 'failed', reason: `the catalog's answer is not JSON: ${String(error)}` }
   }
 }
 
-const modifyIndexOf = (row: unknown): number => Number(membersOf(row)['ModifyIndex'] ?? 0)
+function readingOf(services: ApiReply, checks: ApiReply): Reading | Refusal {
+  return decoded(services, ({ Node, Services }) => ({
+    contents: {
+      node: readNode(Node),
+      services: byId(Services, readService),
+      checks: byId(JSON.parse(checks.body.toString()), readCheck),
+    },
+    isPartial: [services, checks].some(isPartial),
+  }))
+}
 
 function byId<T extends { readonly id: string }>(
   values: unknown,

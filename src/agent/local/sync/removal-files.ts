@@ -10,7 +10,7 @@ export class RemovalFiles {
   readonly #log: Logger
   readonly #folder: RecordFolder
   readonly #writes = new Map<string, Promise<void>>()
-  #loaded: Removal[] = []
+  readonly #loaded: Removal[] = []
 
   constructor(log: Logger, folder: RecordFolder) {
     this.#log = log
@@ -18,7 +18,10 @@ export class RemovalFiles {
   }
 
   async load(): Promise<void> {
-    this.#loaded = await this.#folder.load(readRemoval)
+    for (const { removal, isConfirmed } of await this.#folder.load(readRemoval)) {
+      if (isConfirmed) this.save(keyOf(removal), undefined)
+      else this.#loaded.push(removal)
+    }
   }
 
   takeLoaded(): readonly Removal[] {
@@ -43,23 +46,18 @@ export class RemovalFiles {
 }
 
 function removalRecord(removal: Removal): unknown {
-  const { id, goneAtIndex, createIndexMax } = removal
-  return {
-    id,
-    goneAtIndex,
-    createIndexMax,
-    ...(removal.kind === 'service' ? removal.ending : { checkOf: removal.serviceId }),
-  }
+  return { id: removal.id, ...(removal.kind === 'service' ? removal.ending : { checkOf: removal.serviceId }) }
 }
 
-function readRemoval(json: unknown): Removal | undefined {
+/** Release 0.6.0 also saved removals that the catalog had confirmed, with an index. */
+function readRemoval(
+  json: unknown,
+): { readonly removal: Removal; readonly isConfirmed: boolean } | undefined {
   const { id, goneAtIndex, createIndexMax, checkOf, cause: given, output, exitCode } = membersOf(json)
   if (typeof id !== 'string') return undefined
-  const common = { id, goneAtIndex: readIndex(goneAtIndex), createIndexMax: readIndex(createIndexMax) }
-  if (typeof checkOf === 'string') return { ...common, kind: 'check', serviceId: checkOf }
+  const isConfirmed = (goneAtIndex ?? createIndexMax) !== undefined
+  if (typeof checkOf === 'string') return { removal: { id, kind: 'check', serviceId: checkOf }, isConfirmed }
   const cause = endingCauses.find((each) => each === given)
   const ending = cause && { cause, output: text(output), ...(isExitCode(exitCode) && { exitCode }) }
-  return { ...common, kind: 'service', ending }
+  return { removal: { id, kind: 'service', ending }, isConfirmed }
 }
-
-const readIndex = (json: unknown): number | undefined => (typeof json === 'number' ? json : undefined)

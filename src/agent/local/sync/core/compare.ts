@@ -18,14 +18,8 @@ export type CatalogChange =
       readonly service: ServiceData | undefined
       readonly checks: readonly CheckData[]
     }
-  | ({ readonly kind: 'deregister-service'; readonly ending?: Ending } & Deregistration)
-  | ({ readonly kind: 'deregister-check' } & Deregistration)
-
-interface Deregistration {
-  readonly id: string
-  /** The catalog keeps an entry that was created after this index. */
-  readonly createIndexMax?: number | undefined
-}
+  | { readonly kind: 'deregister-service'; readonly id: string; readonly ending?: Ending }
+  | { readonly kind: 'deregister-check'; readonly id: string }
 
 /** The leader maintains these entries, based on gossip. */
 export const ofLeader = { service: 'consul', check: 'serfHealth' } as const
@@ -33,12 +27,14 @@ export const ofLeader = { service: 'consul', check: 'serfHealth' } as const
 /**
  * The node comes first, because nothing can be registered without it. The other changes may be sent in any order.
  * `outputsToo`: a check counts as different even if only its output differs. That always applies to the IDs in `urgent`.
+ * The services in `forced` always count as different.
  */
 export function compare(
   local: NodeContents,
   known: NodeContents,
   outputsToo: boolean,
   urgent?: ReadonlySet<string>,
+  forced?: Pick<ReadonlySet<string>, 'has'>,
 ): CatalogChange[] {
   const changes: CatalogChange[] = []
   if (local.node && !sameRecord(local.node, known.node))
@@ -51,7 +47,7 @@ export function compare(
     else checksByService.set(check.serviceId, [check])
   }
   for (const service of local.services.values()) {
-    if (sameRecord(service, known.services.get(service.id))) continue
+    if (sameRecord(service, known.services.get(service.id)) && !forced?.has(service.id)) continue
     changes.push({ kind: 'register', service, checks: checksByService.get(service.id) ?? [] })
     checksByService.delete(service.id)
   }

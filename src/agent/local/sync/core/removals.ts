@@ -1,7 +1,4 @@
-/**
- * Tracks local removals until the catalog confirms them. A comparison alone cannot find an entry that the token may not read. The
- * removal of such an entry is retained after that too, because a restore may bring the entry back.
- */
+/** Tracks local removals until the catalog confirms them. A comparison knows no causes, and misses entries that the token may not read. */
 import { BoundedMap } from '../../../../base/bounded-map.ts'
 import { invariant } from '../../../../base/invariant.ts'
 import { type CatalogChange, type NodeContents, ofLeader } from './compare.ts'
@@ -9,7 +6,6 @@ import type { Emit, Reading, Removal, SentChange } from './types.ts'
 
 /** Services that come and go while no server responds would otherwise fill the disk. The oldest are dropped. */
 export const pendingMax = 8_192
-export const confirmedMax = 256
 /** Most removals are confirmed within this time and never need a file. */
 const saveAfterMs = 1_000
 
@@ -21,8 +17,10 @@ export class Removals {
   /** When `save` is due. */
   saveAtMs = Infinity
   readonly #emit: Emit
-  readonly #pending = this.#bounded(pendingMax)
-  readonly #confirmed = this.#bounded(confirmedMax)
+  readonly #pending = new BoundedMap<string, Removal>({
+    countMax: pendingMax,
+    onEvict: (key) => this.#forget(key),
+  })
   readonly #saved = new Set<string>()
   readonly #unsaved = new Set<string>()
   /** The keys of the entries in the last read, which the agent's token can therefore see. */
@@ -34,10 +32,8 @@ export class Removals {
     this.#emit = emit
     for (const removal of saved) {
       const key = keyOf(removal)
-      const all = removal.goneAtIndex === undefined ? this.#pending : this.#confirmed
-      this.#mayMiss ||= all === this.#confirmed
       this.#saved.add(key)
-      all.set(key, removal)
+      this.#pending.set(key, removal)
     }
   }
 
@@ -71,13 +67,12 @@ export class Removals {
     { local, known, isExact }: { local: NodeContents; known: NodeContents; isExact: boolean },
   ): CatalogChange[] {
     const changes = [...differences]
-    for (const all of [this.#pending, this.#confirmed])
-      for (const [key, removal] of all) if (has(local, removal)) this.#forget(key)
+    for (const [key, removal] of this.#pending) if (has(local, removal)) this.#forget(key)
     for (const [key, removal] of this.#pending) {
-      const { kind, id, createIndexMax } = removal
+      const { kind, id } = removal
       if (isExact && !has(known, removal)) this.#settle(key, removal)
       else if (!has(known, removal) && !this.#goesWithService(removal))
-        changes.push({ kind: `deregister-${kind}`, id, createIndexMax })
+        changes.push({ kind: `deregister-${kind}`, id })
     }
     return changes.map((change) => {
       const removal = change.kind === 'deregister-service' ? this.#pending.get(change.id) : undefined
@@ -85,54 +80,26 @@ export class Removals {
     })
   }
 
-  /** The catalog has accepted the change. Returns true if the next read should determine its index. */
-  confirm({ change, token }: SentChange): boolean {
+  /** The catalog has accepted the change. */
+  confirm({ change, token }: SentChange): void {
     // The agent's own token can read whatever it has written.
     this.#mayMiss ||= token !== ''
-    if (change.kind !== 'deregister-service' && change.kind !== 'deregister-check') return false
+    if (change.kind !== 'deregister-service' && change.kind !== 'deregister-check') return
     const key = keyOf({ kind: change.kind === 'deregister-service' ? 'service' : 'check', id: change.id })
     const removal = this.#pending.get(key)
-    return removal !== undefined && this.#settle(key, removal)
+    if (removal) this.#settle(key, removal)
   }
 
-  /** The entry is gone. Returns true if its removal is retained. */
-  #settle(key: string, removal: Removal): boolean {
+  #settle(key: string, removal: Removal): void {
     for (const [other, each] of removal.kind === 'service' ? this.#pending : [])
-      if (each.kind === 'check' && each.serviceId === removal.id) this.#settle(other, each)
-    if (!this.#mayBeHidden(key)) {
-      this.#forget(key)
-      return false
-    }
-    // Its file stays, so that a restart before the next read repeats it.
-    this.#pending.delete(key)
-    this.#dropUnsaved(key)
-    this.#confirmed.set(key, removal)
-    return true
+      if (each.kind === 'check' && each.serviceId === removal.id) this.#forget(other)
+    this.#forget(key)
   }
 
-  /** A confirmed removal is pending again if the catalog has returned to a state from before it, or if a change of the node may hide that. */
-  noteReading({ contents, isPartial, indexes, nodeIndexes }: Reading, nowMs: number): void {
+  noteReading({ contents, isPartial }: Reading): void {
     const checkKeys = Array.from(contents.checks.keys(), (id) => keyOf({ kind: 'check', id }))
     this.#visible = new Set([...contents.services.keys(), ...checkKeys])
     this.#mayMiss ||= isPartial
-    for (const [key, removal] of new Map(this.#confirmed)) {
-      const index = indexes[removal.kind]
-      const stamped = { ...removal, goneAtIndex: removal.goneAtIndex ?? index }
-      const mayBeMasked = Math.min(index, nodeIndexes[removal.kind]) > stamped.goneAtIndex
-      const { createIndexMax = stamped.goneAtIndex } = removal
-      if (index < stamped.goneAtIndex || mayBeMasked)
-        this.add({ ...removal, goneAtIndex: undefined, createIndexMax }, nowMs)
-      else if (removal.goneAtIndex === undefined) {
-        this.#confirmed.set(key, stamped)
-        this.#save(key, stamped)
-      }
-    }
-  }
-
-  /** The catalog may have been restored, and then the next index proves nothing about the latest removals. */
-  repeatLatest(nowMs: number): void {
-    for (const removal of this.#confirmed.values())
-      if (removal.goneAtIndex === undefined) this.add(removal, nowMs)
   }
 
   #mayBeHidden(key: string): boolean {
@@ -151,7 +118,6 @@ export class Removals {
 
   #forget(key: string): void {
     this.#pending.delete(key)
-    this.#confirmed.delete(key)
     this.#dropUnsaved(key)
     if (this.#saved.delete(key)) this.#emit({ kind: 'save-removal', key, removal: undefined })
   }
@@ -159,10 +125,6 @@ export class Removals {
   #dropUnsaved(key: string): void {
     this.#unsaved.delete(key)
     if (this.#unsaved.size === 0) this.saveAtMs = Infinity
-  }
-
-  #bounded(countMax: number): Map<string, Removal> {
-    return new BoundedMap({ countMax, onEvict: (key: string) => this.#forget(key) })
   }
 }
 

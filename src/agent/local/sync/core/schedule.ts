@@ -2,8 +2,6 @@
 import { isDenial, type Refusal, type SyncInputs } from './types.ts'
 
 const readEveryMs = 60_000
-/** A write without a response may still take effect after the next read, so reads are frequent for a while. */
-const [doubtMs, readInDoubtEveryMs] = [60_000, 5_000]
 const retryMsMin = 250
 const retryMsMax = 30_000
 /** How long a token may take to appear: the first one is created after the first election, and new ones must reach every server. */
@@ -36,7 +34,6 @@ export class Schedule {
   #readAtMs = 0
   #outputsAtMs = 0
   #denied: DeniedReads | undefined
-  #doubtUntilMs = -Infinity
 
   constructor(inputs: SyncInputs) {
     this.#inputs = inputs
@@ -76,8 +73,7 @@ export class Schedule {
   /** Whether a read is due. If so, the next one is planned. */
   takeRead(nowMs: number): boolean {
     if (nowMs < this.#readAtMs) return false
-    const everyMs = nowMs < this.#doubtUntilMs ? readInDoubtEveryMs : readEveryMs
-    this.#readAtMs = nowMs + this.#jittered(everyMs * clusterScale(this.#inputs.clusterSize()))
+    this.#readAtMs = nowMs + this.#jittered(readEveryMs * clusterScale(this.#inputs.clusterSize()))
     return true
   }
 
@@ -91,11 +87,6 @@ export class Schedule {
   noteRead(refusal: Refusal | undefined, nowMs: number): void {
     const fromMs = this.#denied?.fromMs ?? nowMs
     this.#denied = refusal && isDenial(refusal) ? { refusal, fromMs, untilMs: nowMs } : undefined
-  }
-
-  /** It is unknown whether a write has taken effect, or still will. */
-  noteWriteInDoubt(nowMs: number): void {
-    this.#doubtUntilMs = nowMs + doubtMs
   }
 
   notePass({ isAnswered, refusal }: PassOutcome, nowMs: number): void {

@@ -2,8 +2,7 @@ import type { Condition } from '../../../../base/condition.ts'
 import { invariant } from '../../../../base/invariant.ts'
 import type { Fields } from '../../../../base/logger.ts'
 import { shuffle } from '../../../../base/random.ts'
-import { unconfirmedPrefix } from '../../../../base/rules/check-ids.ts'
-import { type CatalogChange, compare, type NodeContents, same, withoutServices } from './compare.ts'
+import { type CatalogChange, compare, type NodeContents, withoutServices } from './compare.ts'
 import { Denials, withTokens } from './denials.ts'
 import { reportForeign } from './foreign-changes.ts'
 import { Removals } from './removals.ts'
@@ -22,27 +21,34 @@ import {
   type SyncLog,
 } from './types.ts'
 import { type Write, WriteBatch } from './writes.ts'
+import {
+  wiped,
+  type Inventory,
+  type InventoryReceipt,
+  type IssuedTicket,
+} from '../../../../ports/agent-sync.ts'
+import { tagsAfterRead, tagsAfterWrite, withTagIntent } from './tags.ts'
+import { Ticket } from './ticket.ts'
 
 /** A new leader is elected soon, so only an outage beyond this many attempts is worth a warning. */
 const quietFailures = 4
-/** Consecutive removals share the read that determines their index. */
-const indexReadMs = 1_000
-
 /** A token that does not exist may be about to be created. */
 const lateTokenReadMs = 3_000
-const wiped = { cause: 'failing', output: 'its agent came back without its data directory' } as const
 
 /** The phases of a pass, in order. A pass without a read starts with `writing`. */
 type Phase =
   | { readonly is: 'stopped' | 'idle' }
+  | { readonly is: 'ticket' }
   | { readonly is: 'reading' }
-  /** The agent first takes over results and tags. `before` is what was known until this read. */
-  | { readonly is: 'read'; readonly before: NodeContents | undefined }
-  | { readonly is: 'writing'; readonly batch: WriteBatch; readonly hasRead: boolean }
+  /** The agent takes over results and tags, and confirms saved results. `before` is what was known until this read. */
+  | { readonly is: 'preparing'; readonly before: NodeContents | undefined }
+  /** Only a pass with a read has an inventory. It dates from the comparison, so that later removals keep their causes. */
+  | { readonly is: 'writing'; readonly batch: WriteBatch; readonly inventory: Inventory | undefined }
+  | { readonly is: 'inventory'; readonly outcome: PassOutcome }
 
 /**
- * Decides how this node is kept up to date in the catalog. Passes run one at a time: each reads the catalog if that is due,
- * compares it with memory, and sends the differences. Between two reads, the content of the catalog is known from
+ * Decides how this node is kept up to date in the catalog. Passes run one at a time: each fetches a ticket and reads the catalog if
+ * that is due, compares it with memory, and sends the differences and its inventory. Between two reads, the content of the catalog is known from
  * acknowledged changes, so that a local change costs one request. Rejected changes are still different in the next
  * pass.
  */
@@ -54,6 +60,7 @@ export class SyncMachine {
   readonly #denials = new Denials(this.#log)
   readonly #schedule: Schedule
   readonly #removals: Removals
+  readonly #ticket = new Ticket()
   /** The next pass publishes the output of these checks, although it is not due. */
   readonly #urgentOutputs = new Set<string>()
   /** The IDs of the services that the catalog has without the fields of format level 4. */
@@ -63,7 +70,7 @@ export class SyncMachine {
   #known: KnownContents | undefined
   /** What may be missing from `#known`: nothing, entries hidden from the token, or the effects of an unanswered request. */
   #gaps: 'none' | 'hidden' | 'unanswered' = 'unanswered'
-  #knownSinceMs = Infinity
+  #hasLostData: boolean
   #version = 0
   /** The version at which the last pass began. */
   #passVersion = 0
@@ -71,6 +78,7 @@ export class SyncMachine {
   /** `saved`: the removals from before a restart. */
   constructor(inputs: SyncInputs, saved: readonly Removal[] = []) {
     this.#inputs = inputs
+    this.#hasLostData = inputs.hasLostData ?? false
     this.#schedule = new Schedule(inputs)
     this.#removals = new Removals(this.#emit, saved)
   }
@@ -85,7 +93,6 @@ export class SyncMachine {
   get wakeAtMs(): number {
     const { is } = this.#phase
     if (is === 'stopped') return Infinity
-    if (is === 'read') return -Infinity
     return Math.min(this.#removals.saveAtMs, is === 'idle' ? this.#nextPassAtMs : Infinity)
   }
 
@@ -98,11 +105,6 @@ export class SyncMachine {
 
   get known(): NodeContents | undefined {
     return this.#known
-  }
-
-  /** When the catalog first responded to this process. */
-  get knownSinceMs(): number {
-    return this.#knownSinceMs
   }
 
   get isUnanswered(): boolean {
@@ -148,28 +150,35 @@ export class SyncMachine {
         this.#version += 1
         return this.#removals.add(event.removal, this.#nowMs)
       case 'sync-soon':
-        this.#removals.repeatLatest(this.#nowMs)
         if (this.#schedule.readDenial) this.#forgetEntries()
         return this.#schedule.readSoon(this.#nowMs)
+      case 'sync-requested':
+        this.#ticket.isDue = true
+        return this.#schedule.readBy(this.#nowMs)
       case 'sync-now':
         this.#version += 1
         return this.#schedule.readBy(this.#nowMs)
       case 'timer':
         if (this.#nowMs >= this.#removals.saveAtMs) this.#removals.save()
-        if (phase.is === 'read') this.#write(phase)
-        else if (phase.is === 'idle' && this.#nowMs >= this.#nextPassAtMs) this.#beginPass()
+        if (phase.is === 'idle' && this.#nowMs >= this.#nextPassAtMs) this.#beginPass()
         return
-      case 'read-done':
-        if (phase.is === 'stopped') return
-        invariant(phase.is === 'reading', 'a pass of the sync waits for its read')
-        return this.#onRead(event.result)
-      case 'write-done':
-        if (phase.is === 'stopped') return
-        invariant(phase.is === 'writing', 'a pass of the sync waits for all its writes')
-        if (event.refusal?.code === 'failed') this.#schedule.noteWriteInDoubt(this.#nowMs)
-        phase.batch.finish(event.id, event.refusal)
-        return this.#endIfWritten(phase)
+      default:
+        if (phase.is !== 'stopped') this.#continuePass(event, phase)
     }
+  }
+
+  #continuePass(event: SyncEvent, phase: Phase): void {
+    if (event.kind === 'ticket-done' && phase.is === 'ticket') return this.#onTicket(event.result)
+    if (event.kind === 'read-done' && phase.is === 'reading') return this.#onRead(event.result)
+    if (event.kind === 'prepared' && phase.is === 'preparing') return this.#write(phase)
+    if (event.kind === 'inventory-done' && phase.is === 'inventory')
+      return this.#onInventory(event.result, phase.outcome)
+    invariant(
+      event.kind === 'write-done' && phase.is === 'writing',
+      'a pass of the sync waits for all its requests',
+    )
+    phase.batch.finish(event.id, event.refusal)
+    this.#endIfWritten(phase)
   }
 
   /** No read will show what the catalog has lost, so everything is sent again. */
@@ -181,8 +190,27 @@ export class SyncMachine {
 
   #beginPass(): void {
     this.#passVersion = this.#version
-    const isDue = this.#schedule.takeRead(this.#nowMs)
-    if (this.#known && !isDue) return this.#write(undefined)
+    const ticket = this.#ticket
+    if (ticket.isDue) this.#schedule.readBy(this.#nowMs)
+    const isReadDue = this.#schedule.takeRead(this.#nowMs)
+    if (this.#known && !isReadDue) return this.#write(undefined)
+    if (ticket.value !== undefined && !ticket.isDue) return this.#read()
+    if (ticket.isDue && this.#schedule.readDenial) this.#forgetEntries()
+    ticket.isDue = false
+    this.#phase = { is: 'ticket' }
+    this.#emit({ kind: 'ticket' })
+  }
+
+  #onTicket(result: IssuedTicket | Refusal): void {
+    if ('code' in result && !isDenial(result) && result.code !== 'unsupported') {
+      this.#ticket.isDue = true
+      return this.#endPass({ isAnswered: false, refusal: result })
+    }
+    this.#ticket.receive('code' in result ? undefined : result)
+    this.#read()
+  }
+
+  #read(): void {
     this.#phase = { is: 'reading' }
     this.#emit({ kind: 'read' })
   }
@@ -192,18 +220,25 @@ export class SyncMachine {
     this.#schedule.noteRead('code' in result ? result : undefined, this.#nowMs)
     if ('code' in result) {
       // Services with tokens of their own must still report their health. At startup, the token may simply not have propagated yet.
-      const goesOn = isDenial(result) && (before !== undefined || this.#schedule.isDenialLasting)
+      const goesOn =
+        isDenial(result) &&
+        (before !== undefined || this.#schedule.isDenialLasting || this.#ticket.isNodeFailed)
       if (!goesOn) return this.#endPass({ isAnswered: false, refusal: result })
       this.#known ??= { node: undefined, services: new Map(), checks: new Map() }
     } else {
       if (!before) this.#takeOver(result.contents)
-      this.#adoptTags(result.contents)
-      this.#removals.noteReading(result, this.#nowMs)
+      tagsAfterRead(result.contents, this.#inputs).forEach(this.#emit)
+      this.#removals.noteReading(result)
       this.#known = result.contents
       this.#gaps = result.isPartial ? 'hidden' : 'none'
     }
-    this.#knownSinceMs = Math.min(this.#knownSinceMs, this.#nowMs)
-    this.#phase = { is: 'read', before }
+    // A restore may have revived entries that this read does not show.
+    if ('code' in result || result.isPartial) this.#ticket.needsInventory = true
+    this.#phase = { is: 'preparing', before }
+    this.#emit({
+      kind: 'prepare',
+      standing: this.#ticket.takeStanding('code' in result ? undefined : result),
+    })
   }
 
   /** With another node ID, the results are those of another host that had this name. */
@@ -211,20 +246,10 @@ export class SyncMachine {
     const { node, services, checks } = this.#inputs.local()
     if (found.node?.id !== node?.id) return
     // With a fixed node ID, the node may never have failed, and these services would appear to have stopped normally.
-    for (const id of this.#inputs.hasLostData ? found.services.keys() : [])
+    for (const id of this.#hasLostData ? found.services.keys() : [])
       if (!services.has(id)) this.#removals.add({ kind: 'service', id, ending: wiped }, this.#nowMs)
     for (const check of found.checks.values()) {
       if (checks.get(check.id)?.serviceId === check.serviceId) this.#emit({ kind: 'inherit-result', check })
-    }
-  }
-
-  /** Keeps tags that were set in the catalog, unless the service was registered here with new tags since then. */
-  #adoptTags(found: NodeContents): void {
-    for (const { id, tags, enableTagOverride } of this.#inputs.local().services.values()) {
-      const theirs = enableTagOverride ? found.services.get(id)?.tags : undefined
-      const before = this.#known?.services.get(id)?.tags ?? tags
-      if (!theirs || same(theirs, tags) || !same(before, tags)) continue
-      this.#emit({ kind: 'adopt-tags', serviceId: id, tags: theirs })
     }
   }
 
@@ -246,20 +271,27 @@ export class SyncMachine {
     // Changes that are always rejected must not delay the others each time.
     shuffle(changes, random)
     const onDecided = (write: Write, refusal: Refusal | undefined): void => this.#onDecided(write, refusal)
-    const batch = new WriteBatch({ known, emit: this.#emit, onDecided }, [...node, ...changes])
-    this.#phase = { is: 'writing', batch, hasRead: read !== undefined }
+    const sent = [...node, ...changes].map((each) => withTagIntent(each, this.#inputs))
+    const batch = new WriteBatch({ known, emit: this.#emit, onDecided, ticket: this.#ticket.value }, sent)
+    const inventory = read && {
+      serviceIds: [...local.services.keys()],
+      checkIds: [...local.checks.keys()],
+      hasLostData: this.#hasLostData,
+    }
+    this.#phase = { is: 'writing', batch, inventory }
     this.#endIfWritten(this.#phase)
   }
 
   #differences(local: NodeContents, known: NodeContents): readonly CatalogChange[] {
-    const { heldBack, confirmed } = this.#inputs
-    const all = compare(local, known, this.#schedule.takeOutputs(this.#nowMs), this.#urgentOutputs)
+    const { heldBack, pendingTags } = this.#inputs
+    const due = compare(
+      local,
+      known,
+      this.#schedule.takeOutputs(this.#nowMs),
+      this.#urgentOutputs,
+      pendingTags,
+    )
     this.#urgentOutputs.clear()
-    let healthy: ReadonlySet<string> | undefined
-    const due = all.filter((change) => {
-      if (change.kind !== 'deregister-check' || !change.id.startsWith(unconfirmedPrefix)) return true
-      return (healthy ??= confirmed?.())?.has(change.id.slice(unconfirmedPrefix.length)) ?? true
-    })
     return heldBack?.size ? withoutServices(due, heldBack, known) : due
   }
 
@@ -267,7 +299,6 @@ export class SyncMachine {
   #isExplained(change: CatalogChange, known: NodeContents): boolean {
     const isPartial = this.#gaps === 'hidden'
     if (change.kind === 'register-node') return isPartial && !known.node
-    if (change.kind === 'deregister-check') return change.id.startsWith(unconfirmedPrefix)
     if (change.kind !== 'register') return false
     const id = change.service?.id
     if (id === undefined) return isPartial && !known.node
@@ -279,7 +310,8 @@ export class SyncMachine {
     const isUnlisted = this.#gaps === 'none' && isNewService(change, this.#known)
     if (this.#denials.note(wanted, refusal, isUnlisted)) this.#schedule.readBy(this.#nowMs + lateTokenReadMs)
     if (refusal) return
-    if (this.#removals.confirm(sent)) this.#schedule.readBy(this.#nowMs + indexReadMs)
+    this.#removals.confirm(sent)
+    tagsAfterWrite(sent).forEach(this.#emit)
     if (change.kind === 'deregister-service') {
       this.#reduced.delete(change.id)
       // The instance that replaces this one need not wait for the next read.
@@ -296,11 +328,43 @@ export class SyncMachine {
     if (!wasReduced) this.#log.warn(message, { service: id, reason: reducedFor.reason })
   }
 
-  #endIfWritten({ batch: { outcome }, hasRead }: Extract<Phase, { is: 'writing' }>): void {
-    if (!outcome) return
-    if (outcome.refusal) this.#gaps = 'unanswered'
-    const refusal = outcome.refusal ?? this.#schedule.readDenial
-    this.#endPass({ isAnswered: outcome.isAnswered || hasRead, refusal })
+  #endIfWritten({ batch, inventory }: Extract<Phase, { is: 'writing' }>): void {
+    const { outcome: written } = batch
+    if (!written) return
+    const ticket = this.#ticket
+    if (written.refusal) this.#gaps = 'unanswered'
+    if (batch.hasFailed('void-ticket')) return this.#onVoid(written.refusal)
+    // Only a new ticket keeps an unanswered write from taking effect after the next read.
+    if (batch.hasFailed('failed')) ticket.isDue = true
+    const refusal = written.refusal ?? this.#schedule.readDenial
+    const outcome = { isAnswered: written.isAnswered || inventory !== undefined, refusal }
+    const isComplete = inventory && !batch.hasFailed('failed') && !batch.hasFailed('no-leader')
+    if (!isComplete || ticket.value === undefined || !ticket.needsInventory) return this.#endPass(outcome)
+    this.#phase = { is: 'inventory', outcome }
+    this.#emit({ kind: 'inventory', inventory, ticket: ticket.value })
+  }
+
+  #onInventory(result: InventoryReceipt | Refusal, outcome: PassOutcome): void {
+    const ticket = this.#ticket
+    if ('code' in result) {
+      if (result.code === 'void-ticket') return this.#onVoid(result)
+      if (result.code === 'unsupported') return this.#endPass(outcome)
+      ticket.isDue = true
+      return this.#endPass({ ...outcome, refusal: result })
+    }
+    ticket.value = result.ticket
+    ticket.needsInventory = this.#hasLostData = false
+    if (result.hasRemoved) {
+      // What was known of the catalog may include the removed entries.
+      if (this.#schedule.readDenial) this.#forgetEntries()
+      this.#schedule.readBy(this.#nowMs)
+    }
+    this.#endPass(outcome)
+  }
+
+  #onVoid(refusal: Refusal | undefined): void {
+    if (!this.#ticket.noteVoid()) return this.#endPass({ isAnswered: false, refusal })
+    this.#beginPass()
   }
 
   #endPass(outcome: PassOutcome): void {
@@ -316,7 +380,9 @@ export class SyncMachine {
       else
         this.#log.info('the catalog is reachable again, but rejects some changes to this node', { refused })
     }
-    if (isAnswered) this.#emit({ kind: 'settled', version: this.#passVersion })
+    if (!isAnswered) return
+    this.#ticket.noteCompletePass()
+    this.#emit({ kind: 'settled', version: this.#passVersion })
   }
 
   #logAt(level: keyof SyncLog): (message: string, fields?: Fields) => void {

@@ -4,6 +4,7 @@ import type { Random } from '../../../../base/random.ts'
 import type { Ending } from '../../../../base/rules/ending.ts'
 import type { CheckData, NodeData, ServiceData } from '../../../../state/records.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
+import type { Inventory, InventoryReceipt, IssuedTicket, NodeStanding } from '../../../../ports/agent-sync.ts'
 
 /** The values that the machine looks up. Lookups have no side effects, and values do not change during a step. */
 export interface SyncInputs {
@@ -18,8 +19,8 @@ export interface SyncInputs {
   readonly local: () => NodeContents
   /** The IDs of services that must not be sent as they are now. */
   readonly heldBack?: Pick<ReadonlySet<string>, 'has' | 'size'>
-  /** The IDs of services that are healthy according to this process's results. The others keep the leader's unconfirmed mark. */
-  readonly confirmed?: () => ReadonlySet<string>
+  /** The IDs of the services with `EnableTagOverride` whose tags were changed here, until the catalog has them. */
+  readonly pendingTags: Pick<ReadonlySet<string>, 'has'>
   /** The agent has started with an empty data directory. */
   readonly hasLostData?: boolean
 }
@@ -42,20 +43,36 @@ export type SyncEvent =
   /** The catalog may differ from what it has acknowledged. Many agents may learn that simultaneously. */
   | { readonly kind: 'sync-soon' }
   | { readonly kind: 'sync-now' }
+  /** The leader asks for a full pass, and may wait for its inventory. */
+  | { readonly kind: 'sync-requested' }
+  | { readonly kind: 'ticket-done'; readonly result: IssuedTicket | Refusal }
+  | { readonly kind: 'inventory-done'; readonly result: InventoryReceipt | Refusal }
+  | { readonly kind: 'prepared' }
   | { readonly kind: 'read-done'; readonly result: Reading | Refusal }
   /** Without a refusal, the catalog has accepted the change. */
   | { readonly kind: 'write-done'; readonly id: number; readonly refusal: Refusal | undefined }
 
 export type SyncEffect =
   /** Each request is followed by one event with its result. */
+  | { readonly kind: 'ticket' }
   | { readonly kind: 'read' }
-  | { readonly kind: 'write'; readonly id: number; readonly sent: SentChange }
+  | {
+      readonly kind: 'write'
+      readonly id: number
+      readonly sent: SentChange
+      readonly ticket: string | undefined
+    }
+  | { readonly kind: 'inventory'; readonly inventory: Inventory; readonly ticket: string }
+  /** The last effect of a read. The agent masks unconfirmed checks if their node is not serving, and then sends `prepared`. */
+  | { readonly kind: 'prepare'; readonly standing: NodeStanding }
   /** The catalog has responded to all local changes up to this `version`. */
   | { readonly kind: 'settled'; readonly version: number }
   /** The catalog has this check from an earlier process with the same node ID. Comes before anything is sent. */
   | { readonly kind: 'inherit-result'; readonly check: CheckData }
   /** The tags were changed in the catalog, and the service allows that. */
   | { readonly kind: 'adopt-tags'; readonly serviceId: string; readonly tags: readonly string[] }
+  /** The catalog has these tags, which were pending. */
+  | { readonly kind: 'tags-acknowledged'; readonly serviceId: string; readonly tags: readonly string[] }
   /** Without a removal, the saved one is deleted. */
   | { readonly kind: 'save-removal'; readonly key: string; readonly removal: Removal | undefined }
   | {
@@ -81,10 +98,6 @@ export interface Reading {
   readonly contents: KnownContents
   /** The token may not see some entries, so what is missing is unknown, not absent. */
   readonly isPartial: boolean
-  /** The indexes of this node's services and checks. They only decrease if the catalog reverts to an older state. */
-  readonly indexes: Readonly<Record<Removal['kind'], number>>
-  /** When the node itself last changed, and for checks also its `serfHealth`. The leader corrects both right after a restore. */
-  readonly nodeIndexes: Readonly<Record<Removal['kind'], number>>
 }
 
 export type RefusalCode =
@@ -93,11 +106,12 @@ export type RefusalCode =
   /** The token does not exist, or its permissions are unknown. */
   | 'bad-token'
   | 'over-quota'
-  /** The servers may be too old for a field of the change. */
+  /** The servers may be too old for this request, or for a field of the change. */
   | 'unsupported'
   /** The service or check does not exist. */
   | 'absent'
   | 'no-leader'
+  | 'void-ticket'
   /** The catalog has rejected the change for another reason, such as a node name that is taken. */
   | 'conflict'
   /** Anything else, including a timeout. The change may have taken effect. */
@@ -120,16 +134,12 @@ export interface SentChange {
   readonly formerToken?: string
   /** The change only contains new check results, for which write permission on the node is enough. */
   readonly isResults?: boolean
+  /** The catalog keeps the tags that it has for the service. */
+  readonly keepsTags?: boolean
 }
 
 /** A service or check that was removed on this agent. */
-export type Removal = {
-  readonly id: string
-  /** Once the catalog has confirmed the removal: an index at which the entry was gone. */
-  readonly goneAtIndex?: number | undefined
-  /** Once it has been repeated: its first `goneAtIndex`. An entry that was created later is somebody else's. */
-  readonly createIndexMax?: number | undefined
-} & (
+export type Removal = { readonly id: string } & (
   | { readonly kind: 'service'; readonly ending?: Ending | undefined }
   | { readonly kind: 'check'; readonly serviceId: string }
 )

@@ -23,6 +23,7 @@ export interface Write {
 interface BatchParts {
   readonly known: KnownContents
   readonly emit: Emit
+  readonly ticket: string | undefined
   /** Called when the catalog has accepted the change or rejected it permanently. */
   readonly onDecided: (write: Write, refusal: Refusal | undefined) => void
 }
@@ -50,6 +51,11 @@ export class WriteBatch {
     return { isAnswered: answers > 0 || this.#failures.length === 0, refusal: this.#failures[0] }
   }
 
+  /** Whether a write has failed with this code. */
+  hasFailed(code: Refusal['code']): boolean {
+    return this.#failures.some((failure) => failure.code === code)
+  }
+
   finish(id: number, result: Refusal | undefined): void {
     const { known, onDecided } = this.#parts
     const write = this.#inFlight.get(id)
@@ -72,6 +78,7 @@ export class WriteBatch {
   }
 
   #fill(): void {
+    if (this.hasFailed('void-ticket')) return
     const inFlightMax = this.#begun === 0 && this.#hasNode ? 1 : requestsMax
     while (this.#inFlight.size < inFlightMax && this.#failures.length < requestsMax) {
       const wanted = this.#changes[this.#begun]
@@ -83,7 +90,7 @@ export class WriteBatch {
   #send(id: number, write: Write): void {
     invariant(id === 0 || !this.#hasNode || !this.#inFlight.has(0), 'other writes wait for that of the node')
     this.#inFlight.set(id, write)
-    this.#parts.emit({ kind: 'write', id, sent: write.sent })
+    this.#parts.emit({ kind: 'write', id, sent: write.sent, ticket: this.#parts.ticket })
   }
 }
 
@@ -97,7 +104,8 @@ function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write |
   }
   if (!isDenial(refusal)) return undefined
   const denial = write.denial ?? refusal
-  if (sent.formerToken) return { ...write, sent: { change, token: sent.formerToken }, denial }
+  const { formerToken, ...others } = sent
+  if (formerToken) return { ...write, sent: { ...others, token: formerToken }, denial }
   // The anonymous token has allowed a registration without a token, and may have more permissions than the agent's token.
   if (refusal.code === 'forbidden' && sent.token === '')
     return { ...write, sent: { ...sent, token: anonymousSecret }, denial }

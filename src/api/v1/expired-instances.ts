@@ -1,0 +1,49 @@
+/** Requests about an instance that was deregistered because its TTL had expired. Callers without permission learn nothing of it. */
+import { isFailure } from '../../base/failure.ts'
+import type { RestorableInstance } from '../../ports/local-services.ts'
+import type { OwnerContext } from '../agent-context.ts'
+import type { Call } from '../call.ts'
+import { tokenOf, type Rights } from '../rights.ts'
+import { requireOwnNames } from './catalog-rights.ts'
+import { requireOwner } from './check-rights.ts'
+
+/** For a passing heartbeat. The instances are back on return; the promise resolves after the first attempt to save them. Undefined if there are none. */
+export function restoreByHeartbeat(
+  context: OwnerContext,
+  { rest, rights, request }: Call,
+): Promise<unknown> | undefined {
+  const found = context.local.restorable?.('check', rest).filter((each) => mayRegister(context, rights, each))
+  if (!found?.length) return undefined
+  // An operator's token must not end up in a registration.
+  const secret = rights.allows('acl', 'write') ? undefined : tokenOf(request)
+  return Promise.allSettled(found.map(async (each) => each.restore(secret)))
+}
+
+/** After a deregistration, no heartbeat restores the instance. Undefined if there is none. */
+export function forgetExpired(
+  { local }: OwnerContext,
+  { rest, rights }: Call,
+  kind: 'service' | 'check',
+): Promise<unknown> | undefined {
+  const found = local
+    .restorable?.(kind, rest)
+    .filter(({ services }) => rights.allows('service', 'write', services[0].name))
+  return found?.length ? Promise.all(found.map((each) => each.forget())) : undefined
+}
+
+function mayRegister(
+  context: OwnerContext,
+  rights: Rights,
+  { services, checkIds }: RestorableInstance,
+): boolean {
+  try {
+    for (const service of services) requireOwnNames(rights, service)
+    // A check of a service replaces a node check with its ID.
+    if (checkIds.some((id) => context.local.checks().get(id)?.serviceId === ''))
+      requireOwner(context, rights, { serviceId: '' })
+    return true
+  } catch (error) {
+    if (isFailure(error, 'access.denied')) return false
+    throw error
+  }
+}

@@ -1,0 +1,55 @@
+/** What an agent and the leader exchange besides registrations. See "The sync" in src/agent/local/DESIGN.md. */
+import type { Ending } from '../base/rules/ending.ts'
+
+export const ticketPath = '/v1/internal/sync/ticket'
+export const inventoryPath = '/v1/internal/sync/inventory'
+
+/** On the writes of a sync. External clients can set neither. */
+export const ticketHeader = 'x-proconsul-ticket'
+export const keepTagsHeader = 'x-proconsul-keep-tags'
+/** On requests for a ticket: the secret of the agent's process. */
+export const processHeader = 'x-proconsul-process'
+
+/** Whether a node's instances receive traffic. `unlisted`: the catalog has none. */
+export type NodeStanding = 'serving' | 'failed' | 'unlisted'
+
+export interface TicketRequest {
+  readonly node: string
+  readonly nodeId: string
+  readonly processSecret: string
+}
+
+export interface IssuedTicket {
+  readonly ticket: string
+  readonly standing: NodeStanding
+}
+
+/** Everything that an agent has, including what the catalog has refused. */
+export interface Inventory {
+  readonly serviceIds: readonly string[]
+  readonly checkIds: readonly string[]
+  /** The agent has started with an empty data directory. */
+  readonly hasLostData: boolean
+}
+
+export interface InventoryReceipt {
+  /** An inventory uses up its ticket, or a late copy would remove newer entries. */
+  readonly ticket: string
+  readonly hasRemoved: boolean
+}
+
+export const wiped: Ending = { cause: 'failing', output: 'its agent came back without its data directory' }
+
+/** Leader only. `mayWriteNode` is called only if the agent's secret is not enough. */
+export interface AgentSync {
+  /** Voids the node's last ticket, and resolves when all writes with it are applied. Undefined if the caller may have none. */
+  issueTicket(request: TicketRequest, mayWriteNode: () => boolean): Promise<IssuedTicket | undefined>
+  /** Throws `sync.ticket-void`. */
+  requireTicket(node: string, ticket: string): void
+  takeInventory(
+    node: string,
+    ticket: string,
+    inventory: Inventory,
+    mayWriteNode: () => boolean,
+  ): Promise<InventoryReceipt>
+}
