@@ -24,8 +24,6 @@ export class FakePool {
   readonly places = new Map<string, number>()
   /** The members that answer no query. */
   readonly silent = new Set<string>()
-  /** By member. The others answer with an empty payload. */
-  readonly answers = new Map<string, Buffer>()
   readonly rumors = new Map<string, 'present' | 'left'>()
   healthScore = 0
   refusal: Error | undefined
@@ -50,16 +48,16 @@ export class FakePool {
         this.listed++
         return this.members
       },
+      member: (wanted) => this.members.find(({ name }) => name === wanted),
       rumors: () => this.rumors,
       stats: () => ({ health_score: String(this.healthScore) }),
       self: () => this.members.find(({ name }) => name === this.#self) as PoolMember,
       setTags: (tags) => this.tell('update', { ...(used.self as GossipPool['self'])(), tags }),
       fireEvent: ({ name }) => void this.orders.push(`fire ${name}`),
-      query: async ({ nodes = [] }, listener) => {
+      query: async ({ directTo = [], nodes = directTo.map(({ name }) => name) }, listener) => {
         this.orders.push(`ask ${nodes.join(' ')}`)
         for (const from of nodes)
-          if (!this.silent.has(from))
-            listener.onAnswer({ from, payload: this.answers.get(from) ?? Buffer.alloc(0) })
+          if (!this.silent.has(from)) listener.onAnswer({ from, payload: Buffer.alloc(0) })
       },
       onEvent: (listener) => {
         this.#listeners.add(listener)

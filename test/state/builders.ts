@@ -167,7 +167,7 @@ export class Registry {
 
   register(parts: Partial<Omit<RegisterCommand, 'type'>>): CommandResult {
     const { node = aNode(), skipNodeUpdate = false, service, checks = [] } = parts
-    return this.write({ type: 'register', node, skipNodeUpdate, service, checks })
+    return this.write({ ...parts, type: 'register', node, skipNodeUpdate, service, checks })
   }
 
   deregister(node: string, what: { serviceId?: string; checkId?: string } = {}): CommandResult {

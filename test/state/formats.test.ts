@@ -55,6 +55,7 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'set-authority': [110, 4],
   'count-leaf': [111, 4],
   'change pause of mesh gateways': [175, 5],
+  'claim-entries': [191, 6],
 }
 
 test.each(Object.entries(commands))(

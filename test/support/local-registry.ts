@@ -17,6 +17,13 @@ import { silentMetrics } from '../../src/base/metrics.ts'
 import { ConditionReports } from '../../src/server/conditions/reports.ts'
 import { ManualClock } from './manual-clock.ts'
 import { newStore } from './new-store.ts'
+import { SyncTickets } from '../../src/server/leader/sync-tickets.ts'
+import type { RaftStatus } from '../../src/raft/index.ts'
+
+export function soleLeader(term = () => 1) {
+  const status = () => ({ role: 'leader', term: term(), lastIndex: 0 }) as RaftStatus
+  return { status, readBarrier: async () => {}, waitApplied: async () => {} }
+}
 
 /** A registry of one server without a log: commands are applied as they come. */
 export class LocalRegistry implements Registry {
@@ -44,6 +51,12 @@ export class LocalRegistry implements Registry {
     removePeer: async (id) => void this.asked.push(`remove ${id}`),
     transferLeadership: async (to) => void this.asked.push(`transfer to ${to}`),
   }
+
+  /** Gossip knows no agents, so tickets need a token. */
+  readonly agentSync: SyncTickets = new SyncTickets(
+    { raft: soleLeader(), registry: this, member: () => undefined },
+    0,
+  )
 
   /** Those that answer, by name. */
   pools: readonly KeyedPool[] = []

@@ -24,7 +24,10 @@ const restampsMax = 2
 
 const isStampRefused = (reply: ApiReply): boolean => codeOf(reply) === 'raft.stamp-refused'
 
-/** After a void ticket, the agent's next ticket fences all attempts. */
+/**
+ * If a replay cannot build the reply, the first attempt may still deliver it. After a void ticket, the agent's next ticket fences all
+ * attempts.
+ */
 const isFinal = (reply: ApiReply): boolean =>
   (reply.hasReceipt === true && !isInDoubt(reply)) || codeOf(reply) === 'sync.ticket-void'
 

@@ -1,5 +1,11 @@
 import { failure } from '../../../src/base/failure.ts'
 import { replyOf, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
+import {
+  inventoryPath,
+  keepTagsHeader,
+  ticketPath,
+  type NodeStanding,
+} from '../../../src/ports/agent-sync.ts'
 
 type Json = Record<string, unknown>
 
@@ -22,18 +28,27 @@ export class MemoryCatalog {
   quotaRefusals = 0
   /** Refuses requests without a token of their own. */
   isAgentTokenGone = false
+  isNodeFailed = false
 
   readonly handle = async ({ method, path, query, body, headers }: ApiRequest): Promise<ApiReply> => {
     if (this.refusal !== undefined) return reply(500, this.refusal)
+    if (path === ticketPath)
+      return reply(200, JSON.stringify({ Ticket: 'ticket', Standing: this.#standing() }))
+    if (path === inventoryPath) return reply(200, '{"Ticket":"ticket"}')
     if (this.isAgentTokenGone && !headers['x-consul-token']) return replyOf(failure('access.unknown-token'))
     if (method === 'GET') return this.#read(path)
     const json = JSON.parse(body.toString()) as Json
-    if (path === '/v1/catalog/register') return this.#register(json)
+    if (path === '/v1/catalog/register') return this.#register(json, keepTagsHeader in headers)
     this.writes.push({ path, body: json })
     this.causes.push(decodeURIComponent(query))
     if (json['ServiceID']) this.#deregisterService(json['ServiceID'] as string)
     else this.checks.delete(json['CheckID'] as string)
     return reply(200, 'true')
+  }
+
+  #standing(): NodeStanding {
+    if (this.isNodeFailed) return 'failed'
+    return this.services.size > 0 ? 'serving' : 'unlisted'
   }
 
   #read(path: string): ApiReply {
@@ -43,7 +58,7 @@ export class MemoryCatalog {
     return reply(200, JSON.stringify({ Node: this.node, Services }))
   }
 
-  #register(json: Json): ApiReply {
+  #register(json: Json, keepsTags: boolean): ApiReply {
     const service = json['Service'] as Json | undefined
     if (service && this.unwanted.has(service['Service'] as string)) return reply(500, 'not wanted')
     const hasResult = (json['Checks'] as Json[] | undefined)?.some(({ CheckID }) =>
@@ -57,7 +72,9 @@ export class MemoryCatalog {
     this.writes.push({ path: '/v1/catalog/register', body: json })
     const { ID, Node, Address, TaggedAddresses, NodeMeta } = json
     if (!json['SkipNodeUpdate']) this.node = { ID, Node, Address, TaggedAddresses, Meta: NodeMeta }
-    if (service) this.services.set(service['ID'] as string, service)
+    const kept = keepsTags && this.services.get(service?.['ID'] as string)
+    if (service)
+      this.services.set(service['ID'] as string, kept ? { ...service, Tags: kept['Tags'] } : service)
     for (const check of (json['Checks'] as Json[] | undefined) ?? [])
       this.checks.set(check['CheckID'] as string, check)
     return reply(200, 'true')

@@ -9,7 +9,7 @@ import { type ApiRequest, replyOf } from '../../../src/ports/request.ts'
 import { tokens } from '../../support/access-control.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
-import { aDefinition, aService, aWorld, nothingDefined, ttl, type World } from './builders.ts'
+import { aCheck, aDefinition, aService, aWorld, nothingDefined, ttl, type World } from './builders.ts'
 
 const ofAgent = 'node "web-1" { policy = "write" } service_prefix "" { policy = "read" }'
 const ofWeb = 'service "web" { policy = "write" }'
@@ -200,15 +200,7 @@ test.each(['node', ''])(
     expect(await servicesInCatalog()).toEqual([])
     await agent.syncAll()
     await agent.stop()
-    const saved = readdirSync(join(folder, 'endings')).map((name) =>
-      JSON.parse(readFileSync(join(folder, 'endings', name), 'utf8')),
-    )
-    expect(new Set(saved)).toEqual(
-      new Set([
-        { id: 'web', goneAtIndex: expect.any(Number) },
-        { id: 'service:web', goneAtIndex: expect.any(Number), checkOf: 'web' },
-      ]),
-    )
+    expect(readdirSync(join(folder, 'endings'))).toEqual([])
   },
 )
 
@@ -274,7 +266,7 @@ test('a heartbeat replaces the token of a service only when the catalog refuses 
   const { agent } = world
   await agent.registerService(aService('web'), [aDefinition(ttl(10_000))], false, 'web')
   control.set('renewed', ofWeb)
-  const heartbeat = (): void => agent.tokens.offer({ id: 'service:web', serviceId: 'web' }, 'renewed')
+  const heartbeat = (): void => agent.offerToken(aCheck('service:web', { serviceId: 'web' }), 'renewed')
   heartbeat()
   expect(agent.tokens.forService('web')).toBe('web')
   control.set('web', undefined)

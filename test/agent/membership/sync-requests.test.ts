@@ -1,36 +1,41 @@
 import { expect, test } from 'vitest'
-import { AgentQueries, syncQuery } from '../../../src/agent/membership/sync-requests.ts'
+import { SyncRequests } from '../../../src/agent/membership/sync-requests.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import { FakePool } from '../../server/fake-pool.ts'
+import { FakePool, serverMember } from '../../server/fake-pool.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
-function world() {
-  const [pool, clock] = [new FakePool(), new ManualClock()]
-  const ends: string[] = []
-  const requests = new AgentQueries(
-    { pool: pool.pool, clock, log: silentLogger },
-    syncQuery,
-    (node, payload) => ends.push(`${node} ${payload ? 'answers' : 'is silent'}`),
-  )
-  const add = (name: string): void => requests.add(name)
-  return { pool, clock, ends, add }
+function world(names: readonly string[]) {
+  const [pool, clock] = [new FakePool(...names.map((name) => serverMember(name, 'dc1'))), new ManualClock()]
+  const requests = new SyncRequests({ pool: pool.pool, clock, log: silentLogger })
+  const asked = () => pool.orders.flatMap((order) => order.split(' ').slice(1))
+  return { pool, clock, requests, asked }
 }
 
-test('thousands of agents are asked with one small query a second', async () => {
-  const { pool, clock, add } = world()
-  for (let at = 0; at < 2_000; at++) add(`agent-${at}`)
-  clock.advance(9_999)
-  expect(pool.orders).toHaveLength(10)
+test('2,000 agents are asked evenly over one second', async () => {
+  const names = Array.from({ length: 2_000 }, (_, at) => `agent-${at}`)
+  const { clock, requests, asked } = world(names)
+  for (const name of names) requests.add(name)
+  clock.advance(500)
+  expect(asked()).toHaveLength(1_001)
+  clock.advance(500)
+  expect(asked()).toEqual(names)
   await clock.advanceUntil(() => clock.pending === 0, 1_000)
-  expect(pool.orders.flatMap((order) => order.split(' ').slice(1))).toHaveLength(2_000)
-  expect(Math.max(...pool.orders.map(({ length }) => length))).toBeLessThan(600)
+  expect(asked()).toEqual(names)
 })
 
-test('an agent that does not answer is asked three times', async () => {
-  const { pool, clock, ends, add } = world()
+test('an agent that does not answer is asked five times', async () => {
+  const { pool, clock, requests, asked } = world(['old'])
   pool.silent.add('old')
-  for (const name of ['new', 'old']) add(name)
+  requests.add('old')
   await clock.advanceUntil(() => clock.pending === 0, 1_000)
-  expect(pool.orders).toEqual(['ask new', 'ask old', 'ask old', 'ask old'])
-  expect(ends).toEqual(['new answers', 'old is silent'])
+  expect(asked()).toHaveLength(5)
+})
+
+test('many changes to a node cause one request a second, and the last is not lost', () => {
+  const { clock, requests, asked } = world(['a'])
+  for (let count = 0; count < 50; count++) requests.add('a')
+  clock.advance(999)
+  expect(asked()).toHaveLength(1)
+  clock.advance(5_000)
+  expect(asked()).toHaveLength(2)
 })

@@ -78,7 +78,7 @@ test('they also stay if the agent registers while the leader adds its node', () 
   expect(health()).toEqual([['serfHealth', 'passing']])
 })
 
-test('a member that left takes its node along; a node registered by hand stays', () => {
+test('a member that left takes its node along; another host that is registered by hand stays', () => {
   apply(catalogCommand(state, member('alive')))
   apply(catalogCommand(state, member('left')))
   expect(state.node('consul-1').run().value).toBeUndefined()
@@ -86,7 +86,7 @@ test('a member that left takes its node along; a node registered by hand stays',
   const node: NodeData = {
     id: '',
     name: 'consul-1',
-    address: '10.0.0.1',
+    address: '10.9.9.9',
     taggedAddresses: undefined,
     meta: undefined,
   }

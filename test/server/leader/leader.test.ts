@@ -14,6 +14,7 @@ import { ManualClock } from '../../support/manual-clock.ts'
 import { aCheck, aNode, anAutopilot, aService, aSession, Registry } from '../../state/builders.ts'
 import { repeatOn } from '../../support/task-loop.ts'
 import { FakePool, serverMember } from '../fake-pool.ts'
+import { LocalRegistry } from '../../support/local-registry.ts'
 
 let start = (): void => {}
 let stop: Stop | undefined
@@ -34,6 +35,7 @@ function lead(pool: FakePool, clock = new ManualClock(), expectsAgents = (): boo
   const registry: Partial<ServerRegistry> = {
     state: log.store,
     foreignChanges,
+    agentSync: new LocalRegistry().agentSync,
     quota: { floorToRecord: () => undefined } as ServerRegistry['quota'],
     newId: () => 'id',
     nowMs: () => 0,
@@ -327,4 +329,31 @@ test('a leader whose gossip lacks most voters fails and removes no node until it
   clock.advance(2_000)
   await settled(log)
   expect([statusOf('dead'), statusOf('forgotten')]).toEqual(['critical', 'critical'])
+})
+
+test('an agent that is renamed by case does not inherit the failure of its old name', async () => {
+  const [old, renamed] = [client('one'), { ...client('one'), name: 'ONE' }]
+  const pool = new FakePool(serverMember('server', 'dc1'), old)
+  const log = lead(pool)
+  start()
+  await settled(log)
+  pool.tell('join', renamed)
+  pool.tell('failed', { ...old, status: 'failed' })
+  await settled(log)
+  expect(log.store.nodeChecks('one').run().value).toMatchObject([{ status: 'passing' }])
+})
+
+test.each([
+  [{}, ['server']],
+  [{ 'external-node': 'true' }, ['one', 'server']],
+])('a node with %j that is written after its agent has left leaves %j', async (meta, expected) => {
+  const log = lead(new FakePool(serverMember('server', 'dc1'), { ...client('one'), status: 'left' }))
+  log.register({
+    node: aNode({ id: 'one', name: 'one', address: 'one-host', meta }),
+    service: aService(),
+    checks: [],
+  })
+  start()
+  await settled(log)
+  expect(nodesIn(log)).toEqual(expected)
 })

@@ -272,6 +272,7 @@ async function takeOver(nodeId: string): Promise<World> {
   const owners = { probe: 'web-1', alias: 'web-2', defined: '', silent: 'web-3' }
   for (const [CheckID, ServiceID] of Object.entries(owners)) {
     memory.checks.set(CheckID, { CheckID, ServiceID, Status: 'passing', Output: 'fine' })
+    if (ServiceID) memory.services.set(ServiceID, { ID: ServiceID, Service: 'web' })
   }
   const action = { kind: 'script', args: ['/bin/true'], intervalMs: 90_000, timeoutMs: 1_000 } as const
   const definitions = { services: [], checks: [aDefinition(action, { id: 'defined', name: 'defined' })] }

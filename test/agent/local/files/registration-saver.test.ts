@@ -4,7 +4,17 @@ import { ManualClock } from '../../../support/manual-clock.ts'
 
 function aSaver(written: string[], removal?: Promise<void>): RegistrationSaver {
   const save = (id: string): Promise<void> => new Promise(setImmediate).then(() => void written.push(id))
-  const files = { services: { save }, checks: { save }, removals: { writeOf: () => removal } } as never
+  const [used, unused] = [
+    { save, mayHold: () => true },
+    { save: async () => {}, mayHold: () => false },
+  ]
+  const files = {
+    services: used,
+    checks: used,
+    tags: unused,
+    expired: unused,
+    removals: { writeOf: () => removal },
+  } as never
   return new RegistrationSaver({ clock: new ManualClock(), files, compose: () => undefined })
 }
 

@@ -58,6 +58,7 @@ const commandsByName: Readonly<Record<string, (world: World, words: string[]) =>
     const check = option(words, 'check')
     world.local.services.set(id, aService(id, { ...more, ...(words.includes('ports') && { ports }) }))
     if (check) world.local.checks.set(check, aCheck(check, { serviceId: id }))
+    if (more.enableTagOverride) world.pendingTags.add(id)
     world.tokens.set(id, option(words, 'token') ?? '')
     world.step({ kind: 'changed' })
   },
@@ -92,8 +93,11 @@ const commandsByName: Readonly<Record<string, (world: World, words: string[]) =>
     const service = { ...(world.catalog.services.get(id) ?? aService(id)), tags }
     world.write({ kind: 'register', service, checks: [] })
   },
-  /** As after a restore, at an index above all earlier ones. */
-  'leader-corrects-node': (world) => void (world.catalog.nodeIndex = world.catalog.index += 100),
+  election: (world) => void world.ticket++,
+  'sync-requested': (world) => world.step({ kind: 'sync-requested' }),
   backup: (world) => void (world.backup = structuredClone(world.catalog)),
-  restore: (world) => void (world.catalog = structuredClone(world.backup)),
+  restore(world) {
+    world.catalog = structuredClone(world.backup)
+    world.ticket++
+  },
 }

@@ -2,14 +2,16 @@ import type { CatalogChange } from '../../../../../src/agent/local/sync/core/com
 import { SyncMachine } from '../../../../../src/agent/local/sync/core/sync-machine.ts'
 import type {
   KnownContents,
+  Reading,
   Refusal,
   Removal,
   SyncEffect,
   SyncEvent,
 } from '../../../../../src/agent/local/sync/core/types.ts'
 import { aNode } from '../../../../state/builders.ts'
+import type { Inventory, InventoryReceipt } from '../../../../../src/ports/agent-sync.ts'
 
-type Request = Extract<SyncEffect, { kind: 'read' | 'write' }>
+type Request = Extract<SyncEffect, { kind: 'ticket' | 'read' | 'prepare' | 'write' | 'inventory' }>
 
 const empty = (): KnownContents => ({ node: undefined, services: new Map(), checks: new Map() })
 
@@ -19,7 +21,10 @@ export class World {
   readonly local: KnownContents = { ...empty(), node: aNode() }
   readonly tokens = new Map<string, string>()
   readonly refusals: { readonly code: Refusal['code']; readonly words: readonly string[] }[] = []
-  catalog = { ...empty(), index: 1, nodeIndex: 0 }
+  catalog = { ...empty(), owned: new Set<string>() }
+  readonly pendingTags = new Set<string>()
+  /** Only the latest is valid. */
+  ticket = 0
   backup = this.catalog
   agents = 3
   /** The prefix of the service IDs that the agent may not read. */
@@ -46,6 +51,7 @@ export class World {
         clusterSize: () => this.agents,
         outputsEveryMs: 300_000,
         local: () => this.local,
+        pendingTags: this.pendingTags,
       },
       [...this.#disk.values()],
     )
@@ -93,7 +99,6 @@ export class World {
 
   write(change: CatalogChange): void {
     const { services, checks } = this.catalog
-    this.catalog.index += 1
     if (change.kind === 'register-node') this.catalog.node = change.node
     else if (change.kind === 'deregister-check') checks.delete(change.id)
     else if (change.kind === 'deregister-service') {
@@ -107,6 +112,10 @@ export class World {
 
   #perform(effect: SyncEffect): void {
     switch (effect.kind) {
+      case 'prepare':
+        return void this.#inFlight.push(effect)
+      case 'ticket':
+      case 'inventory':
       case 'read':
       case 'write':
         this.#inFlight.push(effect)
@@ -122,12 +131,13 @@ export class World {
         if (service) this.local.services.set(id, { ...service, tags })
         return this.#say(`adopt tags ${tags.join()} of ${id}`)
       }
+      case 'tags-acknowledged':
+        return void this.pendingTags.delete(effect.serviceId)
       case 'save-removal': {
         const { key, removal } = effect
         if (removal) this.#disk.set(key, removal)
         else this.#disk.delete(key)
-        const state = removal?.goneAtIndex === undefined ? 'pending' : 'confirmed'
-        return this.#say(`${removal ? `save ${state}` : 'delete saved'} removal of ${key.replace('\n', ' ')}`)
+        return this.#say(`${removal ? 'save pending' : 'delete saved'} removal of ${key.replace('\n', ' ')}`)
       }
       case 'log':
         return this.#say(
@@ -137,16 +147,44 @@ export class World {
   }
 
   #answer(request: Request): void {
+    if (request.kind === 'prepare') return this.step({ kind: 'prepared' })
     const text = describe(request).split(' ')
     const { code } = this.refusals.find(({ words }) => words.every((word) => text.includes(word))) ?? {}
     let refusal: Refusal | undefined = code && { code, reason: code }
+    if ('ticket' in request && request.ticket && request.ticket !== String(this.ticket))
+      refusal ??= { code: 'void-ticket', reason: 'void ticket' }
     if (request.kind === 'write' && !refusal) {
-      this.write(request.sent.change)
+      const { change } = request.sent
+      this.write(change)
+      for (const entry of change.kind === 'register' ? [change.service, ...change.checks] : [])
+        if (entry) this.catalog.owned.add(entry.id)
       if (this.losesAnswer) [refusal, this.losesAnswer] = [{ code: 'failed', reason: 'timeout' }, false]
     }
     if (refusal) this.#say(`  ${refusal.reason}`)
     if (request.kind === 'write') return this.step({ kind: 'write-done', id: request.id, refusal })
-    const { index, nodeIndex, ...contents } = structuredClone(this.catalog)
+    if (request.kind === 'read') return this.step({ kind: 'read-done', result: refusal ?? this.#read() })
+    if (request.kind === 'inventory')
+      return this.step({ kind: 'inventory-done', result: refusal ?? this.#takeInventory(request.inventory) })
+    this.step({
+      kind: 'ticket-done',
+      result: refusal ?? { ticket: String(++this.ticket), standing: 'serving' },
+    })
+  }
+
+  #takeInventory({ serviceIds, checkIds }: Inventory): InventoryReceipt {
+    const { owned, services, checks } = this.catalog
+    const stale = owned
+      .intersection(new Set([...services.keys(), ...checks.keys()]))
+      .difference(new Set([...serviceIds, ...checkIds]))
+    for (const id of stale) {
+      this.write({ kind: services.has(id) ? 'deregister-service' : 'deregister-check', id })
+      this.#say(`  removes ${id}`)
+    }
+    return { ticket: String(++this.ticket), hasRemoved: stale.size > 0 }
+  }
+
+  #read(): Reading {
+    const { owned: _, ...contents } = structuredClone(this.catalog)
     const isHidden = (id: string): boolean =>
       this.hiddenPrefix !== undefined && id.startsWith(this.hiddenPrefix)
     const hidden = [...contents.services.keys()].filter(isHidden)
@@ -154,14 +192,8 @@ export class World {
     for (const { id, serviceId } of contents.checks.values())
       if (hidden.includes(serviceId)) contents.checks.delete(id)
     const isPartial = hidden.length > 0
-    if (isPartial && !refusal) this.#say('  partial answer')
-    const result = refusal ?? {
-      contents,
-      isPartial,
-      indexes: { service: index, check: index },
-      nodeIndexes: { service: nodeIndex, check: nodeIndex },
-    }
-    this.step({ kind: 'read-done', result })
+    if (isPartial) this.#say('  partial answer')
+    return { contents, isPartial }
   }
 
   #say(line: string): void {
@@ -170,13 +202,13 @@ export class World {
 }
 
 function describe(request: Request): string {
-  if (request.kind === 'read') return 'read'
-  const { change, token, isResults } = request.sent
-  const indexMax = 'id' in change && change.createIndexMax
+  if (request.kind === 'inventory') return ['inventory', ...request.inventory.serviceIds].join(' ')
+  if (request.kind !== 'write') return request.kind
+  const { change, token, isResults, keepsTags } = request.sent
   return [
     'write',
     ...wordsOf(change),
-    indexMax && `created<=${indexMax}`,
+    keepsTags && 'keep-tags',
     isResults && 'results',
     `token=${token || 'agent'}`,
   ]

@@ -50,12 +50,48 @@ async function restarted(before: World, changes: Parameters<typeof aWorld>[1] = 
 
 const statusIn = ({ checks }: MemoryCatalog): unknown => checks.get('service:web')?.['Status']
 
-test('a saved result of a probe is confirmed by running it at once', async () => {
-  const { agent, clock } = await restarted(await running(await aProbe()))
-  expect([...agent.witness.healthy()]).toEqual(['db'])
-  const confirmation = agent.witness.confirm()
-  clock.advance(0)
-  expect(await confirmation).toMatchObject({ isNew: true, healthy: new Set(['db', 'web']) })
+/** Restarts the agent after gossip has declared its node failed. */
+function returned(before: World): Promise<World> {
+  before.catalog.isNodeFailed = true
+  return restarted(before)
+}
+
+const failingIn = ({ checks }: MemoryCatalog) =>
+  [...checks].flatMap(([id, { Status }]) => (Status === 'critical' ? id : []))
+
+test('a saved result of a probe is confirmed by running it at once, without a write', async () => {
+  const { agent, catalog } = await returned(await running(await aProbe()))
+  expect(agent.checks().get('service:web')?.output).toContain('Success')
+  expect(JSON.stringify(catalog.writes)).not.toContain('critical')
+  await agent.stop()
+})
+
+test('a mask counts no failure, and starts no deregistration', async () => {
+  const before = await aWorld(dataDir)
+  const more = { status: 'passing', deregisterCriticalAfterMs: 60_000 } as const
+  await before.agent.registerService(aService('web'), [aDefinition(ttl(240_000), more)], false)
+  const { agent, catalog, clock } = await returned(before)
+  expect(statusIn(catalog)).toBe('critical')
+  clock.advance(200_000)
+  expect(agent.updateCheck('service:web', 'passing', '')).toBe('updated')
+  await agent.stop()
+})
+
+test('a mask survives another restart, after which the node is healthy', async () => {
+  const masked = await returned(await running(ttl(30_000)))
+  masked.catalog.isNodeFailed = false
+  const { agent, catalog } = await restarted(masked)
+  expect(statusIn(catalog)).toBe('critical')
+  await agent.stop()
+})
+
+test('neither a quick restart nor a network cut masks anything', async () => {
+  const { agent, catalog } = await restarted(await running(ttl(30_000)))
+  agent.updateCheck('service:web', 'passing', '')
+  catalog.isNodeFailed = true
+  agent.syncOnRequest()
+  await agent.syncAll()
+  expect(JSON.stringify(catalog.writes)).not.toContain('critical')
   await agent.stop()
 })
 
@@ -84,7 +120,6 @@ test.each([
       return catalog.checks.has('service:web') && catalog.checks.has('service:sidecar')
     })
     expect(new Set(set.mock.calls.map(([, each]) => each['Status']))).toEqual(new Set([status]))
-    expect(catalog.checks.get('service:web')?.['Output']).toContain('127.0.0.1')
     await agent.stop()
   },
 )
@@ -95,12 +130,10 @@ test('a saved result awaits a run if the agent may not read the catalog', async 
   await before.agent.registerService(aService('web'), [check], false, 'of-web')
   await before.agent.stop()
   const { agent, catalog, clock } = await aWorld(dataDir)
-  catalog.isAgentTokenGone = true
+  Object.assign(catalog, { node: { Node: 'web-1' }, isAgentTokenGone: true })
   agent.start()
-  await eventually('the probe has run', () => {
-    clock.advance(0)
-    return agent.checks().get('service:web')?.status === 'critical'
-  })
+  await clock.advanceUntil(() => catalog.services.has('web'))
+  expect(JSON.stringify(catalog.writes)).not.toContain('"passing"')
   await agent.stop()
 })
 
@@ -108,20 +141,19 @@ test.each([
   ['a heartbeat is confirmed by the next one', 30_000, false],
   ['a TTL of hours counts until it ends', 7_200_000, true],
 ])('the saved result of %s', async (_, ttlMs, isConfirmed) => {
-  const { agent } = await restarted(await running(ttl(ttlMs)))
-  expect(agent.witness.healthy().has('web')).toBe(isConfirmed)
+  const { agent, catalog } = await returned(await running(ttl(ttlMs)))
+  expect(statusIn(catalog)).toBe(isConfirmed ? 'passing' : 'critical')
   agent.updateCheck('service:web', 'passing', '')
-  expect(agent.witness.healthy().has('web')).toBe(true)
+  await agent.settled()
+  expect(statusIn(catalog)).toBe('passing')
   await agent.stop()
 })
 
-test('a heartbeat of the node holds back no instance, unless it fails', async () => {
+test('a heartbeat of the node holds back no instance', async () => {
   const before = await running(ttl(7_200_000))
   await before.agent.registerCheck(aDefinition(ttl(240_000), { id: 'cron', status: 'passing' }))
-  const { agent } = await restarted(before)
-  expect(agent.witness.healthy()).toEqual(new Set(['db', 'web']))
-  agent.updateCheck('cron', 'critical', '')
-  expect(agent.witness.healthy().size).toBe(0)
+  const { agent, catalog } = await returned(before)
+  expect(failingIn(catalog)).toEqual([])
   await agent.stop()
 })
 
@@ -129,11 +161,11 @@ test('an alias, as of a sidecar, is confirmed with its service', async () => {
   const before = await running(ttl(30_000))
   const alias = aDefinition({ kind: 'alias', node: '', service: 'web' })
   await before.agent.registerService(aService('proxy'), [alias], false)
-  const { agent } = await restarted(before)
-  expect(agent.checks().get('service:proxy')?.status).toBe('passing')
-  expect(agent.witness.healthy()).toEqual(new Set(['db']))
+  const { agent, catalog } = await returned(before)
+  expect(failingIn(catalog)).toEqual(['service:web', 'service:proxy'])
   agent.updateCheck('service:web', 'passing', '')
-  expect(agent.witness.healthy()).toEqual(new Set(['db', 'web', 'proxy']))
+  await agent.settled()
+  expect(failingIn(catalog)).toEqual([])
   await agent.stop()
 })
 
@@ -148,31 +180,19 @@ test.each([
   await agent.stop()
 })
 
-test("the agent leaves the leader's mark alone until it has a result", async () => {
-  const before = await running(ttl(30_000))
-  const mark = { CheckID: '_unconfirmed:web', ServiceID: 'web', Status: 'critical' }
-  before.catalog.checks.set(mark.CheckID, mark)
-  const { agent, catalog } = await restarted(before)
-  expect(catalog.checks.has(mark.CheckID)).toBe(true)
-  agent.updateCheck('service:web', 'passing', '')
-  await agent.syncAll()
-  expect(catalog.checks.has(mark.CheckID)).toBe(false)
-  await agent.stop()
-})
-
 test.each([
   ['outlives a restart', boot('one'), boot('one'), 'passing'],
   ['outlives the upgrade from a release that saved no boot', undefined, boot('one'), 'passing'],
   ['does not outlive a reboot', boot('one'), boot('two', 9_000), 'critical'],
 ])('the result of a probe %s', async (_, first, second, status) => {
-  const before = await running(await aProbe(), first && { boot: first })
+  const before = await running(await aFailingProbe(), first && { boot: first })
   const { agent, catalog } = await restarted(before, { boot: second })
   expect(statusIn(catalog)).toBe(status)
   await agent.stop()
 })
 
 test('a result from before the upgrade does not outlive the next reboot', async () => {
-  const upgraded = await restarted(await running(await aProbe()), { boot: boot('one') })
+  const upgraded = await restarted(await running(await aFailingProbe()), { boot: boot('one') })
   const { agent, catalog } = await restarted(upgraded, { boot: boot('two') })
   expect(statusIn(catalog)).toBe('critical')
   await agent.stop()
@@ -250,10 +270,6 @@ test('an instance that is still starting needs no cause', async () => {
   await agent.stop()
 })
 
-test('soon after the return of its node, the agent says that a removal is orderly', async () => {
-  expect(await causeAfter(({ agent }) => agent.witness.confirm())).toBe('cause=stopped&output=')
-})
-
 test('what an agent with a fixed ID has lost with its data directory has not ended in order', async () => {
   const { agent, catalog } = await restarted(await running(ttl(600_000)), {}, join(dataDir, 'new'))
   expect(catalog.causes).toEqual(
@@ -268,9 +284,8 @@ test('an agent without a token of its own sends its services again when the lead
   await agent.registerService(aService('web'), [], false, 'own')
   agent.start()
   await clock.advanceUntil(() => catalog.services.has('web'))
-  expect((await agent.witness.confirm()).healthy).toEqual(new Set(['web']))
   catalog.services.clear()
-  agent.syncSoon()
+  agent.syncOnRequest()
   await clock.advanceUntil(() => catalog.services.has('web'))
   await agent.stop()
 })

@@ -1,0 +1,93 @@
+import { expect } from 'vitest'
+import { processTag, processTagOf } from '../../../src/agent/membership/sync-requests.ts'
+import { Listeners } from '../../../src/base/listeners.ts'
+import { silentLogger } from '../../../src/base/logger.ts'
+import type { PoolMember } from '../../../src/gossip/index.ts'
+import { CatalogReconciler } from '../../../src/server/leader/reconcile.ts'
+import { SyncTickets } from '../../../src/server/leader/sync-tickets.ts'
+import type { Command } from '../../../src/state/index.ts'
+import { aCheck, aNode, anAutopilot, aService, Registry } from '../../state/builders.ts'
+import { soleLeader } from '../../support/local-registry.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
+import { settle } from '../../support/settle.ts'
+import { FakePool, serverMember } from '../fake-pool.ts'
+
+export const node = aNode({ id: 'id', name: 'a', address: 'a-host' })
+export const currentTags = { proconsul: '0.7.0', [processTag]: processTagOf('secret') }
+
+/** A leader, and node `a`. Its agent has registered `db` and `web`, and somebody else `foreign`. */
+export class SyncWorld {
+  readonly log = new Registry()
+  readonly commands: Command[] = []
+  readonly pool: FakePool
+  readonly member: PoolMember
+  readonly tickets: SyncTickets
+  term = 1
+  mayWriteNode = false
+  readonly #clock = new ManualClock()
+  readonly #reconciler: CatalogReconciler
+  #ids = 0
+
+  constructor(status: 'passing' | 'critical', tags: PoolMember['tags'] = currentTags) {
+    const { log } = this
+    this.member = { ...serverMember('a', 'dc1'), tags: { role: 'node', id: 'id', ...tags } }
+    this.pool = new FakePool(serverMember('s', 'dc1'), this.member)
+    log.write({ type: 'raise-format-level', level: 6 })
+    for (const key of ['cluster-id', 'mesh-root'] as const)
+      log.write({ type: 'set-metadata', key, value: 'x' })
+    for (const id of ['db', 'web'])
+      log.register({ node, service: aService({ id, name: id }), checks: [], byAgent: 'set-tags' })
+    const checks = [aCheck({ id: 'serfHealth', status })]
+    log.register({ node, service: aService({ id: 'foreign', name: 'foreign' }), checks })
+    const write = async (command: Command) => {
+      this.commands.push(command)
+      return { result: log.write(command), index: log.index }
+    }
+    const [registry, { pool }] = [{ state: log.store, write, newId: () => String(++this.#ids) }, this.pool]
+    this.tickets = new SyncTickets(
+      { raft: soleLeader(() => this.term), registry, member: (name) => pool.member(name) },
+      0,
+    )
+    this.#reconciler = new CatalogReconciler({
+      raft: { status: () => expect.unreachable() },
+      registry: { ...registry, foreignChanges: new Listeners(), agentSync: this.tickets },
+      autopilot: { settings: anAutopilot() },
+      pool,
+      clock: this.#clock,
+      log: silentLogger,
+    })
+    this.#reconciler.start(() => {})
+  }
+
+  /** Empty if the leader issues none. */
+  async ticket({ nodeId = this.member.tags['id'] ?? '', processSecret = 'secret' } = {}) {
+    const issued = await this.tickets.issueTicket(
+      { node: 'a', nodeId, processSecret },
+      () => this.mayWriteNode,
+    )
+    return issued?.ticket ?? ''
+  }
+
+  async inventory(serviceIds: string[], { hasLostData = false, ticket = '' } = {}) {
+    const inventory = { serviceIds, checkIds: [], hasLostData }
+    return this.tickets.takeInventory(
+      'a',
+      ticket || (await this.ticket()),
+      inventory,
+      () => this.mayWriteNode,
+    )
+  }
+
+  /** The instances that get traffic after so many seconds. */
+  async offeredAfter(seconds: number) {
+    for (let second = 0; second < seconds; second++) {
+      await this.#reconciler.run({ isFull: true, isStarting: () => false, isStopped: () => false })
+      await settle()
+      this.#clock.advance(1_000)
+    }
+    return ['db', 'foreign', 'web'].filter((name) => {
+      const instances = this.log.store.instances(name).run().value
+      return instances.some(({ checks }) => checks.every(({ status }) => status === 'passing'))
+    })
+  }
+}
