@@ -98,17 +98,11 @@ export function planRegistration(state: View, asked: RegistrationContext, rules:
     registration: {
       node,
       serviceId,
-      service: service && stays ? withPreservedTags(service, before) : service,
+      service,
       ...(caller && { caller }),
       checks: checks.map((check) => ({ data: check.data, terms: formatTerms(check) })),
     },
   }
-}
-
-/** Other tools set these tags in the catalog, and applications repeat their registration. */
-function withPreservedTags(service: ServiceData, before: ServiceRecord): ServiceData {
-  const areKept = service.enableTagOverride && before.enableTagOverride && service.name === before.name
-  return areKept ? { ...service, tags: before.tags } : service
 }
 
 function storedCaller(

@@ -251,10 +251,10 @@ test('a repeated registration restarts the time until a critical instance is rem
   expect(world.checks()).toEqual([])
 })
 
-test('with EnableTagOverride, a registration keeps the tags of the catalog', async () => {
+test('with EnableTagOverride, a registration sets its tags, and check results keep those of the catalog', async () => {
   const world = await clusterWorld()
   const stored = () => world.registry.state.catalog.service(here, 'a')
-  await world.register('a', here, { Tags: ['ours'], EnableTagOverride: true })
+  await world.register('a', here, { ...ttl('critical'), Tags: ['ours'], EnableTagOverride: true })
   const service = aService({
     id: 'a',
     name: 'shop',
@@ -269,8 +269,10 @@ test('with EnableTagOverride, a registration keeps the tags of the catalog', asy
     service,
     checks: [],
   })
-  await world.register('a', here, { Tags: ['ours'], Port: 81, EnableTagOverride: true })
-  expect(stored()).toMatchObject({ tags: ['theirs'], port: 81 })
-  await world.register('a', here, { Tags: ['ours'] })
+  await world.send('PUT check/pass/service:a')
+  await world.send('PUT check/register', { Name: 'more', ServiceID: 'a', TTL: '10s' })
+  await world.pass(11_000)
+  expect(stored()?.tags).toEqual(['theirs'])
+  await world.register('a', here, { Tags: ['ours'], EnableTagOverride: true })
   expect(stored()?.tags).toEqual(['ours'])
 })
