@@ -80,4 +80,6 @@ export const gates = {
   stamps: 6,
   /** Services and checks record that their node's agent has written them, and its writes can keep the stored tags. */
   ownership: 6,
+  /** A heartbeat restores a cluster service that its TTL removed. */
+  expiredClusterServices: 6,
 } as const

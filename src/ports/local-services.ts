@@ -106,7 +106,7 @@ export interface ProxyProgress {
   exposedPort(checkId: string): number
 }
 
-/** An instance that was deregistered because its TTL had expired. Both methods take effect at once, and resolve when that is on disk. */
+/** An instance that was deregistered because its TTL had expired. Both methods resolve when the change is on disk; on an agent, it takes effect at once. */
 export interface RestorableInstance {
   /** The instance, and its sidecar if it has one. */
   readonly services: readonly [ServiceData, ...ServiceData[]]
@@ -140,7 +140,7 @@ export interface LocalAgent {
   readonly table?: ProxyProgress
   /** Only an agent has this. A heartbeat offers its token as a replacement for a registration's rejected token. */
   offerToken?(check: CheckData, secret: string): void
-  /** Only an agent has this. Finds removed instances by their own ID, or by that of the check whose TTL expired. */
+  /** Finds removed instances by their own ID, or by that of the check whose TTL expired. */
   restorable?(kind: 'service' | 'check', id: string): readonly RestorableInstance[]
   /** Also removes its sidecar. Resolves with false if the service does not exist. The health history shows `ending`. */
   deregisterService(id: string, ending?: Ending): Promise<boolean>

@@ -38,6 +38,9 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'change-gateway-entries': [170, 5],
   'change-cluster-services': [76, 4],
   'tidy-cluster-services': [77, 4],
+  'expire-cluster-service': [192, 6],
+  'restore-cluster-service': [193, 6],
+  'forget-expired-services': [194, 6],
   'change-access': [60, 2],
   'bootstrap-access': [61, 2],
   'set-protection': [70, 4],
@@ -119,6 +122,7 @@ test('the numbers of snapshot record kinds never change', () => {
     ['free virtual IP', 121, 4],
     ['traffic change', 150, 5],
     ['pause of mesh gateways', 175, 5],
+    ['expired cluster service', 192, 6],
   ])
 })
 

@@ -4,6 +4,7 @@
  */
 import { BoundedMap } from '../../base/bounded-map.ts'
 import { Listeners } from '../../base/listeners.ts'
+import { endpointOf, restorableMs } from '../../base/rules/expired-instances.ts'
 import type { ServiceData } from '../../state/records.ts'
 import type { HeldCheck } from './checks/held-check.ts'
 import { askedId } from './checks/own-check-ids.ts'
@@ -22,7 +23,6 @@ export interface ExpiredInstance {
   readonly tokens: ReadonlyMap<string, SavedToken>
 }
 
-const retentionMs = 86_400_000
 const countMax = 1_024
 
 export class ExpiredInstances {
@@ -59,14 +59,12 @@ export class ExpiredInstances {
   }
 
   /** Drops the instances whose ID or endpoint a registration takes. Returns their IDs. */
-  dropReplacedBy({ id, name, address, port }: ServiceData, nodeAddress: string): readonly string[] {
-    const isReplaced = (old: ServiceData): boolean =>
-      old.id === id ||
-      (old.name === name &&
-        port !== 0 &&
-        old.port === port &&
-        (old.address || nodeAddress) === (address || nodeAddress))
-    return this.#drop(({ services: [service] }) => isReplaced(service))
+  dropReplacedBy(service: ServiceData, nodeAddress: string): readonly string[] {
+    const endpoint = endpointOf(service, nodeAddress)
+    return this.#drop(
+      ({ services: [old] }) =>
+        old.id === service.id || (endpoint !== undefined && endpointOf(old, nodeAddress) === endpoint),
+    )
   }
 
   /** Heartbeats for this check ID now come from another application. Returns the IDs of the dropped instances. */
@@ -75,7 +73,7 @@ export class ExpiredInstances {
   }
 
   #evictOld(): void {
-    const oldestMs = this.#wallNowMs() - retentionMs
+    const oldestMs = this.#wallNowMs() - restorableMs
     for (const id of this.#drop(({ removedAtMs }) => removedAtMs < oldestMs)) this.evictions.notify(id)
   }
 

@@ -146,6 +146,9 @@ async function setStatus(
   const { local } = context
   const { rest: id } = call
   const restored = status === 'passing' ? restoreByHeartbeat(context, call) : undefined
+  // An agent has its instances back at once, and keeps trying to save them. The cluster has to write first.
+  const saved = restored?.catch(() => {})
+  if (restored && !local.checksForUpdate(id).some(({ type }) => type === 'ttl')) await restored
   const only = call.rights.authorizer && writableChecks(context, id, call.rights)
   const outcome = local.updateCheck(id, status, output, only)
   if (outcome === 'unknown') throw unknownCheck(id)
@@ -157,7 +160,7 @@ async function setStatus(
     for (const check of only?.flatMap((each) => local.checks().get(each) ?? []) ?? [])
       local.offerToken?.(check, tokenOf(call.request))
   // Clients with many checks must be able to renew them in time even if the cluster does not respond.
-  if (outcome === 'updated') await Promise.all([restored, local.settled()])
+  if (outcome === 'updated') await Promise.all([saved, local.settled()])
   return emptyReply
 }
 

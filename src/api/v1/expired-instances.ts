@@ -7,7 +7,7 @@ import { tokenOf, type Rights } from '../rights.ts'
 import { requireOwnNames } from './catalog-rights.ts'
 import { requireOwner } from './check-rights.ts'
 
-/** For a passing heartbeat. The instances are back on return; the promise resolves after the first attempt to save them. Undefined if there are none. */
+/** For a passing heartbeat. Undefined if there is no instance to restore. */
 export function restoreByHeartbeat(
   context: OwnerContext,
   { rest, rights, request }: Call,
@@ -16,7 +16,7 @@ export function restoreByHeartbeat(
   if (!found?.length) return undefined
   // An operator's token must not end up in a registration.
   const secret = rights.allows('acl', 'write') ? undefined : tokenOf(request)
-  return Promise.allSettled(found.map(async (each) => each.restore(secret)))
+  return Promise.all(found.map(async (each) => each.restore(secret)))
 }
 
 /** After a deregistration, no heartbeat restores the instance. Undefined if there is none. */

@@ -13,6 +13,7 @@ import { readServiceBody, serviceRegistration } from '../../consul-json/agent-se
 import type { AddressGuard } from '../../ports/local-services.ts'
 import type { ApiHandler, ApiReply, ApiRequest } from '../../ports/request.ts'
 import { decodeBody } from '../../records/decode.ts'
+import { claimsOn } from './claims.ts'
 import { hostHeader, ownerHeader } from './leader-handlers.ts'
 import { chooseHost, resolveHost } from './placement.ts'
 import { agentPrefix, ownerPrefix, ownerRoutes } from './routes.ts'
@@ -65,6 +66,8 @@ function destinationOf(
       { caller: node },
     )
   const hasIt = kind === 'check' ? core.local.checksForUpdate(id).length > 0 : core.local.services().has(id)
+  // The cluster may have a successor of this server's expired instance.
+  if (core.local.restorable?.(kind, id).length && claimsOn(parts.view, target).length === 0) return undefined
   return id === '' || (hasIt && !isClustersCaller(parts, target, call.request)) ? undefined : '-'
 }
 

@@ -4,6 +4,7 @@ import { failure } from '../../base/failure.ts'
 import type { CheckRecord, ServiceRecord } from '../../state/records.ts'
 import { checksAskedAs, registeredChecksOf } from './instances.ts'
 import {
+  expiredAs,
   formerTable,
   instanceOf,
   instanceTable,
@@ -38,7 +39,7 @@ export type Outcome =
       readonly present: readonly Claim[]
     }
 
-function claimOf(state: View, { id, node, name }: ServiceRecord): Omit<Claim, 'isFormer'> {
+export function claimOf(state: View, { id, node, name }: ServiceRecord): Omit<Claim, 'isFormer'> {
   const host = state.catalog.nodeRecord(node)?.address ?? ''
   return { host, caller: state.rows(instanceTable).get(id)?.caller ?? '', service: name }
 }
@@ -48,14 +49,15 @@ export function claimsOn(state: View, subject: Subject): readonly Claim[] {
     const instance = instanceOf(state, serviceId)
     return instance ? [{ ...claimOf(state, instance), ...(check && { check }), isFormer: false }] : []
   }
+  const formers = [
+    ...state.rows(formerTable).where('subject', subjectOf(subject)),
+    ...expiredAs(state, subject),
+  ]
   return [
     ...(subject.kind === 'service'
       ? present(subject.id)
       : checksAskedAs(state, subject.id).flatMap((check) => present(check.serviceId, check))),
-    ...state
-      .rows(formerTable)
-      .where('subject', subjectOf(subject))
-      .map(({ host, caller, service }) => ({ host, caller, service, isFormer: true })),
+    ...formers.map(({ host, caller, service }) => ({ host, caller, service, isFormer: true })),
   ]
 }
 

@@ -14,13 +14,14 @@ import type { AddressGuard } from '../../ports/local-services.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { formatLevelTopic } from '../../state/index.ts'
-import { reach, refusalOf } from './claims.ts'
+import { callersClaims, claimsOn, reach, refusalOf } from './claims.ts'
+import { restorableAs } from './expired-instances.ts'
 import { checkOf, viewOf } from './instances.ts'
 import { ClusterOwner, OwnerChangedError, type Leading } from './owner.ts'
 import { normalIp } from './placement.ts'
 import { ownerRoutes } from './routes.ts'
 import { checksMax, type Rules } from './registration.ts'
-import { checkTable } from './tables.ts'
+import { checkTable, expiredAs } from './tables.ts'
 import { callerOf, targetOf } from './targets.ts'
 import type { Receipt } from '../../ports/stamp.ts'
 
@@ -141,7 +142,17 @@ function aim(
   const target = targetOf(call)
   if (!target) return undefined
   const mayUse = (name: string): boolean => call.rights.allows('service', 'write', name)
-  const outcome = reach(viewOf(registry.state), target, callerOf(call.request), mayUse)
+  const [view, caller] = [viewOf(registry.state), callerOf(call.request)]
+  if (target.use === 'heartbeat' && expiredAs(view, target).length > 0) {
+    const expired = restorableAs(view, target, caller, registry.nowMs()).find(({ service }) =>
+      mayUse(service),
+    )
+    if (expired) return { host: expired.host, rest: call.rest }
+    // If it were forgotten, a former owner would restore its successor.
+    for (const { host } of callersClaims(claimsOn(view, target), caller))
+      leading().formerOwners.noteRequest(target, host)
+  }
+  const outcome = reach(view, target, caller, mayUse)
   if (outcome.is === 'found')
     return { host: outcome.host, rest: target.kind === 'check' ? outcome.id : call.rest }
   if (outcome.is === 'lost')

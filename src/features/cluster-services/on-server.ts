@@ -23,6 +23,7 @@ import { Prober } from './checks/prober.ts'
 import * as proberApi from './checks/prober-handlers.ts'
 import { StatusWriter } from './checks/status-writer.ts'
 import { keepClean } from './checks/cleanup.ts'
+import { forgetOldInstances } from './expired-instances.ts'
 import { FormerOwners } from './former-owners.ts'
 import { guardOf } from './guard.ts'
 import { viewOf } from './instances.ts'
@@ -107,7 +108,9 @@ function startLeading(parts: LeadingParts, repeat: Repeat): Leading & { readonly
   const writer = new StatusWriter(parts)
   const heartbeats = new Heartbeats({ ...parts, state: registry.state, writer })
   const formerOwners = new FormerOwners(registry, clock)
-  const stop = stopAll([heartbeats.task(), formerOwners.task(), keepClean(parts)].map(repeat))
+  const stop = stopAll(
+    [heartbeats.task(), formerOwners.task(), forgetOldInstances(registry), keepClean(parts)].map(repeat),
+  )
   return { board, heartbeats, coordinator: new Coordinator({ ...parts, writer }), formerOwners, stop }
 }
 

@@ -6,6 +6,7 @@ import { maintenanceCheckId, reservedFor } from '../../base/rules/check-ids.ts'
 import type { Stop } from '../../base/stop.ts'
 import type {
   CheckDefinition,
+  RestorableInstance,
   RunResult,
   ServiceOwner,
   ServiceRegistration,
@@ -17,16 +18,21 @@ import type { CheckRecord, CheckStatus, Command, ServiceData } from '../../state
 import type { Coordinator } from './checks/coordinator.ts'
 import type { Heartbeats } from './checks/heartbeats.ts'
 import type { JobBoard } from './checks/job-board.ts'
+import { definitionOf, planRestoration, restorableAs } from './expired-instances.ts'
+import { planForgetting, type ExpiredRow } from './expired-table.ts'
 import type { FormerOwners } from './former-owners.ts'
 import { checkOf, checksAskedAs, viewOf } from './instances.ts'
+import { planRegistration, planRemoval, type RegistrationContext, type Rules } from './registration.ts'
 import {
-  planRegistration,
-  planRemoval,
-  type RegistrationContext,
+  catalogCommand,
+  checkTable,
+  hasInstanceRow,
+  instanceOf,
+  replacedBy,
   type RegisterChange,
-  type Rules,
-} from './registration.ts'
-import { catalogCommand, checkTable, hasInstanceRow, instanceOf, type View } from './tables.ts'
+  type Subject,
+  type View,
+} from './tables.ts'
 import type { Stamping } from '../../ports/stamp.ts'
 
 /** The components that exist only on the leader. */
@@ -38,7 +44,7 @@ export interface Leading {
 }
 
 export interface OwnerParts extends Rules {
-  readonly registry: Pick<Registry, 'state' | 'write'>
+  readonly registry: Pick<Registry, 'state' | 'write' | 'nowMs'>
   readonly log: Logger
   /** Throws `raft.not-leader` on other servers. */
   readonly leading: () => Leading
@@ -129,11 +135,36 @@ export class ClusterOwner implements ServiceOwner {
     const rows = this.#view.rows(checkTable)
     return (
       deletedServices.length + deletedChecks.length + forgotten.length === 0 &&
+      replacedBy(this.#view, registration).length === 0 &&
       hasInstanceRow(this.#view, registration) &&
       instanceOf(this.#view, registration.serviceId) !== undefined &&
       registration.checks.every(({ data, terms }) => rows.get(data.id)?.terms === terms) &&
       this.#parts.registry.state.catalog.isRegistered(catalogCommand(this.#view, registration))
     )
+  }
+
+  restorable(kind: Subject['kind'], id: string): readonly RestorableInstance[] {
+    const { registry, caller } = this.#parts
+    return restorableAs(this.#view, { kind, id }, caller, registry.nowMs()).map((row) => {
+      const { service, checks } = definitionOf(row)
+      return {
+        services: [service],
+        checkIds: checks.map(({ data }) => data.id),
+        restore: () => this.#restore(row),
+        // Without a stamp, because its receipt would be replayed as a successful deregistration.
+        forget: () => this.#write(planForgetting([row]), { isStamped: false }),
+      }
+    })
+  }
+
+  async #restore(row: ExpiredRow): Promise<void> {
+    const { guard, leading, log } = this.#parts
+    if (!guard(row.host)) return
+    const command = planRestoration(this.#view, row, this.#parts)
+    const { node, checks } = command.change.registration
+    for (const { data } of checks) if (data.type === 'ttl') leading().heartbeats.renew(data.id)
+    await this.#write(command)
+    log.info('a heartbeat has restored a deregistered service', { node: node.name, service: row.id })
   }
 
   async deregisterService(id: string): Promise<boolean> {
@@ -192,8 +223,9 @@ export class ClusterOwner implements ServiceOwner {
     return check ? this.#parts.leading().coordinator.requestRun(check) : Promise.resolve(undefined)
   }
 
-  async #write(command: Command): Promise<void> {
-    const { index, result } = await this.#parts.registry.write(command, undefined, this.#parts.stamping)
+  async #write(command: Command, { isStamped = true } = {}): Promise<void> {
+    const { registry, stamping } = this.#parts
+    const { index, result } = await registry.write(command, undefined, isStamped ? stamping : undefined)
     if ('refused' in result || !result.done) throw new OwnerChangedError()
     this.appliedIndex = index
   }

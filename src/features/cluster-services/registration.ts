@@ -23,7 +23,7 @@ import {
   nodeNamesOf,
   type ChangeCommand,
   type Former,
-  type Registration,
+  type RegisterChange,
   type View,
 } from './tables.ts'
 
@@ -51,8 +51,6 @@ export interface Rules {
   /** Whether a critical check is new and has not had time to pass yet. */
   readonly isStarting: (check: CheckRecord) => boolean
 }
-
-export type RegisterChange = ChangeCommand & { readonly registration: Registration }
 
 export function planRegistration(state: View, asked: RegistrationContext, rules: Rules): RegisterChange {
   const { guard, requireWrite } = rules

@@ -6,9 +6,10 @@ import { gates } from '../../base/format-level.ts'
 import { askedId } from '../../agent/local/checks/own-check-ids.ts'
 import { parseIp } from '../../base/net/ip.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
+import { endpointOf } from '../../base/rules/expired-instances.ts'
 import { field, optional, record, stamps } from '../../records/record.ts'
 import { text, textOrNone, type TypeOf } from '../../records/types.ts'
-import type { RegisterCommand } from '../../state/commands/command.ts'
+import type { CommandResult, RegisterCommand } from '../../state/commands/command.ts'
 import type { CheckData, CheckRecord, NodeData, ServiceData, ServiceRecord } from '../../state/records.ts'
 import {
   table,
@@ -20,6 +21,7 @@ import {
 } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
 import { registrationGrowth } from '../../state/usage/growth.ts'
+import { expiredTable, type ExpiredRow, type ForgetCommand } from './expired-table.ts'
 
 const instanceRow = record({
   id: field('ServiceID', text),
@@ -135,6 +137,24 @@ export interface ChangeCommand {
   readonly forgotten?: readonly string[]
 }
 
+export type RegisterChange = ChangeCommand & { readonly registration: Registration }
+
+/** Removes an instance and keeps its definition, unless its `versionOf` has changed. */
+export interface ExpireCommand {
+  readonly type: 'expire-cluster-service'
+  readonly change: ChangeCommand
+  readonly row: Unstamped<ExpiredRow>
+  readonly version: string
+}
+
+/** Registers an expired instance again, if its row still has this index. */
+export interface RestoreCommand {
+  readonly type: 'restore-cluster-service'
+  readonly change: RegisterChange
+  readonly maintenance: CheckData | undefined
+  readonly modifyIndex: number
+}
+
 /** Removes the listed rows if they are no longer in the catalog, and the listed nodes if they are empty. */
 export interface TidyCommand {
   readonly type: 'tidy-cluster-services'
@@ -146,7 +166,7 @@ export interface TidyCommand {
 
 declare module '../../state/commands/command.ts' {
   interface FeatureCommands {
-    readonly clusterServices: ChangeCommand | TidyCommand
+    readonly clusterServices: ChangeCommand | TidyCommand | ExpireCommand | RestoreCommand | ForgetCommand
   }
 }
 
@@ -157,12 +177,9 @@ const change: CommandDeclaration<ChangeCommand> = {
   meter: 'catalog.register',
   apply(command, state, index) {
     if (isSuperseded(state, command)) return { done: false }
-    for (const id of command.deletedServices) deleteService(state, id, index)
-    for (const id of command.deletedChecks) deleteCheck(state, id, index)
-    if (command.registration) register(state, command.registration, index)
-    for (const key of command.forgotten ?? []) state.rows(formerTable).delete(key, index)
-    for (const former of command.formers ?? []) state.rows(formerTable).put(former, index)
-    return { done: true }
+    const replaced = command.registration ? replacedBy(state, command.registration) : []
+    for (const { id } of replaced) state.rows(expiredTable).delete(id, index)
+    return applyChange(state, command, index)
   },
   registration: ({ registration }, state) => registration && catalogCommand(state, registration),
   growth({ registration }, state) {
@@ -173,6 +190,41 @@ const change: CommandDeclaration<ChangeCommand> = {
       state.rows(checkTable).growth(checkRowsOf(registration), [])
     )
   },
+}
+
+const expire: CommandDeclaration<ExpireCommand> = {
+  type: 'expire-cluster-service',
+  number: 192,
+  level: gates.expiredClusterServices,
+  apply(command, state, index) {
+    if (versionOf(state, command.row.id) !== command.version) return { done: false }
+    state.rows(expiredTable).put(command.row, index)
+    return applyChange(state, command.change, index)
+  },
+  growth: () => 0,
+}
+
+const restore: CommandDeclaration<RestoreCommand> = {
+  type: 'restore-cluster-service',
+  number: 193,
+  level: gates.expiredClusterServices,
+  meter: 'catalog.register',
+  apply({ change: command, maintenance, modifyIndex }, state, index) {
+    const [rows, { node, serviceId }] = [state.rows(expiredTable), command.registration]
+    if (rows.get(serviceId)?.modifyIndex !== modifyIndex || isSuperseded(state, command))
+      return { done: false }
+    rows.delete(serviceId, index)
+    applyChange(state, command, index)
+    const checks = maintenance ? [maintenance] : []
+    state.catalog.register(
+      { type: 'register', node, skipNodeUpdate: true, service: undefined, checks },
+      index,
+    )
+    return { done: true }
+  },
+  registration: (command, state) => catalogCommand(state, command.change.registration),
+  growth: ({ change: command }, state) =>
+    change.growth(command, state) + state.rows(expiredTable).growth([], [command.registration.serviceId]),
 }
 
 const tidy: CommandDeclaration<TidyCommand> = {
@@ -194,7 +246,7 @@ export const instanceTable: Table<InstanceRow, never, never> = table({
   name: 'cluster service',
   record: instanceRow,
   key: ({ id }) => id,
-  command: [change, tidy],
+  command: [change, tidy, expire, restore],
   snapshotKind: 76,
   level: gates.clusterServices,
   dispensable: { caller: gates.clusterServiceClaims },
@@ -235,7 +287,45 @@ export const formerTable: Table<FormerRow, never, 'subject'> = table({
   decodedAs: 'ClusterFormerOwner',
 })
 
-export const tables: readonly Table[] = [instanceTable, checkTable, formerTable]
+export const tables: readonly Table[] = [instanceTable, checkTable, formerTable, expiredTable]
+
+export function expiredAs(state: View, { kind, id }: Subject): readonly ExpiredRow[] {
+  const rows = state.rows(expiredTable)
+  return kind === 'check' ? rows.where('check', id) : [rows.get(id) ?? []].flat()
+}
+
+/** The expired instances whose ID, endpoint or heartbeats a registration takes over. */
+export function replacedBy(
+  state: View,
+  { node, serviceId, service, checks }: Registration,
+): readonly ExpiredRow[] {
+  const endpoint = service && endpointOf(service, node.address)
+  return [
+    ...expiredAs(state, { kind: 'service', id: serviceId }),
+    ...(endpoint ? state.rows(expiredTable).where('endpoint', endpoint) : []),
+    ...checks.flatMap(({ data }) =>
+      data.type === 'ttl' ? expiredAs(state, { kind: 'check', id: askedId(data.id, serviceId) }) : [],
+    ),
+  ]
+}
+
+/** Changes with the definition of an instance, and with its maintenance. */
+export function versionOf(state: View, id: string): string {
+  const instance = instanceOf(state, id)
+  const maintenance = instance && state.catalog.check(instance.node, maintenanceCheckId(id))
+  return [instance, maintenance, ...state.rows(checkTable).where('service', id)]
+    .map((each) => each?.modifyIndex)
+    .join()
+}
+
+function applyChange(state: StateWriter, command: ChangeCommand, index: number): CommandResult {
+  for (const id of command.deletedServices) deleteService(state, id, index)
+  for (const id of command.deletedChecks) deleteCheck(state, id, index)
+  if (command.registration) register(state, command.registration, index)
+  for (const key of command.forgotten ?? []) state.rows(formerTable).delete(key, index)
+  for (const former of command.formers ?? []) state.rows(formerTable).put(former, index)
+  return { done: true }
+}
 
 function isSuperseded(state: View, { holders, deletedChecks, registration }: ChangeCommand): boolean {
   const ids = new Set(holders.map(({ id }) => id))
@@ -293,7 +383,7 @@ function makeWayForAgent(name: string, state: StateWriter, index: number): void 
   for (const record of host.services()) {
     const row = rows.get(record.id)
     if (!row || foldCase(row.node) !== foldCase(name)) continue
-    const { node: _node, createIndex: _created, modifyIndex: _modified, ...service } = record
+    const service = serviceDataOf(record)
     const ids = [
       maintenanceCheckId(row.id),
       ...state
@@ -308,6 +398,12 @@ function makeWayForAgent(name: string, state: StateWriter, index: number): void 
   }
 }
 
+/** Without an agent's mark, which would let its inventory remove the copy. */
+export function serviceDataOf(record: ServiceRecord): ServiceData {
+  const { node: _node, createIndex: _created, modifyIndex: _modified, isOwned: _owned, ...data } = record
+  return data
+}
+
 export function checkDataOf(record: CheckRecord): CheckData {
   const {
     node: _node,
@@ -315,6 +411,7 @@ export function checkDataOf(record: CheckRecord): CheckData {
     createIndex: _created,
     serviceName: _name,
     serviceTags: _tags,
+    isOwned: _owned,
     ...data
   } = record
   return data

@@ -98,7 +98,7 @@ test('an instance that is removed from the catalog is unknown at once, and leave
   await world.pass(4_000)
   expect([world.nodes(), tables.map((table) => world.registry.state.table(table).rows().size)]).toEqual([
     [],
-    [0, 0, 0],
+    [0, 0, 0, 0],
   ])
 })
 

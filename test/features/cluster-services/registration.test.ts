@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { inventoryCommands } from '../../../src/server/leader/inventory.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
 import { ask } from '../../support/api-world.ts'
@@ -275,4 +276,23 @@ test('with EnableTagOverride, a registration sets its tags, and check results ke
   expect(stored()?.tags).toEqual(['theirs'])
   await world.register('a', here, { Tags: ['ours'], EnableTagOverride: true })
   expect(stored()?.tags).toEqual(['ours'])
+})
+
+test('an agent that takes the name of a cluster node neither owns its instances nor removes them', async () => {
+  const { registry, register } = await clusterWorld({ level: 6 })
+  await register('a', here, ttl('passing'))
+  const node = aNode({
+    id: '11111111-1111-4111-8111-111111111111',
+    name: here,
+    address: here,
+    meta: undefined,
+  })
+  const same = { service: aService({ id: 'a' }), checks: [aCheck({ id: 'service:a', serviceId: 'a' })] }
+  registry.apply({ type: 'register', node, skipNodeUpdate: false, byAgent: 'keep-tags', ...same })
+  const nothing = { serviceIds: [], checkIds: [], hasLostData: true }
+  for (const name of ['n1', here])
+    expect(inventoryCommands(registry.state, name, nothing, { isReplaced: true })).toEqual([])
+  const { catalog } = registry.state
+  const moved = [catalog.service(`${here}-services`, 'a'), catalog.check(`${here}-services`, 'service:a')]
+  expect(moved.map((each) => each && 'isOwned' in each)).toEqual([false, false])
 })

@@ -150,9 +150,10 @@ export class Heartbeats {
         return { status: 'critical', output: settings.discardOutput ? '' : expiredOutput(last) }
       }
       const result = found()
-      // After an outage of the servers, an application gets one TTL to report that it is healthy.
-      if (isOverdue(job, clock.nowMs()) && nowMs - this.#beganMs >= ttlMs)
-        this.#once(job, () => writer.deregister(job))
+      const isMasked = check.interval !== '' && clock.nowMs() < job.startingUntilMs
+      // After an outage of the servers, or when its instance is restored, an application gets one TTL to report that it is healthy.
+      if (isOverdue(job, clock.nowMs()) && nowMs - this.#beganMs >= ttlMs && !isMasked)
+        this.#once(job, () => writer.deregister(job, { isTtlExpired: isLate() }))
       else if (result && (isNews(check, result) || this.#isNewReason(check, result))) {
         const decide = (current: CheckRecord): Finding | undefined => {
           const now = current.modifyIndex === check.modifyIndex ? found() : undefined

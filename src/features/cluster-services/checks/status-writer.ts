@@ -7,13 +7,14 @@ import type { RunResult } from '../../../ports/local-services.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { leaderMoved } from '../../../server/registry.ts'
 import type { CheckRecord, Command } from '../../../state/index.ts'
+import { planExpiry } from '../expired-instances.ts'
 import { viewOf } from '../instances.ts'
 import { planEviction } from '../registration.ts'
 import { checkDataOf } from '../tables.ts'
 import { keyOf, type Job, type JobBoard } from './job-board.ts'
 
 interface WriterParts {
-  readonly registry: Pick<Registry, 'state' | 'write'>
+  readonly registry: Pick<Registry, 'state' | 'write' | 'nowMs'>
   readonly board: Pick<JobBoard, 'noteHealthy'>
   readonly settings: Pick<ChecksConfig, 'discardOutput'>
   readonly log: Logger
@@ -76,17 +77,19 @@ export class StatusWriter {
   }
 
   /** Removes the service of a check that has been critical for too long, unless the check has changed since. */
-  deregister({ key, check, isExternal }: Job): Promise<void> {
+  deregister({ key, check, isExternal }: Job, { isTtlExpired = false } = {}): Promise<void> {
     const { registry, log } = this.#parts
     const { node, id, serviceId } = check
     return this.#inTurn(key, async () => {
       if (registry.state.catalog.check(node, id)?.modifyIndex !== check.modifyIndex) return
-      await registry.write(
-        isExternal
-          ? { type: 'deregister', node, serviceId, checkId: '' }
-          : planEviction(viewOf(registry.state), serviceId),
+      const view = viewOf(registry.state)
+      const plan = (): Command =>
+        isTtlExpired ? planExpiry(view, check, registry.nowMs()) : planEviction(view, serviceId)
+      const { result } = await registry.write(
+        isExternal ? { type: 'deregister', node, serviceId, checkId: '' } : plan(),
       )
-      log.info('deregistered a critical service', { node, service: serviceId, check: id })
+      if ('done' in result && result.done)
+        log.info('deregistered a critical service', { node, service: serviceId, check: id })
     })
   }
 
@@ -113,8 +116,10 @@ export class StatusWriter {
 /** The index ensures that a result never resurrects a check that was removed or replaced. */
 function resultCommand(record: CheckRecord, result: RunResult): Command {
   const { node, modifyIndex: index } = record
+  // A TTL check has an interval only while it is masked.
+  const check = { ...checkDataOf(record), ...result, ...(record.type === 'ttl' && { interval: '' }) }
   return {
     type: 'transaction',
-    operations: [{ on: 'check', verb: 'cas', node, check: { ...checkDataOf(record), ...result }, index }],
+    operations: [{ on: 'check', verb: 'cas', node, check, index }],
   }
 }
