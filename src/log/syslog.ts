@@ -1,7 +1,7 @@
 /** Sends the log to syslog with the program `logger`, which every Unix has. */
-import { spawn } from 'node:child_process'
 import type { Socket } from 'node:net'
 import type { LogLevel } from '../base/logger.ts'
+import { childProcess } from '../base/system/child-process.ts'
 import { writeWhileRead } from './unread.ts'
 
 interface SyslogParts {
@@ -66,7 +66,9 @@ function startLogger(
   args: readonly string[],
   onFailure: (reason: string) => void,
 ): ((line: string) => void) | undefined {
-  const logger = spawn('/bin/sh', ['-c', script, 'sh', ...args], { stdio: ['pipe', 'ignore', 'pipe'] })
+  const logger = childProcess().spawn('/bin/sh', ['-c', script, 'sh', ...args], {
+    stdio: ['pipe', 'ignore', 'pipe'],
+  })
   if (!(logger.stdin as typeof logger.stdin | undefined)) return void logger.on('error', () => {})
   let complaint = ''
   logger.stderr.on('data', (text: Buffer) => (complaint = text.toString().trim()))

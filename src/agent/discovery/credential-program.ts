@@ -1,6 +1,6 @@
 /** Runs programs that print credentials as JSON. AWS profiles and kubeconfig files can name such a program. */
-import { execFile } from 'node:child_process'
 import { forPrograms } from '../../base/application-variables.ts'
+import { childProcess } from '../../base/system/child-process.ts'
 import type { CloudContext } from './ask.ts'
 
 interface CredentialProgram {
@@ -16,7 +16,7 @@ const timeoutMs = 60_000
 export function jsonFromProgram<T>({ name, command, args, environment }: CredentialProgram): Promise<T> {
   const options = { env: forPrograms(environment), timeout: timeoutMs, killSignal: 'SIGKILL' } as const
   return new Promise((resolve, reject) => {
-    const child = execFile(command, args, options, (error, stdout, stderr) => {
+    const child = childProcess().execFile(command, args, options, (error, stdout, stderr) => {
       if (error) {
         const reason = error.killed ? `no result after ${timeoutMs / 1_000}s` : (error.code ?? error.signal)
         reject(new Error(`${name} failed (${reason}) ${stderr.trim().slice(-500)}`.trim()))

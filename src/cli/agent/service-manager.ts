@@ -3,9 +3,9 @@
  * an agent that does not report. systemd accepts messages from the main process; from others only if the unit has
  * `NotifyAccess=all`, or from root.
  */
-import { execFile } from 'node:child_process'
 import { closeSync } from 'node:fs'
 import { promisify } from 'node:util'
+import { childProcess } from '../../base/system/child-process.ts'
 
 const readyMessage = 'READY=1'
 
@@ -42,7 +42,7 @@ async function send(socket: string): Promise<number> {
 async function notifyByHelper(socket: string): Promise<void> {
   const cause = `Node.js ${process.version} cannot send the message itself (this needs 26.1 or newer)`
   try {
-    await promisify(execFile)('systemd-notify', [readyMessage], {
+    await promisify(childProcess().execFile)('systemd-notify', [readyMessage], {
       env: { ...process.env, NOTIFY_SOCKET: socket },
     })
   } catch (error) {

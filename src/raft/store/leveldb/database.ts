@@ -2,6 +2,7 @@
 import { chmod, mkdir, readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Level } from 'level'
+import { noteNativeFiles } from '../../../base/system/child-process.ts'
 import { damaged } from '../log-errors.ts'
 import { findJournalDamage } from './journal.ts'
 import { refillReserve, releaseReserve } from './reserve.ts'
@@ -17,6 +18,7 @@ export type Operation =
 export async function openDatabase(folder: string): Promise<Database> {
   // This loads native code, which client agents do not need.
   const { Level: Storage } = await import('level')
+  noteNativeFiles()
   await mkdir(folder, { recursive: true })
   await hideFromOthers(folder)
   // LevelDB itself would skip damage or crash because of it. The directory is not locked yet, so the first check may have raced with
