@@ -9,14 +9,16 @@ const without = (all: readonly string[], some: readonly string[]): string[] =>
 
 /** Most of their time goes to the compilers of Go and Java. */
 const languages = filesOf('interop/{examples,spring,cluster-services}')
+const patroni = filesOf('interop/patroni')
 
 /** Suites that start agents or other programs. */
 const processSuites = {
   e2e: filesOf('e2e/**/*'),
   releases: filesOf('releases/**/*'),
   compat: filesOf('compat/**/*'),
-  interop: without(filesOf('interop/**/*'), languages),
+  interop: without(filesOf('interop/**/*'), [...languages, ...patroni]),
   languages,
+  patroni,
   browser: filesOf('browser/**/*'),
   containers: filesOf('containers/**/*'),
   install: filesOf('install/**/*'),
@@ -58,7 +60,13 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
 export const quickSuites: readonly string[] = ['unit', 'sim', 'smoke']
 
 /** What only `.ci/run --full` runs, before a release. Keep this list short. */
-export const prereleaseSuites: readonly string[] = ['install', 'languages', 'model-deep', 'cluster-sim-deep']
+export const prereleaseSuites: readonly string[] = [
+  'install',
+  'languages',
+  'patroni',
+  'model-deep',
+  'cluster-sim-deep',
+]
 
 /** These keep the processors busy, which would cause elections and failed hosts in the tests beside them. */
 const heavy = [...filesOf('e2e/{sdk-traffic,far-apart}'), ...filesOf('interop/migrate')]

@@ -1,7 +1,7 @@
 /** Patroni keeps its leader's lock in the registry and registers both databases as services. Needs root, to become another. */
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
+import { afterEach, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
@@ -9,10 +9,11 @@ import { claimNet } from '../support/loopback-net.ts'
 import { Folder, outputOf, Program } from './program.ts'
 
 const net = await claimNet()
-const agent = new AgentProcess(`${net}.1`, 's1', ['-dev'])
 const hosts = [`${net}.11`, `${net}.12`]
-const folder = new Folder()
-const running: Program[] = []
+const clusterServices = `-hcl=cluster_services { enabled = true, allowed_cidrs = ["${net}.8/29"] }`
+let agent: AgentProcess
+let folder: Folder
+let running: Program[]
 
 const asPostgres = ['--reuid=postgres', '--regid=postgres', '--init-groups']
 const dataOf = (at: number): string => join(folder.path, `data-${at}`)
@@ -54,7 +55,20 @@ const query = (host: string, sql: string): Promise<string> =>
     `--command=${sql}`,
   ])
 
-beforeAll(async () => {
+async function dnsNames(tag: string, host: string): Promise<void> {
+  await eventually(`DNS has ${host} as the ${tag}`, async () => {
+    const { answers } = await new DnsClient(agent.host).ask({
+      name: `${tag}.orders.service.consul`,
+      type: 'A',
+    })
+    return answers.map(({ data }) => data).join() === host
+  })
+}
+
+async function start(flags: readonly string[]): Promise<void> {
+  agent = new AgentProcess(`${net}.1`, 's1', ['-dev', ...flags])
+  folder = new Folder()
+  running = []
   await agent.start()
   execFileSync('chown', ['postgres', folder.path])
   for (const [at, host] of hosts.entries()) {
@@ -63,8 +77,9 @@ beforeAll(async () => {
     running.push(patroni)
     await patroni.ready(async () => (await fetch(`http://${host}:8008/health`)).ok, 300_000)
   }
-})
-afterAll(async () => {
+}
+
+afterEach(async () => {
   for (const patroni of running) patroni.signal('SIGKILL')
   for (const at of hosts.keys()) {
     const stop = ['/usr/lib/postgresql/15/bin/pg_ctl', 'stop', '--mode=immediate', `--pgdata=${dataOf(at)}`]
@@ -75,27 +90,29 @@ afterAll(async () => {
   folder.remove()
 })
 
-test('one database is the leader and found by name, and a switchover works', async () => {
+test.each([
+  { owner: 'an agent', flags: [], nodes: ['s1', 's1'] },
+  { owner: 'the cluster', flags: [clusterServices], nodes: hosts },
+])('DNS follows a switchover of databases that belong to $owner', async ({ flags, nodes }) => {
   onTestFailed(() => console.log(agent.output, ...running.map(({ output }) => output)))
+  await start(flags)
   const [first, second] = hosts as [string, string]
   expect(await eventually('the first leads', () => roleIn('primary'))).toBe(first)
   expect(await eventually('the second follows', () => roleIn('replica'))).toBe(second)
   await query(first, 'create table orders as select 7 as number')
   const copied = async (): Promise<boolean> => (await query(second, 'select number from orders')) === '7\n'
   await eventually('the second has the table', copied)
-  const dns = new DnsClient(agent.host)
-  await eventually('DNS has the first', async () => {
-    const { answers } = await dns.ask({ name: 'primary.orders.service.consul', type: 'A' })
-    return answers.map(({ data }) => data).join() === first
-  })
+  await dnsNames('primary', first)
+  expect(await agent.get('/v1/catalog/service/orders')).toMatchObject(nodes.map((Node) => ({ Node })))
 
   await eventually('the second leads', async () => {
-    if ((await roleIn('primary')) === second) return true
+    if ((await fetch(`http://${second}:8008/primary`)).ok) return true
     // It refuses while it is not ready, and reports a failure if the switchover takes longer than ten seconds.
     const body = JSON.stringify({ leader: 'db-0', candidate: 'db-1' })
     await fetch(`http://${first}:8008/switchover`, { method: 'POST', body })
     return false
   })
   await eventually('it still has the table', copied)
-  await eventually('the first follows', async () => (await roleIn('replica')) === first)
+  await dnsNames('primary', second)
+  await dnsNames('replica', first)
 })
