@@ -82,4 +82,8 @@ export const gates = {
   ownership: 6,
   /** A heartbeat restores a cluster service that its TTL removed. */
   expiredClusterServices: 6,
+  /** A loss beside starting instances opens an outage, a service keeps several losses, and sidecars inherit maintenance. */
+  outages: 6,
+  /** Watches record the outages that they have announced, and the keys of their alerts. */
+  announcedOutages: 6,
 } as const

@@ -33,6 +33,9 @@ export interface ReportedConditions {
   accept(reporter: Reporter, conditions: readonly Condition[]): void
   /** Sorted by code. Empty unless this server leads. */
   groups(): readonly ConditionGroup[]
-  /** Whether this server has led long enough to hear from all agents. Until then, a missing code does not mean that it has cleared. */
-  isComplete(): boolean
+  /**
+   * Whether this server has led long enough to hear from all agents. Until then, a missing code does not mean that it has cleared. With a
+   * `code`, also whether the agents that have reported it and then stopped or restarted have had the time to report it again.
+   */
+  isComplete(code?: string): boolean
 }

@@ -148,11 +148,13 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'flapping-hides-outage': {
     fault: 'After a message that an instance flaps, a restart loop of all instances is not announced.',
     issue: 89,
+    fixedIn: 'servers',
     matches: (failure) => failure.breaks('outage-announced', /in a crash loop, .* was "\[FLAPPING\]/),
   },
   'crash-loop-stays-starting': {
     fault: 'While replicas crash out of step, one is always starting, so their service never counts as down.',
     issue: 89,
+    fixedIn: 'servers',
     matches: (failure) =>
       failure.breaks(['outage-announced', 'outage-shown'], /in a crash loop/) &&
       failure.follows('crash-replicas', { where: ({ scheduler }) => scheduler === 'reports-crashes' }),

@@ -114,6 +114,7 @@ test('the numbers of snapshot record kinds never change', () => {
     ['announced failure', 90, 4],
     ['queued notification', 91, 4],
     ['silence', 92, 5],
+    ['announced outage', 93, 6],
     ['config entry', 100, 4],
     ['CA root', 110, 4],
     ['CA key', 111, 4],

@@ -20,6 +20,8 @@ export interface EntryContext {
   readonly time: number
   /** False below `gates.historyStates`, where nothing is starting, gone or flapping. */
   readonly hasStates: boolean
+  /** True from `gates.outages`. */
+  readonly hasOutages?: boolean
 }
 
 export interface Revision {
@@ -83,9 +85,11 @@ export function timelineBytes({
   checks,
   failures,
   loss,
+  earlierLosses,
 }: Timeline): number {
   let bytes = 200 + node.length + serviceId.length + serviceName.length + past.length
   for (const { id, name } of checks) bytes += 100 + id.length + name.length
+  for (const each of earlierLosses ?? []) bytes += lossBytes(each)
   return bytes + 60 * (failures?.length ?? 0) + (loss ? lossBytes(loss) : 0)
 }
 

@@ -2,7 +2,7 @@
 import type { Field, Fields } from '../../api/filter/fields.ts'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
 import type { Entry, Loss, Timeline } from './records.ts'
-import { isGone, memberState, serviceState, stateSince, type Counts } from './states.ts'
+import { isGone, memberState, outageOf, serviceState, stateSince, type Counts } from './states.ts'
 import { dayUntil } from './strip.ts'
 
 export type EntryJson = ReturnType<typeof entryJson>
@@ -66,9 +66,9 @@ export function timelineJson(timeline: Timeline, { beganAt, now }: Period, count
   }
 }
 
-/** Instances in maintenance do not explain why a service is down. */
+/** Instances that are starting or in maintenance do not explain why a service is down. */
 const isCausedByLoss = (timeline: Timeline, counts: Counts | undefined): boolean =>
-  isGone(timeline) || (timeline.status === 'critical' && counts?.critical === 0)
+  isGone(timeline) || (outageOf(timeline) !== undefined && counts?.critical === 0)
 
 function countsJson(counts: Counts) {
   return {

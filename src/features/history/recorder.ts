@@ -20,6 +20,7 @@ import { undoneLoss } from './restore.ts'
 import { discardsOutput, startingUntil, contextOf, type StartupContext } from './starting.ts'
 import { isFlapping, isGone } from './states.ts'
 import type { Timelines } from './timelines.ts'
+import { sidecarsOf, withInheritedMaintenance } from './sidecars.ts'
 
 export interface Recording extends EntryContext {
   readonly catalog: StateWriter['catalog']
@@ -50,7 +51,9 @@ export function record(recording: Recording, node: string, serviceId: string): v
     old = undefined
   }
   if (!host || serviceName === undefined) return
-  const current = host.shownChecksOf(serviceId)
+  const current = recording.hasOutages
+    ? withInheritedMaintenance(host, serviceId, old)
+    : host.shownChecksOf(serviceId)
   const around = recording.hasStates ? contextOf(service, current, time) : undefined
   const { checks, changes } = compare(old?.checks, current, { time, around })
   let status: Status = (serviceId !== '' && onNode?.get('')?.status) || 'passing'
@@ -62,6 +65,26 @@ export function record(recording: Recording, node: string, serviceId: string): v
   else if (changes.length === 0 && old.status !== status) changes.push(...inherited(recording, node, status))
   for (const change of changes) append(recording, old, seen, change)
   for (const revision of timelines.update(old, seen, recording)) announce(recording, revision)
+  if (
+    recording.hasOutages &&
+    service &&
+    !service.proxy &&
+    affectsSidecars(recording, old ? undefined : seen, changes)
+  )
+    for (const id of sidecarsOf(host, serviceId)) record(recording, node, id)
+}
+
+/** Maintenance has begun or ended, or `registered` may replace an instance that has left its sidecar in maintenance. */
+function affectsSidecars(
+  { timelines }: Recording,
+  registered: Observation | undefined,
+  changes: readonly Change[],
+): boolean {
+  const sidecar = registered && timelines.on(registered.node)?.get(`${registered.serviceId}-sidecar-proxy`)
+  return (
+    sidecar?.status === 'maintenance' ||
+    changes.some(({ kind, isInherited }) => kind === 'maintenance' && !isInherited)
+  )
 }
 
 function recordRemoval(recording: Recording, old: Timeline): void {

@@ -111,11 +111,13 @@ export const timeline = record({
   /** The most recent failures, oldest first. See flapping.ts. */
   failures: optional(field('Failures', list(failure))),
   flappingSince: optional(field('FlappingSince', count)),
-  /** Only services have the last three fields (but see restore.ts). A service with a loss and no instances is gone. */
+  /** Only services have the last four fields (but see restore.ts). A service with a loss and no instances is gone. */
   loss: optional(field('Loss', orNil(loss))),
   flappingInstance: optional(field('FlappingInstance', orNil(flappingInstance))),
-  /** When the service went down or became gone, unless it has been healthy or in maintenance since. */
+  /** When a failure left the service without a healthy instance, unless it has been healthy or in maintenance since. Use `outageOf`. */
   outageSince: optional(field('OutageSince', count)),
+  /** The losses that preceded `loss` on other nodes, newest first. */
+  earlierLosses: optional(field('EarlierLosses', list(loss))),
 })
 export type Timeline = TypeOf<typeof timeline>
 

@@ -43,7 +43,13 @@ export function timelinesAfterRestore(
     if (!loss) return []
     if (isGone(each)) return each
     const absent = continued(each, { ...absentService(each.serviceName), isLost: true }, moment)
-    return { ...absent, loss, outageSince: outageSince(each) ?? time }
+    const { earlierLosses } = each
+    return {
+      ...absent,
+      loss,
+      outageSince: outageSince(each) ?? time,
+      ...(earlierLosses && { earlierLosses }),
+    }
   })
   return [...kept, ...gone]
 }

@@ -2,7 +2,7 @@
 import { continued, type EntryContext, type Observation } from './continuation.ts'
 import { changedAt, isOver, steadyAfter } from './flapping.ts'
 import type { Loss, Status, Timeline } from './records.ts'
-import { isGone, isHealthy, outageSince } from './states.ts'
+import { isGone, isHealthy, lossesOf, outageOf, outageSince } from './states.ts'
 
 /** A change in the status of an instance. */
 export interface InstanceChange {
@@ -11,6 +11,10 @@ export interface InstanceChange {
   /** Only set if the instance has left uncleanly. */
   readonly loss: Loss | undefined
 }
+
+const lossesMax = 8
+/** A service that has been healthy for this long after a loss has got over it. */
+const relatedSeconds = 3_600
 
 const noChecks: Timeline['checks'] = []
 
@@ -34,20 +38,36 @@ export function serviceAfter(
   const next = continued(old, { ...absentService(old.serviceName), status, isLost }, moment)
   if (status === '' && !isLost) return next
   const flappingInstance = flappingInstanceAfter(old, change?.instance, moment)
-  const outage = outageAfter(old, next)
+  const outage = outageAfter(old, next, loss, moment)
+  const earlierLosses = loss && moment.hasOutages ? lossesBefore(loss, old) : []
   return {
     ...next,
     ...(loss && { loss }),
     ...(flappingInstance && { flappingInstance }),
     ...(outage !== undefined && { outageSince: outage }),
+    ...(earlierLosses.length > 0 && { earlierLosses }),
   }
 }
 
 /** A starting instance is not a recovery, so the outage continues. */
-function outageAfter(old: Timeline, { status, since }: Timeline): number | undefined {
-  const known = outageSince(old)
+function outageAfter(
+  old: Timeline,
+  { status, since }: Timeline,
+  loss: Loss | undefined,
+  { hasOutages }: EntryContext,
+): number | undefined {
+  const known = hasOutages ? outageOf(old) : outageSince(old)
   if (status === 'critical' || status === '') return known ?? since
-  return status === 'starting' ? known : undefined
+  if (status !== 'starting') return undefined
+  return known ?? (hasOutages && loss ? Math.max(since, loss.time) : undefined)
+}
+
+/** With only the last loss, one silenced or hidden node could hide the whole outage. */
+function lossesBefore(loss: Loss, old: Timeline): readonly Loss[] {
+  const oldest = isHealthy(old) ? loss.time - relatedSeconds : 0
+  return lossesOf(old)
+    .filter(({ node, time }) => node !== loss.node && time >= oldest)
+    .slice(0, lossesMax - 1)
 }
 
 /**

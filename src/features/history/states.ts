@@ -1,5 +1,5 @@
 /** The health terms used by the API, messages and metrics. docs/reference/history.md defines them. */
-import type { Status, Timeline } from './records.ts'
+import type { Loss, Status, Timeline } from './records.ts'
 
 /** The most urgent come first. */
 export const serviceStates = [
@@ -41,8 +41,11 @@ const byStatus: Readonly<Record<Status, MomentaryState>> = {
   maintenance: 'maintenance',
 }
 
-/** A service's current state, ignoring flapping. */
-export const momentaryState = ({ status }: WithStatus): MomentaryState => byStatus[status]
+export const stateOfStatus = (status: Status): MomentaryState => byStatus[status]
+
+/** A service's current state, ignoring flapping. Starting instances do not end an outage. */
+export const momentaryState = (service: Timeline): MomentaryState =>
+  isStarting(service) && outageOf(service) !== undefined ? 'down' : byStatus[service.status]
 
 export function serviceState(service: Timeline): ServiceState {
   return flappingStateSince(service) === undefined ? momentaryState(service) : 'flapping'
@@ -54,17 +57,32 @@ export function memberState({ status, flappingSince }: Timeline): Status | 'flap
 }
 
 /** In seconds since 1970. */
-export const stateSince = (timeline: Timeline): number => flappingStateSince(timeline) ?? timeline.since
+export function stateSince(timeline: Timeline): number {
+  const downSince = timeline.node === '' && !isGone(timeline) ? outageOf(timeline) : undefined
+  return flappingStateSince(timeline) ?? downSince ?? timeline.since
+}
 
-/** When the service's outage began. Periods of starting do not interrupt an outage. Undefined if there is no outage. */
+/**
+ * When the service's outage began, for all readers. Undefined if there is none. Below `gates.outages`, an outage that has only starting
+ * instances dates from its latest loss.
+ */
+export const outageOf = (service: Timeline): number | undefined =>
+  outageSince(service) ?? (isStarting(service) ? service.loss?.time : undefined)
+
+/** Newest first. */
+export const lossesOf = ({ loss, earlierLosses = [] }: Timeline): readonly Loss[] =>
+  loss ? [loss, ...earlierLosses] : []
+
+/** The start of an outage as the replicated rules of format level 5 see it. */
 export function outageSince(service: Timeline): number | undefined {
   // Timelines from a lower format level lack the field.
   return service.outageSince ?? (service.status === 'critical' ? service.since : undefined)
 }
 
 /** One flapping instance must not hide that the whole service is down. */
-function flappingStateSince({ status, flappingSince, flappingInstance }: Timeline): number | undefined {
-  return flappingSince ?? (status === 'critical' || status === '' ? undefined : flappingInstance?.since)
+function flappingStateSince(timeline: Timeline): number | undefined {
+  const { flappingSince, flappingInstance } = timeline
+  return flappingSince ?? (outageOf(timeline) === undefined ? flappingInstance?.since : undefined)
 }
 
 /** A service is critical if no instance works, and has a warning if some do not. Starts and maintenance do not count. */

@@ -131,6 +131,7 @@ export const historyTimelines = customTable({
   snapshotKind: 87,
   decodedAs: 'HealthTimeline',
   levelOf: levelOfTimeline,
+  dispensable: { earlierLosses: gates.outages },
   store: (report) => new Timelines(report),
   afterRestore: timelinesAfterRestore,
   afterRestoreLevel: gates.historyStates,
@@ -201,7 +202,8 @@ function recordingOf(state: StateWriter, index: number): Recording | undefined {
   const hasStates = state.formatLevel >= gates.historyStates
   if (hasStates && !limit.hasStates)
     state.rows(historyLimit).put({ bytesMax, beganAt, lastId, hasStates }, index)
-  return { catalog: state.catalog, timelines, log, limit, index, hasStates, time: state.writtenAt ?? beganAt }
+  const [hasOutages, time] = [state.formatLevel >= gates.outages, state.writtenAt ?? beganAt]
+  return { catalog: state.catalog, timelines, log, limit, index, hasStates, hasOutages, time }
 }
 
 /** Resets the timelines: creates one for everything in the catalog, or none if the history is disabled. */

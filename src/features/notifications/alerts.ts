@@ -1,92 +1,104 @@
 /**
- * Turns a message into events for a stateful receiver such as PagerDuty, which keeps one alert per key and pages nobody for a
- * key that is already open. A service or node has one alert per severity, and a service that goes down while it has a critical
- * alert gets a third. Pure.
+ * Alerts are for a stateful receiver such as PagerDuty, which pages nobody for a key that is open. Each open row and each announced outage
+ * holds one alert, which resolves with its last holder. A row joins an alert about the same problem, but a new outage always gets a new one. Pure.
  */
-import { failureKey, isOfNode, isReturn, serviceOf, subjectKey } from './records.ts'
-import type { Announced, Change, Failure, Outgoing, Queued } from './records.ts'
-import { alarmOf, isOutage, announcedBy } from './announced.ts'
+import type { Ledger } from './ledger.ts'
+import { failureKey, failureOf, outageKey, ownerKey, serviceOf, subjectKey, triggersOf } from './records.ts'
+import type { Announced, Change, Failure, Message, Outgoing } from './records.ts'
+import { alertOf } from './subject-alerts.ts'
+import type { QueueNotificationCommand } from './tables.ts'
 
-type Row = Failure & Pick<Announced, 'modifyIndex'>
-type Status = Change['status']
+type Holders = Pick<Ledger, 'announced' | 'outages'>
 
-/** The critical alert comes last, so that a retry after a partial failure never opens it twice. */
-const statuses: readonly Status[] = ['warning', 'critical']
+/** Assigns the alerts of a message. Messages with the same `groupId` share their new alerts. */
+export function withAlerts(
+  message: Message,
+  ledger: Holders,
+  groupId: string,
+): Omit<QueueNotificationCommand, 'type'> {
+  const { watch, event } = message
+  const [rows, known] = [ledger.announced.where('watch', watch), ledger.outages.where('watch', watch)]
+  const outageOf = (serviceName: string): Announced | undefined =>
+    ledger.outages.get(outageKey({ watch, node: '', serviceName }))
+  const opened = triggersOf(message).filter(
+    (change) => reportsOutage(change) && !outageOf(change.serviceName),
+  )
+  const outages = Array.from(
+    new Map(opened.map((change) => [ownerKey(change), change])).values(),
+    (change) => ({
+      watch,
+      ...failureOf(change),
+      // A sidecar that follows its service is no news.
+      alert: outageOf(serviceOf(change))?.alert ?? `critical ${groupId}`,
+    }),
+  )
+  const page = outages.find(({ alert }) => alert === `critical ${groupId}`)?.alert ?? ''
+  const joined = alertsToJoin(message, rows, (change) => outageOf(serviceOf(change)) !== undefined)
+  const changes = message.changes.map((change) => ({
+    ...change,
+    alert: joined(change) ?? `${change.status} ${groupId}`,
+  }))
+  const changed = new Set(changes.map(failureKey))
+  const { true: replaced = [], false: staying = [] } = Object.groupBy(
+    rows,
+    (row) => `${changed.has(failureKey(row))}`,
+  )
+  const resolves = unheld(replaced, [...staying, ...known, ...(event === 'recovery' ? [] : changes)])
+  return { message: { ...message, changes, alerts: { page, resolves } }, outages }
+}
 
-/** `announced` already reflects `queue`, which starts with `message` unless that is a reminder or a notice. */
-export function alertEvents(
-  message: Outgoing,
-  announced: readonly Row[],
-  queue: readonly Queued[],
-): readonly Outgoing[] {
-  const { event, changes } = message
-  const [first] = changes
-  if (!first || message.sequence === 0) return [message]
-  const subject = subjectKey(first)
-  const services = new Set(changes.filter(({ serviceName }) => serviceName !== '').map(serviceOf))
-  const isRelated = (row: Failure): boolean => subjectKey(row) === subject || services.has(serviceOf(row))
-  const before = undone(announced.filter(isRelated), queue, isRelated)
-  const after = undone(announced.filter(isRelated), queue.slice(1), isRelated)
-  const has = (rows: readonly Row[], status: Status, key = subject): boolean =>
-    rows.some((row) => row.status === status && subjectKey(row) === key)
-  const opened = event === 'recovery' || isReturn(message) ? [] : changes
-  const opens = (status: Status): boolean => opened.some((change) => change.status === status)
-  const own = before.filter((row) => subjectKey(row) === subject)
+const reportsOutage = ({ status, facts }: Change): boolean =>
+  status === 'critical' && (facts?.state === 'down' || facts?.state === 'gone')
 
-  // Release 0.5.0 left an alert open until the last row of any severity had ended.
-  const isOver = (status: Status): boolean =>
-    !has(after, status) && (has(before, status) || !statuses.some((each) => has(after, each)))
-  const isStale = (status: Status): boolean => opens(status) && own.length > 0 && !has(before, status)
-  const resolved = statuses.filter((status) => isOver(status) || isStale(status))
-  const ended = [...services].flatMap((name) => {
-    const about = changes.filter((change) => serviceOf(change) === name)
-    const key = `service ${name}`
-    const isBack = about.every(({ facts }) => facts?.healthy !== 0) || !has(after, 'critical', key)
-    return has(before, 'critical', key) && isBack ? about.slice(0, 1) : []
-  })
-  const escalates =
-    !isOfNode(first) &&
-    first.serviceName !== '' &&
-    opened.some((change) => change.status === 'critical' && isOutage(announcedBy(change))) &&
-    has(before, 'critical') &&
-    !isOutage(alarmOf(own))
-
-  const resolve = (change: Change, key: string, level: Status | 'outage'): Outgoing => {
-    const status = level === 'warning' ? level : 'critical'
-    const all = event === 'recovery' && key === subject ? changes : [change]
-    return {
-      ...message,
-      event: 'recovery',
-      changes: all.map((each) => ({ ...each, status })),
-      alert: [key, level],
-    }
+/** A row keeps its alert. A new one joins that of its service or node, or during an announced outage, any of its service. */
+function alertsToJoin(
+  { changes }: Message,
+  rows: readonly Announced[],
+  isInOutage: (change: Change) => boolean,
+): (change: Change) => string | undefined {
+  const lookUp = (
+    among: readonly Announced[],
+    keyOf: (row: Failure) => string,
+  ): ((row: Failure) => string | undefined) => {
+    const alerts = new Map(among.map((row) => [`${row.status} ${keyOf(row)}`, alertOf(row)]))
+    return (row) => alerts.get(`${row.status} ${keyOf(row)}`)
   }
-  const trigger = (status: Status): Outgoing => ({
-    ...message,
-    changes: opened.filter((change) => change.status === status),
-    alert: [subject, status === 'critical' && escalates ? 'outage' : status],
-  })
+  // A node that fails again must not join the rows that its services have kept open since the last time.
+  const failedNodes = new Set(changes.filter(({ serviceName }) => serviceName === '').map(subjectKey))
+  const current = rows.filter((row) => !row.isInherited || !failedNodes.has(subjectKey(row)))
+  const [own, ofSubject, ofService] = [
+    lookUp(rows, failureKey),
+    lookUp(current, subjectKey),
+    lookUp(rows, serviceOf),
+  ]
+  return (change) => own(change) ?? ofSubject(change) ?? (isInOutage(change) ? ofService(change) : undefined)
+}
+
+/** The alerts of `ended` that none of `holders` has. */
+export function unheld(ended: readonly Failure[], holders: readonly Failure[]): readonly string[] {
+  return [...new Set(ended.map(alertOf)).difference(new Set(holders.map(alertOf)))]
+}
+
+/** The requests for one message. Keys make them idempotent. */
+export function alertEvents(message: Outgoing, resolves: readonly string[]): readonly Outgoing[] {
+  const page = message.alerts?.page
+  const triggers = Map.groupBy(
+    triggersOf(message),
+    (change) => (change.status === 'critical' && page) || alertOf(change),
+  )
+  const resolved = (key: string): Outgoing => {
+    const status = key.startsWith('warning') ? 'warning' : 'critical'
+    const own = message.changes.filter((change) => alertOf(change) === key)
+    const changes = (own.length > 0 ? own : message.changes).map((change): Change => ({ ...change, status }))
+    return { ...message, event: 'recovery', changes, alert: partsOf(key) }
+  }
   return [
-    ...ended.map((change) => resolve(change, `service ${serviceOf(change)}`, 'outage')),
-    ...resolved.map((status) => resolve(first, subject, status)),
-    ...statuses.filter(opens).map(trigger),
+    ...resolves.map(resolved),
+    ...Array.from(triggers, ([key, changes]) => ({ ...message, changes, alert: partsOf(key) })),
   ]
 }
 
-/** The rows as they were before these messages. A row that they closed or replaced shows no outage, which errs towards paging. */
-function undone(
-  announced: readonly Row[],
-  messages: readonly Queued[],
-  isRelated: (row: Failure) => boolean,
-): readonly Row[] {
-  const rows = new Map(announced.map((row) => [failureKey(row), row]))
-  for (const { event, changes, createIndex: modifyIndex } of messages.toReversed()) {
-    for (const { facts, ...change } of changes.filter(isRelated)) {
-      const status = event === 'recovery' ? change.status : change.previous
-      const health = facts && { facts: { ...facts, healthy: 1 } }
-      if (status === '') rows.delete(failureKey(change))
-      else rows.set(failureKey(change), { ...change, ...health, status, modifyIndex })
-    }
-  }
-  return [...rows.values()]
+function partsOf(key: string): NonNullable<Outgoing['alert']> {
+  const at = key.indexOf(' ')
+  return [key.slice(at + 1), key.slice(0, at)]
 }

@@ -1,9 +1,13 @@
 /** The rows for the conditions that agents report to the leader: one for each code, however many nodes have it. */
 import type { Authorizer } from '../../ports/access.ts'
 import type { ConditionGroup } from '../../ports/conditions.ts'
-import { healthOfNode, noCheck, noLabels, recordOf } from './evidence.ts'
+import { healthOfNode, isCritical, noCheck, noLabels, recordOf } from './evidence.ts'
 import { conditionPrefix, type Failure } from './records.ts'
 import { listed } from './text.ts'
+import type { StateReader } from '../../state/index.ts'
+import type { Timeline } from '../history/records.ts'
+import { historyTimelines } from '../history/tables.ts'
+import { isSilenced } from './silences/table.ts'
 
 /** The same permissions apply as in the API. `viewer` is undefined if ACLs are disabled. */
 export const seesConditions = (viewer: Authorizer | undefined): boolean =>
@@ -12,7 +16,8 @@ export const seesConditions = (viewer: Authorizer | undefined): boolean =>
 export interface ConditionRow {
   /** Its `instances` is the number of affected nodes. */
   readonly row: Failure
-  readonly nodes: readonly string[]
+  /** With only the visible nodes. */
+  readonly group: ConditionGroup
 }
 
 export function conditionRows(
@@ -37,7 +42,32 @@ export function conditionRows(
           }
     const check = { ...noCheck, checkId: conditionPrefix + code, ...about }
     const nowhere = { node: '', serviceId: '', serviceName: '', service: '' }
-    return [{ nodes, row: recordOf({ ...nowhere, ...noLabels, ...healthOfNode, ...check }) }]
+    return [
+      {
+        group: { code, severity, nodes: visible },
+        row: recordOf({ ...nowhere, ...noLabels, ...healthOfNode, ...check }),
+      },
+    ]
+  })
+}
+
+/** Whether silences or maintenance cover all of the group. A server's conditions concern the cluster, even during its maintenance. */
+export function isPlanned(state: StateReader, { code, nodes }: ConditionGroup, nowMs: number): boolean {
+  const isStoppedProxy = ({ node, serviceId, serviceName, status, checks }: Timeline): boolean => {
+    const { kind, proxy } = state.catalog.service(node, serviceId) ?? {}
+    const names = [serviceName, proxy?.destinationServiceName || serviceName]
+    const isCovered =
+      status === 'maintenance' || names.some((service) => isSilenced(state, { node: '', service }, nowMs))
+    return Boolean(kind) && isCovered && checks.some(isCritical)
+  }
+  return nodes.every(({ node, isServer, affectedCount = 1 }) => {
+    const timelines = state.store(historyTimelines).current().on(node)
+    if (isSilenced(state, { node, service: '' }, nowMs)) return true
+    if (!isServer && timelines?.get('')?.status === 'maintenance') return true
+    return (
+      code === 'proxy-disconnected' &&
+      [...(timelines?.values() ?? [])].filter(isStoppedProxy).length >= affectedCount
+    )
   })
 }
 

@@ -2,7 +2,15 @@
 import { exitCodeBeside } from '../../base/rules/ending.ts'
 import type { StateReader } from '../../state/index.ts'
 import type { CheckState, Entry, Loss, Timeline } from '../history/records.ts'
-import { isFlapping, isGone, isHealthy, isStarting, momentaryState, outageSince } from '../history/states.ts'
+import {
+  isFlapping,
+  isGone,
+  isHealthy,
+  isStarting,
+  lossesOf,
+  momentaryState,
+  outageOf,
+} from '../history/states.ts'
 import { historyTimelines } from '../history/tables.ts'
 import type { Facts, Failure } from './records.ts'
 
@@ -33,18 +41,10 @@ export function timelineOf(state: StateReader, service: string): Timeline | unde
   return timelines.service(service) ?? timelines.gone(service)
 }
 
-/** Also covers a service whose last healthy instance crashed while another was starting, so that it was never down or gone. */
-export const outageOf = (service: Timeline): number | undefined =>
-  outageSince(service) ?? (isStarting(service) ? service.loss?.time : undefined)
-
-/** A service that is starting during an outage is still reported as down. */
-const wordFor = (service: Timeline): Health['state'] =>
-  isStarting(service) && outageOf(service) !== undefined ? 'down' : momentaryState(service)
-
 export function healthOf(state: StateReader, service: string): Health {
   const timeline = timelineOf(state, service)
   const { healthy, total } = state.store(historyTimelines).current().counts(service)
-  return { state: timeline ? wordFor(timeline) : '', healthy, instances: total }
+  return { state: timeline ? momentaryState(timeline) : '', healthy, instances: total }
 }
 
 /** For sidecars that were not registered as proxies. */
@@ -71,8 +71,12 @@ export function checkEvidence(
   const { node, serviceId } = timeline
   const ofNode = serviceId === '' ? undefined : state.store(historyTimelines).current().on(node)?.get('')
   const member = memberEvidence(state, timeline)
+  // Time in maintenance does not count. The end of another check's failure does not restart a warning.
+  const activeSince =
+    timeline.status === 'warning' && timeline.failures?.at(-1)?.until === timeline.since ? 0 : timeline.since
   const among = (checks: readonly CheckState[], isInherited: boolean): Evidence[] =>
-    checks.filter(isWanted).map(({ id: checkId, name: checkName, status, since }) => {
+    checks.filter(isWanted).map(({ id: checkId, name: checkName, status, since: own }) => {
+      const since = status === timeline.status ? Math.max(own, activeSince) : own
       const { output = '', notes = '' } = state.catalog.check(node, checkId) ?? {}
       const check = { checkId, checkName, isInherited, since, output, notes }
       return { ...member, ...check, status: status === 'warning' ? status : 'critical' }
@@ -123,7 +127,7 @@ export function flappingEvidence(state: StateReader, member: Timeline): readonly
 
 /** What a filter sees of a whole service. */
 export interface ServiceEvidence {
-  /** The service's last lost instance, until another instance is healthy. */
+  /** The service's last lost instances, until another instance is healthy. */
   readonly lost: readonly Evidence[]
   outage(): readonly Evidence[]
   flapping(): readonly Evidence[]
@@ -136,12 +140,14 @@ export function serviceEvidence(
   instances: readonly Timeline[],
   sample: Timeline | undefined,
 ): ServiceEvidence {
-  const { serviceName, loss } = service
-  const lost = loss && !isHealthy(service) ? [lossEvidence(state, serviceName, loss)] : []
-  const failed = (): Evidence[] => [
-    ...instances.flatMap((each) => checkEvidence(state, each, isCritical)),
-    ...lost,
-  ]
+  const lost = isHealthy(service)
+    ? []
+    : lossesOf(service).map((loss) => lossEvidence(state, service.serviceName, loss))
+  const failed = (): Evidence[] => {
+    const found = [...instances.flatMap((each) => checkEvidence(state, each, isCritical)), ...lost]
+    // After a failed node has returned, only its starting checks show the outage.
+    return found.length > 0 ? found : instances.flatMap((each) => checkEvidence(state, each, isStarting))
+  }
   const asOutage = (all: readonly Evidence[]): readonly Evidence[] =>
     all.map((each) => ({ ...each, state: isGone(service) ? 'gone' : 'down', healthy: 0 }))
   const flapping = (): readonly Evidence[] => {

@@ -140,3 +140,5 @@ export const formats = {
 } as const satisfies Readonly<Record<string, Format>>
 
 export type FormatName = keyof typeof formats
+
+export const isStateful = (name: FormatName): boolean => 'isBySubject' in formats[name]

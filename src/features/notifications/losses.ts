@@ -43,16 +43,25 @@ const limits = { services: 10_000, instances: 1_000 }
 export const lostAmong = (service: ServiceLosses | undefined): readonly Required<Vacancy>[] =>
   [...(service?.vacancies.values() ?? [])].flatMap(({ loss, ...rest }) => (loss ? [{ ...rest, loss }] : []))
 
-/** The recent crashes without a successor, of instances that had not failed for longer than `seconds`. */
-export const suddenCrashes = (
+/**
+ * The recent losses without a successor, of instances that had not failed for long. Deployments also remove failing instances, so other
+ * losses than crashes count only if they outnumber the `remaining` instances.
+ */
+export function suddenLosses(
   service: ServiceLosses,
-  time: number,
-  seconds: number,
-): readonly Required<Vacancy>[] =>
-  lostAmong(service).filter(
+  {
+    after,
+    time,
+    failingSecondsMax,
+    remaining,
+  }: Readonly<Record<'after' | 'time' | 'failingSecondsMax' | 'remaining', number>>,
+): readonly Required<Vacancy>[] {
+  const sudden = lostAmong(service).filter(
     ({ since, loss }) =>
-      loss.cause === 'crashed' && loss.time - since <= seconds && Math.abs(time - loss.time) < lostSeconds,
+      loss.time > after && loss.time - since <= failingSecondsMax && Math.abs(time - loss.time) < lostSeconds,
   )
+  return sudden.length > remaining ? sudden : sudden.filter(({ loss }) => loss.cause === 'crashed')
+}
 
 export const loopOf = ({ loop }: ServiceLosses, time: number): ServiceLosses['loop'] =>
   loop && Math.abs(time - loop.last.time) < steadyAfter ? loop : undefined

@@ -222,7 +222,8 @@ export class Notifier {
     const isOrphan = ({ watch }: { readonly watch: string }): boolean => !this.#running.has(watch)
     const announced = this.#ledger.announced.all().filter(isOrphan)
     const queue = this.#ledger.queue.all().filter(isOrphan)
-    for (const command of removalOf(announced, queue)) await this.#parts.registry.write(command)
+    const outages = this.#ledger.outages.all().filter(isOrphan)
+    for (const command of removalOf(announced, queue, outages)) await this.#parts.registry.write(command)
     this.#removeOrphansAtMs = this.#parts.clock.nowMs() + orphanMs
     const watches = [...new Set([...announced, ...queue].map(({ watch }) => watch))].join()
     if (watches !== '')

@@ -1,12 +1,11 @@
 /** Compares current failures with what a watch has announced, and decides which messages are due. Pure. */
 import type { Steps } from '../../base/steps.ts'
-import { formats, type Format } from './formats.ts'
+import { isStateful } from './formats.ts'
 import { PastTimes } from './past-times.ts'
 import {
   causeOf,
   changeOf,
   failureKey,
-  isCondition,
   isWhole,
   ownerKey,
   subjectKey,
@@ -16,6 +15,7 @@ import {
 } from './records.ts'
 import type { HealthWatch } from './settings.ts'
 
+/** It may need several messages. */
 export type Draft = Pick<Message, 'event' | 'changes'>
 
 export interface Ending {
@@ -46,6 +46,8 @@ export interface PlanInput {
   readonly announced: readonly Failure[]
   /** Whether `for` counts from when the filter started to match a check, rather than from when the check started to fail. */
   readonly isTimedByMatch: boolean
+  /** False below `gates.announcedOutages`, where each subject needs an alert of its own. */
+  readonly sharesAlerts: boolean
   /** Undefined while the failure must stay announced. */
   endingOf(failure: Failure): Ending | undefined
   refreshed(failure: Failure): Failure
@@ -75,12 +77,12 @@ export const changesMax = 1_000
 const messageLengthMax = 1_000_000
 
 /** The history rounds times down to seconds, and no message may come early. */
-const latestMs = (seconds: number): number => (seconds + 1) * 1_000
+export const latestMs = (seconds: number): number => (seconds + 1) * 1_000
 
 type Timing = Pick<HealthWatch, 'forMs' | 'recoveryForMs' | 'format'>
 
-/** A condition has no time until it is announced. If its row is already open, it has spread or receded. */
-const isConditionNews = (failure: Failure): boolean => isCondition(failure) && failure.since === 0
+/** Conditions and `_too_few` have no time until they are announced. If their row is already open, it is repeated with new facts. */
+const isUndated = ({ since }: Failure): boolean => since === 0
 
 const eventOf = ({ change }: Candidate): Draft['event'] =>
   isWhole(change, 'gone') ? 'gone' : isWhole(change, 'flapping') ? 'flapping' : 'failure'
@@ -117,7 +119,7 @@ export class Planner {
       const groups = dueGroups(all, situation.nowMs, Math.min(holdMs, groupWaitMsMax))
       // Services that are gone at the same moment have usually lost their node.
       return (groups.length > (event === 'gone' ? 1 : causesMax) ? [groups.flat()] : groups)
-        .flatMap((changes) => inMessages(changes, formats[format]))
+        .flatMap((changes) => (isStateful(format) ? bySubject(changes, event, situation) : [changes]))
         .map((changes) => ({ event, changes }))
     }
     return [
@@ -145,7 +147,7 @@ export class Planner {
     const earliestMs = isTimedByMatch ? (this.#firstPlanMs ??= nowMs) : this.#restoredMs
     const candidateOf = (failure: Failure, previous: Change['previous']): Candidate => {
       const key = failureKey(failure)
-      const isNew = previous === '' || isConditionNews(failure)
+      const isNew = previous === '' || isUndated(failure)
       const seen = isNew ? before.get(key) : undefined
       // A change between warning and critical continues a failure. The same status with a new time means that it was interrupted.
       const continues = seen && (seen.last.status !== failure.status || seen.last.since === failure.since)
@@ -162,7 +164,7 @@ export class Planner {
       const key = failureKey(failure)
       const previous = unmatched.get(key)?.status ?? ''
       unmatched.delete(key)
-      if (previous === failure.status && !isConditionNews(failure)) continue
+      if (previous === failure.status && !isUndated(failure)) continue
       const candidate = candidateOf(failure, previous)
       if (situation.isSilenced(failure)) continue
       candidates.push(candidate)
@@ -237,9 +239,14 @@ function dueGroups(candidates: readonly Candidate[], nowMs: number, waitMs: numb
   })
 }
 
-/** Some receivers accept only one service or node per message. */
-export function inMessages(changes: readonly Change[], { isBySubject }: Format): readonly Change[][] {
-  return (isBySubject ? [...Map.groupBy(changes, subjectKey).values()] : [changes]).flatMap(inPortions)
+/** A few services or nodes get an alert each. Many, as in a lost zone, share one, and so do services that are gone together. */
+function bySubject(
+  changes: Change[],
+  event: Draft['event'],
+  { sharesAlerts }: PlanInput,
+): readonly Change[][] {
+  const groups = [...Map.groupBy(changes, subjectKey).values()]
+  return sharesAlerts && (groups.length > causesMax || event === 'gone') ? [changes] : groups
 }
 
 /** Splits changes into as many messages as they need. */

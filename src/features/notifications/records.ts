@@ -60,12 +60,14 @@ const failureFields = {
   since: field('Since', count),
   output: field('Output', text),
   facts: optional(field('Facts', orNil(facts))),
+  /** The key of the alert that covers it, from `gates.announcedOutages`. See alerts.ts. */
+  alert: optional(field('Alert', text)),
 }
 const failure = record(failureFields)
 /** One failing check, as it affects one instance or node. */
 export type Failure = TypeOf<typeof failure>
 
-/** A failure that a watch has queued or delivered, without a recovery so far. */
+/** A failure that a watch has queued or delivered, without a recovery so far. An announced outage is a copy of the row that reported it. */
 export const announced = record({ watch: field('Watch', text), ...failureFields, ...stamps })
 export type Announced = TypeOf<typeof announced>
 
@@ -88,6 +90,10 @@ export const queued = record({
   time: field('Time', count),
   changes: field('Changes', list(change)),
   ...stamps,
+  /** From `gates.announcedOutages`: the alert that pages for new outages, or else empty, and the alerts that have ended. */
+  alerts: optional(
+    field('Alerts', orNil(record({ page: field('Page', text), resolves: field('Resolves', texts) }))),
+  ),
 })
 export type Queued = TypeOf<typeof queued>
 export type Message = Unstamped<Queued>
@@ -110,6 +116,10 @@ export interface Outgoing extends Omit<Message, 'event'> {
 export const isReturn = ({ event, changes }: Outgoing): boolean =>
   event === 'reminder' && changes.some(({ previous }) => previous !== '')
 
+/** The changes that report a problem. */
+export const triggersOf = (message: Outgoing): readonly Change[] =>
+  message.event === 'recovery' || isReturn(message) ? [] : message.changes
+
 export const isWhole = ({ serviceId, checkId }: Failure, kind: WholeKind): boolean =>
   serviceId === '' && checkId === wholeChecks[kind].id
 
@@ -120,6 +130,9 @@ export const failureKey = ({ node, serviceId, serviceName, checkId }: Failure): 
   JSON.stringify([node, serviceId, serviceName, checkId])
 
 export const announcedKey = (row: Unstamped<Announced>): string => `${row.watch} ${failureKey(row)}`
+
+export const outageKey = (row: Pick<Announced, 'watch' | 'node' | 'serviceName'>): string =>
+  `${row.watch} ${ownerKey(row)}`
 
 export const messageKey = ({ watch, sequence, id }: Message): string =>
   `${watch} ${String(sequence).padStart(16, '0')} ${id}`
@@ -148,10 +161,21 @@ export function subjectKey(each: Failure): string {
 
 /** Drops all further fields. */
 export function failureOf(source: Failure): Failure {
-  const { node, serviceId, serviceName, checkId, checkName, isInherited, status, since, output, facts } =
-    source
+  const {
+    node,
+    serviceId,
+    serviceName,
+    checkId,
+    checkName,
+    isInherited,
+    status,
+    since,
+    output,
+    facts,
+    alert,
+  } = source
   const failure = { node, serviceId, serviceName, checkId, checkName, isInherited, status, since, output }
-  return facts ? { ...failure, facts } : failure
+  return { ...failure, ...(facts && { facts }), ...(alert && { alert }) }
 }
 
 export const changeOf = (source: Failure, { previous = '', reason = '' }: Partial<Change> = {}): Change => ({

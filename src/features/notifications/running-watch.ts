@@ -8,13 +8,18 @@ import { historyTimelines } from '../history/tables.ts'
 import { conditionRows, seesConditions } from './conditions.ts'
 import type { UnhealthyTimelines } from './failures.ts'
 import { compileFilter, type WatchFilter } from './filter.ts'
-import { formats } from './formats.ts'
-import { Planner, type Draft } from './planner.ts'
-import { failureKey, noticeOf, type Failure } from './records.ts'
+import { formats, isStateful } from './formats.ts'
+import { inPortions, Planner, type Draft } from './planner.ts'
+import { changeOf, failureKey, noticeOf, outageKey, ownerKey, type Failure, type Message } from './records.ts'
 import { isUnderSilence, refreshed, Selection } from './selection.ts'
 import { Sender, type SenderParts } from './sender.ts'
 import type { HealthWatch } from './settings.ts'
 import { blindSpots } from './visibility.ts'
+import { gates } from '../../base/format-level.ts'
+import { unheld, withAlerts } from './alerts.ts'
+import { EndedOutages } from './ended-outages.ts'
+import { migrationOf } from './ledger.ts'
+import { alertOf } from './subject-alerts.ts'
 
 export interface WatchParts extends SenderParts {
   /** Undefined selects the agent's default token. Resolves with undefined if ACLs are disabled. */
@@ -40,6 +45,7 @@ export class RunningWatch {
   readonly #parts: WatchParts
   readonly #filter: WatchFilter
   readonly #planner: Planner
+  readonly #endedOutages: EndedOutages
   readonly #startedMs: number
   #visibility = { warnings: [] as readonly string[], untilMs: 0 }
   #viewer: Authorizer | undefined = denied
@@ -49,6 +55,7 @@ export class RunningWatch {
 
   constructor(watch: HealthWatch, parts: WatchParts, restoredMs: number) {
     this.#planner = new Planner(restoredMs)
+    this.#endedOutages = new EndedOutages(watch.recoveryForMs, restoredMs)
     this.watch = watch
     this.#parts = parts
     this.#startedMs = parts.clock.nowMs()
@@ -79,7 +86,30 @@ export class RunningWatch {
     this.#notifyBlockedAtMs = this.sender.notice = undefined
     this.#viewer = rights.viewer
     this.#checkVisibility(rights.viewer)
-    this.blocker = await this.#queue(await runSteps(this.#plan(unhealthy), 0))
+    const hasOutages = this.#parts.registry.state.formatLevel >= gates.announcedOutages
+    if (hasOutages) await this.#reviewOutages()
+    this.blocker = await this.#queue(await runSteps(this.#plan(unhealthy, hasOutages), 0), hasOutages)
+  }
+
+  get #isActive(): boolean {
+    return !this.#isStopped && this.#parts.ledger.isCurrent()
+  }
+
+  async #reviewOutages(): Promise<void> {
+    const { registry, ledger } = this.#parts
+    const [{ state }, { name, format }] = [registry, this.watch]
+    for (const command of migrationOf(ledger.announced.where('watch', name)))
+      if (this.#isActive) await registry.write(command)
+    const [announced, outages] = [ledger.announced.where('watch', name), ledger.outages.where('watch', name)]
+    const [ended] = inPortions(this.#endedOutages.due({ state, nowMs: registry.nowMs(), announced, outages }))
+    if (!ended || !this.#isActive) return
+    const resolves = unheld(ended, [...announced, ...new Set(outages).difference(new Set(ended))])
+    const changes = ended.map((row) =>
+      changeOf(refreshed({ state, viewer: this.#viewer }, { ...row, output: '' }), { reason: 'passing' }),
+    )
+    const message = { ...this.#messageOf({ event: 'recovery', changes }), alerts: { page: '', resolves } }
+    const queue = resolves.length > 0 && isStateful(format) ? [message] : []
+    await registry.write({ type: 'edit-notifications', endOutages: ended.map(outageKey), queue })
   }
 
   /** Otherwise the receiver would take the lack of messages to mean that all is well. */
@@ -120,7 +150,7 @@ export class RunningWatch {
     return this.watch.hasConditions && seesConditions(this.#viewer) ? reportedConditions : undefined
   }
 
-  *#plan(unhealthy: UnhealthyTimelines): Steps<readonly Draft[]> {
+  *#plan(unhealthy: UnhealthyTimelines, hasOutages: boolean): Steps<readonly Draft[]> {
     const { registry, ledger, clock } = this.#parts
     if (this.sender.error) this.#failedAtMs = clock.nowMs()
     const announced = ledger.announced.where('watch', this.watch.name)
@@ -130,6 +160,7 @@ export class RunningWatch {
       filter: this.#filter,
       viewer: this.#viewer,
       announced,
+      outages: hasOutages ? new Set(ledger.outages.where('watch', this.watch.name).map(ownerKey)) : undefined,
       forMs: this.watch.forMs,
       hasFailedLately: clock.nowMs() < this.#failedAtMs + reportLagMs,
       isNewLeader: clock.nowMs() < this.#startedMs + ownConditionsMs,
@@ -150,33 +181,50 @@ export class RunningWatch {
     return ledger.announced
       .where('watch', this.watch.name)
       .filter((row) => forgets || !isUnderSilence(state, row, registry.nowMs()))
-      .map((row) => ({ ...(current.get(failureKey(row)) ?? row), since: row.since }))
+      .map((row) => ({ ...(current.get(failureKey(row)) ?? row), since: row.since, alert: alertOf(row) }))
       .map((row) => refreshed({ state, viewer: this.#viewer }, row))
   }
 
   /** Resolves with the limit that holds messages back, if any. Later passes find their changes again. */
-  async #queue(drafts: readonly Draft[]): Promise<string | undefined> {
+  async #queue(drafts: readonly Draft[], hasOutages: boolean): Promise<string | undefined> {
     const { registry, ledger } = this.#parts
     const watch = this.watch.name
     let blocker: string | undefined
-    for (const { event, changes } of drafts) {
-      if (this.#isStopped || !ledger.isCurrent()) break
-      if (this.#isQueueFull()) break
+    let groupId = ''
+    const portions = drafts.flatMap(({ event, changes: all }) =>
+      inPortions(all).map((changes, at) => ({ event, changes, isFirst: at === 0 })),
+    )
+    for (const { event, changes, isFirst } of portions) {
+      if (!this.#isActive || this.#isQueueFull()) break
+      const message = this.#messageOf({ event, changes })
+      if (isFirst) groupId = message.id
       const added = event === 'recovery' ? 0 : changes.filter(({ previous }) => previous === '').length
       if (added > 0 && ledger.announced.where('watch', watch).length + added > limits.announced) {
         blocker = `it can announce ${limits.announced} failures at a time; narrow its filter`
         continue
       }
-      const sequence = (ledger.queue.where('watch', watch).at(-1)?.sequence ?? 0) + 1
-      const time = Math.floor(registry.nowMs() / 1_000)
       await registry.write({
         type: 'queue-notification',
-        message: { watch, sequence, id: registry.newId(), event, time, changes },
+        ...(hasOutages ? withAlerts(message, ledger, groupId) : { message }),
       })
     }
     return this.#isQueueFull()
       ? 'its queue is full; it catches up when the receiver accepts messages'
       : blocker
+  }
+
+  #messageOf({ event, changes }: Draft): Message {
+    const { registry, ledger } = this.#parts
+    const watch = this.watch.name
+    const sequence = (ledger.queue.where('watch', watch).at(-1)?.sequence ?? 0) + 1
+    return {
+      watch,
+      sequence,
+      id: registry.newId(),
+      event,
+      time: Math.floor(registry.nowMs() / 1_000),
+      changes,
+    }
   }
 
   #isQueueFull(): boolean {

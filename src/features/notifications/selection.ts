@@ -7,9 +7,9 @@ import type { ReportedConditions } from '../../ports/conditions.ts'
 import type { StateReader } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
 import type { Timeline } from '../history/records.ts'
-import { isFlapping, isGone, isHealthy, stateSince } from '../history/states.ts'
+import { isFlapping, isGone, isHealthy, outageOf, stateSince } from '../history/states.ts'
 import { historyTimelines } from '../history/tables.ts'
-import { conditionRows, hasReceded, hasSpread } from './conditions.ts'
+import { conditionRows, hasReceded, hasSpread, isPlanned } from './conditions.ts'
 import {
   checkEvidence,
   departureEvidence,
@@ -18,11 +18,11 @@ import {
   healthOf,
   memberEvidence,
 } from './evidence.ts'
-import { isCritical, noCheck, noLabels, outageOf, recordOf, serviceEvidence, timelineOf } from './evidence.ts'
+import { isCritical, noCheck, noLabels, recordOf, serviceEvidence, timelineOf } from './evidence.ts'
 import type { Evidence, ServiceEvidence } from './evidence.ts'
 import { endingOf, isFailing, isHeld, isLeftOver, type UnhealthyTimelines } from './failures.ts'
 import type { WatchFilter } from './filter.ts'
-import { loopOf, lostAmong, suddenCrashes, type Losses, type ServiceLosses } from './losses.ts'
+import { loopOf, lostAmong, suddenLosses, type Losses, type ServiceLosses } from './losses.ts'
 import type { Ending, Return, PlanInput } from './planner.ts'
 import {
   conditionPrefix,
@@ -46,6 +46,8 @@ export interface SelectionContext {
   /** Undefined if ACLs are disabled. */
   readonly viewer: Authorizer | undefined
   readonly announced: readonly Announced[]
+  /** The `ownerKey` of each service with an announced outage. Undefined below `gates.announcedOutages`. */
+  readonly outages: ReadonlySet<string> | undefined
   readonly forMs: number
   /** The watch's receiver would only learn of its own outage once that is over. */
   readonly hasFailedLately: boolean
@@ -105,6 +107,7 @@ export class Selection {
       failing: this.#failing,
       fallbacks: this.#fallbacks,
       returns: this.#returns,
+      sharesAlerts: this.#at.outages !== undefined,
       isTimedByMatch: filter.readsHealth,
       isSilenced: (failure) => isUnderSilence(state, failure, nowMs),
       refreshed: (failure) => refreshed(this.#at, failure),
@@ -126,7 +129,7 @@ export class Selection {
     const excluded = { reason: 'excluded', since: 0 } as const
     if (isCondition(failure)) {
       if (!conditions) return excluded
-      return this.#knowsAllConditions() ? { reason: 'passing', since: 0 } : undefined
+      return this.#knowsAllAbout(failure) ? { reason: 'passing', since: 0 } : undefined
     }
     const ending = endingOf(state, failure)
     if (ending && !isVisible(viewer, failure)) return excluded
@@ -194,6 +197,7 @@ export class Selection {
     const open = this.#criticalOf(service)
     const has = (kind: WholeKind): boolean => open.some((row) => isWhole(row, kind))
     const announcedHealth = alarmOf(this.#open.get(ownerKey(service)) ?? [])
+    const isAnnounced = isOutage(announcedHealth) && (this.#at.outages?.has(ownerKey(service)) ?? true)
     const { flappingSince, flappingInstance } = service
     const outage = outageOf(service)
     const offer = (kind: WholeKind, since: number, all: readonly Evidence[]): boolean => {
@@ -201,20 +205,19 @@ export class Selection {
       if (row) (kind === 'gone' && !has(kind) ? this.#failing : this.#fallbacks).push(row)
       return row !== undefined
     }
-    // Between two rounds of a restart loop, a service is gone for a moment.
-    const isLooping = flappingSince !== undefined
-    if (isGone(service) && (!has('gone') || (announcedHealth !== 'gone' && !isLooping)))
-      offer('gone', announcedHealth !== 'up' || isLooping ? service.since : (outage ?? service.since), lost)
-    if (isOutage(announcedHealth) || (isLooping && announcedHealth === 'flapping')) return
-    const isFlappingNews = !has('flapping')
-    if (
-      isLooping &&
-      isFlappingNews &&
-      offer('flapping', Math.min(flappingSince, outage ?? Infinity), evidence.flapping())
-    )
+    if (isAnnounced) {
+      // Between two rounds of a restart loop, a service is gone for a moment.
+      const isNews = !has('gone') || (announcedHealth !== 'gone' && flappingSince === undefined)
+      if (isGone(service) && isNews) offer('gone', service.since, lost)
       return
-    if (outage !== undefined && (isGone(service) || offer('down', outage, evidence.outage()))) return
-    if (isFlappingNews && flappingInstance && !open.some((each) => this.#isOfFlapping(each)))
+    }
+    const isOffered =
+      outage !== undefined &&
+      (isGone(service) ? offer('gone', outage, lost) : offer('down', outage, evidence.outage()))
+    if (has('flapping')) return
+    if (flappingSince !== undefined) {
+      if (!isOffered || flappingSince < outage) offer('flapping', flappingSince, evidence.flapping())
+    } else if (!isOffered && flappingInstance && !open.some((each) => this.#isOfFlapping(each)))
       offer('flapping', flappingInstance.since, evidence.flapping())
   }
 
@@ -256,27 +259,30 @@ export class Selection {
       !open.some((row) => this.#isOfFlapping(row))
     )
       offer('flapping', loop.since, { ...departureEvidence(state, sample, loop.last), state: 'flapping' })
-    const [first, ...others] = suddenCrashes(losses, nowMs / 1_000, forMs / 1_000).filter(
-      ({ loss }) => loss.time > outageEnd,
-    )
+    const [first, ...others] = suddenLosses(losses, {
+      after: outageEnd,
+      time: nowMs / 1_000,
+      failingSecondsMax: forMs / 1_000,
+      remaining: healthOf(state, losses.name).instances,
+    })
     if (!first || keeps('lost') || loop || filter.countsHealthy) return
     const evidence = departureEvidence(state, sample, first.loss)
-    const more = others.length > 0 ? `; ${others.length} more have crashed` : ''
+    const more = others.length > 0 ? `; ${others.length} more are lost` : ''
     offer('lost', first.since, { ...evidence, state: 'degraded', output: evidence.output + more })
   }
 
-  #knowsAllConditions(): boolean {
+  #knowsAllAbout({ checkId }: Failure): boolean {
     const { conditions, isNewLeader } = this.#at
-    return !isNewLeader && conditions?.isComplete() === true
+    return !isNewLeader && conditions?.isComplete(checkId.slice(conditionPrefix.length)) === true
   }
 
   #selectConditions(): void {
     const { state, conditions, viewer, nowMs, hasFailedLately } = this.#at
-    for (const { row, nodes } of conditionRows(conditions?.groups() ?? [], viewer)) {
+    for (const { row, group } of conditionRows(conditions?.groups() ?? [], viewer)) {
       const known = this.#announced.get(failureKey(row))
       if (!known && hasFailedLately && row.checkId === `${conditionPrefix}notifications-failing`) continue
-      const isAudible = nodes.some((node) => !isSilenced(state, { node, service: '' }, nowMs))
-      const isNews = !known || hasSpread(known, row) || (hasReceded(known, row) && this.#knowsAllConditions())
+      const isAudible = !isPlanned(state, group, nowMs)
+      const isNews = !known || hasSpread(known, row) || (hasReceded(known, row) && this.#knowsAllAbout(row))
       if (isAudible && isNews) this.#failing.push(row)
       else if (known) this.#failing.push(known)
     }
@@ -314,7 +320,8 @@ export class Selection {
     const matchesWith = (healthy: number): boolean => filter.matches(filterRow({ ...evidence, healthy }))
     if (!isVisible(viewer, evidence) || !matchesWith(evidence.healthy) || matchesWith(Infinity)) return
     const known = this.#announced.get(failureKey(evidence))
-    if (known) this.#failing.push(known)
+    const hasEmptied = evidence.healthy === 0 && known?.facts?.healthy !== 0
+    if (known) this.#failing.push(hasEmptied ? { ...refreshed(this.#at, known), since: 0 } : known)
     else if (this.#criticalOf(evidence).length === 0) this.#fallbacks.push(recordOf(evidence))
   }
 

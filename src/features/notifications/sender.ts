@@ -8,11 +8,12 @@ import { alertEvents } from './alerts.ts'
 import { Undelivered, type Deliver } from './deliver.ts'
 import { formats, type Format } from './formats.ts'
 import type { LeaderRegistry, Ledger } from './ledger.ts'
-import { inMessages } from './planner.ts'
+import { inPortions } from './planner.ts'
 import { changeOf, messageKey, noticeOf, serviceOf, subjectKey } from './records.ts'
 import type { Failure, Outgoing, Queued } from './records.ts'
 import type { HealthWatch } from './settings.ts'
 import { titleOf } from './text.ts'
+import { alertOf, inferredResolves } from './subject-alerts.ts'
 
 export interface SenderParts extends Pick<Tools, 'clock' | 'log' | 'metrics'> {
   readonly registry: LeaderRegistry
@@ -170,10 +171,14 @@ export class Sender {
   }
 
   /** The requests needed to deliver a message. A stateful receiver needs none if its alerts are unchanged. */
-  #requestsOf(message: Outgoing): readonly Outgoing[] {
+  #requestsOf(message: Outgoing | Queued): readonly Outgoing[] {
     if (!this.#format.isBySubject) return [message]
-    const queue = this.#queue.filter(({ sequence }) => sequence >= message.sequence)
-    return alertEvents(message, this.#parts.ledger.announced.where('watch', this.#watch.name), queue)
+    if (!('createIndex' in message)) return alertEvents(message, [])
+    const { announced } = this.#parts.ledger
+    return alertEvents(
+      message,
+      message.alerts?.resolves ?? inferredResolves(message, announced.where('watch', message.watch)),
+    )
   }
 
   #isNeedless(message: Queued): boolean {
@@ -202,7 +207,8 @@ export class Sender {
     const isStuck = end > 0 || this.#reminderRefusals + 1 >= refusalsMax
     let isAccepted = false
     if (all.length === 0 && end === 0) this.error = undefined
-    for (const changes of inMessages(all, this.#format)) {
+    const groups = this.#format.isBySubject ? [...Map.groupBy(all, alertOf).values()] : [all]
+    for (const changes of groups.flatMap(inPortions)) {
       if (this.#queue.some(({ sequence }) => sequence >= end)) return isAccepted
       const message = { watch, sequence: 0, id: registry.newId(), event: 'reminder', time, changes } as const
       const outcome = await this.#attemptBoth(message, isStuck)

@@ -7,7 +7,16 @@ import {
   type Table,
   type Unstamped,
 } from '../../state/schema/table.ts'
-import { announced, announcedKey, failureOf, messageKey, ownerKey, queued, wholeChecks } from './records.ts'
+import {
+  announced,
+  announcedKey,
+  failureOf,
+  messageKey,
+  outageKey,
+  ownerKey,
+  queued,
+  wholeChecks,
+} from './records.ts'
 import type { Announced, Message, Queued } from './records.ts'
 import { silenceTable } from './silences/table.ts'
 
@@ -15,6 +24,8 @@ import { silenceTable } from './silences/table.ts'
 export interface QueueNotificationCommand {
   readonly type: 'queue-notification'
   readonly message: Message
+  /** The outages that it announces. Needs `gates.announcedOutages`. */
+  readonly outages?: readonly Unstamped<Announced>[]
 }
 
 /** Deletes records by key, then writes others. */
@@ -24,6 +35,9 @@ export interface EditNotificationsCommand {
   readonly forget?: readonly string[]
   readonly queue?: readonly Message[]
   readonly announce?: readonly Unstamped<Announced>[]
+  /** These two need `gates.announcedOutages`. */
+  readonly endOutages?: readonly string[]
+  readonly outages?: readonly Unstamped<Announced>[]
 }
 
 declare module '../../state/commands/command.ts' {
@@ -40,7 +54,7 @@ const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
   number: 90,
   level: gates.notifications,
   growth,
-  apply({ message }, state, index) {
+  apply({ message, outages = [] }, state, index) {
     const rows = state.rows(announcedTable)
     const isRecovery = message.event === 'recovery'
     const failures = message.changes.map((change) => ({ watch: message.watch, ...failureOf(change) }))
@@ -54,6 +68,7 @@ const queueNotification: CommandDeclaration<QueueNotificationCommand> = {
       if (isRecovery) rows.delete(announcedKey(failure), index)
       else rows.put(failure, index)
     }
+    for (const outage of outages) state.rows(outageTable).put(outage, index)
     if (isRecovery) noteHealth(message, state, index)
     state.rows(queueTable).put(message, index)
     return { done: true }
@@ -79,9 +94,15 @@ const editNotifications: CommandDeclaration<EditNotificationsCommand> = {
   number: 91,
   level: gates.notifications,
   growth,
-  apply({ dequeue = [], forget = [], queue = [], announce = [] }, state, index) {
+  apply(
+    { dequeue = [], forget = [], queue = [], announce = [], endOutages = [], outages = [] },
+    state,
+    index,
+  ) {
     for (const key of dequeue) state.rows(queueTable).delete(key, index)
     for (const key of forget) state.rows(announcedTable).delete(key, index)
+    for (const key of endOutages) state.rows(outageTable).delete(key, index)
+    for (const outage of outages) state.rows(outageTable).put(outage, index)
     for (const message of queue) state.rows(queueTable).put(message, index)
     for (const failure of announce) state.rows(announcedTable).put(failure, index)
     return { done: true }
@@ -105,7 +126,7 @@ export const announcedTable: Table<Announced, never, 'watch'> = table<Announced,
   snapshotKind: 90,
   levelOf: ({ node, checkId }) =>
     node === '' || checkId === wholeChecks.flapping.id ? gates.notificationFacts : gates.notifications,
-  dispensable: { facts: gates.notificationFacts },
+  dispensable: { facts: gates.notificationFacts, alert: gates.announcedOutages },
   decodedAs: 'AnnouncedFailure',
 })
 
@@ -115,9 +136,23 @@ export const queueTable: Table<Queued, never, 'watch'> = table<Queued, never, 'w
   record: queued,
   key: messageKey,
   snapshotKind: 91,
-  levelOf: ({ changes }) =>
-    changes.some(({ facts }) => facts) ? gates.notificationFacts : gates.notifications,
+  levelOf: ({ changes, alerts }) =>
+    alerts
+      ? gates.announcedOutages
+      : changes.some(({ facts }) => facts)
+        ? gates.notificationFacts
+        : gates.notifications,
   decodedAs: 'QueuedNotification',
 })
 
-export const tables: readonly Table[] = [announcedTable, queueTable, silenceTable]
+export const outageTable: Table<Announced, never, 'watch'> = table<Announced, never, 'watch'>({
+  ...common,
+  name: 'announced outage',
+  level: gates.announcedOutages,
+  record: announced,
+  key: outageKey,
+  snapshotKind: 93,
+  decodedAs: 'AnnouncedOutage',
+})
+
+export const tables: readonly Table[] = [announcedTable, queueTable, outageTable, silenceTable]

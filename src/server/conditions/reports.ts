@@ -10,16 +10,21 @@ import { compareKeys, compareText } from '../../base/order.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { ConditionGroup, ReportedConditions, Reporter } from '../../ports/conditions.ts'
+import { processTag } from '../../agent/membership/sync-requests.ts'
 
-type Pool = Pick<GossipPool, 'members'>
+type Pool = Pick<GossipPool, 'members' | 'member'>
 
 interface Report {
   readonly conditions: readonly Condition[]
   readonly atMs: number
+  /** The gossip tag that identifies the agent's process. */
+  readonly process: string | undefined
 }
 
 /** Two reports in a row may be lost. An agent that has restarted does not withdraw its last one. */
 const expiresMs = 3.5 * reportEveryMs
+/** A new process needs up to two minutes to find and report a condition. */
+const restartMs = 180_000
 const reportsMax = 10_000
 const refreshMs = 2_000
 
@@ -30,6 +35,9 @@ export class ConditionReports implements ReportedConditions {
   readonly #clock: Clock
   readonly #metrics: Metrics
   readonly #reports = new Map<string, Report>()
+  /** By code: until when a report that was lost, but not withdrawn, may still apply. */
+  readonly #unknownUntilMs = new Map<string, number>()
+  #pool: Pool | undefined
   #groups: readonly ConditionGroup[] = []
   /** Infinity unless this server leads. */
   #leadsSinceMs = Infinity
@@ -41,6 +49,7 @@ export class ConditionReports implements ReportedConditions {
 
   /** Call this when this server becomes the leader. */
   start(pool: Pool): Stop {
+    this.#pool = pool
     this.#leadsSinceMs = this.#clock.nowMs()
     const refresh = (): void => {
       cancel = this.#clock.after(refreshMs, refresh)
@@ -59,26 +68,40 @@ export class ConditionReports implements ReportedConditions {
   accept(reporter: Reporter, conditions: readonly Condition[]): void {
     if (this.#leadsSinceMs === Infinity) throw failure('raft.not-leader')
     const key = keyOf(reporter)
-    this.#reports.delete(key)
+    const process = this.#pool?.member(reporter.node)?.tags[processTag]
+    if (this.#reports.get(key)?.process === process) this.#reports.delete(key)
+    else this.#lose(key)
     if (conditions.length === 0) return
     if (this.#reports.size >= reportsMax)
       throw failure('link.busy', { reason: `${reportsMax} agents already report conditions` })
-    this.#reports.set(key, { conditions, atMs: this.#clock.nowMs() })
+    this.#reports.set(key, { conditions, process, atMs: this.#clock.nowMs() })
   }
 
   groups(): readonly ConditionGroup[] {
     return this.#groups
   }
 
-  isComplete(): boolean {
-    return this.#clock.nowMs() >= this.#leadsSinceMs + expiresMs
+  isComplete(code = ''): boolean {
+    return (
+      this.#clock.nowMs() >= Math.max(this.#leadsSinceMs + expiresMs, this.#unknownUntilMs.get(code) ?? 0)
+    )
+  }
+
+  #lose(key: string): void {
+    const untilMs = this.#clock.nowMs() + restartMs
+    for (const { code } of this.#reports.get(key)?.conditions ?? []) {
+      this.#unknownUntilMs.set(code, untilMs)
+      // The leader derives one from the other.
+      if (code === 'catalog-refuses') this.#unknownUntilMs.set('health-outdated', untilMs)
+    }
+    this.#reports.delete(key)
   }
 
   #pruneAndGroup(pool: Pool): ConditionGroup[] {
     const alive = pool.members().filter(({ status }) => status === 'alive')
     const byKey = new Map(alive.map((each) => [keyOf({ id: each.tags['id'] ?? '', node: each.name }), each]))
     for (const [key, { atMs }] of this.#reports)
-      if (!byKey.has(key) || this.#clock.nowMs() >= atMs + expiresMs) this.#reports.delete(key)
+      if (!byKey.has(key) || this.#clock.nowMs() >= atMs + expiresMs) this.#lose(key)
     const rows = [...byKey].flatMap(([key, member]) =>
       (this.#reports.get(key)?.conditions ?? []).map((each) => ({
         ...each,

@@ -256,6 +256,7 @@ type CustomDeclaration<Row, Store extends CustomStore> = StoreRef<Store> &
     | 'decodedAs'
     | 'isHistory'
     | 'levelOf'
+    | 'dispensable'
     | 'onRecordChange'
     | 'afterRestore'
     | 'afterRestoreLevel'

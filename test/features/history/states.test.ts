@@ -119,7 +119,7 @@ describe('gone', () => {
     const drained = (): World => new World(up(), up('web-2'), drain('web-2'))
     expect(drained().states(crash(), 600, up())).toEqual(['down', 'down', 'passing'])
     expect(drained().states(down(), leave(), leave('web-2'))).toEqual(['down', 'down', 'absent'])
-    expect(drained().states(crash(), probed('web-1'), stop())).toEqual(['down', 'starting', 'down'])
+    expect(drained().states(crash(), probed('web-1'), stop())).toEqual(['down', 'down', 'down'])
     expect(drained().states(crash(), down(), drain('web-1'))).toEqual(['down', 'down', 'maintenance'])
     expect(drained().states(stop())).toEqual(['maintenance'])
     expect(new World(up(), up('web-2')).states(crash(), drain('web-2'))).toEqual(['passing', 'maintenance'])
@@ -317,7 +317,7 @@ describe('flapping', () => {
     expect(new World(down()).states(300, up(), down())).toEqual(['down', 'passing', 'down'])
     expect(new World(up(), crash()).states(900, probed('web-1'), probed('web-1', [fails]))).toEqual([
       'gone',
-      'starting',
+      'down',
       'down',
     ])
   })
@@ -327,8 +327,8 @@ describe('flapping', () => {
     const round = (id: string): string[] => world.states(probed(id), 12, crash(id))
     expect(['web-1', 'web-2', 'web-3', 'web-4'].map((id) => round(id).join())).toEqual([
       'starting,starting,gone',
-      'starting,starting,gone',
-      'starting,starting,flapping',
+      'down,down,gone',
+      'down,down,flapping',
       'flapping,flapping,flapping',
     ])
     expect(world.states(300)).toEqual(['gone'])

@@ -59,11 +59,11 @@ test('one flapping instance does not silence a repeated outage', async () => {
   ])
 })
 
-test('a service that flaps is called so once, and down when it stays down', async () => {
+test('a service that flaps is called down for each outage that lasts', async () => {
   const world = new World(critical)
   const round = [down(1), 45, up(1), 45]
   await during(world, up(1), ...round, ...round)
-  expect(await during(world, ...round, ...round, ...round, down(1), 350)).toEqual([
+  expect(await during(world, ...round, down(1), 350)).toEqual([
     'failure: web-1 critical',
     'flapping: web_flapping critical',
     'failure: web_down critical',

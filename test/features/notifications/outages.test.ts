@@ -270,12 +270,6 @@ test('a check that improves to a warning is followed until it passes', async () 
 })
 
 test.each<[string, object, readonly (Command | number)[]]>([
-  ['a restart loop', critical, times(15, (at) => [starting(`web-${at}`), 12, crash(`web-${at}`)])],
-  [
-    'a restart loop, for a pager',
-    downOrGone,
-    times(15, (at) => [starting(`web-${at}`), 12, crash(`web-${at}`)]),
-  ],
   ['a restart loop beside a healthy instance', {}, [up('web-2'), ...times(15, () => [up(), 12, crash()])]],
   ['a short pass, for a pager', { ...downOrGone, for: '5s' }, times(30, () => [down(), 4, up()])],
   ['a check that passes for moments', { for: '5s' }, times(30, () => [down(), 4, up()])],
@@ -289,6 +283,20 @@ test.each<[string, object, readonly (Command | number)[]]>([
   expect(await during(world, ...steps, up(), 200)).toEqual(['flapping: web_flapping critical'])
   expect(await world.after(150)).toEqual(['recovery: web_flapping passing'])
 })
+
+test.each([critical, downOrGone])(
+  'a restart loop that is never healthy is an outage for %j',
+  async (fields) => {
+    const world = new World(fields)
+    const loop = times(15, (at) => [starting(`web-${at}`), 12, crash(`web-${at}`)])
+    expect(await during(world, ...loop)).toEqual(['failure: web_down critical'])
+    expect(await during(world, up(), 350)).toEqual([
+      'flapping: web_flapping critical',
+      'recovery: web_down passing',
+      'recovery: web_flapping passing',
+    ])
+  },
+)
 
 test('a flapping node is one message with its services', async () => {
   const steps = times(6, () => [node('critical'), 5, node('passing'), 5])
@@ -317,7 +325,9 @@ test('a filter on the number of healthy instances also notices those that leave 
   expect(await during(world, up(), up('web-2'), up('db-1'), 40, leave('web-2'), 20, up('web-2'), 40)).toEqual(
     [],
   )
-  expect(await during(world, leave('web-2'), 40, leave(), 100)).toEqual(['failure: web_too_few critical'])
+  expect(await during(world, leave('web-2'), 40)).toEqual(['failure: web_too_few critical'])
+  world.write(leave())
+  expect(await world.read(100)).toEqual([expect.stringContaining('[CRITICAL] dc1: web has no instance')])
   expect(await during(world, up(), up('web-2'), 40)).toEqual(['recovery: web_too_few passing'])
 })
 

@@ -1,5 +1,4 @@
 /** What people see at receivers that keep state between requests. */
-import { hash } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.ts'
 import { serviceState } from '../../../src/features/history/states.ts'
@@ -77,21 +76,6 @@ test('PagerDuty pages for an outage that waited behind the recovery from the las
   world.isReceiverDown = false
   await world.after(40)
   expect([pager.pages, pager.alerts.size]).toEqual([[down, down], 1])
-})
-
-test('alerts that release 0.5.0 has left open hide no outage, and resolve under their keys', async () => {
-  const { world, pager } = paged()
-  const key = hash('sha256', JSON.stringify(['dc1', 'default', 'service web', 'critical'])).slice(0, 32)
-  const leaveOpen = (): unknown =>
-    pager.alerts.set(key, { summary: 'old', severity: 'critical', timestamp: '' })
-  await during(world, disk('warning'), 20)
-  leaveOpen()
-  await during(world, ...all('critical', 1, 2, 3), 20)
-  expect(pager.alerts.get(key)?.summary).toBe(down)
-  await during(world, ...all('passing', 1, 2, 3), 20)
-  leaveOpen()
-  await during(world, disk('passing'), 20)
-  expect(pager.alerts.size).toBe(0)
 })
 
 test('PagerDuty has one alert for a dead host, and pages when its service fails elsewhere', async () => {

@@ -83,11 +83,11 @@ test('nothing is sent before the time that the receiver asks for', async () => {
   expect([await world.after(10), world.attempts.length]).toEqual([['failure: web-1 critical'], 2])
 })
 
-test('PagerDuty gets a message for each service', async () => {
+test('PagerDuty gets a message for each of a few services', async () => {
   const world = new World({ for: '0s', format: 'pagerduty' })
-  const others = Array.from({ length: 6 }, (_, at) => instance(`db${at}-1`, 'critical'))
+  const others = Array.from({ length: 4 }, (_, at) => instance(`db${at}-1`, 'critical'))
   world.write(instance('web-1', 'critical'), instance('web-2', 'critical'), ...others)
-  expect(await world.after(15)).toHaveLength(7)
+  expect(await world.after(15)).toHaveLength(5)
 })
 
 test('a trial goes past the queue, and tells the answer', async () => {

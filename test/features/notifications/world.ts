@@ -22,6 +22,9 @@ export const watchOf = (fields: object = {}): HealthWatch =>
 export const node = (status: CheckStatus, name = 'n1'): Command =>
   check({ id: 'serfHealth', serviceId: '', status }, name)
 
+/** A test may go through many thousands of worlds. */
+const stopAfterTest = (world: WeakRef<World>): void => onTestFinished(() => world.deref()?.notifier.stop())
+
 export class World {
   readonly state = newStore()
   readonly clock = new ManualClock()
@@ -41,10 +44,10 @@ export class World {
   #index = 1
   #ids = 0
 
-  constructor(fields: object = {}, setup: readonly Command[] = atLevel(5)) {
+  constructor(fields: object = {}, setup: readonly Command[] = atLevel(6)) {
     this.write(...setup)
     this.notifier = this.#lead([watchOf(fields)])
-    onTestFinished(() => this.notifier.stop())
+    stopAfterTest(new WeakRef(this))
   }
 
   readonly nowMs = (): number => 1_800_000_000_000 + this.aheadMs + this.clock.nowMs()

@@ -41,15 +41,18 @@ function aCluster() {
       status: 'alive' as PoolStatus,
       requests: 0,
       runs: true,
+      process: 'first',
     }
     return agent
   }
   const [a, b] = [anAgent('a'), anAgent('b')]
   const members = () =>
     [a, b].map(
-      ({ node, status }) => ({ name: node, status, tags: { id: `id-${node}` } }) as unknown as PoolMember,
+      ({ node, status, process }) =>
+        ({ name: node, status, tags: { id: `id-${node}`, process } }) as unknown as PoolMember,
     )
-  let stop = reports.start({ members })
+  const member = (node: string) => members().find(({ name }) => name === node)
+  let stop = reports.start({ members, member })
   onTestFinished(() => stop())
   /** Resolves with the codes and nodes that the leader knows then. */
   const after = async (waitSeconds: number): Promise<string[]> => {
@@ -61,7 +64,7 @@ function aCluster() {
     }
     return reports.groups().map(({ code, nodes }) => `${code}: ${nodes.map(({ node }) => node).join()}`)
   }
-  const elect = (): void => void (stop = reports.start({ members }))
+  const elect = (): void => void (stop = reports.start({ members, member }))
   return { world, reports, a, b, seconds, after, loseLeader: () => stop(), elect }
 }
 
@@ -182,3 +185,23 @@ test.each([
   const request = { ...reportRequest({ id: 'id-a', node: 'a' }, []), peer }
   expect((await onlyOwnReports(async () => emptyReply, servers)(request)).status).toBe(status)
 })
+
+test.each([
+  ['withdraws it', {}, true],
+  ['restarts', { process: 'second' }, false],
+  ['stops', { runs: false }, false],
+])(
+  'if an agent with a condition %s, the leader knows that it has cleared: %j, %s',
+  async (_, change, isKnown) => {
+    const { reports, a, after } = aCluster()
+    const known = () =>
+      ['catalog-refuses', 'health-outdated', 'files-full'].map((code) => reports.isComplete(code))
+    a.codes = ['catalog-refuses']
+    await after(40)
+    Object.assign(a, { codes: [], ...change })
+    await after(120)
+    expect(known()).toEqual([isKnown, isKnown, true])
+    await after(100)
+    expect(known()).toEqual([true, true, true])
+  },
+)

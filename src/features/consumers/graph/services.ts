@@ -7,7 +7,7 @@ import type { Upstream } from '../../../records/proxy.ts'
 import type { StateReader } from '../../../state/reader.ts'
 import type { CheckRecord, ServiceInstance } from '../../../state/records.ts'
 import { foldCase } from '../../../state/topics.ts'
-import { momentaryState, serviceState, serviceStatus } from '../../history/states.ts'
+import { serviceState, serviceStatus, stateOfStatus } from '../../history/states.ts'
 import { historyTimelines } from '../../history/tables.ts'
 import type { Timelines } from '../../history/timelines.ts'
 import type { Health, ServiceVertex, State } from './answer.ts'
@@ -37,7 +37,7 @@ class Tally {
   get state(): State {
     const healthy = this.#counts.passing + this.#counts.warning
     const status = serviceStatus({ ...this.#counts, healthy, total: 0 })
-    return status === '' ? 'absent' : momentaryState({ status })
+    return status === '' ? 'absent' : stateOfStatus(status)
   }
 
   get json(): Health {

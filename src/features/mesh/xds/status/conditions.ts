@@ -29,6 +29,10 @@ export function proxyConditions(rows: readonly ProxyRow[]): Condition<Code>[] {
       .replace(/[\s\p{Cc}]+/gu, ' ')
       .trim()
     const more = group.length > 1 ? `. /v1/agent/connect/xds?all lists ${group.length - 1} more` : ''
-    return { code, message: `${name} is out of sync with the agent: ${reason}; ${remedies[code]}${more}` }
+    return {
+      code,
+      message: `${name} is out of sync with the agent: ${reason}; ${remedies[code]}${more}`,
+      ...(group.length > 1 && { affectedCount: group.length }),
+    }
   })
 }

@@ -1,0 +1,129 @@
+/** Who gets paged for hosts, zones, losses and planned work, also across an upgrade. */
+import { expect, test } from 'vitest'
+import type { Command } from '../../../src/state/index.ts'
+import { aCheck, aNode, aService } from '../../state/builders.ts'
+import { check, crash, instance, limitTo, removal } from '../history/world.ts'
+import { PagedWorld } from './paged-world.ts'
+import { node, times } from './world.ts'
+
+const quick = { for: '5s' }
+const up = (id: string, host = 'n1'): Command => instance(id, 'passing', { node: host })
+const down = (id: string): Command => instance(id, 'critical')
+const leave = (serviceId: string): Command => removal({ serviceId })
+const maintain = (serviceId: string): Command =>
+  check({
+    id: serviceId ? `_service_maintenance:${serviceId}` : '_node_maintenance',
+    serviceId,
+    status: 'critical',
+  })
+
+test('a dead host with 40 services pages once, even when it is removed', async () => {
+  const world = new PagedWorld(quick)
+  const services = times(40, (at) => [up(`s${at}-1`)])
+  expect(await world.pagesDuring(...services, node('critical'), 30, removal({}), 30)).toEqual([
+    '[CRITICAL] dc1: node n1, with 40 services (40 down)',
+  ])
+  await world.pagesDuring(...services.slice(1), 30)
+  expect(world.open).toHaveLength(1)
+  await world.pagesDuring(up('s0-1'), 30)
+  expect([world.open, world.pages.length]).toEqual([[], 1])
+})
+
+test('a lost zone of 100 hosts pages once, and resolves with its last host', async () => {
+  const world = new PagedWorld()
+  const hosts = times(100, (at) => [`h${at}`])
+  world.write(
+    limitTo(5_000_000),
+    ...hosts.flatMap((host, at) => times(12, (more) => [up(`s${at + more}-1`, host)])),
+  )
+  const failures = hosts.flatMap((host, at) => [node('critical', host), Number(at % 12 === 11)])
+  expect(await world.pagesDuring(...failures, 50)).toHaveLength(1)
+  expect(world.attempts.length).toBeLessThan(5)
+  await world.pagesDuring(...hosts.map((host) => node('passing', host)), 40)
+  expect(world.open).toEqual([])
+})
+
+test.each([5, 6])(
+  'at level %i, a host that fails again pages although a job has kept its alert open',
+  async (level) => {
+    const world = new PagedWorld(quick, level)
+    await world.pagesDuring(
+      up('shop-1'),
+      up('job-1'),
+      node('critical'),
+      20,
+      down('job-1'),
+      node('passing'),
+      30,
+    )
+    expect(await world.pagesDuring(node('critical'), 20)).toHaveLength(1)
+  },
+)
+
+test.each(['an upgrade', 'an election', 'a restore'])(
+  '%s during an outage repeats no page, and hides no later one',
+  async (event) => {
+    const world = new PagedWorld(quick, event === 'an upgrade' ? 5 : 6)
+    world.write(up('web-1'), up('web-2'))
+    const backup = [...world.state.snapshot()]
+    expect(await world.pagesDuring(down('web-1'), 20, down('web-2'), 20)).toHaveLength(2)
+    if (event === 'an upgrade') world.write({ type: 'raise-format-level', level: 6 })
+    else if (event === 'an election') world.elect()
+    else world.restore(backup)
+    expect(await world.pagesDuring(3, down('web-1'), down('web-2'), 30, up('web-2'), 20)).toEqual([])
+    expect(await world.pagesDuring(down('web-2'), 20, up('web-1'), up('web-2'), 30)).toHaveLength(1)
+    expect(world.open).toEqual([])
+    // Release 0.6.0 may have used this key for the second page.
+    if (event === 'an upgrade')
+      expect(world.attempts.map(({ alert }) => alert)).toContainEqual(['service web', 'outage'])
+  },
+)
+
+test('an outage pages although the filter hides the node of the last loss', async () => {
+  const world = new PagedWorld({ ...quick, filter: 'Node != n2' })
+  const hidden = { ...crash('web-2'), node: 'n2' } as Command
+  expect(await world.pagesDuring(up('web-1'), up('web-2', 'n2'), crash('web-1'), 1, hidden, 20)).toEqual([
+    '[GONE] dc1: web has no instance',
+  ])
+})
+
+test('most instances that fail and are removed sooner than `for` are lost capacity', async () => {
+  const lost = ['web-2', 'web-3', 'web-4']
+  const steps = [up('web-1'), ...lost.map((id) => up(id)), 5, ...lost.map(down), 2, ...lost.map(leave), 20]
+  expect(await new PagedWorld(quick).pagesDuring(...steps)).toEqual([
+    '[CRITICAL] dc1: web has lost capacity, 1 of 1 healthy',
+  ])
+})
+
+const stoppedSidecar: Command = {
+  type: 'register',
+  node: aNode({ name: 'n1' }),
+  skipNodeUpdate: false,
+  service: aService({
+    id: 'web-1-sidecar-proxy',
+    name: 'web-sidecar-proxy',
+    kind: 'connect-proxy',
+    proxy: { destinationServiceName: 'web', destinationServiceId: 'web-1' } as never,
+  }),
+  checks: [aCheck({ id: 'listens', serviceId: 'web-1-sidecar-proxy', status: 'critical' })],
+}
+
+test.each([
+  ['ends', [removal({ checkId: '_service_maintenance:web-1' })]],
+  ['is replaced by a new registration', [leave('web-1'), up('web-1')]],
+])("a failing sidecar pages only when its instance's maintenance %s", async (_, steps) => {
+  const world = new PagedWorld(quick)
+  expect(await world.pagesDuring(up('web-1'), maintain('web-1'), stoppedSidecar, 30, ...steps, 4)).toEqual([])
+  expect(await world.pagesDuring(10)).toEqual(['[CRITICAL] dc1: web (sidecar) is down, 0 of 1 healthy'])
+})
+
+test.each([
+  { serviceId: '', code: 'catalog-refuses', isServer: false, affectedCount: 1, pages: 0 },
+  { serviceId: '', code: 'catalog-refuses', isServer: true, affectedCount: 1, pages: 1 },
+  { serviceId: 'web-1', code: 'proxy-disconnected', isServer: false, affectedCount: 1, pages: 0 },
+  { serviceId: 'web-1', code: 'proxy-disconnected', isServer: false, affectedCount: 2, pages: 1 },
+] as const)('a condition during maintenance: %j', async ({ serviceId, code, pages, ...report }) => {
+  const world = new PagedWorld({ ...quick, conditions: true })
+  world.conditions = [{ code, severity: 'action', nodes: [{ node: 'n1', message: '', ...report }] }]
+  expect(await world.pagesDuring(up('web-1'), maintain(serviceId), stoppedSidecar, 20)).toHaveLength(pages)
+})
