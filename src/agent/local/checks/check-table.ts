@@ -309,7 +309,7 @@ export class CheckTable {
     const runs = this.#masked
       .keys()
       .map((id) => this.#live.get(id)?.confirm())
-      .filter(Boolean)
+      .filter((run) => run !== undefined)
       .take(confirmationsMax)
       .toArray()
     if (runs.length > 0) this.#confirming = withTimeout(this.#parts.clock, confirmMsMax, Promise.all(runs))

@@ -93,7 +93,7 @@ const commandsByName: Readonly<Record<string, (world: World, words: string[]) =>
     const service = { ...(world.catalog.services.get(id) ?? aService(id)), tags }
     world.write({ kind: 'register', service, checks: [] })
   },
-  election: (world) => void world.ticket++,
+  election: (world) => void (world.ticket += 1),
   'sync-requested': (world) => world.step({ kind: 'sync-requested' }),
   backup: (world) => void (world.backup = structuredClone(world.catalog)),
   restore(world) {
