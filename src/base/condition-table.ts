@@ -172,6 +172,10 @@ export const conditionTable = {
     'The leader reaches a quorum over Raft, but not over gossip. It keeps trying to join those servers, transfers leadership once, and marks no node as failed in the meantime',
     '[Check the gossip port and key](reference/recovery.md#servers-missing-from-gossip)',
   ),
+  'server-without-vote': action(
+    'A running server still has no vote a minute after `server_stabilization_time`, so it adds no failure tolerance',
+    'Check `proconsul operator autopilot state`, and its disk, network and `format_level`. For a distant server, raise `last_contact_threshold`',
+  ),
   cloned: action(
     "A clone of a server's machine is running alongside the original. The one that the leader does not replicate to serves none of its old data",
     '[Stop it](reference/recovery.md#cloned-servers), or move its data directory aside and give it another name',

@@ -1,6 +1,5 @@
 /** Settings of the Raft group and of autopilot. */
 import { firstLevel, newestLevel } from '../base/format-level.ts'
-import type { Resolver } from './resolver.ts'
 import { rule, setting } from './setting.ts'
 
 const raftMultiplier = setting('performance.raft_multiplier', {
@@ -13,9 +12,6 @@ const raftMultiplier = setting('performance.raft_multiplier', {
   help: 'Multiplies the Raft election timeouts, 1 to 10',
   example: '3',
 })
-
-/** With less frequent heartbeats, the threshold is longer. */
-const lastContactMs = 200
 
 export const raftSettings = {
   /** The highest format level that this server supports for the cluster. */
@@ -59,10 +55,9 @@ export const raftSettings = {
     }),
     lastContactThresholdMs: setting('autopilot.last_contact_threshold', {
       kind: 'duration',
-      default: (resolver: Resolver) => lastContactMs * resolver.get(raftMultiplier),
-      defaultMeans: `${lastContactMs}ms, multiplied by raft_multiplier`,
+      default: '200ms',
       min: 0,
-      help: 'A server is unhealthy after this time without contact with the leader',
+      help: 'A server is unhealthy if it leaves a heartbeat unanswered for this long',
       example: '"500ms"',
       debug: 'AutopilotLastContactThreshold',
     }),

@@ -151,12 +151,12 @@ async function open<Api extends ServerApi>(
 
 function addConditions(
   sink: Resources['conditions'],
-  { raft, agreement, clocks }: RaftGroup,
+  { raft, agreement, clocks, autopilot }: RaftGroup,
   { quota, age }: ServerRegistry,
 ): void {
   const catchingUp = () => (agreement.yields ? [] : catchUpConditions(raft))
   sink.add(() => [...raft.conditions(), ...catchingUp(), ...quota.conditions()], { logsItself: true })
-  sink.add(() => [...agreement.conditions(), ...clocks.conditions()])
+  sink.add(() => [...agreement.conditions(), ...clocks.conditions(), ...autopilot.conditions()])
   sink.add(() => (raft.isCaughtUp() ? age.conditions() : []))
 }
 

@@ -37,7 +37,7 @@ describe('files', () => {
       serverStabilizationMs: 1_000,
       minQuorum: 3,
     })
-    expect(load(`${client} -raft-multiplier=5`).config?.autopilot.lastContactThresholdMs).toBe(1_000)
+    expect(load(`${client} -raft-multiplier=5`).config?.autopilot.lastContactThresholdMs).toBe(200)
     expect(
       problemsOf(`${client} -config-file=${write('minus.json', { autopilot: { max_trailing_logs: -1 } })}`),
     ).toEqual(['autopilot.max_trailing_logs cannot be -1. Must be greater than or equal to zero'])

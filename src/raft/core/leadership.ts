@@ -100,13 +100,13 @@ export class Leadership {
   get replicas(): ReadonlyMap<ServerId, Replica> {
     const { log, settings, time } = this.#parts
     return new Map(
-      Array.from(this.#peers, ([id, { lastContactAtMs, match, stall }]): [ServerId, Replica] => [
+      Array.from(this.#peers, ([id, progress]): [ServerId, Replica] => [
         id,
         {
-          silentMs: time.nowMs - lastContactAtMs,
-          lastIndex: match,
-          lastTerm: log.term(match) ?? 0,
-          ...(stall.lastedMs >= 2 * settings.electionMaxMs && { isStalled: true }),
+          silentMs: progress.silentMs(time.nowMs),
+          lastIndex: progress.match,
+          lastTerm: log.term(progress.match) ?? 0,
+          ...(progress.stall.lastedMs >= 2 * settings.electionMaxMs && { isStalled: true }),
         },
       ]),
     )

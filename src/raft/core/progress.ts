@@ -47,6 +47,8 @@ export class Progress {
   #wasWaiting = false
   #isLost = false
   #lastContactAtMs: number
+  /** When the first heartbeat since the last contact was sent. */
+  #unansweredSinceMs: number | undefined
 
   constructor(next: LogIndex, lastContactAtMs: number, settings: CoreSettings) {
     this.#next = next
@@ -58,6 +60,10 @@ export class Progress {
 
   get lastContactAtMs(): number {
     return this.#lastContactAtMs
+  }
+
+  silentMs(nowMs: number): number {
+    return nowMs - (this.#unansweredSinceMs ?? nowMs)
   }
 
   /** The peer has durably stored its log up to here. */
@@ -150,11 +156,13 @@ export class Progress {
 
   recordContact(nowMs: number): void {
     this.#lastContactAtMs = nowMs
+    this.#unansweredSinceMs = undefined
     this.#isLost = false
   }
 
   /** The answer shows how fast the connection is, which limits the appends that follow. */
   heartbeatSent(round: number, nowMs: number): void {
+    this.#unansweredSinceMs ??= nowMs
     this.#window.heartbeatSent({ round, sentAtMs: nowMs, bytes: this.#inFlightBytes })
   }
 

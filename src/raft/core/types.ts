@@ -251,7 +251,7 @@ export interface CoreStatus {
 
 /** The leader's view of another server. */
 export interface Replica {
-  /** Milliseconds since its last answer. */
+  /** Milliseconds since the first heartbeat after its last answer, so the pauses between heartbeats do not count. */
   readonly silentMs: number
   /** It has stored its log up to here. */
   readonly lastIndex: LogIndex

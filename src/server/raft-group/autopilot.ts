@@ -3,6 +3,7 @@
  * ones. `raft-members.ts` decides what to change.
  */
 import type { Clock } from '../../base/clock.ts'
+import type { Condition } from '../../base/condition.ts'
 import { failure, isFailure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { RaftServer, ServerId } from '../../raft/index.ts'
@@ -10,10 +11,11 @@ import type { AutopilotData, StateReader } from '../../state/index.ts'
 import type { GroupHealth, GroupOperator } from '../../ports/operator.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import type { FormatLevels } from './format-levels.ts'
-import { canWork, nextChange } from './raft-members.ts'
+import { canWork, nextChange, votes } from './raft-members.ts'
 import { leaderMoved } from '../registry.ts'
 import { failureTolerance, evaluateHealth, type HealthView, type ServerHealth } from './server-health.ts'
 import { statusChange } from './status-change.ts'
+import { WaitingServers } from './waiting-servers.ts'
 
 interface AutopilotParts {
   readonly raft: RaftServer
@@ -37,6 +39,7 @@ export class Autopilot implements GroupOperator {
   readonly #initial: AutopilotData
   #health: ReadonlyMap<ServerId, ServerHealth> = new Map()
   readonly #barredUntilMs = new Map<ServerId, number>()
+  readonly #waiting = new WaitingServers()
 
   constructor(parts: AutopilotParts, initial: AutopilotData) {
     this.#parts = parts
@@ -61,7 +64,12 @@ export class Autopilot implements GroupOperator {
     return () => {
       stopped = true
       cancelTimer()
+      this.#waiting.update([], clock.nowMs())
     }
+  }
+
+  conditions(): readonly Condition[] {
+    return this.#waiting.conditions(this.#parts.clock.nowMs(), this.settings.serverStabilizationMs)
   }
 
   health(): GroupHealth {
@@ -129,6 +137,10 @@ export class Autopilot implements GroupOperator {
     this.#health = evaluateHealth(this.#healthView(), this.#health)
     for (const [id, untilMs] of this.#barredUntilMs) if (untilMs <= nowMs) this.#barredUntilMs.delete(id)
     const { configuration, id: self } = raft.status()
+    this.#waiting.update(
+      servers.alive().filter(({ id }) => !votes(id, configuration)),
+      nowMs,
+    )
     const change = nextChange({
       configuration,
       servers: [...servers.all(), ...servers.pruned()],

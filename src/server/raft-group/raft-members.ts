@@ -197,6 +197,10 @@ class Group {
   }
 }
 
+export function votes(id: ServerId, { servers }: Configuration): boolean {
+  return servers.some((server) => server.id === id && server.voter)
+}
+
 /** True if a majority of the voters is alive. */
 export function canWork({ servers }: Configuration, isAlive: (id: ServerId) => boolean): boolean {
   const voters = servers.filter(({ voter }) => voter)
