@@ -34,6 +34,7 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'agent.cannot-start': 'Follow the message, then start the agent again.',
   'agent.cannot-leave':
     'Start the other servers first. To shut down the whole cluster, [stop the agents](operating.md#starting-and-stopping) instead.',
+  'agent.leave-unconfirmed': 'Check that the cluster [has a leader](recovery.md#no-leader), and try again.',
   'agent.needed':
     'No action needed. If the server will not come back, [remove it](operating.md#removing-a-server).',
   'agent.stopping': 'Use another agent.',

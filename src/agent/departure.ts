@@ -7,7 +7,7 @@ import type { OwnServer } from '../ports/own-server.ts'
 
 interface DepartureParts {
   /** Undefined on a client agent. */
-  readonly server: Pick<OwnServer, 'refuseLoss' | 'prepareStop' | 'resign' | 'removed'> | undefined
+  readonly server: Pick<OwnServer, 'prepareLeave' | 'prepareStop' | 'resign' | 'removed'> | undefined
   readonly pools: Pools
   readonly local: Pick<LocalServices, 'stop' | 'prepareRestart'>
 }
@@ -31,7 +31,8 @@ export class Departure {
    * without having started, if the cluster could not continue without this agent, unless `force` is set.
    */
   async leave(force: boolean): Promise<void> {
-    if (!force && !this.#gone) await this.#parts.server?.refuseLoss()
+    const { server, pools } = this.#parts
+    if (!this.#gone) await server?.prepareLeave(pools.lan, force)
     await (this.#gone ??= this.#go())
   }
 

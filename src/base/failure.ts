@@ -103,6 +103,12 @@ export const failures = {
       'To shut the cluster down, stop its agents without leaving (kill, or systemctl stop); they find each ' +
       'other when they restart. To leave anyway: proconsul leave -force',
   },
+  'agent.leave-unconfirmed': {
+    status: 409,
+    say: () =>
+      'no leader has confirmed that the cluster can continue without this server, so it keeps running. ' +
+      'To leave anyway: proconsul leave -force',
+  },
   /** Logged when a signal would make a server leave. An explicit `leave` reports `agent.cannot-leave` instead. */
   'agent.needed': {
     status: 409,

@@ -86,4 +86,6 @@ export const gates = {
   outages: 6,
   /** Watches record the outages that they have announced, and the keys of their alerts. */
   announcedOutages: 6,
+  /** A server that is told to `leave` waits for the leader's permission, which older leaders never give. */
+  leaveByLeader: 6,
 } as const

@@ -2,8 +2,13 @@
 
 /** The gossip pool of the datacenter. */
 export interface Tagged {
-  self(): { readonly tags: Readonly<Record<string, string>> }
+  self(): { readonly status: string; readonly tags: Readonly<Record<string, string>> }
   setTags(tags: Readonly<Record<string, string>>): void
+}
+
+export interface LanPool extends Tagged {
+  members(): readonly { readonly name: string; readonly host: string; readonly port: number }[]
+  join(addresses: readonly string[]): Promise<number>
 }
 
 export interface OwnServer {
@@ -21,10 +26,10 @@ export interface OwnServer {
   onChange(listener: () => void): () => void
   /** `bytes` is `Infinity` if there is no quota. */
   quota(): { readonly usedBytes: number; readonly bytes: number }
-  /** Rejects with `agent.cannot-leave` if the cluster could not continue without this server. */
-  refuseLoss(): Promise<void>
+  /** Call before an operator's `leave`. Without `force`, rejects unless the cluster can continue without this server. */
+  prepareLeave(pool: LanPool, force: boolean): Promise<void>
   /** Call after a signal. Waits for a successor or a removal that is under way. True if this server may leave. */
-  prepareStop(pool: Tagged, leaves: boolean): Promise<boolean>
+  prepareStop(pool: LanPool, leaves: boolean): Promise<boolean>
   /** Call before this agent leaves the pool: transfers leadership to another server, if there is one. */
   resign(): Promise<void>
   /** Call after it left: resolves when the group no longer includes this server, or after `limitMs`. */

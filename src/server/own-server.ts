@@ -6,7 +6,8 @@ import type { RaftServer } from '../raft/index.ts'
 import type { StateReader } from '../state/index.ts'
 import type { RaftGroup } from './group.ts'
 import type { StateQuota } from './quota/state-quota.ts'
-import { refuseLoss, removedFrom, resign } from './raft-group/departure.ts'
+import { removedFrom, resign } from './raft-group/departure.ts'
+import { prepareLeave } from './raft-group/leave.ts'
 import { prepareStop, type StopParts } from './raft-group/orderly-stop.ts'
 
 interface Parts extends StopParts {
@@ -31,7 +32,7 @@ export function ownServer(parts: Parts): OwnServer {
     },
     onChange: (listener) => stopAll([raft.onStatus(listener), withholdings.add(listener)]),
     quota: () => quota.report(),
-    refuseLoss: () => refuseLoss(parts),
+    prepareLeave: (pool, force) => prepareLeave(parts, pool, force),
     prepareStop: (pool, leaves) => prepareStop(parts, pool, leaves),
     resign: () => resign(raft, servers, log),
     removed: (limitMs) => removedFrom(raft, clock, limitMs),

@@ -13,7 +13,7 @@ function aDeparture(server?: Server): { readonly departure: Departure; readonly 
 }
 
 const aServer = ({ mayLeave }: { readonly mayLeave: boolean }): Server => ({
-  refuseLoss: async () => {},
+  prepareLeave: async () => {},
   prepareStop: async () => mayLeave,
   resign: async () => {},
   removed: async () => {},

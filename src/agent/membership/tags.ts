@@ -4,6 +4,7 @@ import { formatDurationMs } from '../../base/duration.ts'
 import { isFailure } from '../../base/failure.ts'
 import { firstLevel } from '../../base/format-level.ts'
 import type { GossipPool, PoolMember, PoolStatus } from '../../gossip/index.ts'
+import type { Tagged } from '../../ports/own-server.ts'
 import type { SecurityMode } from '../../rpc/security-mode.ts'
 import type { VersionLimits } from '../../state/index.ts'
 import type { AgentConfig } from '../../config/config.ts'
@@ -76,7 +77,10 @@ export const lacksSpace = (capacity: Capacity | undefined): boolean =>
 export const snapshotTag = 'snapshot'
 export const noDigest = { reading: 'reading', unusable: 'unusable' } as const
 
-/** Proconsul-only tag: a server is about to stop. `leaves` asks the leader to remove it from the Raft group. */
+/**
+ * Proconsul-only tag: a server is about to stop. With `stays`, it remains in the Raft group. `leaves` asks the leader to remove it after
+ * a signal, and `retires` after an operator's `leave`.
+ */
 export const stoppingTag = 'stopping'
 
 /** Sets tags without throwing. Returns false, and leaves the old tags in place, if the new ones do not fit. */
@@ -91,6 +95,14 @@ export function setTagsIfRoom(
     if (!isFailure(error, 'gossip.tags-too-long')) throw error
     return false
   }
+}
+
+/** Sets one tag if it fits, or removes it. A member that is leaving must not announce itself again. */
+export function publishTag(pool: Tagged, name: string, value: string | undefined): void {
+  const { status, tags } = pool.self()
+  const { [name]: published, ...others } = tags
+  if (value === published || status !== 'alive') return
+  setTagsIfRoom(pool, value === undefined ? others : { ...others, [name]: value })
 }
 
 export function tagsOf(config: AgentConfig, nodeId: string): Record<string, string> {
@@ -149,7 +161,7 @@ export interface ServerMember {
   readonly capacity?: Capacity | undefined
   /** See `snapshotTag`. */
   readonly snapshot?: string | undefined
-  /** See `stoppingTag`: `leaves` or `stays`. */
+  /** See `stoppingTag`. */
   readonly stopping?: string | undefined
 }
 

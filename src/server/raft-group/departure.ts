@@ -10,7 +10,7 @@ import { canDoWithout } from './raft-members.ts'
 import { majorityOf } from './server-health.ts'
 import { statusChange } from './status-change.ts'
 
-interface LossParts {
+export interface LossParts {
   readonly raft: Pick<RaftServer, 'status'>
   readonly servers: Pick<ServerDirectory, 'byId'>
   /** Resolves with undefined if the server does not respond. */

@@ -1,12 +1,13 @@
 /** A server that stops on a signal notifies the leader, and keeps voting while the leader changes the group. */
 import type { AgentLink } from '../../agent/link/index.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
-import { setTagsIfRoom, stoppingTag, type ServerMember } from '../../agent/membership/tags.ts'
+import { publishTag, stoppingTag, type ServerMember } from '../../agent/membership/tags.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import { formatAddress } from '../../base/net/address.ts'
 import { handoverMsMax } from '../../base/rules/handover.ts'
 import { withTimeout } from '../../base/timeout.ts'
-import type { Tagged } from '../../ports/own-server.ts'
+import type { LanPool } from '../../ports/own-server.ts'
 import { apiRequest } from '../../ports/request.ts'
 import type { RaftServer, Server } from '../../raft/index.ts'
 import type { Autopilot } from './autopilot.ts'
@@ -35,17 +36,37 @@ const purposes: Readonly<Record<Awaited, string>> = {
 }
 
 /** Resolves with true if this server may leave the gossip pool, because it has no vote that others need. */
-export async function prepareStop(parts: StopParts, pool: Tagged, leaves: boolean): Promise<boolean> {
+export async function prepareStop(parts: StopParts, pool: LanPool, leaves: boolean): Promise<boolean> {
   const { raft, servers } = parts
   const { id: self } = raft.status()
   const voters = (): readonly Server[] => raft.status().configuration.servers.filter(({ voter }) => voter)
   const others = servers.alive().filter(({ id }) => id !== self)
   // Gossip may not have noticed a failure yet, after which an even number waits for `cleanup`.
-  if (voters().length % 2 === 0 || awaited(parts, leaves, others)) {
-    setTagsIfRoom(pool, { ...pool.self().tags, [stoppingTag]: leaves ? 'leaves' : 'stays' })
-    await voteWhileUseful(parts, leaves)
-  }
+  const mayWait = voters().length % 2 === 0 || awaited(parts, leaves, others) !== undefined
+  // The leader grants a refused wish to leave later, when a replacement votes.
+  if (mayWait || leaves) await announceStop(parts, pool, leaves ? 'leaves' : 'stays')
+  if (mayWait) await voteWhileUseful(parts, leaves)
   return voters().length <= 1 || !voters().some(({ id }) => id === self)
+}
+
+/** Also tells the other servers directly, because this process may end before gossip has spread the tag. */
+export async function announceStop(
+  { raft, servers, clock }: StopParts,
+  pool: LanPool,
+  intent: 'stays' | 'leaves' | 'retires',
+): Promise<void> {
+  publishTag(pool, stoppingTag, intent)
+  const names = servers.alive().flatMap(({ id, node }) => (id === raft.status().id ? [] : node))
+  const addresses = pool
+    .members()
+    .filter(({ name }) => names.includes(name))
+    .map(formatAddress)
+  if (addresses.length > 0)
+    await withTimeout(
+      clock,
+      probeMsMax,
+      pool.join(addresses).catch(() => {}),
+    )
 }
 
 async function voteWhileUseful(parts: StopParts, leaves: boolean): Promise<void> {

@@ -123,13 +123,19 @@ class Group {
     return member?.status === 'alive' ? member.stopping : undefined
   }
 
-  /** Servers that wait for their turn still vote, so they count. If all of them stop, the group stays as it is. */
+  /**
+   * Servers that wait for their turn still vote, so they count. If a signal stops all of them, the group stays as it is. Gossip keeps the
+   * tags of a failed server, so a wish that was refused after a signal is granted when a replacement votes.
+   */
   #mayLeave(id: ServerId): boolean {
     const { configuration } = this.#view
     const responds = this.#responds
+    if (this.#stoppingOf(id) === 'retires') return canDoWithout(id, configuration, responds)
     const isShutdown = this.#voters.every((voter) => !responds(voter.id) || this.#stoppingOf(voter.id))
     return (
-      this.#stoppingOf(id) === 'leaves' && !isShutdown && toleratesFailureWithout(id, configuration, responds)
+      this.#known.get(id)?.stopping === 'leaves' &&
+      !isShutdown &&
+      toleratesFailureWithout(id, configuration, responds)
     )
   }
 
@@ -180,7 +186,8 @@ class Group {
   }
 
   #without(gone: Server, what: string): GroupChange {
-    const stays = this.#known.get(gone.id)?.status === 'alive' && this.#stoppingOf(gone.id) !== 'leaves'
+    const stays =
+      this.#known.get(gone.id)?.status === 'alive' && (this.#stoppingOf(gone.id) ?? 'stays') === 'stays'
     invariant(!stays, 'autopilot removes a live server only at its request', { id: gone.id, what })
     invariant(gone.id !== this.#view.self, 'the leader never removes itself', { what })
     const servers = this.#servers.filter(({ id }) => id !== gone.id)

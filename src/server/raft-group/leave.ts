@@ -1,0 +1,47 @@
+/** An operator's `leave`. The leader removes one server at a time, so two that leave at once cannot both count on the other. */
+import { publishTag, stoppingTag } from '../../agent/membership/tags.ts'
+import { failure } from '../../base/failure.ts'
+import { gates } from '../../base/format-level.ts'
+import { handoverMsMax } from '../../base/rules/handover.ts'
+import type { LanPool } from '../../ports/own-server.ts'
+import type { StateReader } from '../../state/index.ts'
+import { refuseLoss, resign, type LossParts } from './departure.ts'
+import { announceStop, prepareStop, type StopParts } from './orderly-stop.ts'
+import { votes } from './raft-members.ts'
+import { statusChange } from './status-change.ts'
+
+interface LeaveParts extends StopParts, Pick<LossParts, 'ask'> {
+  readonly state: Pick<StateReader, 'formatLevel'>
+}
+
+const lookEveryMs = 250
+
+export async function prepareLeave(parts: LeaveParts, pool: LanPool, force: boolean): Promise<void> {
+  const voters = parts.raft.status().configuration.servers.filter(({ voter }) => voter)
+  // The last voter needs no permission, but its replacement may still be waiting for a vote.
+  if (voters.length <= 1) return void (await prepareStop(parts, pool, false))
+  if (force) return
+  await refuseLoss(parts)
+  if (parts.state.formatLevel < gates.leaveByLeader) return
+  await announceStop(parts, pool, 'retires')
+  try {
+    await untilRemoved(parts)
+  } catch (error) {
+    // A leader that removes this server just now will add it again.
+    if (pool.self().tags[stoppingTag] === 'retires') publishTag(pool, stoppingTag, undefined)
+    throw error
+  }
+}
+
+async function untilRemoved(parts: LeaveParts): Promise<void> {
+  const { raft, servers, clock, log } = parts
+  const untilMs = clock.nowMs() + handoverMsMax
+  while (votes(raft.status().id, raft.status().configuration)) {
+    if (clock.nowMs() >= untilMs) throw failure('agent.leave-unconfirmed')
+    // The leader may have let another server go first.
+    await refuseLoss(parts)
+    // A leader never removes itself.
+    await resign(raft, servers, log)
+    await statusChange(parts, { limitMs: lookEveryMs })
+  }
+}
