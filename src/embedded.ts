@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { AgentOptions, AgentSettings, EmbeddedAgent } from './index.ts'
 import type { AgentConfig } from './config/config.ts'
 import { thisHost } from './config/host.ts'
-import { settleNodeId } from './config/identity.ts'
+import { openNodeId } from './boot-identity.ts'
 import { loadConfig } from './config/load.ts'
 import { schema } from './features/features.ts'
 import { ApiClient } from './api/client/client.ts'
@@ -38,7 +38,7 @@ async function start(
   const argv = ['-hcl', JSON.stringify(settings), ...flags]
   const { config: loaded, warnings, problems } = loadConfig(argv, thisHost(), schema)
   if (!loaded) throw new Error(`the agent was not started: ${problems.join('; ')}`)
-  const config = { ...loaded, nodeId: settleNodeId(loaded) }
+  const config = { ...loaded, nodeId: await openNodeId(loaded) }
   const levels = { level: config.logLevel, areaLevels: config.areaLogLevels }
   const log = openLog({ levels, json: config.logJson, isColored: false, write, copies: [] })
   for (const warning of warnings) log.warn(warning)

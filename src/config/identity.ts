@@ -13,17 +13,25 @@ import { system } from '../base/system/system.ts'
 
 /**
  * Creates the data directory if needed, and the ID at the first start. With `dev`, every call returns a new ID. Throws
- * `agent.cannot-start` if the directory cannot be used.
+ * `agent.cannot-start` if the directory cannot be used. A server that has lost the file takes the ID from its log.
  */
-export function settleNodeId({ dataDir, nodeId }: Pick<AgentConfig, 'dataDir' | 'nodeId'>): string {
+export async function settleNodeId(
+  { dataDir, nodeId }: Pick<AgentConfig, 'dataDir' | 'nodeId'>,
+  readLogOwner?: (dataDir: string) => Promise<string | undefined>,
+): Promise<string> {
   if (dataDir === undefined) return nodeId ?? randomUUID()
   try {
     mkdirSync(dataDir, { recursive: true, mode: 0o750 })
     system.files.restrictFolder(dataDir)
     const file = join(dataDir, 'node-id')
-    const storedId = readStoredId(file)
-    if (storedId !== undefined && (nodeId ?? storedId) === storedId) return storedId
-    const id = nodeId ?? randomUUID()
+    const stored = readStored(file)
+    if (stored !== undefined && isUuid(stored) && (nodeId ?? stored) === stored) return stored
+    const known = nodeId ?? (await readLogOwner?.(dataDir))
+    if (known === undefined && stored !== undefined) {
+      const reason = `${file} contains no UUID; restore it, or delete it to join the cluster as a new node`
+      throw failure('agent.cannot-start', { reason })
+    }
+    const id = known ?? randomUUID()
     // An incomplete ID after a power failure would prevent the agent from starting.
     replaceFileSync(file, id)
     return id
@@ -32,17 +40,13 @@ export function settleNodeId({ dataDir, nodeId }: Pick<AgentConfig, 'dataDir' | 
   }
 }
 
-function readStoredId(file: string): string | undefined {
-  let text: string
+function readStored(file: string): string | undefined {
   try {
-    text = readFileSync(file, 'utf8').trim().toLowerCase()
+    return readFileSync(file, 'utf8').trim().toLowerCase()
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
     throw error
   }
-  if (isUuid(text)) return text
-  const reason = `${file} contains no UUID; restore it, or delete it to join the cluster as a new node`
-  throw failure('agent.cannot-start', { reason })
 }
 
 const faults: Readonly<Record<string, string>> = {

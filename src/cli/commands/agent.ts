@@ -1,7 +1,7 @@
 import type { AgentConfig } from '../../config/config.ts'
 import { recommendationsFor } from '../../config/exposure.ts'
 import { thisHost } from '../../config/host.ts'
-import { settleNodeId } from '../../config/identity.ts'
+import { openNodeId } from '../../boot-identity.ts'
 import { agentFlagsOf, loadConfig } from '../../config/load.ts'
 import { schema } from '../../features/features.ts'
 import { isFailure } from '../../base/failure.ts'
@@ -32,7 +32,7 @@ export const agent: Command = {
     const { config, warnings, problems, help } = atStart
     if (help) return 'help'
     if (!config) throw refuse(problems, cli)
-    const identified = { ...config, nodeId: identify(config) }
+    const identified = { ...config, nodeId: await identify(config) }
     const { logLevel: level, areaLogLevels: areaLevels, logJson: json } = config
     // Programs that read the log as JSON, line by line, cannot parse the banner.
     if (!json) cli.print(banner(identified))
@@ -64,9 +64,9 @@ function refuse(problems: readonly string[], { program }: CliEnvironment): CliEr
   )
 }
 
-function identify(config: AgentConfig): string {
+async function identify(config: AgentConfig): Promise<string> {
   try {
-    return settleNodeId(config)
+    return await openNodeId(config)
   } catch (error) {
     if (isFailure(error, 'agent.cannot-start')) throw new CliError(`==> ${error.message}`)
     throw error
@@ -81,7 +81,7 @@ function renewingIdentity(config: AgentConfig, cli: CliEnvironment): CliEnvironm
     } catch (error) {
       if (!isFailure(error, 'raft.identity-lost')) throw error
       if (config.nodeId !== undefined) throw new CliError(`==> ${error.message}; change or remove node_id`)
-      const nodeId = identify({ ...config, nodeId: crypto.randomUUID() })
+      const nodeId = await identify({ ...config, nodeId: crypto.randomUUID() })
       log.warn(error.message, { nodeId })
       return cli.startAgent({ ...identified, nodeId }, log, reload)
     }

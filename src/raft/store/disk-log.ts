@@ -335,7 +335,8 @@ export class DiskLog implements LogStore {
       stored.node === node
         ? `start it as a server of ${stored.cluster}; to rename the whole datacenter, take "snapshot save" there, start ` +
           `all its servers with new data directories as ${cluster}, then "snapshot restore"`
-        : 'choose the data directory of this server, or a new one'
+        : `if this is that server, write ${stored.node} into the file node-id, and into node_id if that is set; ` +
+          'otherwise choose the data directory of this server, or a new one'
     throw unusable(this.#folder, reason, remedy)
   }
 }

@@ -163,6 +163,13 @@ export class Metadata {
   }
 }
 
+/** The server whose log is in this folder. Undefined if that cannot be read; opening the log then reports why. */
+export async function readLogOwner(folder: string): Promise<ServerId | undefined> {
+  const metadata = new Metadata(folder)
+  await metadata.load().catch(() => {})
+  return metadata.facts?.node
+}
+
 /** A checksum, a length and JSON. Without a repair this fits into one sector, which a crash cannot tear. */
 function encode(copy: Copy): Buffer {
   const block = Buffer.alloc(blockBytes)
