@@ -1,7 +1,7 @@
 /** The cache of a client agent with its own connection. It has the product's link, forwarder and stream, but keeps no rows. */
 import { Forwarder } from '../src/agent/client/forwarder.ts'
 import { AgentLink } from '../src/agent/link/index.ts'
-import type { ServerDirectory } from '../src/agent/membership/server-directory.ts'
+import type { ClusterChoice } from '../src/agent/client/cluster/choice.ts'
 import { systemClock as clock } from '../src/agent/system-clock.ts'
 import { silentLogger as log } from '../src/base/logger.ts'
 import { silentMetrics as metrics } from '../src/base/metrics.ts'
@@ -52,7 +52,7 @@ export class SimulatedHost implements StreamOwner {
   /** Without gossip, the servers at `addresses` always count as alive. */
   constructor(subjects: readonly Subject[], addresses: readonly string[], random: Random) {
     const members = addresses.map((address) => ({ id: address, node: address, address, status: 'alive' }))
-    const servers = { alive: () => members } as unknown as ServerDirectory
+    const servers = { alive: () => members } as unknown as ClusterChoice
     const parts = { link: this.#link, servers, clock, random, log, metrics, elsewhere: () => undefined }
     this.#stream = new Stream({ ask: classified(new Forwarder(parts, settings).handle), clock, random }, this)
     this.#entries = new Map(subjects.map((subject) => [subject, new TimedEntry(subject, clock.nowMs())]))

@@ -32,7 +32,7 @@ interface ApiParts {
   readonly limits: () => Limits
   readonly conditions: ConditionSink
   readonly tools: Tools & { readonly log: LogFeed; readonly metrics: Telemetry }
-  readonly network: Pick<Network, 'servers' | 'certificates' | 'autoEncrypt'>
+  readonly network: Pick<Network, 'servers' | 'choice' | 'certificates' | 'autoEncrypt'>
   readonly routes: RouteTable
   readonly role: Role
   /** Undefined if ACLs are disabled. */
@@ -102,9 +102,19 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   }
 }
 
-function agentApi({ config, tools, routes, role, self, pools, host, used }: ApiParts): ClassifiedHandler {
+function agentApi({
+  config,
+  tools,
+  routes,
+  role,
+  self,
+  pools,
+  host,
+  used,
+  network,
+}: ApiParts): ClassifiedHandler {
   const { clock, log, metrics } = tools
-  const { membership, wan } = membershipsOf(pools, config.datacenter)
+  const { membership, wan } = membershipsOf(pools, config.datacenter, network.choice)
   return createAgentApi({
     self,
     membership,

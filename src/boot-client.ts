@@ -1,10 +1,12 @@
 /** Assembles the parts that only client agents have, and defines the interface that both roles implement. */
 import { Forwarder } from './agent/client/forwarder.ts'
 import { shareReads } from './agent/client/sharing/share-reads.ts'
+import type { Joiners } from './agent/membership/join-cluster.ts'
 import type { Pools } from './agent/membership/pools.ts'
 import type { Network } from './agent/network.ts'
 import type { Resources } from './agent/telemetry/resources.ts'
 import { elsewhere, type AccessControl, type RouteTable } from './api/index.ts'
+import { invariant } from './base/invariant.ts'
 import type { Shutdown } from './base/shutdown.ts'
 import { clientLayers } from './boot-layers.ts'
 import type { AgentConfig } from './config/config.ts'
@@ -43,7 +45,7 @@ export interface Role {
   readonly registry?: RegistryReader
   readonly directoryLayer?: DirectoryLayer
   /** Call when the gossip pools are open. */
-  joinCluster?(pools: Pools): void
+  joinCluster?(pools: Pools, joiners: Joiners): void
 }
 
 /** How long a client agent uses one server, plus up to half as long again. */
@@ -52,7 +54,8 @@ const rebalanceMs = 120_000
 export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Promise<Role> {
   const { config, limits, routes, access } = parts
   const { clock, random, log, metrics } = parts.tools
-  const { link, servers, autoEncrypt } = parts.network
+  const { link, choice: servers, autoEncrypt } = parts.network
+  invariant(servers, 'a client agent chooses its cluster')
   const rate = () => ({ perSecond: limits().rpcRate, burst: limits().rpcBurst })
   const { handle, health } = new Forwarder(
     { link, servers, clock, random, log, metrics, elsewhere: (each) => elsewhere(each, config.datacenter) },
@@ -65,7 +68,7 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
       defaultWaitMs: config.queries.defaultWaitMs,
     },
   )
-  parts.resources.conditions.add(() => health.conditions())
+  parts.resources.conditions.add(() => [...health.conditions(), ...servers.conditions()])
   const sharing = (next: ClassifiedHandler) => shareReads(next, parts.tools, config.queries)
   if (autoEncrypt) parts.resources.conditions.add(() => autoEncrypt.conditions())
   const direct = routes.classified(handle)

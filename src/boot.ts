@@ -2,7 +2,7 @@
 import { Departure } from './agent/departure.ts'
 import { startHost } from './agent/host.ts'
 import { Lifecycle, type RunningAgent, type StartAgent } from './agent/lifecycle.ts'
-import { joinOthers } from './agent/membership/join-cluster.ts'
+import { createJoiners } from './agent/membership/join-cluster.ts'
 import { ConfiguredKey } from './agent/membership/new-key.ts'
 import { announceOutdatedHealth } from './agent/membership/outdated-health.ts'
 import { openGossip, openNetwork } from './agent/network.ts'
@@ -54,7 +54,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   for (const warning of checkNodeInternals()) log.warn(warning)
   const resources = watchResources(config, tools, shutdown)
   const network = await openNetwork({ config, nodeId, tools }, shutdown)
-  const { certificates, keyrings, servers, processSecret } = network
+  const { certificates, keyrings, processSecret } = network
   const routes = new RouteTable(features.flatMap((feature) => feature.routes ?? []))
   const { conditions } = resources
   const opened = await openAgentFeatures({ config, tools, conditions }, () => conditions.current())
@@ -71,7 +71,8 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const used = [...opened.used, ...role.features]
   const clusterId = () => server?.clusterId()
   const pools = await openGossip({ config, nodeId, tools, network, tokens, clusterId, onFatal }, shutdown)
-  role.joinCluster?.(pools)
+  const joiners = createJoiners({ config, tools, pools, network, server, onFatal })
+  role.joinCluster?.(pools, joiners)
 
   const catalog = catalogApi({ routes, role, tokens })
   const host = await startHost(
@@ -99,7 +100,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
     shutdown,
   )
 
-  shutdown.push(joinOthers({ config, tools, pools, servers, server, onFatal }))
+  shutdown.push(joiners.start())
   const key = new ConfiguredKey(config.gossip.encryptKey, { pools, keyrings, clock, log })
   shutdown.push(() => key.stop())
   const listeners = [

@@ -6,6 +6,8 @@ import type { AgentConfig } from '../config/config.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { Credentials } from '../rpc/credentials.ts'
+import type { ClusterChoice } from './client/cluster/choice.ts'
+import { followChoice, openChoice } from './client/cluster/open.ts'
 import { openCredentials, openKeyrings, type Keyrings } from './link/credentials.ts'
 import { AgentLink } from './link/index.ts'
 import { DatacenterDirectory } from './membership/datacenter-directory.ts'
@@ -29,6 +31,8 @@ export interface Network {
   /** Both directories are empty until `openGossip`. */
   readonly servers: ServerDirectory
   readonly datacenters: DatacenterDirectory
+  /** Which of the servers a client agent uses. Undefined on a server. */
+  readonly choice: ClusterChoice | undefined
 }
 
 interface NetworkParts {
@@ -63,6 +67,7 @@ export async function openNetwork(
     processSecret: crypto.randomUUID(),
     servers,
     datacenters,
+    choice: config.server ? undefined : openChoice(config, servers, log),
   }
 }
 
@@ -79,13 +84,14 @@ interface GossipParts extends NetworkParts {
 export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promise<Pools> {
   const { config, nodeId, clusterId, onFatal } = parts
   const { clock, random, log, metrics } = parts.tools
-  const { keyrings, credentials, link, servers, datacenters } = parts.network
+  const { keyrings, credentials, link, servers, datacenters, choice } = parts.network
   const owner = {
     config,
     nodeId,
     clusterId,
     nameTaken: onFatal,
     servers,
+    choice,
     keyrings,
     processSecret: parts.network.processSecret,
     accepts: credentials.accepts,
@@ -95,6 +101,10 @@ export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promis
   shutdown.push(() => lan.stop())
   if (wan) shutdown.push(() => wan.stop())
   measureMembers(metrics, lan)
+  if (choice)
+    shutdown.push(
+      followChoice({ choice, servers, link, pool: lan, datacenter: config.datacenter, clock, log }),
+    )
   servers.follow(lan)
   leaveFailedServers({ pool: lan, link, datacenter: config.datacenter })
   const file = config.dataDir && join(config.dataDir, 'serf', 'datacenters')
@@ -107,7 +117,7 @@ export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promis
 
 /** Gets and renews this agent's certificate, if the servers issue it. */
 function requestCertificates({ config, tools: { clock, random, log }, network, tokens }: GossipParts): Stop {
-  const { autoEncrypt, credentials, keyrings, servers } = network
+  const { autoEncrypt, credentials, keyrings, servers, choice } = network
   if (!autoEncrypt) return () => {}
   const { datacenter, nodeName: node, acl, tls } = config
   const link = new AgentLink({ log, datacenter, credentials: credentials.asNewcomer })
@@ -119,7 +129,7 @@ function requestCertificates({ config, tools: { clock, random, log }, network, t
     credentials.onRefused(() => autoEncrypt.refused()),
     autoEncrypt.start({
       link,
-      servers,
+      servers: choice ?? servers,
       ring: keyrings.lan,
       node,
       token,

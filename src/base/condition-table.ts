@@ -55,6 +55,11 @@ export const conditionTable = {
     'Check the servers and the connection to their port (8300)',
     { followsOutage: true },
   ),
+  'cluster-unreachable': action(
+    "The client agent's servers are gone. It does not use another cluster, or a copy of its server, that it has seen running beside them",
+    'Start its servers, or [move it](reference/recovery.md#which-cluster-a-client-agent-uses) with `proconsul join`',
+    { followsOutage: true },
+  ),
   'forwarding-fails': action(
     'The cluster has a leader, but for 20 s, writes that this agent forwards have kept ending without a reply',
     'Check the network to the server port (8300), including its MTU, and the load and disks of the servers. `operator raft transfer-leader` moves writes to another server',
@@ -177,7 +182,7 @@ export const conditionTable = {
     'Check `proconsul operator autopilot state`, and its disk, network and `format_level`. For a distant server, raise `last_contact_threshold`',
   ),
   cloned: action(
-    "A clone of a server's machine is running alongside the original. The one that the leader does not replicate to serves none of its old data",
+    "A clone of a server's machine is running alongside the original. The one that the leader does not replicate to serves none of its old data. A single server and its copy both keep serving",
     '[Stop it](reference/recovery.md#cloned-servers), or move its data directory aside and give it another name',
   ),
   'no-leader': action(
@@ -186,8 +191,8 @@ export const conditionTable = {
     { followsOutage: true },
   ),
   'two-clusters': action(
-    "A server in this datacenter has another cluster's data. A single server that started empty next to an older cluster rejects requests",
-    '[Stop the wrong cluster](recovery.md#two-clusters), and keep its data directories',
+    "A server in this datacenter has another cluster's data. Both keep serving, unless one is a member of the other that has lost its data",
+    '[Separate the clusters, or stop the wrong one](recovery.md#two-clusters). Keep all data directories',
   ),
   'replication-stalled': action(
     'For 30 s, the leader has failed to [replicate](datacenters.md#replication) policies, roles, tokens or config entries from the primary datacenter. Token revocations and new deny rules have no effect here',

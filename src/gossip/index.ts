@@ -4,6 +4,7 @@ export { startPool } from './driver/pool.ts'
 export type {
   QueryHandler,
   GossipPool,
+  JoinAnswer,
   ReceivedEvent,
   MemberEvent,
   PoolEncryption,

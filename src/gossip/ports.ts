@@ -202,11 +202,8 @@ export interface PoolSettings {
   readonly snapshotFile: string | undefined
   /** Rejoin the known members at the next start even after a graceful leave. */
   readonly rejoinAfterLeave: boolean
-  /**
-   * Returns why a member must not be admitted, for example because it is in another datacenter, or undefined.
-   * `isJoin`: it is only in the state of a pool that may yet be refused as a whole.
-   */
-  readonly refuse: (member: PoolMember, isJoin?: boolean) => string | undefined
+  /** Returns why a member must not be admitted, for example because it is in another datacenter, or undefined. */
+  readonly refuse: (member: PoolMember) => string | undefined
   /**
    * Returns why a join must fail although some members could be admitted, or
    * undefined. Receives the live members of both sides.
@@ -218,6 +215,8 @@ export interface PoolSettings {
    * Without this callback, the conflict is only logged.
    */
   readonly nameLost?: (holder: Address) => void
+  /** Called for each claim to our name from another address, which may be ours from before a restart. */
+  readonly nameClaimed?: (claimant: PoolMember) => void
   /** Without this, or without any key, messages are sent unencrypted and encrypted ones are refused. */
   readonly encryption?: PoolEncryption
   /** Messages with another label are ignored. Up to 255 bytes. */
@@ -246,9 +245,9 @@ export interface GossipPool {
   onEvent(listener: (event: MemberEvent) => void): () => void
   /**
    * Joins each address: `host`, `host:port`, or a name with several addresses. Resolves with the number of
-   * members reached. If there were none, rejects with a reason for each address.
+   * members reached. If there were none, rejects with a reason for each address. `onAnswer` sees each answer before it is merged or refused.
    */
-  join(addresses: readonly string[]): Promise<number>
+  join(addresses: readonly string[], onAnswer?: (answer: JoinAnswer) => void): Promise<number>
   /** Announces that we are leaving, and waits until that has spread. Call `stop` afterwards. */
   leave(): Promise<void>
   /** Asks the others to wait `restartGraceMs` before they count us as failed. Call `stop` afterwards. */
@@ -291,4 +290,11 @@ export interface GossipPool {
    * a failure unless `leave` was called before.
    */
   stop(): Promise<void>
+}
+
+export interface JoinAnswer {
+  /** The address that was contacted. Behind a load balancer, no member has it. */
+  readonly from: Address
+  /** The live members of the pool there. */
+  readonly members: readonly PoolMember[]
 }

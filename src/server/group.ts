@@ -23,14 +23,14 @@ export interface RaftGroup {
 export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promise<RaftGroup> {
   const { config, state } = parts
   const { clock, metrics } = parts.tools
-  const { servers, link } = parts.network
+  const { servers } = parts.network
   const log = parts.tools.log.child({ area: 'server' })
   const timeline = new Timeline(clock)
   const address = formatAddress({ host: config.advertiseHost, port: config.ports.server })
   const agreement = new Agreement({
     state,
     servers,
-    link,
+    nodeName: config.nodeName,
     clock,
     address,
     foundsAlone: config.bootstrapExpect === 1,
@@ -44,7 +44,10 @@ export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promi
   const clocks = new ClockCheck({ raft, ask, servers, clock, wallNowMs: Date.now })
   shutdown.push(() => clocks.stop())
   const levels = new FormatLevels({ raft, state, servers, clock, log })
-  const autopilot = new Autopilot({ raft, state, servers, levels, clock, log }, config.autopilot)
+  const autopilot = new Autopilot(
+    { raft, state, servers, levels, clock, log, yields: () => agreement.yields },
+    config.autopilot,
+  )
   measureGroup(autopilot, { raft, metrics })
   return { raft, levels, autopilot, timeline, agreement, clocks, ask }
 }

@@ -1,5 +1,4 @@
 /** Exposes a server to the rest of its agent, which knows nothing about Raft. */
-import type { Listeners } from '../base/listeners.ts'
 import { stopAll } from '../base/stop.ts'
 import type { OwnServer, ServerStatus } from '../ports/own-server.ts'
 import type { RaftServer } from '../raft/index.ts'
@@ -13,16 +12,18 @@ import { prepareStop, type StopParts } from './raft-group/orderly-stop.ts'
 interface Parts extends StopParts {
   readonly state: StateReader
   readonly quota: Pick<StateQuota, 'report'>
-  readonly withholdings: Listeners
+  readonly agreement: Pick<RaftGroup['agreement'], 'changes' | 'yields'>
   readonly ask: RaftGroup['ask']
 }
 
+const withoutLeader: Partial<ServerStatus> = { role: 'Follower', hasLeader: false, leaderAddress: undefined }
+
 export function ownServer(parts: Parts): OwnServer {
-  const { raft, state, quota, servers, withholdings, clock, log } = parts
+  const { raft, state, quota, servers, agreement, clock, log } = parts
   return {
     clusterId: () => state.metadata('cluster-id'),
     hasState: () => raft.hasState(),
-    status: () => statusOf(raft, state),
+    status: () => ({ ...statusOf(raft, state), ...(agreement.yields && withoutLeader) }),
     onNewLeader(listener) {
       let known: string | undefined
       raft.onStatus(({ leader }) => {
@@ -30,7 +31,7 @@ export function ownServer(parts: Parts): OwnServer {
         known = leader
       })
     },
-    onChange: (listener) => stopAll([raft.onStatus(listener), withholdings.add(listener)]),
+    onChange: (listener) => stopAll([raft.onStatus(listener), agreement.changes.add(listener)]),
     quota: () => quota.report(),
     prepareLeave: (pool, force) => prepareLeave(parts, pool, force),
     prepareStop: (pool, leaves) => prepareStop(parts, pool, leaves),

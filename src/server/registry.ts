@@ -61,8 +61,7 @@ interface RegistryParts {
   readonly group: RaftGroup
   readonly state: StateStore
   readonly router: DatacenterRouter
-  /** Awaited while a new cluster has not restored its `bootstrap_snapshot`. */
-  readonly snapshot: { isAwaited(): boolean }
+  readonly isCaughtUp: () => boolean
   readonly classify: (request: ApiRequest) => ClassifiedRequest
   /** Resolves when the gossip pools are open. */
   readonly pools: Promise<Pools>
@@ -193,7 +192,7 @@ export class ServerRegistry implements Registry {
   }
 
   isCaughtUp(): boolean {
-    return this.#raft.isCaughtUp() && !this.#parts.snapshot.isAwaited()
+    return this.#parts.isCaughtUp()
   }
 
   /**
@@ -306,10 +305,13 @@ export class ServerRegistry implements Registry {
 
   raft(): RaftView {
     const { servers } = this.#parts.network
-    const { configuration, leader, commit, lastIndex, id: self } = this.#raft.status()
+    const { agreement } = this.#parts.group
+    const { configuration, leader: elected, commit, lastIndex, id: self } = this.#raft.status()
+    const leader = agreement.yields ? undefined : elected
     const replicas = this.#raft.replicas()
     const leading = configuration.servers.find(({ id }) => id === leader)
     return {
+      process: agreement.peers?.process ?? '',
       leaderAddress: leading ? servers.addressOf(leading.id, leading.address) : '',
       index: commit,
       servers: configuration.servers.map(({ id, address, voter }) => ({

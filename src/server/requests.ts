@@ -27,12 +27,11 @@ interface RouterParts {
   readonly network: Pick<Network, 'link' | 'credentials' | 'datacenters'>
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
   readonly state: Pick<StateReader, 'access'>
-  readonly raft: Pick<RaftServer, 'isCaughtUp'>
-  readonly snapshot: Pick<BootstrapSnapshot, 'isAwaited'>
+  readonly isCaughtUp: () => boolean
 }
 
 export function openRouter(
-  { datacenter, tools: { clock, log }, network, elsewhere, state, raft, snapshot }: RouterParts,
+  { datacenter, tools: { clock, log }, network, elsewhere, state, isCaughtUp }: RouterParts,
   shutdown: Shutdown,
 ): DatacenterRouter {
   const { link, credentials, datacenters } = network
@@ -42,7 +41,6 @@ export function openRouter(
   const hashOf = (text: string): string => hash('sha256', text, 'base64')
   const isLocalToken = (secret: string): boolean =>
     findToken(state.access, secret, { hashOf, nowMs: Date.now() })?.isLocal ?? false
-  const isCaughtUp = (): boolean => raft.isCaughtUp() && !snapshot.isAwaited()
   return new DatacenterRouter({ datacenters, link, reachability, elsewhere, isLocalToken, isCaughtUp })
 }
 
@@ -55,7 +53,8 @@ interface RequestParts extends StampParts {
   readonly network: Pick<Network, 'link' | 'servers'>
   readonly raft: RaftServer
   readonly router: DatacenterRouter
-  readonly snapshot: Pick<BootstrapSnapshot, 'isAwaited' | 'refuseUntilRestored'>
+  readonly snapshot: Pick<BootstrapSnapshot, 'refuseUntilRestored'>
+  readonly isCaughtUp: () => boolean
   readonly agreement: Pick<Agreement, 'refuseForOtherCluster'>
 }
 
@@ -72,7 +71,7 @@ export type ServerLayers = Readonly<
 >
 
 export function createLayers(parts: RequestParts): ServerLayers {
-  const { limits, raft, router, snapshot, agreement } = parts
+  const { limits, raft, router, snapshot, agreement, isCaughtUp } = parts
   const { holdMs } = parts.config
   const { clock, log, metrics } = parts.tools
   const { link, servers } = parts.network
@@ -85,8 +84,7 @@ export function createLayers(parts: RequestParts): ServerLayers {
     withinRates: (next) =>
       withinRates(next, { clock, log, metrics, requests: () => limits().requests, leads }),
     refuseForOtherCluster: agreement.refuseForOtherCluster,
-    untilCaughtUp: (next) =>
-      untilCaughtUp(next, { raft, link, servers, clock, awaitsSnapshot: snapshot.isAwaited }, holdMs),
+    untilCaughtUp: (next) => untilCaughtUp(next, { raft, link, servers, clock, isCaughtUp }, holdMs),
     toLeader: (next) => serverHandler({ ...forwarding, api: snapshot.refuseUntilRestored(next) }, { holdMs }),
     atMostOnce: (next) => new AtMostOnce(next, parts, holdMs).handle,
   }

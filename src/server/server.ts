@@ -2,6 +2,7 @@
 import { Server as GrpcServer } from '@grpc/grpc-js'
 import { Shutdown } from '../base/shutdown.ts'
 import type { Logger } from '../base/logger.ts'
+import type { Joiners } from '../agent/membership/join-cluster.ts'
 import type { Pools } from '../agent/membership/pools.ts'
 import type { Network } from '../agent/network.ts'
 import { countedRequests, measureState } from '../agent/telemetry/registry.ts'
@@ -68,7 +69,7 @@ export interface OpenServer<Api extends ServerApi> {
   /** Handles any request for the registry: here, at the leader, or in another datacenter. */
   readonly handler: ClassifiedHandler
   /** The second phase: starts everything that needs gossip. */
-  joinCluster(pools: Pools): void
+  joinCluster(pools: Pools, joiners: Joiners): void
   stop(): Promise<void>
 }
 
@@ -97,14 +98,16 @@ async function open<Api extends ServerApi>(
   const group = await openGroup({ ...parts, grpc, state, receipts }, shutdown)
   const { raft } = group
   const snapshot = bootstrapSnapshot(parts, { raft, state, log })
+  /** Whether this server may answer from its own state. */
+  const isCaughtUp = (): boolean => raft.isCaughtUp() && !snapshot.isAwaited()
   const router = openRouter(
-    { datacenter: config.datacenter, tools, network, elsewhere, state, raft, snapshot },
+    { datacenter: config.datacenter, tools, network, elsewhere, state, isCaughtUp },
     shutdown,
   )
   const gossip = Promise.withResolvers<Pools>()
   const pools = gossip.promise
   const registry = new ServerRegistry(
-    { nodeId, limits, tools, network, resources, group, state, router, classify, pools, snapshot },
+    { nodeId, limits, tools, network, resources, group, state, router, classify, pools, isCaughtUp },
     { holdMs: config.holdMs, raftMultiplier: config.raftMultiplier, nodeName: config.nodeName },
   )
   const { quota, sessions } = registry
@@ -113,7 +116,7 @@ async function open<Api extends ServerApi>(
   addConditions(resources.conditions, group, registry)
 
   const api = await parts.openApi(registry)
-  const layers = createLayers({ ...parts, ...group, tools, router, snapshot, state, receipts })
+  const layers = createLayers({ ...parts, ...group, tools, router, snapshot, state, receipts, isCaughtUp })
   const handler = parts.stackLayers(layers, api.handler)
   const fromAgents = api.fromAgents(handler)
   const answer = countedRequests((request) => fromAgents(classify(request)), metrics)
@@ -128,18 +131,17 @@ async function open<Api extends ServerApi>(
     if (!raft.conditions().some(({ code }) => code === 'diverged')) throw error
   })
 
-  const { withholdings } = group.agreement
-  const self = ownServer({ ...network, ...group, state, quota, withholdings, clock, log })
+  const self = ownServer({ ...network, ...group, state, quota, clock, log })
   return {
     self,
     registry,
     api,
     handler,
-    joinCluster(opened) {
+    joinCluster(opened, joiners) {
       gossip.resolve(opened)
       const ask = (request: ApiRequest) => handler(classify(request))
       const taskParts = { config, tools, network, group, registry, snapshot, pools: opened, ask, refused }
-      shutdown.push(startTasks({ ...taskParts, conditions: resources.conditions }, api.tasks))
+      shutdown.push(startTasks({ ...taskParts, joiners, conditions: resources.conditions }, api.tasks))
     },
     async stop() {
       // Saves writers from waiting for an election.

@@ -1,9 +1,9 @@
 /** What a server does in the background once its gossip pools are open. */
 import { stopAll, type Stop } from '../base/stop.ts'
-import { joinOnce } from '../agent/membership/joiner.ts'
+import type { Joiners } from '../agent/membership/join-cluster.ts'
 import { outdatedHealth } from '../agent/membership/outdated-health.ts'
 import type { Pools } from '../agent/membership/pools.ts'
-import { clusterTag, foundedTag, setTagsIfRoom, yieldsTag } from '../agent/membership/tags.ts'
+import { clusterTag, copyTag, foundedTag, publishTag, yieldsTag } from '../agent/membership/tags.ts'
 import type { Network } from '../agent/network.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { GossipPool } from '../gossip/index.ts'
@@ -15,8 +15,9 @@ import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.
 import { coreLeaderTasks, whileLeader } from './leader/leader.ts'
 import { TaskLoop, type Repeat } from './leader/task-loop.ts'
 import { gatherNeighbours } from './neighbours.ts'
+import { withOwnMembers } from './own-members.ts'
 import { handoverTask } from './quota/handover.ts'
-import { foundedAt } from './raft-group/agreement/cluster-check.ts'
+import { foundedAt } from './raft-group/founded-at.ts'
 import { bootstrapWhenComplete } from './raft-group/bootstrap.ts'
 import { warnOfRemoval } from './raft-group/departure.ts'
 import { warnOfForeign } from './raft-group/foreign-servers.ts'
@@ -52,25 +53,27 @@ interface TaskParts {
   readonly registry: ServerRegistry
   readonly snapshot: BootstrapSnapshot
   readonly pools: Pools
+  readonly joiners: Joiners
   readonly ask: ApiHandler
   readonly refused: Pick<RefusedResults, 'nodes'>
 }
 
 export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): Stop {
-  const { config, registry, snapshot, pools, ask } = parts
+  const { config, registry, snapshot, pools, joiners, ask } = parts
   const { clock, log } = parts.tools
   const { link, servers } = parts.network
-  const { raft, levels, autopilot, clocks } = parts.group
+  const { raft, levels, autopilot, clocks, agreement } = parts.group
   const { datacenter, bootstrapExpect, raftMultiplier } = config
   const { lan: pool, wan } = pools
+  const ownPool = withOwnMembers(pool, agreement)
   const loop = new TaskLoop({ state: registry.state, clock, log })
   const { repeat } = loop
   const { reportedConditions: reported } = registry
   parts.conditions.add(() => [
     ...loop.conditions(),
-    ...outdatedHealth(pool, reported.groups(), parts.refused.nodes()),
+    ...outdatedHealth(ownPool, reported.groups(), parts.refused.nodes()),
   ])
-  const repair = new GossipRepair({ raft, servers, pool, clock, log }, config)
+  const repair = new GossipRepair({ raft, servers, pool, clock, joiner: joiners.lan })
   parts.conditions.add(() => repair.conditions())
   const leaderTasks = [
     ...coreLeaderTasks(
@@ -79,7 +82,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
         registry,
         autopilot,
         sessions: registry.sessions,
-        pool,
+        pool: ownPool,
         repeat,
         clock,
         log,
@@ -103,7 +106,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   return stopAll([
     snapshot.announceIn(pool),
     publishCluster(registry.state, pools),
-    publishYielding(parts.group.agreement, pool),
+    publishAgreement(agreement, pool),
     levels.follow(),
     repair.start(),
     ...features.map((feature) => feature.whileServer?.({ pool, wan, ask })),
@@ -115,23 +118,23 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
     warnOfRemoval(raft, pool, log),
     warnOfForeign({ pool, servers, log }),
     warnOfLeaderLoss({ raft, servers, conditions: parts.conditions, clock, log, raftMultiplier }),
-    wan && gatherNeighbours({ lan: pool, wan, datacenter, clock, log }),
+    wan && joiners.wan && gatherNeighbours({ lan: pool, wan, joiner: joiners.wan, datacenter }),
     bootstrapExpect > 0
       ? bootstrapWhenComplete(
-          { raft, pool, servers, link, join: () => joinOnce(pool, config), clock, log },
+          { raft, pool, servers, link, join: () => joiners.lan.joinOnce(), clock, log },
           bootstrapExpect,
         )
       : undefined,
   ])
 }
 
-function publishYielding(agreement: RaftGroup['agreement'], pool: GossipPool): Stop {
-  return agreement.withholdings.add(() => {
-    const { [yieldsTag]: published, ...tags } = pool.self().tags
-    if (agreement.yields === (published !== undefined)) return
-    // Client agents are rejected anyway.
-    setTagsIfRoom(pool, agreement.yields ? { ...tags, [yieldsTag]: '1' } : tags)
-  })
+function publishAgreement(agreement: RaftGroup['agreement'], pool: GossipPool): Stop {
+  const publish = (): void => {
+    publishTag(pool, yieldsTag, agreement.yields ? '1' : undefined)
+    publishTag(pool, copyTag, agreement.copy)
+  }
+  publish()
+  return agreement.changes.add(publish)
 }
 
 /** Publishes the ID of our cluster in the gossip pools as soon as it is known. */

@@ -25,19 +25,17 @@ interface Parts {
   readonly link: Pick<AgentLink, 'request'>
   readonly servers: Pick<ServerDirectory, 'alive' | 'addressOf'>
   readonly clock: Clock
-  /** True while a new cluster has not restored its `bootstrap_snapshot`. */
-  readonly awaitsSnapshot?: () => boolean
+  readonly isCaughtUp: () => boolean
 }
 
 /** `holdMs`: how long a read waits until this server or another one has the state. */
 export function untilCaughtUp(here: ClassifiedHandler, parts: Parts, holdMs: number): ClassifiedHandler {
-  const { raft, clock, awaitsSnapshot } = parts
-  const hasState = (): boolean => raft.isCaughtUp() && !awaitsSnapshot?.()
+  const { clock, isCaughtUp } = parts
 
   const readElsewhere = async (request: ClassifiedRequest): Promise<ApiReply> => {
     const deadlineMs = clock.nowMs() + (request.route.failsFast ? 0 : holdMs)
     const isOver = (): boolean => clock.nowMs() >= deadlineMs || request.cancellation.cancelled
-    while (!hasState()) {
+    while (!isCaughtUp()) {
       for (const address of serversWithState(parts)) {
         const reply = await ask(parts.link, address, request)
         if (reply) return reply
@@ -50,7 +48,7 @@ export function untilCaughtUp(here: ClassifiedHandler, parts: Parts, holdMs: num
   }
 
   return (request) => {
-    if (hasState() || request.route.needsNoState || needsLeader(request)) return here(request)
+    if (isCaughtUp() || request.route.needsNoState || needsLeader(request)) return here(request)
     // Two empty servers must not pass a request back and forth.
     if (request.headers[forwardedHeader]) return Promise.resolve(replyOf(failure('raft.no-leader')))
     return readElsewhere(request)

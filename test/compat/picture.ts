@@ -5,6 +5,7 @@ import {
   foundedTag,
   formatTag,
   releaseTag,
+  usesTag,
   versionsTag,
 } from '../../src/agent/membership/tags.ts'
 import type { ApiResponse } from '../../src/api/client/client.ts'
@@ -114,7 +115,15 @@ function plain(value: unknown, known: Known): unknown {
 const counters = new Set(['Index', 'LastIndex', 'LastTerm', 'LTime', 'SerialNumber'])
 
 /** By which our agents know each other. Nobody else looks at them. */
-const ownTags = new Set<string>([capacityTag, clusterTag, foundedTag, formatTag, releaseTag, versionsTag])
+const ownTags = new Set<string>([
+  capacityTag,
+  clusterTag,
+  foundedTag,
+  formatTag,
+  releaseTag,
+  usesTag,
+  versionsTag,
+])
 
 function withoutOwnTags(tags: object): object {
   return Object.fromEntries(Object.entries(tags).filter(([name]) => !ownTags.has(name)))

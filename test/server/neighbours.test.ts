@@ -1,4 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { Joiner } from '../../src/agent/membership/joiner.ts'
+import { stopAll } from '../../src/base/stop.ts'
 import { gatherNeighbours } from '../../src/server/neighbours.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { ManualClock } from '../support/manual-clock.ts'
@@ -16,7 +18,12 @@ beforeEach(() => {
   lan = new FakePool(serverMember('a', 'dc1', { tags }))
   wan = new FakePool(serverMember('a.dc1', 'dc1'))
   clock = new ManualClock()
-  stop = gatherNeighbours({ lan: lan.pool, wan: wan.pool, datacenter: 'dc1', clock, log: silentLogger })
+  const parts = { pool: wan.pool, isComplete: () => true, clock, log: silentLogger, giveUp: () => {} }
+  const joiner = new Joiner(parts, { retryJoin: [], retryIntervalMs: 30_000, retryMax: 0 })
+  stop = stopAll([
+    gatherNeighbours({ lan: lan.pool, wan: wan.pool, datacenter: 'dc1', joiner }),
+    joiner.start(),
+  ])
 })
 afterEach(() => {
   stop()

@@ -24,8 +24,8 @@ function emptyServer(
   }))
   const parts = {
     clock,
+    isCaughtUp: () => state.isCaughtUp,
     raft: {
-      isCaughtUp: () => state.isCaughtUp,
       status: () => ({ id: 'self', leader, leaderAddress: leader }),
       onStatus: () => () => {},
     },

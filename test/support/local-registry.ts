@@ -195,6 +195,6 @@ export class LocalRegistry implements Registry {
       voter: true,
       lastIndex: this.index,
     }
-    return { leaderAddress: server.address, index: 3, servers: [server] }
+    return { process: 'local', leaderAddress: server.address, index: 3, servers: [server] }
   }
 }

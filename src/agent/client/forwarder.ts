@@ -19,10 +19,9 @@ import {
   wasWithLeader,
 } from '../../ports/request.ts'
 import { forCluster, needsLeader, type ClassifiedHandler, type ClassifiedRequest } from '../../ports/route.ts'
-import type { ServerDirectory } from '../membership/server-directory.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import { TokenBucket, type Rate } from '../token-bucket.ts'
-import { ClusterChoice } from './cluster-choice.ts'
+import type { ClusterChoice } from './cluster/choice.ts'
 import { LeaderProbes } from './leader-probes.ts'
 import { ServerMonitor } from './server-monitor.ts'
 import { isLongRunning, withTimeout } from './with-timeout.ts'
@@ -32,7 +31,7 @@ import { codeOf } from '../../base/error-code.ts'
 
 interface ForwarderParts {
   readonly link: AgentLink
-  readonly servers: ServerDirectory
+  readonly servers: Pick<ClusterChoice, 'alive' | 'byId' | 'clusterId'>
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
@@ -90,7 +89,6 @@ export class Forwarder {
   readonly #settings: ForwarderSettings
   readonly #bucket: TokenBucket
   readonly #exceeded: Meter
-  readonly #cluster = new ClusterChoice()
   #server: ServerMember | undefined
   /** The server that responded last. Only its loss is logged, not that of each server tried after it. */
   #proven: ServerMember | undefined
@@ -256,13 +254,13 @@ export class Forwarder {
   }
 
   #servers(): readonly ServerMember[] {
-    return this.#cluster.among(this.#parts.servers.alive())
+    return this.#parts.servers.alive()
   }
 
   #addressed(request: ClassifiedRequest, server: ServerMember): ClassifiedRequest {
     const mayBeAnother =
       server.expect === 1 && this.#servers().length > 1 && this.#parts.elsewhere(request) === undefined
-    return mayBeAnother ? forCluster(request, this.#cluster.id) : request
+    return mayBeAnother ? forCluster(request, this.#parts.servers.clusterId) : request
   }
 
   /** True if the server reports no leader, since only that server may be cut off. This does not apply to another datacenter. */

@@ -4,7 +4,7 @@ import { roundTripMs } from '../../base/coordinate.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { NodeCoordinate } from '../../state/records.ts'
-import { KnownDatacenters } from './known-datacenters.ts'
+import { KnownDatacenters, type Datacenter } from './known-datacenters.ts'
 import { DuplicateDatacenters, type Cluster } from './duplicate-datacenters.ts'
 import { serverOf, type ServerMember } from './tags.ts'
 
@@ -32,7 +32,7 @@ export class DatacenterDirectory {
   follow(parts: DirectoryParts): void {
     const { pool } = parts
     const duplicates = new DuplicateDatacenters(this.here, parts)
-    this.#known = new KnownDatacenters(parts)
+    this.#known = new KnownDatacenters(this.here, parts)
     const read = (): void => {
       const members = pool.members().filter(({ status }) => status !== 'left')
       const byDatacenter = Map.groupBy(members, ({ tags }) => tags['dc'] ?? '')
@@ -40,7 +40,7 @@ export class DatacenterDirectory {
         [...byDatacenter].map(([name, found]) => [name, found.flatMap((member) => serverOf(member) ?? [])]),
       )
       duplicates.update(this.#servers)
-      this.#updateKnown()
+      this.#known?.refresh()
     }
     this.#pool = pool
     this.#duplicates = duplicates
@@ -53,10 +53,7 @@ export class DatacenterDirectory {
    * have the same datacenter name. Undefined if the datacenter does not exist.
    */
   clusters(datacenter: string): readonly Cluster[] | undefined {
-    if (!this.#servers.has(datacenter)) {
-      this.#updateKnown()
-      return this.#known?.isMissing(datacenter) ? [] : undefined
-    }
+    if (!this.#servers.has(datacenter)) return this.missing().includes(datacenter) ? [] : undefined
     return this.#duplicates?.inOrder(datacenter).map(({ id, servers }) => ({
       id,
       servers: this.#nearestFirst(servers.filter(({ status }) => status === 'alive')),
@@ -85,8 +82,11 @@ export class DatacenterDirectory {
 
   /** The datacenters that are known to exist, but of which gossip has reported no server yet. */
   missing(): string[] {
-    this.#updateKnown()
-    return this.#known?.missing() ?? []
+    return this.others().flatMap(({ name, status }) => (status === 'missing' ? name : []))
+  }
+
+  others(): readonly Datacenter[] {
+    return this.#known?.refresh() ?? []
   }
 
   /** Servers that reported a coordinate, including this agent, by their names in their own datacenter. */
@@ -96,15 +96,6 @@ export class DatacenterDirectory {
         const coordinate = this.#pool?.coordinateOf(node)
         return coordinate ? [{ datacenter, node: node.slice(0, -datacenter.length - 1), coordinate }] : []
       }),
-    )
-  }
-
-  #updateKnown(): void {
-    if (!this.#pool || !this.#known) return
-    this.#known.hear(this.#pool.rumors())
-    this.#known.update(
-      [...this.#servers.keys()].filter((name) => name !== this.here),
-      this.#pool.members().flatMap(({ tags }) => tags['dc'] ?? []),
     )
   }
 

@@ -1,51 +1,103 @@
-/** Decides which pools an agent keeps trying to join, and when it has succeeded. */
+/** Creates the join loop of each pool, and tells it whom every agent needs. Servers add their voters and neighbours. */
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { AgentConfig } from '../../config/config.ts'
-import type { PoolMember } from '../../gossip/index.ts'
+import type { Joining } from '../../config/joining.ts'
+import type { GossipPool } from '../../gossip/index.ts'
 import type { OwnServer } from '../../ports/own-server.ts'
 import type { Tools } from '../../ports/tools.ts'
+import type { ClusterChoice } from '../client/cluster/choice.ts'
+import type { Network } from '../network.ts'
 import { isComplete } from './formation.ts'
-import { keepJoining, rejoinWhenLost, rejoinWhileCutOff } from './joiner.ts'
+import { Joiner, type Missing } from './joiner.ts'
+import type { Datacenter } from './known-datacenters.ts'
 import type { Pools } from './pools.ts'
-import type { ServerDirectory } from './server-directory.ts'
+import { serversBehind } from './tags.ts'
 
 interface Parts {
   readonly config: AgentConfig
   readonly tools: Pick<Tools, 'clock' | 'log'>
   readonly pools: Pools
-  readonly servers: ServerDirectory
+  readonly network: Pick<Network, 'servers' | 'datacenters' | 'choice'>
   /** Undefined on a client agent. */
   readonly server: Pick<OwnServer, 'hasState' | 'status'> | undefined
   /** Called after the last allowed attempt. */
   readonly onFatal: (error: Error) => void
 }
 
-export function joinOthers({ config, tools, pools, servers, server, onFatal: giveUp }: Parts): Stop {
-  const { clock, log } = tools
-  const { lan, wan } = pools
+export interface Joiners {
+  readonly lan: Joiner
+  readonly wan: Joiner | undefined
+  start(): Stop
+}
+
+/** How long a client agent without a saved cluster waits for its join addresses. It covers one lost packet of a TCP handshake. */
+const firstAnswerMsMax = 1_500
+
+export function createJoiners(parts: Parts): Joiners {
+  const { config, pools } = parts
+  const { choice } = parts.network
+  const lan = lanJoiner(parts)
+  const wan = pools.wan && config.wan && wanJoiner(parts, pools.wan, config.wan)
+  return {
+    lan,
+    wan,
+    start: () => stopAll([choice && awaitFirstAnswer(parts, choice), lan.start(), wan?.start()]),
+  }
+}
+
+function lanJoiner({ config, tools, pools: { lan: pool }, network, server, onFatal: giveUp }: Parts): Joiner {
+  const { servers, choice } = network
   // If servers share an address, each attempt may reach another server, or a client.
   const hasCluster = (): boolean => (server?.hasState() ? server.status().hasLeader : isComplete(servers))
-  const isJoined = (): boolean => lan.members().length > 1 && hasCluster()
-  const stops = [keepJoining({ pool: lan, isJoined, isClient: !server, clock, log, giveUp }, config)]
-  const hasServers = (): boolean => servers.alive().length > 0
-  if (!server) stops.push(rejoinWhenLost({ pool: lan, isJoined: hasServers, clock, log }, config))
-  if (wan && config.wan) {
-    // Servers of our own datacenter may be among the addresses, but the others are needed.
-    const others = (): PoolMember[] => wan.members().filter(({ tags }) => tags['dc'] !== config.datacenter)
-    const parts = { pool: wan, clock, log: log.child({ area: 'wan' }) }
-    stops.push(
-      keepJoining({ ...parts, isJoined: () => others().length > 0, giveUp }, config.wan),
-      rejoinWhenLost({ ...parts, isJoined: () => isEachDatacenterAlive(others()) }, config.wan),
-      rejoinWhileCutOff({ ...parts, isJoined: () => others().some(isAlive) }, config.wan),
-    )
-  }
-  return stopAll(stops)
+  const joiner = new Joiner(
+    {
+      ...tools,
+      pool,
+      giveUp,
+      isComplete: () => pool.members().length > 1 && hasCluster(),
+      onAnswer: (answer) => servers.reached.notify(serversBehind(answer)),
+      onAttempt: () => choice?.settle(),
+    },
+    config,
+  )
+  // Restarted servers may not know this agent. Gossip only tries their old addresses, and not at all after they have left.
+  if (choice)
+    joiner.add(() => (choice.hasServers || servers.foreign().length > 0 ? [] : [{ name: 'a server' }]))
+  return joiner
 }
 
-/** A datacenter counts until its servers are pruned or reaped. */
-export function isEachDatacenterAlive(members: readonly PoolMember[]): boolean {
-  const datacenters = Map.groupBy(members, ({ tags }) => tags['dc'])
-  return [...datacenters.values()].every((servers) => servers.some(isAlive))
+function awaitFirstAnswer({ config, tools, network }: Parts, choice: ClusterChoice): Stop | undefined {
+  if (config.retryJoin.length > 0) return tools.clock.after(firstAnswerMsMax, () => choice.stopWaiting())
+  choice.settle()
+  if (!isComplete(network.servers))
+    tools.log.warn('this client agent knows no servers: set retry_join, or run proconsul join ADDRESS')
+  return undefined
 }
 
-const isAlive = ({ status }: PoolMember): boolean => status === 'alive'
+function wanJoiner(
+  { tools: { clock, log }, network: { datacenters }, onFatal: giveUp }: Parts,
+  pool: GossipPool,
+  joining: Joining,
+): Joiner {
+  // Servers of our own datacenter may be among the addresses, but the others are needed.
+  const hasOthers = (): boolean => datacenters.others().some(({ status }) => status !== 'missing')
+  const joiner = new Joiner(
+    { pool, isComplete: hasOthers, clock, log: log.child({ area: 'wan' }), giveUp },
+    joining,
+  )
+  joiner.add(() => lostDatacenters(datacenters.others(), pool.stats()['health_score'] !== '0'))
+  return joiner
+}
+
+/**
+ * While its probes fail, Lifeguard slows an agent down to one probe in eight intervals. So a server that is cut off may list the others
+ * as alive for minutes, while they forget it or are replaced.
+ */
+export function lostDatacenters(
+  others: readonly Datacenter[],
+  areProbesFailing: boolean,
+): readonly Missing[] {
+  return others
+    .filter(({ status }) => areProbesFailing || status !== 'alive')
+    .map(({ name, status }) => ({ name: `${name} (${status})` }))
+}

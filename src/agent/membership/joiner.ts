@@ -1,9 +1,10 @@
-/** Joins a gossip pool, however long the other members take to appear. */
+/** The join loop of a gossip pool. Its sources say who is missing, and it tries their addresses until nobody is. */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import { poll } from '../../base/poll.ts'
-import type { GossipPool } from '../../gossip/index.ts'
+import { stopAll, type Stop } from '../../base/stop.ts'
+import type { GossipPool, JoinAnswer } from '../../gossip/index.ts'
 import { isCloudSearch } from '../../config/clouds.ts'
 import type { Joining } from '../../config/joining.ts'
 import type { FindAll } from '../discovery/discover.ts'
@@ -11,18 +12,35 @@ import type { FindAll } from '../discovery/discover.ts'
 /** Agents that are started together find each other without waiting for a whole interval. */
 const firstIntervalMs = 500
 
-interface JoinerParts {
+export interface Missing {
+  /** A new name is tried at once, even if its address has been failing. */
+  readonly name: string
+  /** Without one, the configured addresses are tried. */
+  readonly address?: string
+}
+
+export interface JoinerParts {
   readonly pool: GossipPool
-  /** Whether the expected members are present. */
-  readonly isJoined: () => boolean
-  /** A client agent can do nothing without servers. */
-  readonly isClient?: boolean
+  /** Whether the members that a starting agent expects are present. */
+  readonly isComplete: () => boolean
   readonly clock: Clock
   readonly log: Logger
   /** Called after the last allowed attempt. */
   readonly giveUp: (error: Error) => void
+  /** Called for each configured address that answers. */
+  readonly onAnswer?: (answer: JoinAnswer) => void
+  /** Called after each attempt with the configured addresses. */
+  readonly onAttempt?: () => void
   /** Resolves cloud auto-join entries to addresses. */
   readonly findAll?: FindAll
+}
+
+/** Each address has its own attempts, so one that hangs delays no other. */
+interface Target {
+  names: readonly string[]
+  attempts: number
+  lastLogged?: string
+  cancelTimer?: Stop
 }
 
 /** Loaded on demand, because most clusters use static addresses. */
@@ -31,106 +49,115 @@ const findInClouds: FindAll = async (retryJoin, failed) => {
   return findAll(retryJoin, failed)
 }
 
-/** One attempt, whose failure `keepJoining` reports. */
-export async function joinOnce(pool: GossipPool, { retryJoin }: Pick<Joining, 'retryJoin'>): Promise<void> {
-  const targets = retryJoin.some(isCloudSearch)
-    ? findInClouds(retryJoin, () => {})
-    : Promise.resolve(retryJoin)
-  await targets.then((addresses) => pool.join(addresses)).catch(() => {})
-}
+export class Joiner {
+  readonly #parts: JoinerParts
+  readonly #joining: Joining
+  readonly #sources = new Set<() => readonly Missing[]>()
+  /** By address; undefined stands for the configured ones. */
+  readonly #targets = new Map<string | undefined, Target>()
+  #isRunning = false
+  /** Until a configured address has answered with the pool complete. Reaching our own address, or only some others, is not enough. */
+  #isStarting = true
+  #hasMet = false
+  #cloudFailure = ''
 
-/** Retries until it succeeds. The returned function stops it. */
-export function keepJoining(
-  { pool, isJoined, isClient = false, clock, log, giveUp, findAll: find = findInClouds }: JoinerParts,
-  { retryJoin, retryIntervalMs, retryMax }: Joining,
-): () => void {
-  let stopped = false
-  let cancelTimer = (): void => {}
-  let hasMet = false
-  let lastLogged = ''
-  let missed = ''
+  constructor(parts: JoinerParts, joining: Joining) {
+    this.#parts = parts
+    this.#joining = joining
+    this.add(() => (this.#isStarting ? [{ name: 'the cluster' }] : []))
+  }
 
-  const addresses = async (): Promise<readonly string[]> => {
+  /** A source is read at each event of the pool, at each `update`, and once per retry interval. */
+  add(source: () => readonly Missing[]): Stop {
+    this.#sources.add(source)
+    return () => void this.#sources.delete(source)
+  }
+
+  start(): Stop {
+    const { pool, clock } = this.#parts
+    const run = (isRunning: boolean): void => {
+      this.#isRunning = isRunning
+      this.update()
+    }
+    run(true)
+    return stopAll([
+      pool.onEvent(() => this.update()),
+      poll(clock, this.#joining.retryIntervalMs, async () => this.update()),
+      () => run(false),
+    ])
+  }
+
+  update(): void {
+    const missing = this.#isRunning ? [...this.#sources].flatMap((source) => source()) : []
+    const wanted = Map.groupBy(missing, ({ address }) => address)
+    if (this.#joining.retryJoin.length === 0) wanted.delete(undefined)
+    for (const [address, target] of this.#targets) {
+      const names = wanted.get(address)?.map(({ name }) => name)
+      if (names?.every((name) => target.names.includes(name))) target.names = names
+      else {
+        target.cancelTimer?.()
+        this.#targets.delete(address)
+      }
+    }
+    for (const [address, members] of wanted) {
+      if (this.#targets.has(address)) continue
+      const target: Target = { names: members.map(({ name }) => name), attempts: 0 }
+      this.#targets.set(address, target)
+      void this.#attempt(address, target)
+    }
+  }
+
+  /** Tries the configured addresses now. The loop reports failures. */
+  async joinOnce(): Promise<void> {
+    await this.#joinConfigured().catch(() => {})
+  }
+
+  async #attempt(address: string | undefined, target: Target): Promise<void> {
+    const { pool, clock, log, giveUp, onAttempt } = this.#parts
+    const { retryIntervalMs, retryMax } = this.#joining
+    const waitMs = Math.min(retryIntervalMs, firstIntervalMs * 2 ** target.attempts++)
+    const joining = address === undefined ? this.#joinConfigured().finally(onAttempt) : pool.join([address])
+    const error = await joining.then(
+      () => undefined,
+      (reason: Error) => reason,
+    )
+    this.update()
+    if (this.#targets.get(address) !== target) return
+    if (error && address === undefined && !this.#hasMet && retryMax > 0 && target.attempts >= retryMax) {
+      const reason = `no agent could be joined in ${retryMax} attempts; see -retry-max`
+      return giveUp(failure('agent.cannot-start', { reason }))
+    }
+    if (error && error.message !== target.lastLogged) {
+      const who = address === undefined ? 'any member' : target.names.join(', ')
+      log.warn(`could not join ${who} yet; retrying`, { reason: error.message })
+      target.lastLogged = error.message
+    }
+    target.cancelTimer = clock.after(waitMs, () => {
+      this.update()
+      if (this.#targets.get(address) === target) void this.#attempt(address, target)
+    })
+  }
+
+  async #joinConfigured(): Promise<void> {
+    const { pool, isComplete, onAnswer, log } = this.#parts
+    const reached = await pool.join(await this.#configuredAddresses(), onAnswer)
+    this.#hasMet ||= pool.members().length > 1
+    if (!this.#isStarting || !isComplete()) return
+    this.#isStarting = false
+    log.info('joined the cluster', { reached })
+  }
+
+  async #configuredAddresses(): Promise<readonly string[]> {
+    const { findAll = findInClouds, log } = this.#parts
+    const { retryJoin } = this.#joining
     if (!retryJoin.some(isCloudSearch)) return retryJoin
     const reasons: string[] = []
-    const found = await find(retryJoin, (reason) => reasons.push(reason))
+    const found = await findAll(retryJoin, (reason) => reasons.push(reason))
     const reason = reasons.join('; ')
     if (found.length === 0) throw new Error(reason)
-    if (reason !== '' && reason !== missed) log.error('cloud auto-join could not discover agents', { reason })
-    missed = reason
+    if (reason !== '' && reason !== this.#cloudFailure)
+      log.error('cloud auto-join could not discover agents', { reason })
+    this.#cloudFailure = reason
     return found
   }
-
-  const attempt = async (number: number): Promise<void> => {
-    const waitMs = Math.min(retryIntervalMs, firstIntervalMs * 2 ** (number - 1))
-    const again = (): void => {
-      if (!stopped) cancelTimer = clock.after(waitMs, () => void attempt(number + 1))
-    }
-    try {
-      const targets = await addresses()
-      if (stopped) return
-      const reached = await pool.join(targets)
-      hasMet ||= pool.members().length > 1
-      if (isJoined()) log.info('joined the cluster', { reached })
-      // Reaching our own address is also a success, as is reaching only some of the others. The rest may not have had
-      // a DNS name yet.
-      else again()
-    } catch (error) {
-      if (stopped) return
-      if (retryMax > 0 && number >= retryMax && !hasMet) {
-        const reason = `no agent could be joined in ${retryMax} attempts; see -retry-max`
-        return giveUp(failure('agent.cannot-start', { reason }))
-      }
-      const { message } = error as Error
-      if (message !== lastLogged) log.warn('could not join any member yet; retrying', { reason: message })
-      lastLogged = message
-      again()
-    }
-  }
-
-  if (retryJoin.length > 0) void attempt(1)
-  else if (isClient && !isJoined())
-    log.warn('this client agent knows no servers: set retry_join, or run proconsul join ADDRESS')
-  return () => {
-    stopped = true
-    cancelTimer()
-  }
-}
-
-/**
- * An agent that has lost members that it needs tries the addresses it joined at first. They may have been restarted
- * without knowing this agent. Gossip only tries their old addresses, infrequently, and not at all after they have left.
- * The returned function stops this.
- */
-export function rejoinWhenLost(
-  parts: Pick<JoinerParts, 'pool' | 'isJoined' | 'clock' | 'log'>,
-  joining: Joining,
-): () => void {
-  const giveUp = (): void => {}
-  let wasJoined = parts.isJoined()
-  let stop = (): void => {}
-  const forget = parts.pool.onEvent(() => {
-    if (parts.isJoined() === wasJoined) return
-    wasJoined = !wasJoined
-    stop()
-    if (!wasJoined) stop = keepJoining({ ...parts, giveUp }, { ...joining, retryMax: 0 })
-  })
-  return () => {
-    forget()
-    stop()
-  }
-}
-
-/**
- * While its probes fail, Lifeguard slows an agent down to one probe in eight intervals. So in the WAN pool, a server that is cut off may
- * count as joined for minutes, while the others forget it or are replaced. The returned function stops this.
- */
-export function rejoinWhileCutOff(
-  { pool, isJoined, clock }: Pick<JoinerParts, 'pool' | 'isJoined' | 'clock'>,
-  joining: Joining,
-): () => void {
-  if (joining.retryJoin.length === 0) return () => {}
-  return poll(clock, joining.retryIntervalMs, async () => {
-    if (isJoined() && pool.stats()['health_score'] !== '0') await joinOnce(pool, joining)
-  })
 }

@@ -7,6 +7,7 @@ import type { AgentConfig } from '../../config/config.ts'
 import { encryptionOf, type Keyrings } from '../link/credentials.ts'
 import type { SecurityMode } from '../../rpc/security-mode.ts'
 import type { Membership } from '../../ports/membership.ts'
+import type { ClusterChoice } from '../client/cluster/choice.ts'
 import { firstKeyTag } from './new-key.ts'
 import type { ServerDirectory } from './server-directory.ts'
 import {
@@ -15,9 +16,12 @@ import {
   refuseUnion,
   refuseWanMember,
   serverOf,
+  serversBehind,
+  shortId,
   tagsOf,
   tlsTag,
   tlsTagOf,
+  usesTag,
 } from './tags.ts'
 import { processTag, processTagOf } from './sync-requests.ts'
 
@@ -35,7 +39,9 @@ interface Owner {
   readonly clusterId: () => string | undefined
   /** Another agent in the cluster has our name. */
   readonly nameTaken: (error: Error) => void
-  readonly servers: Pick<ServerDirectory, 'refused'>
+  readonly servers: Pick<ServerDirectory, 'refused' | 'namesakes'>
+  /** Undefined on a server. */
+  readonly choice: ClusterChoice | undefined
   readonly keyrings: Keyrings
   readonly processSecret: string
   /** See `tlsTag`. */
@@ -77,7 +83,7 @@ async function nameFlags<T>(pool: 'lan' | 'wan', opening: Promise<T>): Promise<T
 
 function openLanPool(
   { clock, random, log }: PoolParts,
-  { config, nodeId, clusterId, nameTaken, servers, keyrings, processSecret, accepts }: Owner,
+  { config, nodeId, clusterId, nameTaken, servers, choice, keyrings, processSecret, accepts }: Owner,
 ): Promise<GossipPool> {
   const { datacenter, wan, gossip, nodeName } = config
   const cluster = clusterId()
@@ -94,6 +100,7 @@ function openLanPool(
         ...firstKeyTag(gossip.encryptKey, keyrings.lan),
         // The tag must be present at the first join, or another cluster would admit this server.
         ...(cluster !== undefined && { [clusterTag]: cluster }),
+        ...(choice?.clusterId !== undefined && { [usesTag]: shortId(choice.clusterId) }),
         ...(wan && { wan_join_port: String(wan.port) }),
       },
       bindHost: config.gossipHost,
@@ -102,17 +109,21 @@ function openLanPool(
       advertisePort: config.ports.gossipLan,
       snapshotFile: snapshotFile(config, 'local'),
       rejoinAfterLeave: config.rejoinAfterLeave,
-      refuse(member, isJoin = false) {
+      refuse(member) {
         const reason = refuseMember(member, {
           datacenter,
           clusterId: clusterId(),
           port: config.ports.gossipLan,
         })
         const server = reason !== undefined && member.tags['dc'] === datacenter && serverOf(member)
-        if (server) servers.refused.notify(server, isJoin)
-        return reason
+        if (server) servers.refused.notify(server)
+        return reason ?? choice?.refuseCopy(member)
       },
-      refuseUnion,
+      refuseUnion: (theirs, ours) => refuseUnion(theirs, ours, choice?.needs(theirs)),
+      nameClaimed(member) {
+        const server = serverOf(member)
+        if (server) servers.namesakes.notify(server)
+      },
       timing: gossip.lanTiming,
       encryption: { ...encryptionOf(config, 'lan'), ring: keyrings.lan },
       allowedNetworks: gossip.lanNetworks,
@@ -159,6 +170,7 @@ function snapshotFile({ dataDir }: AgentConfig, name: 'local' | 'remote'): strin
 export function membershipsOf(
   { lan, wan }: Pools,
   datacenter: string,
+  choice?: ClusterChoice,
 ): { readonly membership: Membership; readonly wan: Membership | undefined } {
   const nameInWan = (node: string): string => {
     const whole = `${node}.${datacenter}`
@@ -167,6 +179,7 @@ export function membershipsOf(
   return {
     membership: {
       ...membershipOf(lan),
+      join: (addresses) => lan.join(addresses, (answer) => choice?.noteManualJoin(serversBehind(answer))),
       /** A server has a name in each pool and is removed from both. */
       async forceLeave(node, prune) {
         const inWan = wan && knows(wan, nameInWan(node)) ? [wan.forceLeave(nameInWan(node), prune)] : []

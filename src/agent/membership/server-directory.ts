@@ -10,7 +10,12 @@ const isForeign = ({ tags }: PoolMember): boolean =>
 /** Consul servers are excluded: they accept neither our requests nor our log. */
 export class ServerDirectory {
   /** Notified of each server of this datacenter that gossip does not admit. */
-  readonly refused = new Listeners<[server: ServerMember, isJoin: boolean]>()
+  readonly refused = new Listeners<[server: ServerMember]>()
+  /** Notified of each server that claims this agent's name from another address. */
+  readonly namesakes = new Listeners<[server: ServerMember]>()
+  /** Notified of the servers behind each `retry_join` address that answers, even if the join is then refused. */
+  readonly reached = new Listeners<[servers: readonly ServerMember[]]>()
+  readonly changes = new Listeners()
   #foreign: readonly string[] = []
   #servers: ReadonlyMap<string, ServerMember> = new Map()
   /** Includes servers that gossip has removed, or whose name now belongs to another. */
@@ -49,6 +54,7 @@ export class ServerDirectory {
     for (const [id, server] of servers) this.#lastKnown.set(id, server)
     this.#servers = servers
     this.#foreign = foreign
+    this.changes.notify()
   }
 
   all(): Iterable<ServerMember> {

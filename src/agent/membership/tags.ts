@@ -3,7 +3,7 @@ import { formatAddress } from '../../base/net/address.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import { isFailure } from '../../base/failure.ts'
 import { firstLevel } from '../../base/format-level.ts'
-import type { GossipPool, PoolMember, PoolStatus } from '../../gossip/index.ts'
+import type { GossipPool, JoinAnswer, PoolMember, PoolStatus } from '../../gossip/index.ts'
 import type { Tagged } from '../../ports/own-server.ts'
 import type { SecurityMode } from '../../rpc/security-mode.ts'
 import type { VersionLimits } from '../../state/index.ts'
@@ -14,8 +14,30 @@ import { consulVersion, version } from '../../base/version.ts'
 export const clusterTag = 'cluster'
 /** Proconsul-only tag: when that cluster was formed, in seconds since 1970. */
 export const foundedTag = 'founded'
-/** Proconsul-only tag: set while a server rejects requests in favour of an older cluster. */
+/** Proconsul-only tag: set while a server rejects requests in favour of the cluster that it belonged to. */
 export const yieldsTag = 'yields'
+/** Proconsul-only tag: the address of a running copy of this server. */
+export const copyTag = 'copy'
+/** Proconsul-only tag: the `shortId` of the cluster that a client agent uses. Older servers would refuse a client with `clusterTag`. */
+export const usesTag = 'uses'
+/** Thousands of members gossip it, and it only has to tell a few clusters apart. */
+export const shortId = (cluster: string): string => cluster.slice(0, 8)
+
+/** The `shortId` of the cluster that a server or a client agent belongs to. */
+export function clusterOf({ tags }: PoolMember): string | undefined {
+  const id = tags[clusterTag] ?? tags[usesTag]
+  return id === undefined ? undefined : shortId(id)
+}
+
+/** The servers of the cluster that a join address belongs to. Empty if its answer does not tell. */
+export function serversBehind({ from, members }: JoinAnswer): readonly ServerMember[] {
+  const contact = members.find(({ host, port }) => host === from.host && port === from.port)
+  const named = contact && clusterOf(contact)
+  const servers = members
+    .flatMap((member) => serverOf(member) ?? [])
+    .filter(({ cluster }) => cluster !== '' && (named === undefined || shortId(cluster) === named))
+  return new Set(servers.map(({ cluster }) => cluster)).size === 1 ? servers : []
+}
 
 /** Proconsul-only tag: the newest format level that an agent can read. */
 export const formatTag = 'format'
@@ -152,6 +174,8 @@ export interface ServerMember {
   readonly founded: number
   /** See `yieldsTag`. */
   readonly yields?: boolean
+  /** See `copyTag`. */
+  readonly copy?: string | undefined
   readonly formatLevel: number
   /** How connections to it can be secured. Empty: not at all. */
   readonly accepts: readonly SecurityMode[]
@@ -179,7 +203,12 @@ export function serverOf({ name, host, status, tags }: PoolMember): ServerMember
   const accepts = (tags[tlsTag] || undefined)?.split(',') ?? []
   const versionLimits = limitsIn(tags[versionsTag])
   const limits = { versionLimits, capacity: parseCapacity(tags[capacityTag]), snapshot: tags[snapshotTag] }
-  const origin = { cluster, founded, ...(tags[yieldsTag] !== undefined && { yields: true }) }
+  const origin = {
+    cluster,
+    founded,
+    copy: tags[copyTag],
+    ...(tags[yieldsTag] !== undefined && { yields: true }),
+  }
   return { ...known, stopping, ...origin, formatLevel, accepts: accepts as SecurityMode[], ...limits }
 }
 
@@ -222,15 +251,12 @@ const otherData = (cluster: string, here: string): string =>
 
 type Members = readonly PoolMember[]
 
-/** Why two pools must not merge, even if some of their members could. */
-export function refuseUnion(theirs: Members, ours: Members): string | undefined {
-  return refuseTwins(theirs, ours) ?? refuseOtherCluster(theirs, ours)
+/** Why two pools must not merge, even if some of their members could. `isNeeded`: this client agent depends on their servers. */
+export function refuseUnion(theirs: Members, ours: Members, isNeeded = false): string | undefined {
+  return refuseTwins(theirs, ours) ?? (isNeeded ? undefined : refuseOtherCluster(theirs, ours))
 }
 
-/**
- * Clients belong to no cluster. Both clusters would accept them, and each of their requests would go to one or the
- * other.
- */
+/** In a merged pool, Consul agents would send each request to one cluster or the other. */
 function refuseOtherCluster(theirs: Members, ours: Members): string | undefined {
   const known = ours.flatMap(({ tags }) => tags[clusterTag] ?? [])
   const servers = theirs.flatMap(({ name, tags: { [clusterTag]: id } }) => (id ? [{ name, id }] : []))

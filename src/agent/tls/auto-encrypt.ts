@@ -11,7 +11,7 @@ import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
 import { apiRequest, type ApiHandler } from '../../ports/request.ts'
 import type { AutoEncrypt as AutoEncryptConfig } from '../../config/tls.ts'
 import type { AgentLink } from '../link/index.ts'
-import type { ServerDirectory } from '../membership/server-directory.ts'
+import type { ClusterChoice } from '../client/cluster/choice.ts'
 import { proofOf, type CertificateQuestion } from './client-authority.ts'
 
 /** Much shorter than the lifetime, because this host may have been suspended. */
@@ -27,7 +27,7 @@ const warnedMax = 100
 interface Parts {
   /** For connections without a certificate. */
   readonly link: Pick<AgentLink, 'request'>
-  readonly servers: Pick<ServerDirectory, 'alive'>
+  readonly servers: Pick<ClusterChoice, 'alive'>
   readonly ring: KeyRing | undefined
   readonly node: string
   readonly token: () => string

@@ -185,6 +185,13 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/internal/ui/nodes', internalUi.listNodes),
     get('/v1/internal/ui/node/', internalUi.readNode),
   ]),
+  get('/v1/internal/raft/identity', cluster.readIdentity, {
+    exposes: ['/v1/status/leader'],
+    needsNoState: true,
+    isRateExempt: true,
+    scope: 'cluster',
+    permission: 'none',
+  }),
   get('/v1/internal/raft/timeline', cluster.readTimeline, {
     exposes: ['/v1/operator/raft/configuration'],
     needsNoState: true,

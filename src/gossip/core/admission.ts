@@ -2,7 +2,7 @@
 import type { PoolMember, PoolSettings } from '../ports.ts'
 import { formatIp } from '../wire/ip.ts'
 import { decodeTags } from '../wire/serf-messages.ts'
-import type { Alive } from '../wire/swim-messages.ts'
+import { peerStates, type Alive, type NodeState } from '../wire/swim-messages.ts'
 import type { Peer, Versions } from './roster.ts'
 
 /**
@@ -72,6 +72,23 @@ type Described = Pick<Peer, 'name' | 'address' | 'tags' | 'versions'>
 export function describe(peer: Described, status: PoolMember['status']): PoolMember {
   const { name, address, tags, versions } = peer
   return { name, host: address.host, port: address.port, tags, status, versions }
+}
+
+export function describeCandidate({
+  name,
+  address,
+  tags = {},
+  versions = ownVersions,
+}: Candidate): PoolMember {
+  return describe({ name, address, tags, versions }, 'alive')
+}
+
+/** The live members in the state of another pool. */
+export function liveMembersIn(nodes: readonly NodeState[]): PoolMember[] {
+  return nodes
+    .filter(({ state }) => peerStates[state] === 'alive')
+    .flatMap((node) => readCandidate({ ...node, node: node.name }) ?? [])
+    .map(describeCandidate)
 }
 
 /** The member counts as dead until its first alive message is accepted. */

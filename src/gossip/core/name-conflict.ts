@@ -17,6 +17,7 @@ interface NameConflictParts {
   readonly self: () => PoolMember
   readonly find: (name: string) => PoolMember | undefined
   readonly lost: PoolSettings['nameLost']
+  readonly claimed: PoolSettings['nameClaimed']
 }
 
 /**
@@ -33,7 +34,8 @@ export class NameConflict {
   }
 
   /** Another member was seen with our name. */
-  detected(): void {
+  detected(claimant: PoolMember): void {
+    this.#parts.claimed?.(claimant)
     if (this.#asking || !this.#parts.lost) return
     this.#asking = true
     this.#parts.context.timers.after(settleMs, () => this.#ask())

@@ -17,7 +17,10 @@ import { Timers } from './timers.ts'
 import { lanTiming } from './timing.ts'
 
 export interface PoolCoreParts extends Pick<SerfParts, 'drops'> {
-  readonly settings: Pick<PoolSettings, 'name' | 'tags' | 'refuse' | 'refuseUnion' | 'timing' | 'nameLost'>
+  readonly settings: Pick<
+    PoolSettings,
+    'name' | 'tags' | 'refuse' | 'refuseUnion' | 'timing' | 'nameLost' | 'nameClaimed'
+  >
   /** The address announced to others. Must be an IP address, not a name or a wildcard. */
   readonly address: Address
   /** Bytes that label and encryption add to each packet. 0 by default. */

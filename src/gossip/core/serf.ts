@@ -31,7 +31,10 @@ const queueLengthMin = 4_096
 
 export interface SerfParts {
   readonly context: Context
-  readonly settings: Pick<PoolSettings, 'name' | 'tags' | 'refuse' | 'refuseUnion' | 'nameLost'>
+  readonly settings: Pick<
+    PoolSettings,
+    'name' | 'tags' | 'refuse' | 'refuseUnion' | 'nameLost' | 'nameClaimed'
+  >
   readonly address: Address
   /** Selects messages of other members that are neither applied nor passed on. */
   readonly drops?: ((message: SerfMessage) => boolean) | undefined
@@ -96,6 +99,7 @@ export class Serf implements SwimListener {
       self: known.self,
       find,
       lost: settings.nameLost,
+      claimed: settings.nameClaimed,
     })
   }
 
@@ -275,8 +279,8 @@ export class Serf implements SwimListener {
     this.coordinates.learn(name, payload, tookMs / 1_000)
   }
 
-  nameUsedElsewhere(): void {
-    this.#nameConflict.detected()
+  nameUsedElsewhere(claimant: PoolMember): void {
+    this.#nameConflict.detected(claimant)
   }
 
   userMessage(payload: Buffer): void {

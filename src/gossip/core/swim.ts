@@ -15,7 +15,14 @@ import {
   type NodeState,
   type SwimMessage,
 } from '../wire/swim-messages.ts'
-import { describe, newPeer, refusalReason, ownVersions, type Candidate } from './admission.ts'
+import {
+  describe,
+  describeCandidate,
+  newPeer,
+  refusalReason,
+  ownVersions,
+  type Candidate,
+} from './admission.ts'
 import { BroadcastQueue } from './broadcast-queue.ts'
 import type { Context } from './context.ts'
 import { PacketSender } from './packet-sender.ts'
@@ -44,7 +51,7 @@ export interface SwimListener {
   /** The member answered a probe directly with this payload. */
   answered(peer: Peer, payload: Buffer, tookMs: number): void
   /** A member at another address uses our name. */
-  nameUsedElsewhere(): void
+  nameUsedElsewhere(claimant: PoolMember): void
   userMessage(payload: Buffer): void
 }
 
@@ -214,7 +221,7 @@ export class Swim {
     let isAnyAdmitted = false
     const refuse = (member: PoolMember): string | undefined => {
       theirs.push(member)
-      const refusal = this.#parts.refuse(member, true)
+      const refusal = this.#parts.refuse(member)
       isAnyAdmitted ||= refusal === undefined
       return refusal
     }
@@ -372,7 +379,7 @@ export class Swim {
     if (this.#leaving || !candidate) return
     if (!sameAddress(candidate.address, this.self.address)) {
       const { host, port } = candidate.address
-      this.#parts.listener.nameUsedElsewhere()
+      this.#parts.listener.nameUsedElsewhere(describeCandidate(candidate))
       return this.#context.warnings.warn(
         'another member uses our name; restart one of the two with a different -node',
         {

@@ -6,13 +6,14 @@ import { failure } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import type { KeyReport, KeyTask } from '../../base/rules/gossip-key.ts'
 import { shuffle } from '../../base/random.ts'
-import { tagBytesMax } from '../core/admission.ts'
+import { liveMembersIn, tagBytesMax } from '../core/admission.ts'
 import type { Effects, StreamPing } from '../core/context.ts'
 import { PoolCore } from '../core/pool-core.ts'
 import { lanTiming } from '../core/timing.ts'
 import type {
   QueryHandler,
   GossipPool,
+  JoinAnswer,
   ReceivedEvent,
   MemberEvent,
   PoolMember,
@@ -54,6 +55,8 @@ export async function startPool(parts: PoolParts, settings: PoolSettings): Promi
   const sockets = await openSockets({ host: settings.bindHost, port: settings.bindPort })
   return new Pool(parts, settings, { sockets, known, ring })
 }
+
+type OnAnswer = (answer: JoinAnswer) => void
 
 interface OpenedParts {
   readonly sockets: Sockets
@@ -116,7 +119,7 @@ class Pool implements GossipPool {
       timeoutMs: 3 * (settings.timing?.probeIntervalMs ?? lanTiming.probeIntervalMs),
     })
     this.#core = new PoolCore({
-      settings: { ...settings, refuse: (member, isJoin) => this.#refuse(member, isJoin) },
+      settings: { ...settings, refuse: (member) => this.#refuse(member) },
       address: this.#address,
       overheadBytes: this.#envelope.overheadBytes,
       drops: (message) =>
@@ -157,8 +160,8 @@ class Pool implements GossipPool {
     return () => this.#listeners.delete(listener)
   }
 
-  async join(addresses: readonly string[]): Promise<number> {
-    const outcomes = await Promise.all(addresses.map((text) => this.#joinAll(text)))
+  async join(addresses: readonly string[], onAnswer?: OnAnswer): Promise<number> {
+    const outcomes = await Promise.all(addresses.map((text) => this.#joinAll(text, onAnswer)))
     const reached = outcomes.reduce((sum, outcome) => sum + outcome.reached, 0)
     if (reached === 0 && addresses.length > 0) {
       throw failure('gossip.cannot-join', { reasons: outcomes.map(({ reason }) => reason).join('; ') })
@@ -298,8 +301,8 @@ class Pool implements GossipPool {
     this.#received = undefined
   }
 
-  #refuse(member: PoolMember, isJoin?: boolean): string | undefined {
-    return this.#isAllowed(member.host) ? this.#settings.refuse(member, isJoin) : outside
+  #refuse(member: PoolMember): string | undefined {
+    return this.#isAllowed(member.host) ? this.#settings.refuse(member) : outside
   }
 
   /** All inputs of the core go through here: set the time, pass the input, carry out the effects. */
@@ -414,12 +417,14 @@ class Pool implements GossipPool {
   }
 
   /** Resolves with the reason if the exchange failed. */
-  async #exchange(to: Address, join: boolean): Promise<string | undefined> {
+  async #exchange(to: Address, join: boolean, onAnswer?: OnAnswer): Promise<string | undefined> {
+    if (this.#stopping) return 'this agent is stopping'
     try {
       const frame = this.#core.localState(join)
       const answer = await this.#streams.ask(to, { frame, timeoutMs: this.#streamTimeoutMs })
       if (answer.kind === 'error' || answer.kind === 'refused') return answer.body
       if (answer.kind !== 'pushPull') return 'its answer is not a pool state'
+      onAnswer?.({ from: to, members: liveMembersIn(answer.body.nodes) })
       let refusal: string | undefined
       this.#input(() => {
         refusal = this.#core.merge(answer.body, true)
@@ -431,11 +436,11 @@ class Pool implements GossipPool {
   }
 
   /** Joins every address that the text resolves to. */
-  async #joinAll(text: string): Promise<{ reached: number; reason: string }> {
+  async #joinAll(text: string, onAnswer?: OnAnswer): Promise<{ reached: number; reason: string }> {
     try {
       const targets = await resolveAddress(text, this.#address.port)
       const reasons = await Promise.all(
-        targets.map(async (to) => (this.#isOwn(to) ? undefined : this.#exchange(to, true))),
+        targets.map(async (to) => (this.#isOwn(to) ? undefined : this.#exchange(to, true, onAnswer))),
       )
       const reached = reasons.filter((reason) => reason === undefined).length
       return { reached, reason: `${text}: ${reasons.join(', ')}` }

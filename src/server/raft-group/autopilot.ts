@@ -22,6 +22,8 @@ interface AutopilotParts {
   readonly state: StateReader
   readonly servers: ServerDirectory
   readonly levels: FormatLevels
+  /** While this server yields to another cluster, new servers belong to that one. */
+  readonly yields?: () => boolean
   readonly clock: Clock
   readonly log: Logger
 }
@@ -132,6 +134,7 @@ export class Autopilot implements GroupOperator {
 
   /** Makes at most one change. Resolves with true if there may be another. */
   async #look(): Promise<boolean> {
+    if (this.#parts.yields?.()) return false
     const { raft, state, servers, levels, clock, log } = this.#parts
     const nowMs = clock.nowMs()
     this.#health = evaluateHealth(this.#healthView(), this.#health)

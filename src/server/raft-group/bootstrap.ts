@@ -147,7 +147,7 @@ async function formCluster(
 }
 
 /** The addresses in the Raft group of a server; undefined if it does not respond. */
-export async function groupOf(link: AgentLink, { address }: ServerMember): Promise<string[] | undefined> {
+async function groupOf(link: AgentLink, { address }: ServerMember): Promise<string[] | undefined> {
   try {
     const { status, body } = await link.request(address, apiRequest('GET', '/v1/status/peers?stale'))
     return status === 200 ? (JSON.parse(body.toString()) as string[]) : undefined

@@ -1,12 +1,10 @@
 /** Raft and gossip each have a list of the servers. This module detects and repairs differences between them. */
-import { keepJoining } from '../../agent/membership/joiner.ts'
+import type { Joiner, Missing } from '../../agent/membership/joiner.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
-import type { Logger } from '../../base/logger.ts'
 import { formatAddress, parseAddress } from '../../base/net/address.ts'
-import type { Stop } from '../../base/stop.ts'
-import type { Joining } from '../../config/joining.ts'
+import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool } from '../../gossip/index.ts'
 import type { RaftServer, Server } from '../../raft/index.ts'
 import { canWork } from './raft-members.ts'
@@ -16,7 +14,7 @@ interface RepairParts {
   readonly servers: Pick<ServerDirectory, 'byId' | 'nameOf'>
   readonly pool: GossipPool
   readonly clock: Clock
-  readonly log: Logger
+  readonly joiner: Pick<Joiner, 'add' | 'update'>
 }
 
 const lookEveryMs = 1_000
@@ -29,10 +27,8 @@ const isolationMs = 4_000
 
 export class GossipRepair {
   readonly #parts: RepairParts
-  readonly #joining: Joining
-  /** The addresses of the voters that gossip lacks, and since when. */
-  #missing = { key: '', sinceMs: 0 }
-  #stopJoining: Stop | undefined
+  /** The voters that gossip lacks, and since when. */
+  #missingSinceMs: ReadonlyMap<string, number> = new Map()
   /** When gossip was last found to have, and to lack, a majority of the voters. */
   #agreedAtMs: number
   #disagreedAtMs = Number.NEGATIVE_INFINITY
@@ -40,25 +36,21 @@ export class GossipRepair {
   #wasLeadingBlind = false
   #leaderSeenAtMs: number | undefined
 
-  constructor(parts: RepairParts, joining: Joining) {
+  constructor(parts: RepairParts) {
     this.#parts = parts
-    this.#joining = joining
     this.#agreedAtMs = parts.clock.nowMs()
   }
 
   start(): Stop {
     const look = (): void => {
       cancel = this.#parts.clock.after(lookEveryMs, look)
-      this.#joinMissing()
+      this.#parts.joiner.update()
       this.#compare()
       this.#syncAfterIsolation()
       this.#syncWithFollowers()
     }
     let cancel = this.#parts.clock.after(lookEveryMs, look)
-    return () => {
-      cancel()
-      this.#stopJoining?.()
-    }
+    return stopAll([() => cancel(), this.#parts.joiner.add(() => this.#missingVoters())])
   }
 
   /** A leader is in contact with a majority of the voters. If its gossip pool is not, gossip is not evidence that any node has failed. */
@@ -106,24 +98,19 @@ export class GossipRepair {
   }
 
   /** Gossip itself retries failed members, but not those that it has reaped. */
-  #joinMissing(): void {
-    const { servers, pool, clock, log } = this.#parts
-    const lacking = (): readonly Server[] => this.#voters().filter(({ id }) => !servers.byId(id))
-    // Raft knows no gossip ports. They are usually equal, and `retry_join` has the others.
-    const { port } = pool.self()
-    const hosts = lacking().flatMap(({ address }) => parseAddress(address, 0)?.host ?? [])
-    const addresses = hosts.map((host) => formatAddress({ host, port }))
-    if (addresses.join() !== this.#missing.key) {
-      this.#missing = { key: addresses.join(), sinceMs: clock.nowMs() }
-      this.#stopJoining?.()
-      this.#stopJoining = undefined
-    }
-    if (addresses.length === 0 || this.#stopJoining || clock.nowMs() - this.#missing.sinceMs < graceMs) return
-    log.warn('some Raft voters are missing from the gossip pool; trying to join them', { addresses })
-    this.#stopJoining = keepJoining(
-      { pool, isJoined: () => lacking().length === 0, clock, log, giveUp: () => {} },
-      { ...this.#joining, retryJoin: [...addresses, ...this.#joining.retryJoin], retryMax: 0 },
-    )
+  #missingVoters(): readonly Missing[] {
+    const { servers, pool, clock } = this.#parts
+    const nowMs = clock.nowMs()
+    const lacking = this.#voters().filter(({ id }) => !servers.byId(id))
+    const sinceMs = (id: string): number => this.#missingSinceMs.get(id) ?? nowMs
+    this.#missingSinceMs = new Map(lacking.map(({ id }) => [id, sinceMs(id)]))
+    return lacking.flatMap(({ id, address }) => {
+      const host = parseAddress(address, 0)?.host
+      if (host === undefined || nowMs - sinceMs(id) < graceMs) return []
+      const name = `the voter ${servers.nameOf(id) ?? id}`
+      // Raft knows no gossip ports. They are usually equal, and `retry_join` has the others.
+      return [{ name, address: formatAddress({ host, port: pool.self().port }) }, { name }]
+    })
   }
 
   /**

@@ -83,7 +83,7 @@ export async function joinRaft(
       random,
       log: raftLog,
       isStateWithheld: agreement.isStateWithheld,
-      onDiverged: () => agreement.withholdings.notify(),
+      onDiverged: () => agreement.changes.notify(),
       async keepFiles(reason) {
         const folder = await agreement.files?.keep(reason)
         if (folder)

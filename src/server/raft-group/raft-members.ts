@@ -33,7 +33,7 @@ export interface GroupChange {
 }
 
 /** Many heartbeats. A busy server may count as unhealthy much sooner, and still votes. */
-const silentMsMax = 2_000
+export const silentMsMax = 2_000
 
 /** The next change; undefined if none is needed. */
 export function nextChange(view: GroupView): GroupChange | undefined {

@@ -2,7 +2,7 @@
 import { Forwarder } from '../../../src/agent/client/forwarder.ts'
 import type { AgentLink } from '../../../src/agent/link/index.ts'
 import type { ApiReply, ApiRequest } from '../../../src/ports/request.ts'
-import type { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
+import type { ClusterChoice } from '../../../src/agent/client/cluster/choice.ts'
 import { Telemetry } from '../../../src/agent/telemetry/telemetry.ts'
 import { Cancellation } from '../../../src/base/cancellation.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -55,7 +55,7 @@ export function clientAgent({
   const { handle } = new Forwarder(
     {
       link: link as AgentLink,
-      servers: directory as unknown as ServerDirectory,
+      servers: directory as unknown as ClusterChoice,
       clock,
       random: seededRandom(1),
       log: { ...silentLogger, warn: (sentence) => warnings.push(sentence) },

@@ -1,34 +1,108 @@
 import { expect, test } from 'vitest'
-import { ClusterChoice } from '../../../src/agent/client/cluster-choice.ts'
+import { ClusterChoice, type SavedChoice } from '../../../src/agent/client/cluster/choice.ts'
+import { watchCoexistence } from '../../../src/agent/client/cluster/coexistence.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
+import { jsonReply } from '../../../src/api/replies.ts'
+import { Listeners } from '../../../src/base/listeners.ts'
+import type { ServerIdentity } from '../../../src/ports/operator.ts'
+import { ManualClock } from '../../support/manual-clock.ts'
 
 /** A name begins with the letter of its cluster, or with `-` for none, and ends with `!` if the server yields. */
-function chooser(): (names: string) => string {
-  const choice = new ClusterChoice()
-  const serverOf = (node: string) =>
-    ({ node, cluster: node.replace(/[-\d!]/g, ''), yields: node.endsWith('!') }) as ServerMember
-  return (names) =>
-    choice
-      .among(names.split(' ').map(serverOf))
-      .map(({ node }) => node)
+const serversOf = (names: string): ServerMember[] =>
+  names
+    .split(' ')
+    .map(
+      (id) =>
+        ({ id, address: id, cluster: id.replace(/[-\d!]/g, ''), yields: id.endsWith('!') }) as ServerMember,
+    )
+
+function client(saved?: Partial<SavedChoice>) {
+  let alive: ServerMember[] = []
+  const servers = {
+    alive: () => alive,
+    changes: new Listeners(),
+    reached: new Listeners<[readonly ServerMember[]]>(),
+  }
+  const choice = new ClusterChoice(
+    servers,
+    'same',
+    saved && { cluster: 'a', joining: 'same', excluded: [], ...saved },
+  )
+  const among = (names: string): string => {
+    alive = serversOf(names)
+    servers.changes.notify()
+    return choice
+      .alive()
+      .map(({ id }) => id)
       .join(' ')
+  }
+  return { choice, servers, among, reach: (names: string) => servers.reached.notify(serversOf(names)) }
 }
 
-test('a client agent stays with its cluster while a server of it is alive, and then moves for good', () => {
-  const among = chooser()
-  expect(among('a1')).toBe('a1')
-  expect(among('a1 b1 b2 -1')).toBe('a1 -1')
-  expect(among('b1 b2')).toBe('b1 b2')
-  expect(among('a1 a2 a3 b1')).toBe('b1')
+test('a new client takes the cluster of its join address, and any other only until that answers', () => {
+  const { choice, among, reach } = client()
+  expect(among('b1 b2')).toBe('')
+  choice.stopWaiting()
+  expect([among('b1 b2'), choice.toSave]).toEqual(['b1 b2', undefined])
+  reach('a1')
+  expect([among('b1 b2 a1'), choice.toSave?.cluster]).toEqual(['a1', 'a'])
 })
 
-test('one that starts between two clusters takes the larger', () => {
-  expect(chooser()('a1 b1 b2')).toBe('b1 b2')
+test('a restarted client keeps its cluster, whatever it meets first', () => {
+  const { among, reach } = client({})
+  expect(among('b1')).toBe('')
+  expect(among('b1 a1')).toBe('a1')
+  reach('b1')
+  expect(among('b1 a1')).toBe('a1')
 })
 
-test('it leaves a server that yields, unless it knows no other', () => {
-  const among = chooser()
-  expect(among('a1')).toBe('a1')
-  expect(among('a1!')).toBe('a1!')
+test('it moves to a rebuilt cluster, but not to one that it has seen beside its own', () => {
+  const { choice, among, reach } = client({ excluded: ['b'] })
+  choice.settle()
+  expect(among('a1 -1')).toBe('a1 -1')
+  reach('b1')
+  expect(among('b1 -1')).toBe('')
+  expect(choice.conditions()).toMatchObject([{ code: 'cluster-unreachable' }])
+  expect([among('b1 c1'), choice.conditions()]).toEqual(['c1', []])
+})
+
+test('a server that yields releases it, and is used only if there is no other', () => {
+  const { choice, among } = client({ excluded: ['b'] })
+  choice.settle()
+  expect([among('a1!'), choice.hasServers]).toEqual(['a1!', false])
   expect(among('a1! b1')).toBe('b1')
+})
+
+test('changed join settings move it, unless they also lead to its cluster', () => {
+  const { among, reach } = client({ joining: 'former', excluded: ['b'] })
+  reach('b1')
+  expect(among('a1 b1')).toBe('b1')
+  reach('a1')
+  expect(among('a1 b1')).toBe('a1')
+})
+
+test('join moves it within its pool, but a wrong address changes nothing', () => {
+  const { choice, among } = client({ excluded: ['b'] })
+  among('a1 b1')
+  choice.noteManualJoin(serversOf('c1'))
+  expect(among('a1 b1 c1')).toBe('a1')
+  choice.noteManualJoin(serversOf('b1'))
+  expect(among('a1 b1')).toBe('b1')
+})
+
+test.each<[string, Record<string, Partial<ServerIdentity>>, boolean]>([
+  ['both have a leader', {}, true],
+  ['the other has no leader', { b1: { HasLeader: false } }, false],
+  ['its own has no leader', { a1: { HasLeader: false } }, false],
+  ['a rebuilt server answers at the old address', { a1: { Cluster: 'b' } }, false],
+  ['one process answers twice', { a1: { Process: 'b1' } }, false],
+])('gossip shows two clusters, and %s', async (_, answers, isExcluded) => {
+  const { choice, servers, among } = client({})
+  const clock = new ManualClock()
+  const request = async (address: string) =>
+    jsonReply({ Cluster: address[0], Process: address, HasLeader: true, ...answers[address] })
+  watchCoexistence({ choice, servers, clock, link: { request } })
+  among('a1 b1')
+  await clock.advanceUntil(() => clock.nowMs() > 1_000)
+  expect(choice.excludes('b')).toBe(isExcluded)
 })

@@ -1,133 +1,95 @@
-import { expect, test } from 'vitest'
-import { isEachDatacenterAlive } from '../../../src/agent/membership/join-cluster.ts'
-import { keepJoining, rejoinWhenLost, rejoinWhileCutOff } from '../../../src/agent/membership/joiner.ts'
-import { ServerDirectory } from '../../../src/agent/membership/server-directory.ts'
-import { silentLogger as log, type Logger } from '../../../src/base/logger.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { lostDatacenters } from '../../../src/agent/membership/join-cluster.ts'
+import { Joiner, type JoinerParts, type Missing } from '../../../src/agent/membership/joiner.ts'
+import { silentLogger, type Logger } from '../../../src/base/logger.ts'
+import type { Joining } from '../../../src/config/joining.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { FakePool, serverMember } from '../../server/fake-pool.ts'
 
-test('a client agent that has lost all servers tries the configured addresses until one is back', async () => {
-  const lan = new FakePool(serverMember('a', 'dc1'), serverMember('b', 'dc1'))
-  const servers = new ServerDirectory()
-  servers.follow(lan.pool)
+function joining(settings: Partial<Joining> = {}, parts: Partial<JoinerParts> = {}, refusal?: Error) {
+  const lan = Object.assign(new FakePool(serverMember('a', 'dc1'), serverMember('b', 'dc1')), { refusal })
   const clock = new ManualClock()
-  const joining = { retryJoin: ['servers.example'], retryIntervalMs: 30_000, retryMax: 1 }
-  const stop = rejoinWhenLost(
-    { pool: lan.pool, isJoined: () => servers.alive().length > 0, clock, log },
-    joining,
+  const reasons: unknown[] = []
+  const fatal: Error[] = []
+  const note: Logger['warn'] = (_, fields) => void reasons.push(fields?.['reason'])
+  const log = { ...silentLogger, warn: note, error: note }
+  const joiner = new Joiner(
+    { pool: lan.pool, isComplete: () => true, clock, log, giveUp: (error) => fatal.push(error), ...parts },
+    { retryJoin: ['servers.example'], retryIntervalMs: 30_000, retryMax: 0, ...settings },
   )
+  const missing: Missing[] = []
+  joiner.add(() => missing)
+  const stop = joiner.start()
+  onTestFinished(() => {
+    stop()
+    expect(clock.pending).toBe(0)
+  })
+  const joinsWithin = async (ms: number): Promise<string[]> => {
+    const untilMs = clock.nowMs() + ms
+    await clock.advanceUntil(() => clock.nowMs() >= untilMs, 250)
+    return lan.orders.splice(0)
+  }
+  return { lan, joiner, missing, reasons, fatal, joinsWithin }
+}
 
-  lan.tell('failed', serverMember('a', 'dc1', { status: 'failed' }))
-  expect(lan.orders).toEqual([])
+test('an agent tries the configured addresses at its start, and then only while somebody is missing', async () => {
+  const { lan, missing, fatal, joinsWithin } = joining({ retryMax: 1 })
+  expect(await joinsWithin(70_000)).toEqual(['join servers.example'])
   lan.refusal = new Error('nobody is there yet')
+  missing.push({ name: 'a server' })
   lan.tell('failed', serverMember('b', 'dc1', { status: 'failed' }))
-  await clock.advanceUntil(() => lan.orders.length === 3)
-  expect(new Set(lan.orders)).toEqual(new Set(['join servers.example']))
-
-  lan.tell('join', serverMember('b', 'dc1'))
-  clock.advance(600_000)
-  expect(lan.orders).toHaveLength(3)
-  stop()
-  expect(clock.pending).toBe(0)
+  expect(await joinsWithin(3_000)).toHaveLength(3)
+  missing.pop()
+  expect([await joinsWithin(70_000), fatal]).toEqual([[], []])
 })
 
-test('a server that counts as joined tries the configured addresses only while its probes fail', async () => {
-  const wan = new FakePool()
-  const clock = new ManualClock()
-  let isJoined = true
-  const joining = { retryJoin: ['east.example'], retryIntervalMs: 30_000, retryMax: 1 }
-  const stop = rejoinWhileCutOff({ pool: wan.pool, isJoined: () => isJoined, clock }, joining)
-  const joinsInNextInterval = async (): Promise<string[]> => {
-    clock.advance(joining.retryIntervalMs)
-    await clock.advanceUntil(() => clock.pending === 1, 0)
-    return wan.orders.splice(0)
-  }
-
-  expect(await joinsInNextInterval()).toEqual([])
-  wan.healthScore = 1
-  wan.refusal = new Error('the link is cut')
-  expect(await joinsInNextInterval()).toEqual(['join east.example'])
-  expect(await joinsInNextInterval()).toEqual(['join east.example'])
-  wan.healthScore = 0
-  expect(await joinsInNextInterval()).toEqual([])
-  // Without a live member the score cannot fall, and `rejoinWhenLost` takes over.
-  wan.healthScore = 7
-  isJoined = false
-  expect(await joinsInNextInterval()).toEqual([])
-  stop()
-  expect(clock.pending).toBe(0)
+test('a loss without an event is noticed within the interval, and a second loss is tried at once', async () => {
+  const { joiner, missing, joinsWithin } = joining()
+  await joinsWithin(1_000)
+  missing.push({ name: 'west' })
+  expect(await joinsWithin(30_000)).toContain('join servers.example')
+  await joinsWithin(40_000)
+  missing.push({ name: 'north' }, { name: 'c', address: 'c:8302' })
+  joiner.update()
+  expect((await joinsWithin(250)).toSorted()).toEqual(['join c:8302', 'join servers.example'])
 })
 
-test('an agent that has met a part of the others looks for the rest, and does not end when that takes long', async () => {
-  const lan = new FakePool(serverMember('a', 'dc1'), serverMember('b', 'dc1'))
-  const clock = new ManualClock()
-  let isJoined = false
-  const giveUp = (error: Error): never => {
-    throw error
-  }
-  const joining = { retryJoin: ['servers.example'], retryIntervalMs: 30_000, retryMax: 2 }
-  const stop = keepJoining({ pool: lan.pool, isJoined: () => isJoined, clock, log, giveUp }, joining)
-  await clock.advanceUntil(() => lan.orders.length === 1)
+test('an agent gives up after retry_max attempts, unless it has met some of the others', async () => {
+  const alone = joining({ retryMax: 2 }, {}, new Error('refused'))
+  expect(await alone.joinsWithin(70_000)).toHaveLength(2)
+  expect(alone.fatal).toMatchObject([{ code: 'agent.cannot-start' }])
+  const { lan, fatal, joinsWithin } = joining({ retryMax: 2 }, { isComplete: () => false })
+  await joinsWithin(250)
   lan.refusal = new Error('its host is restarted')
-  await clock.advanceUntil(() => lan.orders.length === 4)
-  lan.refusal = undefined
-  isJoined = true
-  await clock.advanceUntil(() => clock.pending === 0)
-  expect(lan.orders).toHaveLength(5)
-  stop()
+  expect([(await joinsWithin(6_000)).length, fatal]).toEqual([3, []])
 })
 
 test('an agent that cannot join logs the reason once, and again when it changes', async () => {
-  const lan = new FakePool()
-  const clock = new ManualClock()
-  const reasons: unknown[] = []
-  const noting: Logger = { ...log, warn: (_, fields) => void reasons.push(fields?.['reason']) }
-  const joining = { retryJoin: ['servers.example'], retryIntervalMs: 30_000, retryMax: 0 }
-  lan.refusal = new Error('it has no address')
-  const stop = keepJoining(
-    { pool: lan.pool, isJoined: () => true, clock, log: noting, giveUp: () => {} },
-    joining,
-  )
-  await clock.advanceUntil(() => lan.orders.length === 5)
+  const { lan, reasons, joinsWithin } = joining({}, {}, new Error('it has no address'))
+  await joinsWithin(10_000)
   lan.refusal = new Error('it does not answer')
-  await clock.advanceUntil(() => lan.orders.length === 10)
+  await joinsWithin(70_000)
   expect(reasons).toEqual(['it has no address', 'it does not answer'])
-  stop()
 })
 
 test('agents found in a cloud are joined, and a search that fails is logged once', async () => {
-  const lan = new FakePool()
-  const clock = new ManualClock()
-  const reasons: unknown[] = []
-  const noting: Logger = { ...log, error: (_, fields) => void reasons.push(fields?.['reason']) }
   const retryJoin = ['provider=aws tag_key=a tag_value=b', 'provider=k8s']
-  const stop = keepJoining(
-    {
-      pool: lan.pool,
-      isJoined: () => clock.pending === 0 && lan.orders.length > 2,
-      clock,
-      log: noting,
-      giveUp: () => {},
-      findAll: async (given, failed) => {
-        expect(given).toEqual(retryJoin)
-        failed('aws: throttled')
-        return ['10.0.0.1:9301']
-      },
-    },
-    { retryJoin, retryIntervalMs: 30_000, retryMax: 0 },
-  )
-  await clock.advanceUntil(() => lan.orders.length === 3)
-  expect(new Set(lan.orders)).toEqual(new Set(['join 10.0.0.1:9301']))
+  const findAll: JoinerParts['findAll'] = async (given, failed) => {
+    expect(given).toEqual(retryJoin)
+    failed('aws: throttled')
+    return ['10.0.0.1:9301']
+  }
+  const { reasons, joinsWithin } = joining({ retryJoin }, { findAll, isComplete: () => false })
+  expect(await joinsWithin(3_000)).toEqual(Array(3).fill('join 10.0.0.1:9301'))
   expect(reasons).toEqual(['aws: throttled'])
-  stop()
 })
 
-test('a datacenter is lost from when its last server has failed or left, until it is pruned', () => {
-  const others = [serverMember('w', 'west'), serverMember('n', 'north')]
-  const [failed, left] = (['failed', 'left'] as const).map((status) =>
-    serverMember(status, 'east', { status }),
-  )
-  expect(isEachDatacenterAlive([...others, failed!, serverMember('e', 'east')])).toBe(true)
-  expect(isEachDatacenterAlive([...others, failed!, left!])).toBe(false)
-  expect(isEachDatacenterAlive(others)).toBe(true)
+test('a datacenter is lost while none of its servers is alive, and all are while probes fail', () => {
+  const others = (['alive', 'failed', 'left', 'missing'] as const).map((status) => ({ name: 'dc', status }))
+  expect(lostDatacenters(others, false).map(({ name }) => name)).toEqual([
+    'dc (failed)',
+    'dc (left)',
+    'dc (missing)',
+  ])
+  expect(lostDatacenters(others, true)).toHaveLength(4)
 })

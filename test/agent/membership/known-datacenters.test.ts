@@ -6,6 +6,15 @@ import { KnownDatacenters } from '../../../src/agent/membership/known-datacenter
 import { silentLogger as log } from '../../../src/base/logger.ts'
 import { eventually } from '../../support/eventually.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
+import { FakePool, serverMember } from '../../server/fake-pool.ts'
+
+const poolOf = (...names: string[]): FakePool =>
+  new FakePool(...names.map((name) => serverMember(`s.${name}`, name)))
+const listOf = (known: KnownDatacenters): string =>
+  known
+    .refresh()
+    .map(({ name, status }) => `${name} ${status}`)
+    .join(', ')
 
 test('a restarted server misses the datacenters that it knew, until it sees them or for 72 hours', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-datacenters-'))
@@ -13,25 +22,27 @@ test('a restarted server misses the datacenters that it knew, until it sees them
   const [file, clock] = [join(folder, 'datacenters'), new ManualClock()]
   const saved = (text: string) =>
     eventually(text, () => existsSync(file) && readFileSync(file, 'utf8') === text)
-  new KnownDatacenters({ file, clock, log }).update(['west', 'north'], ['east', 'west', 'north'])
+  new KnownDatacenters('east', { pool: poolOf('east', 'west', 'north').pool, file, clock, log }).refresh()
   await saved('north\nwest')
 
-  const known = new KnownDatacenters({ file, clock, log })
-  const missing = () => ['north', 'west', 'south'].filter((name) => known.isMissing(name))
-  known.update([], ['east'])
-  expect(missing()).toEqual(['north', 'west'])
-  // Its servers have left.
-  known.update([], ['east', 'north'])
-  expect(missing()).toEqual(['west'])
+  const wan = poolOf('east')
+  const known = new KnownDatacenters('east', { pool: wan.pool, file, clock, log })
+  expect(listOf(known)).toBe('north missing, west missing')
+  for (const status of ['alive', 'failed', 'left'] as const) {
+    wan.tell('update', serverMember('s.north', 'north', { status }))
+    expect(listOf(known)).toBe(`north ${status}, west missing`)
+  }
   await saved('west')
   clock.advance(72 * 3_600_000)
-  expect(missing()).toEqual([])
+  expect(listOf(known)).toBe('north left')
+  await saved('')
 })
 
 test('a datacenter that only other servers know is missing, unless this one has seen its removal', () => {
-  const known = new KnownDatacenters({ clock: new ManualClock(), log })
-  known.update(['north'], ['east', 'north'])
-  known.update([], ['east'])
-  known.hear(new Map(['e.east', 'n.north', 'w.west'].map((name) => [name, 'present'])))
-  expect(['east', 'north', 'west'].filter((name) => known.isMissing(name))).toEqual(['west'])
+  const wan = poolOf('east', 'north')
+  const known = new KnownDatacenters('east', { pool: wan.pool, clock: new ManualClock(), log })
+  known.refresh()
+  wan.tell('reap', serverMember('s.north', 'north'))
+  for (const name of ['e.east', 'n.north', 'w.west']) wan.rumors.set(name, 'present')
+  expect(listOf(known)).toBe('west missing')
 })

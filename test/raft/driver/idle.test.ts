@@ -191,11 +191,14 @@ describe('an idle leader', () => {
     expect(all.a.raft.status().leader).toBeUndefined()
   })
 
-  test('knows for how long its peers have been silent', async () => {
+  test('counts the silence of a peer from the first unanswered heartbeat', async () => {
     const all = await idleLeader()
     await all.until(() => all.times.has('heartbeat'))
     await all.pass(61)
-    expect(all.a.raft.replicas().get('b')?.silentMs).toBe(60)
+    expect(all.a.raft.replicas().get('b')?.silentMs).toBe(0)
+    all.isSilent = true
+    await all.pass(3 * heartbeatMs)
+    expect(all.a.raft.replicas().get('b')?.silentMs).toBe(2 * heartbeatMs + 61)
   })
 
   test('leaves no timer when it stops', async () => {

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest'
-import { silentLogger } from '../../../src/base/logger.ts'
+import type { Missing } from '../../../src/agent/membership/joiner.ts'
 import type { GossipPool } from '../../../src/gossip/index.ts'
 import type { RaftServer } from '../../../src/raft/index.ts'
 import { GossipRepair } from '../../../src/server/raft-group/gossip-repair.ts'
@@ -11,6 +11,7 @@ let repair: GossipRepair
 /** What gossip says of each server that it knows. */
 let statuses: Record<string, string>
 let joined: (readonly string[])[]
+let missing: () => readonly Missing[]
 let transfers: number
 let leader: string | undefined
 
@@ -38,8 +39,17 @@ beforeEach(() => {
     members: () => [{ name: 'b', host: '10.0.0.2', port: 8301 }],
     join: async (addresses: readonly string[]) => joined.push(addresses),
   } as unknown as GossipPool
-  const joining = { retryJoin: ['servers.example'], retryIntervalMs: 30_000, retryMax: 1 }
-  repair = new GossipRepair({ raft, servers: directory, pool, clock, log: silentLogger }, joining)
+  const add = (source: typeof missing) => {
+    missing = source
+    return () => {}
+  }
+  repair = new GossipRepair({
+    raft,
+    servers: directory,
+    pool,
+    clock,
+    joiner: { add, update: () => missing() },
+  })
   return repair.start()
 })
 
@@ -54,17 +64,15 @@ async function advance(seconds: number): Promise<void> {
 test('a server keeps joining a voter that gossip has forgotten, but not one that it has as failed', async () => {
   statuses['c'] = 'failed'
   await advance(60)
-  expect(joined).toEqual([])
+  expect(missing()).toEqual([])
   delete statuses['c']
-  await advance(120)
-  expect(joined.length).toBeGreaterThan(3)
-  expect(joined.at(-1)).toEqual(['10.0.0.3:8301', 'servers.example'])
+  await advance(5)
+  expect(missing()).toEqual([])
+  await advance(10)
+  expect(missing().map(({ address }) => address)).toEqual(['10.0.0.3:8301', undefined])
   expect([repair.isGossipReliable(), repair.conditions(), transfers]).toEqual([true, [], 0])
   statuses['c'] = 'alive'
-  await advance(1)
-  const attempts = joined.length
-  await advance(120)
-  expect(joined).toHaveLength(attempts)
+  expect(missing()).toEqual([])
 })
 
 test('a leader whose gossip lacks a majority says so, and hands over once', async () => {

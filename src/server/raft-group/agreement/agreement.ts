@@ -1,5 +1,4 @@
 /** Prevents a server from serving data that the others do not share, in cases that Raft itself cannot detect. */
-import type { AgentLink } from '../../../agent/link/index.ts'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
@@ -7,18 +6,20 @@ import { Listeners } from '../../../base/listeners.ts'
 import type { Layer } from '../../../ports/route.ts'
 import type { GrpcPeerTransport, RaftServer } from '../../../raft/index.ts'
 import type { StateStore } from '../../../state/index.ts'
-import { groupOf } from '../bootstrap.ts'
+import { foundedAt } from '../founded-at.ts'
+import { silentMsMax } from '../raft-members.ts'
 import { CloneCheck } from './clone-check.ts'
-import { ClusterCheck, foundedAt } from './cluster-check.ts'
+import { ClusterCheck } from './cluster-check.ts'
+import { CopyCheck } from './copy-check.ts'
 import { DivergedFiles } from './diverged-files.ts'
 import { HashSamples } from './hash-samples.ts'
-import { Peers, type Sample } from './peers.ts'
+import { Peers, type GroupMember, type Sample } from './peers.ts'
 import { StateCheck } from './state-check.ts'
 
 interface AgreementParts {
   readonly state: StateStore
   readonly servers: ServerDirectory
-  readonly link: AgentLink
+  readonly nodeName: string
   readonly clock: Clock
   readonly nodeId: string
   readonly dataDir: string | undefined
@@ -29,6 +30,7 @@ interface AgreementParts {
 interface Checks {
   readonly state: StateCheck
   readonly clone: CloneCheck
+  readonly copy: CopyCheck
   readonly cluster: ClusterCheck
 }
 
@@ -36,8 +38,8 @@ export class Agreement {
   readonly samples: HashSamples
   /** Undefined without a data directory. */
   readonly files: DivergedFiles | undefined
-  /** Notified when a server that has a leader begins to withhold its state, or stops yielding. A clone has no leader. */
-  readonly withholdings = new Listeners()
+  /** Notified when a server that has a leader begins to withhold its state, and when `yields`, `copy` or `otherClusters` changes. */
+  readonly changes = new Listeners()
   /** Undefined before `start`. */
   peers: Peers | undefined
   readonly #parts: AgreementParts
@@ -50,25 +52,30 @@ export class Agreement {
   }
 
   start(raft: RaftServer, transport: GrpcPeerTransport): void {
-    const { state, servers, link, clock, address, foundsAlone } = this.#parts
+    const { state, servers, nodeName, clock, address, foundsAlone } = this.#parts
     const samples = (): readonly Sample[] => this.samples.upTo(raft.status().applied)
     const sinceSetAsideMs = (): number => Date.now() - (this.files?.newestAtMs ?? 0)
-    const notify = (): void => this.withholdings.notify()
-    const origin = () => ({ cluster: state.metadata('cluster-id') ?? '', founded: foundedAt(state) })
-    const peers = (this.peers = new Peers({ raft, transport, servers, samples, origin }))
+    const notify = (): void => this.changes.notify()
+    const describe = () => ({
+      hasLeader: raft.status().leader !== undefined && !this.yields,
+      cluster: state.metadata('cluster-id') ?? '',
+      founded: foundedAt(state),
+      group: this.#groupOf(raft),
+    })
+    const peers = (this.peers = new Peers({ raft, transport, servers, samples, describe }))
     this.#checks = {
       state: new StateCheck({ raft, peers, servers, samples, sinceSetAsideMs, onOutvoted: notify, clock }),
       clone: new CloneCheck({ raft, peers, clock, address }),
+      copy: new CopyCheck({ raft, peers, servers, clock, address, onChange: notify }),
       cluster: new ClusterCheck({
         raft,
         state,
         peers,
         servers,
         clock,
-        wallNowMs: () => Date.now(),
+        nodeName,
         address,
         foundsAlone,
-        groupOf: (server) => groupOf(link, server),
         onChange: notify,
       }),
     }
@@ -83,18 +90,40 @@ export class Agreement {
     return this.#checks?.cluster.yields ?? false
   }
 
+  get otherClusters(): readonly string[] {
+    return this.#checks?.cluster.living ?? []
+  }
+
+  /** See `CopyCheck`. */
+  get copy(): string | undefined {
+    return this.#checks?.copy.copy
+  }
+
   /** Call after `start`. */
   readonly refuseForOtherCluster: Layer = (next) =>
     (this.#checks as Checks).cluster.refuseForOtherCluster(next)
 
   conditions(): readonly Condition[] {
-    const { state, clone, cluster } = this.#checks ?? {}
-    return [this.files, state, clone, cluster].flatMap((each) => each?.conditions() ?? [])
+    const { state, clone, copy, cluster } = this.#checks ?? {}
+    return [this.files, state, clone, copy, cluster].flatMap((each) => each?.conditions() ?? [])
   }
 
   stop(): void {
     this.#checks?.state.stop()
     this.#checks?.clone.stop()
+    this.#checks?.copy.stop()
     this.#checks?.cluster.stop()
+  }
+
+  #groupOf(raft: RaftServer): readonly GroupMember[] {
+    const { servers, state } = this.#parts
+    const replicas = raft.replicas()
+    return raft.status().configuration.servers.map(({ id, address, voter }) => ({
+      id,
+      voter,
+      node: servers.nameOf(id) ?? state.catalog.nodeById(id)?.name,
+      address: servers.addressOf(id, address),
+      isSilent: (replicas.get(id)?.silentMs ?? 0) >= silentMsMax,
+    }))
   }
 }

@@ -54,7 +54,7 @@ export class CloneCheck {
   async #decide(): Promise<void> {
     const hasLeader = (): boolean => this.#parts.raft.status().leader !== undefined
     if (!hasLeader()) this.#twin ??= await this.#findDuplicate()
-    // The clone of a single server is its own leader.
+    // The clone of a single server is its own leader; see `CopyCheck`.
     if (hasLeader()) this.#twin = this.#elsewhereSinceMs = undefined
     this.#isUndecided = false
   }

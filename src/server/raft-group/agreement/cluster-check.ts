@@ -1,42 +1,37 @@
 /**
- * Notices a second cluster of this datacenter. If ours is a single server that has started without data beside an older one, it yields:
+ * Notices a second cluster of this datacenter. If this server is provably a member of that cluster and has lost its data, it yields:
  * it rejects requests, so that client agents of any release use the other cluster.
  */
-import { X509Certificate } from 'node:crypto'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
 import type { ServerMember } from '../../../agent/membership/tags.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
-import type { Stop } from '../../../base/stop.ts'
+import { stopAll, type Stop } from '../../../base/stop.ts'
 import { clusterHeader, type Layer } from '../../../ports/route.ts'
 import type { RaftServer } from '../../../raft/index.ts'
 import type { StateReader } from '../../../state/index.ts'
 import { noLeaderBecause } from '../../handler.ts'
-import type { Peers } from './peers.ts'
+import type { GroupMember, Peers } from './peers.ts'
 
 const askEveryMs = 2_000
 /** Outlasts an election or a restart in the other cluster. */
 const silenceMsMax = 15_000
-/** How long a rejected join is reported if nothing else connects the clusters. It may have been a wrong address. */
-const refusedJoinMs = 600_000
-/** A server that has lost its data meets its former cluster within this time. */
-const newClusterMs = 3_600_000
+/** How long a server is reported after gossip last showed it. A merged pool shows it at every exchange of state. */
+const unseenMsMax = 600_000
 const foreignServersMax = 16
 
 export interface ClusterCheckParts {
   readonly raft: Pick<RaftServer, 'status'>
   readonly state: Pick<StateReader, 'metadata'>
   readonly peers: Pick<Peers, 'askForeignServer'>
-  readonly servers: Pick<ServerDirectory, 'alive' | 'byId' | 'refused'>
-  /** The addresses in the Raft group of a server. */
-  readonly groupOf: (server: ServerMember) => Promise<readonly string[] | undefined>
+  readonly servers: Pick<ServerDirectory, 'alive' | 'byId' | 'refused' | 'reached'>
   readonly clock: Clock
-  readonly wallNowMs: () => number
+  readonly nodeName: string
   /** Where others reach this server. */
   readonly address: string
   /** This server has `bootstrap_expect = 1`. */
   readonly foundsAlone: boolean
-  /** Called in the turn in which `yields` changes. */
+  /** Called in the turn in which `yields` or `living` changes. */
   readonly onChange: () => void
 }
 
@@ -44,28 +39,39 @@ export interface ClusterCheckParts {
 interface ForeignServer {
   readonly server: ServerMember
   seenAtMs: number
-  /** The clusters share members or a server address. */
-  sharesPool: boolean
   answeredAtMs?: number
-  /** When its cluster was last older than ours, and had a leader. */
-  prevailedAtMs?: number
+  /** When it last reported a leader. */
+  ledAtMs?: number
 }
 
 export class ClusterCheck {
   readonly #parts: ClusterCheckParts
   readonly #foreignServers = new Map<string, ForeignServer>()
   readonly #stopListening: Stop
+  /** The clusters that `retry_join` has led to. */
+  readonly #joined = new Set<string>()
+  /** The cluster that has listed this server as a lost member. It may remove that member, which takes nothing from the proof. */
+  #former: string | undefined
+  #living: readonly string[] = []
   #yields = false
   #cancelTimer: Stop
 
   constructor(parts: ClusterCheckParts) {
     this.#parts = parts
-    this.#stopListening = parts.servers.refused.add((server, isJoin) => this.#note(server, !isJoin))
+    this.#stopListening = stopAll([
+      parts.servers.refused.add((server) => this.#note(server)),
+      parts.servers.reached.add(([server]) => server && this.#joined.add(server.cluster)),
+    ])
     this.#cancelTimer = parts.clock.after(askEveryMs, this.#look)
   }
 
   get yields(): boolean {
     return this.#yields
+  }
+
+  /** The IDs of the other clusters that have a leader. */
+  get living(): readonly string[] {
+    return this.#living
   }
 
   /** Also rejects a client agent that expects another cluster here, which this server may not have met yet. */
@@ -84,7 +90,7 @@ export class ClusterCheck {
     const names = confirmed.map(({ server }) => `${server.node} at ${server.address}`).toSorted()
     const outcome = this.#yields
       ? foundedEmpty
-      : 'stop the servers of the wrong one, and keep their data directories; see "Two clusters" in docs/recovery.md'
+      : 'separate the clusters, or stop the servers of the wrong one, and keep their data directories; see "Two clusters" in docs/recovery.md'
     return [{ code: 'two-clusters', message: `another cluster has ${names.join(', ')}; ${outcome}` }]
   }
 
@@ -110,14 +116,14 @@ export class ClusterCheck {
     )
   }
 
-  #note(server: ServerMember, sharesPool: boolean): void {
+  #note(server: ServerMember): void {
     if (!this.#isOther(server.cluster)) return
     const seenAtMs = this.#parts.clock.nowMs()
     const key = `${server.id} ${server.address}`
     const known = this.#foreignServers.get(key)
-    if (known) Object.assign(known, { seenAtMs, sharesPool: sharesPool || known.sharesPool })
+    if (known) Object.assign(known, { server, seenAtMs })
     if (known || this.#foreignServers.size >= foreignServersMax) return
-    const foreign = { server, seenAtMs, sharesPool }
+    const foreign = { server, seenAtMs }
     this.#foreignServers.set(key, foreign)
     void this.#ask(key, foreign)
   }
@@ -126,49 +132,47 @@ export class ClusterCheck {
     const { servers, clock } = this.#parts
     this.#cancelTimer = clock.after(askEveryMs, this.#look)
     for (const [key, foreign] of this.#foreignServers) void this.#ask(key, foreign)
-    for (const server of servers.alive()) this.#note(server, true)
+    for (const server of servers.alive()) this.#note(server)
   }
 
   async #ask(key: string, foreign: ForeignServer): Promise<void> {
-    const { raft, state, peers, servers, groupOf, clock, wallNowMs, address } = this.#parts
+    const { peers, servers, clock } = this.#parts
     const { server } = foreign
     const report = await peers.askForeignServer(server.id, server.address)
-    const group = (report && (await groupOf(server))) ?? []
     const nowMs = clock.nowMs()
-    if (report) {
-      const isOurs = raft.status().configuration.servers.some((own) => own.address === server.address)
-      // An established server may merely have been assigned the address of a server that the other cluster has lost.
-      const isNew = wallNowMs() - (foundedAt(state) ?? 0) * 1_000 < newClusterMs
-      foreign.sharesPool ||= isOurs || (isNew && group.includes(address))
-      foreign.answeredAtMs = nowMs
-      // A server that has not applied the founding entries reports no age. Multiple servers never bootstrap a cluster while they see another one.
-      const isOlder =
-        report.founded === undefined ? group.length > 1 : report.founded < (foundedAt(state) ?? 0)
-      if (report.hasLeader && isOlder && foreign.sharesPool) foreign.prevailedAtMs = nowMs
+    if (report) foreign.answeredAtMs = nowMs
+    if (report?.hasLeader && report.cluster === server.cluster) {
+      foreign.ledAtMs = nowMs
+      if (report.group?.some((member) => this.#isFormerSelf(member, server.cluster)))
+        this.#former = server.cluster
     }
     const hasMoved = !this.#isOther(report?.cluster ?? (servers.byId(server.id)?.cluster || server.cluster))
     const isSilent = nowMs > (foreign.answeredAtMs ?? foreign.seenAtMs) + silenceMsMax
-    const isOver = !foreign.sharesPool && nowMs > foreign.seenAtMs + refusedJoinMs
+    const isOver = server.cluster !== this.#former && nowMs > foreign.seenAtMs + unseenMsMax
     if (hasMoved || isSilent || isOver) this.#foreignServers.delete(key)
     this.#decide()
   }
 
+  /** A member at our address is silent, because we answer there. */
+  #isFormerSelf({ id, node, address, voter, isSilent }: GroupMember, cluster: string): boolean {
+    const { raft, nodeName, address: own } = this.#parts
+    // A leader that saw this server before it had a cluster has already replaced the voter with it.
+    const wasVoter = voter || id === raft.status().id
+    return wasVoter && node === nodeName && (address === own || (isSilent && this.#joined.has(cluster)))
+  }
+
   #decide(): void {
     const sinceMs = this.#parts.clock.nowMs() - silenceMsMax
-    const prevails = ({ prevailedAtMs = -Infinity }: ForeignServer): boolean => prevailedAtMs >= sinceMs
-    const yields = [...this.#foreignServers.values()].some(prevails) && this.#isFoundedEmpty()
-    if (yields === this.#yields) return
+    const led = [...this.#foreignServers.values()].filter(({ ledAtMs = -Infinity }) => ledAtMs >= sinceMs)
+    const living = [...new Set(led.map(({ server }) => server.cluster))].toSorted()
+    const yields = living.some((cluster) => cluster === this.#former) && this.#isFoundedEmpty()
+    if (yields === this.#yields && living.join() === this.#living.join()) return
     this.#yields = yields
+    this.#living = living
     this.#parts.onChange()
   }
 }
 
 const foundedEmpty =
-  'this server has bootstrapped an empty cluster alongside an older one, so it rejects requests; stop it, remove ' +
+  'this server has bootstrapped an empty cluster alongside the one that it belonged to, so it rejects requests; stop it, remove ' +
   'bootstrap_expect = 1, move its data directory aside, and start it with the other servers in retry_join'
-
-/** When the cluster was formed, in seconds since 1970. Its first root certificate was created then. */
-export function foundedAt(state: Pick<StateReader, 'metadata'>): number | undefined {
-  const root = state.metadata('mesh-root')
-  return root === undefined ? undefined : new X509Certificate(root).validFromDate.getTime() / 1_000
-}

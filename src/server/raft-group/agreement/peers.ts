@@ -8,8 +8,16 @@ export type Sample = readonly [index: LogIndex, hash: string]
 
 interface Question {
   readonly from: ServerId
+  /** Where the requesting server is. Only sent to a possible copy of itself. */
+  readonly address?: string
   /** The requesting server's newest sample. */
   readonly sample?: Sample | undefined
+}
+
+export interface GroupMember extends Server {
+  readonly node: string | undefined
+  /** Only the leader knows. */
+  readonly isSilent: boolean
 }
 
 export interface Report {
@@ -21,9 +29,12 @@ export interface Report {
   readonly samples: readonly Sample[]
   /** The server's wall clock. */
   readonly wallMs?: number
-  /** The server's cluster ID (empty without a cluster) and when that cluster was formed, if it knows that yet. */
+  /** The server's cluster ID; empty without a cluster. */
   readonly cluster?: string | undefined
+  /** When that cluster was formed. Only release 0.6.0 reads it, and would yield too readily without it. */
   readonly founded?: number | undefined
+  /** The server's Raft group. Release 0.6.0 does not report it. */
+  readonly group?: readonly GroupMember[]
 }
 
 interface PeerParts {
@@ -31,13 +42,15 @@ interface PeerParts {
   readonly transport: Pick<GrpcPeerTransport, 'ask' | 'answerWith'>
   readonly servers: Pick<ServerDirectory, 'byId'>
   readonly samples: () => readonly Sample[]
-  readonly origin: () => Pick<Report, 'cluster' | 'founded'>
+  readonly describe: () => Pick<Report, 'hasLeader' | 'cluster' | 'founded' | 'group'>
 }
 
 export class Peers {
   readonly process: string = randomUUID()
   /** Called with the sample from an incoming request. */
   onSample = (_sample: Sample): void => {}
+  /** Called when a server with our own ID asks. */
+  onCopy = (_address: string): void => {}
   readonly #parts: PeerParts
 
   constructor(parts: PeerParts) {
@@ -59,16 +72,23 @@ export class Peers {
       .then(reportIn)
   }
 
-  #answer({ from, sample }: Partial<Question>): Report {
-    const { raft, servers, samples, origin } = this.#parts
+  /** Like `ask`, for a server with our own ID, which thereby learns where we are. */
+  askCopy(address: string, ownAddress: string): Promise<Report | undefined> {
+    const { raft, transport } = this.#parts
+    const { id } = raft.status()
+    return transport.ask(id, address, encode({ from: id, address: ownAddress })).then(reportIn)
+  }
+
+  #answer({ from, sample, address }: Partial<Question>): Report {
+    const { raft, servers, samples, describe } = this.#parts
     if (isSample(sample)) this.onSample(sample)
+    if (from === raft.status().id && typeof address === 'string') this.onCopy(address)
     return {
       process: this.process,
-      hasLeader: raft.status().leader !== undefined,
       askerAddress: servers.byId(String(from))?.address,
       samples: sample ? samples() : [],
       wallMs: Date.now(),
-      ...origin(),
+      ...describe(),
     }
   }
 }
@@ -85,7 +105,7 @@ export function askPeer(
 const encode = (message: Question | Report): Buffer => Buffer.from(JSON.stringify(message))
 
 function reportIn(answer: Buffer | undefined): Report | undefined {
-  const { process, hasLeader, askerAddress, samples, wallMs, cluster, founded } = parse<Report>(answer)
+  const { process, hasLeader, askerAddress, samples, wallMs, cluster, group } = parse<Report>(answer)
   if (typeof process !== 'string' || !Array.isArray(samples) || !samples.every(isSample)) return undefined
   return {
     process,
@@ -94,7 +114,7 @@ function reportIn(answer: Buffer | undefined): Report | undefined {
     ...(typeof askerAddress === 'string' && { askerAddress }),
     ...(typeof wallMs === 'number' && { wallMs }),
     ...(typeof cluster === 'string' && { cluster }),
-    ...(typeof founded === 'number' && { founded }),
+    ...(Array.isArray(group) && { group: group.filter((member) => typeof member?.id === 'string') }),
   }
 }
 

@@ -1,0 +1,50 @@
+/** Connects the choice of a cluster with the disk, the link and gossip. */
+import { hash } from 'node:crypto'
+import { join } from 'node:path'
+import type { Logger } from '../../../base/logger.ts'
+import { stopAll, type Stop } from '../../../base/stop.ts'
+import type { AgentConfig } from '../../../config/config.ts'
+import type { GossipPool } from '../../../gossip/index.ts'
+import type { AgentLink } from '../../link/index.ts'
+import type { ServerDirectory } from '../../membership/server-directory.ts'
+import { publishTag, shortId, usesTag } from '../../membership/tags.ts'
+import { ChoiceFile } from './choice-file.ts'
+import { ClusterChoice } from './choice.ts'
+import { watchCoexistence, type CoexistenceParts } from './coexistence.ts'
+
+export function openChoice(
+  { dataDir, retryJoin }: AgentConfig,
+  servers: ServerDirectory,
+  log: Logger,
+): ClusterChoice {
+  const file = dataDir === undefined ? undefined : new ChoiceFile(join(dataDir, 'serf', 'cluster.json'), log)
+  // Cloud auto-join entries may contain secrets.
+  const joining = hash('sha256', JSON.stringify(retryJoin.toSorted()), 'base64')
+  const choice = new ClusterChoice(servers, joining, file?.loaded)
+  choice.changes.add(() => choice.toSave && file?.save(choice.toSave))
+  return choice
+}
+
+interface FollowParts extends CoexistenceParts {
+  readonly link: Pick<AgentLink, 'request' | 'hangUp'>
+  readonly pool: GossipPool
+  readonly datacenter: string
+  readonly log: Logger
+}
+
+export function followChoice(parts: FollowParts): Stop {
+  const { choice, servers, link, pool, datacenter, log } = parts
+  let current = choice.clusterId
+  const announceMove = (): void => {
+    const [before, now] = [current, choice.clusterId]
+    if (now === undefined || now === before) return
+    current = now
+    publishTag(pool, usesTag, shortId(now))
+    if (before === undefined) return
+    log.warn('this agent now uses another cluster', { before, now })
+    // Blocking queries and the cache would stay with the former servers.
+    for (const { cluster, address } of servers.alive())
+      if (cluster === before) link.hangUp(address, datacenter)
+  }
+  return stopAll([choice.changes.add(announceMove), watchCoexistence(parts)])
+}

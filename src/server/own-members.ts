@@ -1,0 +1,39 @@
+/** In a merged gossip pool, a leader must not register the hosts of the other cluster. */
+import { clusterOf, shortId } from '../agent/membership/tags.ts'
+import { stopAll, type Stop } from '../base/stop.ts'
+import type { GossipPool, MemberEvent, PoolMember } from '../gossip/index.ts'
+import type { Agreement } from './raft-group/agreement/agreement.ts'
+
+/**
+ * The pool, with the live members of other living clusters shown as having left. The tag of a failed member may be outdated, and the
+ * clients of a cluster that is gone are about to move to this one.
+ */
+export function withOwnMembers(
+  pool: GossipPool,
+  agreement: Pick<Agreement, 'otherClusters' | 'changes'>,
+): GossipPool {
+  const shown = (member: PoolMember): PoolMember =>
+    belongsTo(agreement.otherClusters, member) ? { ...member, status: 'left' } : member
+  const onEvent = (listener: (event: MemberEvent) => void): Stop => {
+    let known = agreement.otherClusters
+    const reportChanged = (): void => {
+      const before = known
+      known = agreement.otherClusters
+      for (const member of pool.members())
+        if (belongsTo(before, member) !== belongsTo(known, member))
+          listener({ kind: 'update', member: shown(member) })
+    }
+    return stopAll([
+      pool.onEvent((event) => listener({ ...event, member: shown(event.member) })),
+      agreement.changes.add(reportChanged),
+    ])
+  }
+  const overrides: Partial<GossipPool> = { members: () => pool.members().map(shown), onEvent }
+  return new Proxy(pool, {
+    get: (_, method: keyof GossipPool) => overrides[method] ?? pool[method].bind(pool),
+  })
+}
+
+function belongsTo(clusters: readonly string[], member: PoolMember): boolean {
+  return member.status !== 'failed' && clusters.some((id) => shortId(id) === clusterOf(member))
+}
