@@ -7,7 +7,11 @@ import { expectAgreement } from './agreement.ts'
 import { eventually } from './eventually.ts'
 
 /** So that a busy machine causes few elections, and none takes longer than requests wait for a leader. */
-const patience = ['-raft-multiplier=5', '-hcl=performance { rpc_hold_timeout = "60s" }']
+const patience = [
+  '-raft-multiplier=5',
+  '-hcl=performance { rpc_hold_timeout = "60s" }',
+  '-hcl=autopilot { last_contact_threshold = "1s" }',
+]
 
 interface ServerOrigin {
   readonly hosts: readonly string[]

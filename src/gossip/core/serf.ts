@@ -13,6 +13,7 @@ import {
   type SerfMessage,
   type Tags,
 } from '../wire/serf-messages.ts'
+import { describeCandidate, type Candidate } from './admission.ts'
 import { BroadcastQueue } from './broadcast-queue.ts'
 import type { Context } from './context.ts'
 import { broadcastBytesMax } from './packet-sender.ts'
@@ -279,8 +280,8 @@ export class Serf implements SwimListener {
     this.coordinates.learn(name, payload, tookMs / 1_000)
   }
 
-  nameUsedElsewhere(claimant: PoolMember): void {
-    this.#nameConflict.detected(claimant)
+  nameUsedElsewhere(claimant: Candidate): void {
+    this.#nameConflict.detected(describeCandidate(claimant))
   }
 
   userMessage(payload: Buffer): void {

@@ -15,14 +15,7 @@ import {
   type NodeState,
   type SwimMessage,
 } from '../wire/swim-messages.ts'
-import {
-  describe,
-  describeCandidate,
-  newPeer,
-  refusalReason,
-  ownVersions,
-  type Candidate,
-} from './admission.ts'
+import { describe, newPeer, refusalReason, ownVersions, type Candidate } from './admission.ts'
 import { BroadcastQueue } from './broadcast-queue.ts'
 import type { Context } from './context.ts'
 import { PacketSender } from './packet-sender.ts'
@@ -51,7 +44,7 @@ export interface SwimListener {
   /** The member answered a probe directly with this payload. */
   answered(peer: Peer, payload: Buffer, tookMs: number): void
   /** A member at another address uses our name. */
-  nameUsedElsewhere(claimant: PoolMember): void
+  nameUsedElsewhere(claimant: Candidate): void
   userMessage(payload: Buffer): void
 }
 
@@ -379,7 +372,7 @@ export class Swim {
     if (this.#leaving || !candidate) return
     if (!sameAddress(candidate.address, this.self.address)) {
       const { host, port } = candidate.address
-      this.#parts.listener.nameUsedElsewhere(describeCandidate(candidate))
+      this.#parts.listener.nameUsedElsewhere(candidate)
       return this.#context.warnings.warn(
         'another member uses our name; restart one of the two with a different -node',
         {

@@ -19,8 +19,8 @@ const lookEveryMs = 250
 export async function prepareLeave(parts: LeaveParts, pool: LanPool, force: boolean): Promise<void> {
   const voters = parts.raft.status().configuration.servers.filter(({ voter }) => voter)
   // The last voter needs no permission, but its replacement may still be waiting for a vote.
-  if (voters.length <= 1) return void (await prepareStop(parts, pool, false))
-  if (force) return
+  if (voters.length <= 1) await prepareStop(parts, pool, false)
+  if (voters.length <= 1 || force) return
   await refuseLoss(parts)
   if (parts.state.formatLevel < gates.leaveByLeader) return
   await announceStop(parts, pool, 'retires')

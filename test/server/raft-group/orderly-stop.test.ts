@@ -32,7 +32,11 @@ async function stop({ self, voters, learners = '', hasRoomForTag = true }: Scena
     if (!hasRoomForTag) throw failure('gossip.tags-too-long', { bytes: 520, bytesMax: 512 })
   }
   let isOver = false
-  const stopped = prepareStop(parts, { self: () => ({ tags: {} }), setTags }, true)
+  const stopped = prepareStop(
+    parts,
+    { members: () => [], join: async () => 0, self: () => ({ status: 'alive', tags: {} }), setTags },
+    true,
+  )
   const end = (): boolean => (isOver = true)
   stopped.then(end, end)
   await clock.advanceUntil(() => isOver)

@@ -1,4 +1,4 @@
-/** Decides which cluster a client agent uses, because a gossip pool can contain the servers of several. See DESIGN.md. */
+/** Decides which cluster a client agent uses, because a gossip pool can contain the servers of several. See src/agent/DESIGN.md. */
 import type { Condition } from '../../../base/condition.ts'
 import { Listeners } from '../../../base/listeners.ts'
 import type { PoolMember } from '../../../gossip/index.ts'
