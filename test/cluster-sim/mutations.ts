@@ -32,7 +32,7 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'server-stops-before-handover': {
     file: 'src/server/raft-group/orderly-stop.ts',
-    find: `    await voteWhileUseful(parts, leaves)\n`,
+    find: `  if (mayWait) await voteWhileUseful(parts, leaves)\n`,
     replace: ``,
     effect: 'A quick rolling replacement of the servers loses the quorum.',
   },

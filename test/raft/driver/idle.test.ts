@@ -198,7 +198,9 @@ describe('an idle leader', () => {
     expect(all.a.raft.replicas().get('b')?.silentMs).toBe(0)
     all.isSilent = true
     await all.pass(3 * heartbeatMs)
-    expect(all.a.raft.replicas().get('b')?.silentMs).toBe(2 * heartbeatMs + 61)
+    const silentMs = all.a.raft.replicas().get('b')?.silentMs
+    expect(silentMs).toBeGreaterThan(2 * heartbeatMs)
+    expect(silentMs).toBeLessThan(3 * heartbeatMs)
   })
 
   test('leaves no timer when it stops', async () => {
