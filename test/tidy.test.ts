@@ -64,6 +64,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/api/client/',
     'src/archive/',
     'src/boot.ts',
+    'src/boot-identity.ts',
     'src/boot-server.ts',
     'src/config/',
     'src/features/',

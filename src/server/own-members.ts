@@ -12,26 +12,36 @@ export function withOwnMembers(
   pool: GossipPool,
   agreement: Pick<Agreement, 'otherClusters' | 'changes'>,
 ): GossipPool {
-  const shown = (member: PoolMember): PoolMember =>
-    belongsTo(agreement.otherClusters, member) ? { ...member, status: 'left' } : member
+  const members = (): readonly PoolMember[] => {
+    const { otherClusters } = agreement
+    return pool.members().map((member) => shown(otherClusters, member))
+  }
   const onEvent = (listener: (event: MemberEvent) => void): Stop => {
     let known = agreement.otherClusters
     const reportChanged = (): void => {
       const before = known
       known = agreement.otherClusters
+      if (before.join() === known.join()) return
       for (const member of pool.members())
         if (belongsTo(before, member) !== belongsTo(known, member))
-          listener({ kind: 'update', member: shown(member) })
+          listener({ kind: 'update', member: shown(known, member) })
     }
     return stopAll([
-      pool.onEvent((event) => listener({ ...event, member: shown(event.member) })),
+      pool.onEvent((event) => {
+        reportChanged()
+        listener({ ...event, member: shown(known, event.member) })
+      }),
       agreement.changes.add(reportChanged),
     ])
   }
-  const overrides: Partial<GossipPool> = { members: () => pool.members().map(shown), onEvent }
+  const overrides: Partial<GossipPool> = { members, onEvent }
   return new Proxy(pool, {
     get: (_, method: keyof GossipPool) => overrides[method] ?? pool[method].bind(pool),
   })
+}
+
+function shown(otherClusters: readonly string[], member: PoolMember): PoolMember {
+  return belongsTo(otherClusters, member) ? { ...member, status: 'left' } : member
 }
 
 function belongsTo(clusters: readonly string[], member: PoolMember): boolean {

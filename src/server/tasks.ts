@@ -3,7 +3,7 @@ import { stopAll, type Stop } from '../base/stop.ts'
 import type { Joiners } from '../agent/membership/join-cluster.ts'
 import { outdatedHealth } from '../agent/membership/outdated-health.ts'
 import type { Pools } from '../agent/membership/pools.ts'
-import { clusterTag, copyTag, foundedTag, publishTag, yieldsTag } from '../agent/membership/tags.ts'
+import { besideTag, clusterTag, foundedTag, publishTag, yieldsTag } from '../agent/membership/tags.ts'
 import type { Network } from '../agent/network.ts'
 import type { AgentConfig } from '../config/config.ts'
 import type { GossipPool } from '../gossip/index.ts'
@@ -131,7 +131,8 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
 function publishAgreement(agreement: RaftGroup['agreement'], pool: GossipPool): Stop {
   const publish = (): void => {
     publishTag(pool, yieldsTag, agreement.yields ? '1' : undefined)
-    publishTag(pool, copyTag, agreement.copy)
+    const [other] = agreement.beside
+    publishTag(pool, besideTag, other && `${other.cluster}@${other.address}`)
   }
   publish()
   return agreement.changes.add(publish)

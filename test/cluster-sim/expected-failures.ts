@@ -5,7 +5,7 @@ export interface Fault {
   readonly fault: string
   readonly issue: number
   /** Set it with the fix. The example must then pass, and the entry only applies where these run the last release. */
-  readonly fixedIn?: 'agents' | 'servers'
+  readonly fixedIn?: 'agents' | 'servers' | 'both'
   /** Its consequences break other promises, so the run ends. Otherwise it goes on, and can still find other faults. */
   readonly endsRun?: boolean
   /** As narrow as possible, because it hides every other failure that it matches. */
@@ -123,6 +123,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'established-server-rejects-requests': {
     fault: 'A single server stops serving when it hears of an older cluster.',
     issue: 87,
+    fixedIn: 'servers',
     endsRun: true,
     matches: (failure) =>
       failure.breaks([...aboutAnswers, 'available']) &&
@@ -134,6 +135,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     fault:
       'When two gossip pools have merged, a client agent that restarts or loses its servers uses the other cluster.',
     issue: 87,
+    fixedIn: 'both',
     endsRun: true,
     matches: (failure) =>
       failure.breaks(aboutAnswers, /^at [ab]\d*, .*(absent, but|gets 404)/) &&
@@ -142,6 +144,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'merged-pools-share-nodes': {
     fault: 'When two gossip pools have merged, a leader registers the hosts of the other cluster.',
     issue: 87,
+    fixedIn: 'servers',
     endsRun: true,
     matches: (failure) => failure.breaks('converges', /healthy nodes still have neighbour-/),
   },
@@ -162,7 +165,9 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
 }
 
 export function expectedFailureOf(failure: Failure, faults = expectedFailures): string | undefined {
+  const { agents, servers } = failure.violation.onLastRelease
+  const lacksFix = { agents, servers, both: agents || servers }
   const applies = ({ fixedIn, matches }: Fault): boolean =>
-    (!fixedIn || failure.violation.onLastRelease[fixedIn]) && matches(failure)
+    (!fixedIn || lacksFix[fixedIn]) && matches(failure)
   return Object.entries(faults).find(([, fault]) => applies(fault))?.[0]
 }

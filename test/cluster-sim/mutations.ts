@@ -36,6 +36,30 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: ``,
     effect: 'A quick rolling replacement of the servers loses the quorum.',
   },
+  'server-yields-without-proof': {
+    file: 'src/server/raft-group/agreement/cluster-check.ts',
+    find: `living.some(({ cluster }) => cluster === this.#former)`,
+    replace: `this.#foreignServers.size > 0`,
+    effect: 'A single server stops serving when it hears of another cluster.',
+  },
+  'wiped-server-keeps-serving': {
+    file: 'src/server/raft-group/agreement/cluster-check.ts',
+    find: `return wasVoter && node === nodeName`,
+    replace: `return wasVoter && node !== nodeName`,
+    effect: 'A first server that has lost its data serves an empty cluster beside the real one.',
+  },
+  'client-ignores-coexistence': {
+    file: 'src/agent/client/cluster/coexistence.ts',
+    find: `return choice.exclude(candidate.key)`,
+    replace: `return`,
+    effect: 'In a merged gossip pool, a client agent uses the other cluster once its servers are down.',
+  },
+  'leader-registers-other-cluster': {
+    file: 'src/server/tasks.ts',
+    find: `withOwnMembers(pool, agreement)`,
+    replace: `pool`,
+    effect: 'In a merged gossip pool, the catalog lists the hosts of the other cluster.',
+  },
   'restored-lock-never-released': {
     file: 'src/state/tables/kv-table.ts',
     find: `this.#locks.set(lockSlot(record.session, record.key), record.key)`,

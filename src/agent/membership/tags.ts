@@ -16,8 +16,8 @@ export const clusterTag = 'cluster'
 export const foundedTag = 'founded'
 /** Proconsul-only tag: set while a server rejects requests in favour of the cluster that it belonged to. */
 export const yieldsTag = 'yields'
-/** Proconsul-only tag: the address of a running copy of this server. */
-export const copyTag = 'copy'
+/** Proconsul-only tag: `CLUSTER@ADDRESS` of a server with another leader, which is a copy of this one or belongs to another cluster. */
+export const besideTag = 'beside'
 /** Proconsul-only tag: the `shortId` of the cluster that a client agent uses. Older servers would refuse a client with `clusterTag`. */
 export const usesTag = 'uses'
 /** Thousands of members gossip it, and it only has to tell a few clusters apart. */
@@ -174,8 +174,8 @@ export interface ServerMember {
   readonly founded: number
   /** See `yieldsTag`. */
   readonly yields?: boolean
-  /** See `copyTag`. */
-  readonly copy?: string | undefined
+  /** See `besideTag`. */
+  readonly beside?: ClusterAddress | undefined
   readonly formatLevel: number
   /** How connections to it can be secured. Empty: not at all. */
   readonly accepts: readonly SecurityMode[]
@@ -206,10 +206,17 @@ export function serverOf({ name, host, status, tags }: PoolMember): ServerMember
   const origin = {
     cluster,
     founded,
-    copy: tags[copyTag],
+    beside: besideIn(tags[besideTag]),
     ...(tags[yieldsTag] !== undefined && { yields: true }),
   }
   return { ...known, stopping, ...origin, formatLevel, accepts: accepts as SecurityMode[], ...limits }
+}
+
+export type ClusterAddress = Pick<ServerMember, 'cluster' | 'address'>
+
+function besideIn(tag: string | undefined): ClusterAddress | undefined {
+  const [cluster, address] = tag?.split('@') ?? []
+  return cluster && address ? { cluster, address } : undefined
 }
 
 function limitsIn(tag: string | undefined): VersionLimits | undefined {

@@ -7,7 +7,7 @@ import type { ServerIdentity } from '../../../ports/operator.ts'
 import { apiRequest } from '../../../ports/request.ts'
 import type { AgentLink } from '../../link/index.ts'
 import type { ServerDirectory } from '../../membership/server-directory.ts'
-import type { ServerMember } from '../../membership/tags.ts'
+import type { ClusterAddress } from '../../membership/tags.ts'
 import { copyKey, type ClusterChoice } from './choice.ts'
 
 export interface CoexistenceParts {
@@ -17,9 +17,7 @@ export interface CoexistenceParts {
   readonly clock: Clock
 }
 
-type Target = Pick<ServerMember, 'address' | 'cluster'>
-
-interface Candidate extends Target {
+interface Candidate extends ClusterAddress {
   /** What to exclude. */
   readonly key: string
 }
@@ -43,10 +41,16 @@ export function watchCoexistence(parts: CoexistenceParts): Stop {
 
 function candidates({ choice, servers }: CoexistenceParts): readonly Candidate[] {
   if (!choice.hasServers || !choice.toSave) return []
-  const found = servers.alive().flatMap(({ id, address, cluster, copy, yields }): Candidate[] => {
+  const found = servers.alive().flatMap(({ id, address, cluster, beside, yields }): Candidate[] => {
     if (cluster === '' || yields) return []
     if (cluster !== choice.clusterId) return [{ key: cluster, address, cluster }]
-    return copy === undefined ? [] : [{ key: copyKey({ id, address: copy }), address: copy, cluster }]
+    if (!beside) return []
+    return [
+      {
+        ...beside,
+        key: beside.cluster === cluster ? copyKey({ id, address: beside.address }) : beside.cluster,
+      },
+    ]
   })
   return found.filter(({ key }) => !choice.excludes(key))
 }
@@ -66,7 +70,7 @@ async function compare(parts: CoexistenceParts, candidate: Candidate): Promise<v
 /** Undefined unless the server at this address has that cluster, and a leader. */
 async function processWithLeader(
   { link, clock }: CoexistenceParts,
-  { address, cluster }: Target,
+  { address, cluster }: ClusterAddress,
 ): Promise<string | undefined> {
   const request = apiRequest('GET', '/v1/internal/raft/identity')
   try {

@@ -1,5 +1,6 @@
 /** Prevents a server from serving data that the others do not share, in cases that Raft itself cannot detect. */
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
+import type { ClusterAddress } from '../../../agent/membership/tags.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { Listeners } from '../../../base/listeners.ts'
@@ -38,7 +39,7 @@ export class Agreement {
   readonly samples: HashSamples
   /** Undefined without a data directory. */
   readonly files: DivergedFiles | undefined
-  /** Notified when a server that has a leader begins to withhold its state, and when `yields`, `copy` or `otherClusters` changes. */
+  /** Notified when a server that has a leader begins to withhold its state, and when `yields` or `beside` changes. */
   readonly changes = new Listeners()
   /** Undefined before `start`. */
   peers: Peers | undefined
@@ -90,13 +91,18 @@ export class Agreement {
     return this.#checks?.cluster.yields ?? false
   }
 
-  get otherClusters(): readonly string[] {
-    return this.#checks?.cluster.living ?? []
+  /** The servers that run beside this one with another leader: a copy of it, and those of other clusters. */
+  get beside(): readonly ClusterAddress[] {
+    const [address, cluster] = [this.#checks?.copy.copy, this.#parts.state.metadata('cluster-id')]
+    return [...(address && cluster ? [{ cluster, address }] : []), ...(this.#checks?.cluster.living ?? [])]
   }
 
-  /** See `CopyCheck`. */
-  get copy(): string | undefined {
-    return this.#checks?.copy.copy
+  /** The IDs of the other clusters that have a leader. Gossip may show them to another of our servers long before this one. */
+  get otherClusters(): readonly string[] {
+    const { servers, state } = this.#parts
+    const own = state.metadata('cluster-id')
+    const reported = servers.alive().flatMap(({ cluster, beside }) => (cluster === own && beside) || [])
+    return [...this.beside, ...reported].flatMap(({ cluster }) => (cluster === own ? [] : cluster))
   }
 
   /** Call after `start`. */

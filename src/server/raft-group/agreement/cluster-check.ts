@@ -2,8 +2,9 @@
  * Notices a second cluster of this datacenter. If this server is provably a member of that cluster and has lost its data, it yields:
  * it rejects requests, so that client agents of any release use the other cluster.
  */
+import { isDeepStrictEqual } from 'node:util'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
-import type { ServerMember } from '../../../agent/membership/tags.ts'
+import type { ClusterAddress, ServerMember } from '../../../agent/membership/tags.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
@@ -52,7 +53,7 @@ export class ClusterCheck {
   readonly #joined = new Set<string>()
   /** The cluster that has listed this server as a lost member. It may remove that member, which takes nothing from the proof. */
   #former: string | undefined
-  #living: readonly string[] = []
+  #living: readonly ClusterAddress[] = []
   #yields = false
   #cancelTimer: Stop
 
@@ -69,8 +70,8 @@ export class ClusterCheck {
     return this.#yields
   }
 
-  /** The IDs of the other clusters that have a leader. */
-  get living(): readonly string[] {
+  /** The servers of other clusters that have a leader. */
+  get living(): readonly ClusterAddress[] {
     return this.#living
   }
 
@@ -164,9 +165,9 @@ export class ClusterCheck {
   #decide(): void {
     const sinceMs = this.#parts.clock.nowMs() - silenceMsMax
     const led = [...this.#foreignServers.values()].filter(({ ledAtMs = -Infinity }) => ledAtMs >= sinceMs)
-    const living = [...new Set(led.map(({ server }) => server.cluster))].toSorted()
-    const yields = living.some((cluster) => cluster === this.#former) && this.#isFoundedEmpty()
-    if (yields === this.#yields && living.join() === this.#living.join()) return
+    const living = led.map(({ server: { cluster, address } }) => ({ cluster, address }))
+    const yields = living.some(({ cluster }) => cluster === this.#former) && this.#isFoundedEmpty()
+    if (yields === this.#yields && isDeepStrictEqual(living, this.#living)) return
     this.#yields = yields
     this.#living = living
     this.#parts.onChange()
