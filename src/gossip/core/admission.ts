@@ -1,7 +1,8 @@
 /** Decides which members are admitted to the pool. */
+import { failure } from '../../base/failure.ts'
 import type { PoolMember, PoolSettings } from '../ports.ts'
 import { formatIp } from '../wire/ip.ts'
-import { decodeTags } from '../wire/serf-messages.ts'
+import { decodeTags, encodeTags, type Tags } from '../wire/serf-messages.ts'
 import { peerStates, type Alive, type NodeState } from '../wire/swim-messages.ts'
 import type { Peer, Versions } from './roster.ts'
 
@@ -109,4 +110,9 @@ export function newPeer(
     isProbedForMove: false,
     isTcpOnly: false,
   }
+}
+
+export function refuseLongTags(tags: Tags): void {
+  const { length } = encodeTags(tags)
+  if (length > tagBytesMax) throw failure('gossip.tags-too-long', { bytes: length, bytesMax: tagBytesMax })
 }

@@ -6,7 +6,7 @@ import { failure } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import type { KeyReport, KeyTask } from '../../base/rules/gossip-key.ts'
 import { shuffle } from '../../base/random.ts'
-import { liveMembersIn, tagBytesMax } from '../core/admission.ts'
+import { liveMembersIn, refuseLongTags } from '../core/admission.ts'
 import type { Effects, StreamPing } from '../core/context.ts'
 import { PoolCore } from '../core/pool-core.ts'
 import { lanTiming } from '../core/timing.ts'
@@ -25,7 +25,7 @@ import type {
   UserEvent,
 } from '../ports.ts'
 import { encodeError, type Frame } from '../wire/frame.ts'
-import { encodeTags, type Tags } from '../wire/serf-messages.ts'
+import type { Tags } from '../wire/serf-messages.ts'
 import { encodeSwim } from '../wire/swim-messages.ts'
 import { addressFilter } from './address-filter.ts'
 import { Envelope } from './envelope.ts'
@@ -496,9 +496,4 @@ class Pool implements GossipPool {
 function envelopeOf({ label = '', encryption }: PoolSettings, ring: Keyring | undefined): Envelope {
   const { verifyIncoming = true, verifyOutgoing = true } = encryption ?? {}
   return new Envelope({ label, ring, verifyIncoming, verifyOutgoing })
-}
-
-function refuseLongTags(tags: Tags): void {
-  const { length } = encodeTags(tags)
-  if (length > tagBytesMax) throw failure('gossip.tags-too-long', { bytes: length, bytesMax: tagBytesMax })
 }
