@@ -289,3 +289,9 @@ test('an agent without a token of its own sends its services again when the lead
   await clock.advanceUntil(() => catalog.services.has('web'))
   await agent.stop()
 })
+
+test('a TTL remains valid through a restart in which the node leaves', async () => {
+  const { agent, catalog } = await restarted(await running(ttl(30_000)), { memory: new MemoryCatalog() })
+  expect(statusIn(catalog)).toBe('passing')
+  await agent.stop()
+})

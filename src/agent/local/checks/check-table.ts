@@ -195,9 +195,12 @@ export class CheckTable {
    * moment to pass, so that a healthy instance returns together with its node.
    */
   async confirm(standing: NodeStanding): Promise<void> {
+    // The initial status that a file gives to a new check is no old result. Nothing can hasten a heartbeat, so masking TTL checks
+    // after a leave would turn a rolling restart into an outage.
+    const isDoubted = ({ lacksResult, held }: LiveCheck): boolean =>
+      standing === 'failed' || (!lacksResult && held.action?.kind !== 'ttl')
     const isDue = (live: LiveCheck): boolean =>
-      // The initial status that a file gives to a new check is no old result.
-      !live.hasResult && needsConfirmation(live.held) && (standing === 'failed' || !live.lacksResult)
+      !live.hasResult && needsConfirmation(live.held) && isDoubted(live)
     const due = standing === 'serving' ? [] : [...this.#live.values()].filter(isDue)
     for (const { held } of due) {
       this.#mask(held)
