@@ -20,7 +20,7 @@ import { undoneLoss } from './restore.ts'
 import { discardsOutput, startingUntil, contextOf, type StartupContext } from './starting.ts'
 import { isFlapping, isGone } from './states.ts'
 import type { Timelines } from './timelines.ts'
-import { sidecarsOf, withInheritedMaintenance } from './sidecars.ts'
+import { sidecarsOf, usualSidecarId, withInheritedMaintenance } from './sidecars.ts'
 
 export interface Recording extends EntryContext {
   readonly catalog: StateWriter['catalog']
@@ -48,6 +48,8 @@ export function record(recording: Recording, node: string, serviceId: string): v
   let old = onNode?.get(serviceId)
   if (old && old.serviceName !== serviceName) {
     recordRemoval(recording, old)
+    if (recording.hasOutages && host && !service && old.status === 'maintenance')
+      for (const id of sidecarsOf(host, serviceId)) record(recording, node, id)
     old = undefined
   }
   if (!host || serviceName === undefined) return
@@ -80,7 +82,7 @@ function affectsSidecars(
   registered: Observation | undefined,
   changes: readonly Change[],
 ): boolean {
-  const sidecar = registered && timelines.on(registered.node)?.get(`${registered.serviceId}-sidecar-proxy`)
+  const sidecar = registered && timelines.on(registered.node)?.get(usualSidecarId(registered.serviceId))
   return (
     sidecar?.status === 'maintenance' ||
     changes.some(({ kind, isInherited }) => kind === 'maintenance' && !isInherited)

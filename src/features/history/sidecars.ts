@@ -5,6 +5,9 @@ import type { Host } from '../../state/catalog/host.ts'
 import type { CheckRecord } from '../../state/index.ts'
 import type { Timeline } from './records.ts'
 
+/** Only this sidecar keeps the maintenance of a removed instance, because a successor finds it without scanning the node. */
+export const usualSidecarId = (serviceId: string): string => `${serviceId}-sidecar-proxy`
+
 /** The checks of an instance, sorted by ID. A sidecar also has the maintenance check of its destination. */
 export function withInheritedMaintenance(
   host: Host,
@@ -17,7 +20,7 @@ export function withInheritedMaintenance(
   const id = maintenanceCheckId(destination)
   const inherited = host.instance(destination)
     ? host.shownChecksOf(destination).find((check) => check.id === id)
-    : retained(id, own, old)
+    : serviceId === usualSidecarId(destination) && retained(id, own, old)
   return inherited ? [...own, inherited].toSorted((a, b) => compareText(a.id, b.id)) : own
 }
 

@@ -1,5 +1,6 @@
 /** Who gets paged for hosts, zones, losses and planned work, also across an upgrade. */
 import { expect, test } from 'vitest'
+import type { RegisterCommand } from '../../../src/state/commands/command.ts'
 import type { Command } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
 import { check, crash, instance, limitTo, removal } from '../history/world.ts'
@@ -95,7 +96,7 @@ test('most instances that fail and are removed sooner than `for` are lost capaci
   ])
 })
 
-const stoppedSidecar: Command = {
+const stoppedSidecar: RegisterCommand = {
   type: 'register',
   node: aNode({ name: 'n1' }),
   skipNodeUpdate: false,
@@ -126,4 +127,15 @@ test.each([
   const world = new PagedWorld({ ...quick, conditions: true })
   world.conditions = [{ code, severity: 'action', nodes: [{ node: 'n1', message: '', ...report }] }]
   expect(await world.pagesDuring(up('web-1'), maintain(serviceId), stoppedSidecar, 20)).toHaveLength(pages)
+})
+
+test('a sidecar with an ID of its own does not keep the maintenance of a replaced instance', async () => {
+  const sidecar = {
+    ...stoppedSidecar,
+    service: aService({ ...stoppedSidecar.service, id: 'envoy' }),
+    checks: [aCheck({ id: 'listens', serviceId: 'envoy', status: 'critical' })],
+  }
+  const world = new PagedWorld(quick)
+  expect(await world.pagesDuring(up('web-1'), maintain('web-1'), sidecar, 30)).toEqual([])
+  expect(await world.pagesDuring(leave('web-1'), up('web-1'), 20)).toHaveLength(1)
 })
