@@ -38,6 +38,7 @@ const retentionSeconds = 25 * 3_600
 /** In seconds. A service that stays smaller for longer counts as scaled in. */
 const lostSeconds = 3_600
 const pruneSeconds = 60
+const burstSecondsMin = 60
 const limits = { services: 10_000, instances: 1_000 }
 
 export const lostAmong = (service: ServiceLosses | undefined): readonly Required<Vacancy>[] =>
@@ -45,7 +46,7 @@ export const lostAmong = (service: ServiceLosses | undefined): readonly Required
 
 /**
  * The recent losses without a successor, of instances that had not failed for long. Deployments also remove failing instances, so other
- * losses than crashes count only if they outnumber the `remaining` instances.
+ * losses than crashes count only if those of one burst outnumber the `remaining` instances.
  */
 export function suddenLosses(
   service: ServiceLosses,
@@ -60,7 +61,10 @@ export function suddenLosses(
     ({ since, loss }) =>
       loss.time > after && loss.time - since <= failingSecondsMax && Math.abs(time - loss.time) < lostSeconds,
   )
-  return sudden.length > remaining ? sudden : sudden.filter(({ loss }) => loss.cause === 'crashed')
+  const times = sudden.map(({ loss }) => loss.time).toSorted((a, b) => a - b)
+  const seconds = Math.max(burstSecondsMin, failingSecondsMax)
+  const isBurst = times.some((first, at) => (times[at + remaining] ?? Infinity) - first <= seconds)
+  return isBurst ? sudden : sudden.filter(({ loss }) => loss.cause === 'crashed')
 }
 
 export const loopOf = ({ loop }: ServiceLosses, time: number): ServiceLosses['loop'] =>

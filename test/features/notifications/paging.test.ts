@@ -139,3 +139,10 @@ test('a sidecar with an ID of its own does not keep the maintenance of a replace
   expect(await world.pagesDuring(up('web-1'), maintain('web-1'), sidecar, 30)).toEqual([])
   expect(await world.pagesDuring(leave('web-1'), up('web-1'), 20)).toHaveLength(1)
 })
+
+test('a gradual scale-in pages nobody, although each instance fails before it leaves', async () => {
+  const steps = times(3, (at) => [down(`web-${at}`), 2, leave(`web-${at}`), 60])
+  expect(
+    await new PagedWorld(quick).pagesDuring(...times(5, (at) => [up(`web-${at}`)]), 5, ...steps),
+  ).toEqual([])
+})
