@@ -71,7 +71,10 @@ function alertsToJoin(
     lookUp(current, subjectKey),
     lookUp(rows, serviceOf),
   ]
-  return (change) => own(change) ?? ofSubject(change) ?? (isInOutage(change) ? ofService(change) : undefined)
+  return (change) =>
+    own(change) ??
+    ofSubject(change) ??
+    (isInOutage(change) && !failedNodes.has(subjectKey(change)) ? ofService(change) : undefined)
 }
 
 /** The alerts of `ended` that none of `holders` has. */

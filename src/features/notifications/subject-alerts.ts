@@ -25,12 +25,13 @@ export function inferredResolves(message: Queued, announced: readonly Announced[
     const key = `critical service ${serviceOf(change)}`
     return open.has(key) ? change.facts?.healthy !== 0 && event !== 'failure' : closed.includes(key)
   }
-  // An open alert pages only if it is resolved first.
+  // An open alert pages only if it is resolved first. A repeated row may have replaced the one that reported the service's return.
   const isNewOutage = (change: Change): boolean =>
     change.serviceName !== '' &&
     change.status === 'critical' &&
     isOutage(announcedBy(change)) &&
-    (change.previous === 'critical' || !isOutage(alarmOf(before.get(ownerKey(change)) ?? [])))
+    ((change.previous === 'critical' && event !== 'gone') ||
+      !isOutage(alarmOf(before.get(ownerKey(change)) ?? [])))
   const keys = [
     ...changes.filter(isOutageOver).map(outageAlertOf),
     ...closed.filter((key) => !open.has(key)),

@@ -146,3 +146,8 @@ test('a gradual scale-in pages nobody, although each instance fails before it le
     await new PagedWorld(quick).pagesDuring(...times(5, (at) => [up(`web-${at}`)]), 5, ...steps),
   ).toEqual([])
 })
+
+test.each([5, 6])('at level %i, an outage that is down and gone in turn pages once', async (level) => {
+  const rounds = times(6, (at) => [down(`web-${at}`), 15, leave(`web-${at}`), 15])
+  expect(await new PagedWorld(quick, level).pagesDuring(...rounds)).toHaveLength(1)
+})
