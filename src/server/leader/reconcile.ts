@@ -231,7 +231,8 @@ export class CatalogReconciler implements Job {
   #isGivenUp(member: PoolMember): boolean {
     const { raft, autopilot } = this.#parts
     const server = serverOf(member)
-    if (server?.status !== 'failed' || !autopilot.settings.cleanupDeadServers) return false
+    if (server?.status !== 'failed') return false
+    if (!autopilot.settings.cleanupDeadServers && server.stopping !== 'leaves') return false
     return !raft.status().configuration.servers.some(({ id }) => id === server.id)
   }
 }

@@ -1,5 +1,6 @@
 /** Replacing and removing servers, by docs/operating.md. */
 import { expect } from 'vitest'
+import { until } from '../host/sample-cluster.ts'
 import type { Procedure } from './site.ts'
 
 export const serverChanges: Readonly<Record<string, Procedure>> = {
@@ -18,10 +19,13 @@ export const serverChanges: Readonly<Record<string, Procedure>> = {
     }
     for (const [at, old] of (await site.threeServers(settings)).entries()) {
       await old.stop('SIGTERM')
-      await site
-        .server(at + 4, [at + 3])
-        .start(settings)
-        .hasVoters(`s${at + 2} s${at + 3} s${at + 4}`)
+      const replacement = site.server(at + 4, [at + 3]).start(settings)
+      const names = `s${at + 2} s${at + 3} s${at + 4}`
+      await replacement.hasVoters(names)
+      await until(site.world, `the catalog has only ${names}`, async () => {
+        const nodes = await replacement.json<{ Node: string }[]>('catalog/nodes')
+        return nodes.map(({ Node }) => Node).join(' ') === names
+      })
     }
   },
 
