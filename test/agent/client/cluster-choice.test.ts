@@ -90,6 +90,14 @@ test('join moves it within its pool, but a wrong address changes nothing', () =>
   expect(among('a1 b1')).toBe('b1')
 })
 
+test('join with a yielding server does not move it later', () => {
+  const { choice, among } = client({})
+  choice.settle()
+  among('a1 b1!')
+  choice.noteManualJoin(serversOf('b1!'))
+  expect(among('a1 b1')).toBe('a1')
+})
+
 test.each<[string, Record<string, Partial<ServerIdentity>>, boolean]>([
   ['both have a leader', {}, true],
   ['the other has no leader', { b1: { HasLeader: false } }, false],

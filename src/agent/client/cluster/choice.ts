@@ -116,6 +116,8 @@ export class ClusterChoice {
     const cluster = servers[0]?.cluster
     const isInPool = this.#directory.alive().some((server) => server.cluster === cluster)
     if (cluster === undefined || (this.hasServers && !isInPool)) return
+    // The request would stay open, and move the agent when that server stops yielding.
+    if (servers.some(({ yields }) => yields)) return
     const released = [cluster, ...servers.map(copyKey)]
     this.#excluded = this.#excluded.filter((key) => !released.includes(key))
     this.#requested = cluster
