@@ -87,7 +87,7 @@ export const coreMetrics = {
   },
   'raft.leader.lastContact': {
     kind: 'sample',
-    help: 'Time since the leader last heard from each of the other servers, measured every second',
+    help: 'How long each of the other servers has left a heartbeat unanswered, measured every second',
   },
   'raft.leader.oldestLogAge': {
     kind: 'gauge',

@@ -24,7 +24,7 @@ export interface GroupHealth {
     readonly leader: boolean
     readonly voter: boolean
     readonly healthy: boolean
-    /** Time since the leader last heard from the server. */
+    /** How long the server has left a heartbeat unanswered. */
     readonly silentMs: number
     readonly lastIndex: number
     readonly lastTerm: number
