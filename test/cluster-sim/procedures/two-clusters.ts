@@ -61,6 +61,27 @@ export const twoClusters: Readonly<Record<string, Procedure>> = {
     expect([await live.conditions(), await test.conditions()]).toEqual([[], []])
   },
 
+  async 'a client with changed join settings merges no pools, and moves after it has left'(site) {
+    const [one, two] = [site.single('one', 1).start(), site.single('two', 2).start()]
+    await Promise.all([one.write('one'), two.write('two')])
+    const bystander = site.client('bystander', 3, [1]).start()
+    const app = site.client('app', 4, [1]).start()
+    await one.hasNodes('app bystander one')
+    await site.world.sleep(3_000)
+    await app.stop()
+    // Its former pool must answer first.
+    const mend = site.world.network.cut(app.machine, two.machine)
+    app.start({ retry_join: [ip(2)] })
+    await app.hasMembers('app bystander one')
+    mend()
+    await site.world.sleep(40_000)
+    await bystander.hasMembers('app bystander one')
+    await app.stop('SIGTERM')
+    await site.world.sleep(40_000)
+    await app.start().reads('two')
+    await app.hasMembers('app two')
+  },
+
   async 'a single server and its copy both serve, and a client takes the copy only after join'(site) {
     const original = site.single('s1', 1).start()
     const app = site.client('app', 3, [1]).start()

@@ -93,7 +93,9 @@ export class ClusterChoice {
 
   /** Whether to join a pool with these members although ours has the servers of another cluster. */
   needs(members: readonly PoolMember[]): boolean {
-    const wanted = this.#requested ?? this.#id
+    // Changed join settings must not merge the pool of the saved cluster with another.
+    const isAtHome = this.#id !== undefined && this.#id === this.#savedId
+    const wanted = isAtHome ? this.#id : (this.#requested ?? this.#id)
     return (
       !this.hasServers || (wanted !== undefined && members.some(({ tags }) => tags[clusterTag] === wanted))
     )
