@@ -48,6 +48,20 @@ test('a new client takes the cluster of its join address, and any other only unt
   expect([among('b1 b2 a1'), choice.toSave?.cluster]).toEqual(['a1', 'a'])
 })
 
+test.each([
+  [undefined, 'b1'],
+  [{}, 'a1'],
+])(
+  'with the saved choice %j, join addresses of a lone founder and of another cluster lead to %s',
+  (saved, chosen) => {
+    const { servers, among, reach } = client(saved)
+    servers.reached.notify(serversOf('a1').map((server) => ({ ...server, expect: 1 })))
+    expect(among('a1')).toBe('a1')
+    reach('b1')
+    expect(among('a1 b1')).toBe(chosen)
+  },
+)
+
 test('a restarted client keeps its cluster, whatever it meets first', () => {
   const { among, reach } = client({})
   expect(among('b1')).toBe('')

@@ -30,6 +30,8 @@ export class ClusterChoice {
   #servers: readonly ServerMember[] = []
   /** The cluster behind the join address that answered last. */
   #joined: string | undefined
+  /** The choice rests on a join address whose server bootstraps alone. */
+  #hasJoinedFounder = false
   /** The cluster to take as soon as gossip has its servers, even if ours still runs. */
   #requested: string | undefined
   /**
@@ -142,12 +144,15 @@ export class ClusterChoice {
     return this.#phase === 'waiting' || this.#phase === 'guessing'
   }
 
-  /** If the join addresses disagree, the saved cluster wins, or else the first answer. */
+  /** If the join addresses disagree, the saved cluster wins. Otherwise the first answer does, unless it may come from a wiped first server. */
   #noteConfiguredJoin([server]: readonly ServerMember[]): void {
     if (!server || server.yields) return
     const isSaved = this.#phase !== 'settled' && server.cluster === this.#savedId
+    const isBetter = this.#phase !== 'settled' && this.#hasJoinedFounder && server.expect !== 1
     this.#joined = server.cluster
-    if (this.#isProvisional || isSaved) {
+    if (this.#isProvisional || isSaved || isBetter) {
+      this.#hasJoinedFounder = server.expect === 1 && !isSaved
+      this.#excluded = this.#excluded.filter((key) => key !== server.cluster)
       this.#requested = server.cluster
       this.#phase = 'saved'
     }
