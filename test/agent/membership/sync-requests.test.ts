@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { SyncRequests } from '../../../src/agent/membership/sync-requests.ts'
+import { onSyncRequest, SyncRequests } from '../../../src/agent/membership/sync-requests.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
+import type { QueryHandler, ReceivedQuery } from '../../../src/gossip/ports.ts'
 import { FakePool, serverMember } from '../../server/fake-pool.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
@@ -38,4 +39,14 @@ test('many changes to a node cause one request a second, and the last is not los
   expect(asked()).toHaveLength(1)
   clock.advance(5_000)
   expect(asked()).toHaveLength(2)
+})
+
+test('a leader of 0.6.0 gets an empty confirmation, which ends its wait', () => {
+  const handlers = new Map<string, QueryHandler>()
+  const onQuery = (name: string, answer: QueryHandler) => {
+    handlers.set(name, answer)
+    return () => {}
+  }
+  onSyncRequest({ onQuery }, () => {})
+  expect(handlers.get('proconsul:confirm')?.({} as ReceivedQuery)).toEqual(Buffer.alloc(0))
 })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { aService } from '../../state/builders.ts'
+import { settle } from '../../support/settle.ts'
 import { node, SyncWorld } from './sync-world.ts'
 
 test.each<[string, (world: SyncWorld, ticket: string) => unknown]>([
@@ -28,6 +29,20 @@ test("a ticket needs the secret of the live process or node:write, and never voi
   expect(await world.ticket({ nodeId: 'namesake' })).toBe('')
   world.tickets.requireTicket('a', ticket)
   expect(await world.ticket({ processSecret: 'not in gossip yet' })).not.toBe('')
+})
+
+test('a ticket voids the last one at once, but is issued only when the writes with that are applied', async () => {
+  const world = new SyncWorld('passing')
+  const last = await world.ticket()
+  const applied = Promise.withResolvers<void>()
+  world.raft.waitApplied = () => applied.promise
+  const next = world.ticket()
+  expect(await Promise.race([next, settle().then(() => 'waiting')])).toBe('waiting')
+  expect(() => world.tickets.requireTicket('a', last)).toThrow(
+    expect.objectContaining({ code: 'sync.ticket-void' }),
+  )
+  applied.resolve()
+  world.tickets.requireTicket('a', await next)
 })
 
 test('on a healthy node, an inventory needs node:write, and removes only what the agent has owned', async () => {

@@ -24,6 +24,7 @@ export class SyncWorld {
   readonly tickets: SyncTickets
   term = 1
   mayWriteNode = false
+  readonly raft = soleLeader(() => this.term)
   readonly #clock = new ManualClock()
   readonly #reconciler: CatalogReconciler
   #ids = 0
@@ -44,10 +45,7 @@ export class SyncWorld {
       return { result: log.write(command), index: log.index }
     }
     const [registry, { pool }] = [{ state: log.store, write, newId: () => String(++this.#ids) }, this.pool]
-    this.tickets = new SyncTickets(
-      { raft: soleLeader(() => this.term), registry, member: (name) => pool.member(name) },
-      0,
-    )
+    this.tickets = new SyncTickets({ raft: this.raft, registry, member: (name) => pool.member(name) }, 0)
     this.#reconciler = new CatalogReconciler({
       raft: { status: () => expect.unreachable() },
       registry: { ...registry, foreignChanges: new Listeners(), agentSync: this.tickets },

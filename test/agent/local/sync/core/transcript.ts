@@ -47,7 +47,10 @@ const commandsByName: Readonly<Record<string, (world: World, words: string[]) =>
   agents: (world, [count]) => void (world.agents = Number(count)),
   'sync-soon': (world) => world.step({ kind: 'sync-soon' }),
   'sync-now': (world) => world.step({ kind: 'sync-now' }),
-  restart: (world) => world.restart(),
+  /** `restart`, or `restart lost-data` */
+  restart: (world, words) => world.restart({ hasLostData: words.includes('lost-data') }),
+  /** As for a proxy whose defaults are not known yet. */
+  'hold-back': (world, [id = '']) => void world.heldBack.add(id),
   status: (world) => world.status(),
 
   /** `register web check=alive token=secret tags=a override ports` */

@@ -23,6 +23,7 @@ export class World {
   readonly refusals: { readonly code: Refusal['code']; readonly words: readonly string[] }[] = []
   catalog = { ...empty(), owned: new Set<string>() }
   readonly pendingTags = new Set<string>()
+  readonly heldBack = new Set<string>()
   /** Only the latest is valid. */
   ticket = 0
   backup = this.catalog
@@ -41,7 +42,7 @@ export class World {
   }
 
   /** Like a crash: the old machine gets no event. */
-  restart(): void {
+  restart({ hasLostData = false } = {}): void {
     const forService = (id: string): string => this.tokens.get(id) ?? ''
     this.#inFlight.length = 0
     this.#machine = new SyncMachine(
@@ -52,6 +53,8 @@ export class World {
         outputsEveryMs: 300_000,
         local: () => this.local,
         pendingTags: this.pendingTags,
+        heldBack: this.heldBack,
+        hasLostData,
       },
       [...this.#disk.values()],
     )
@@ -202,7 +205,10 @@ export class World {
 }
 
 function describe(request: Request): string {
-  if (request.kind === 'inventory') return ['inventory', ...request.inventory.serviceIds].join(' ')
+  if (request.kind === 'inventory') {
+    const { serviceIds, hasLostData } = request.inventory
+    return ['inventory', ...serviceIds, ...(hasLostData ? ['lost-data'] : [])].join(' ')
+  }
   if (request.kind !== 'write') return request.kind
   const { change, token, isResults, keepsTags } = request.sent
   return [
