@@ -86,9 +86,9 @@ export const mutations: Readonly<Record<string, Mutation>> = {
       'After a restore under the founding leader, or a second one under a later leader, the catalog shows the services and health of the backup for up to a minute.',
   },
   'ttl-renewal-not-saved': {
-    file: 'src/agent/local/local-services.ts',
-    find: `this.#saveState(id)\n    return isNews`,
-    replace: `if (isNews) this.#saveState(id)\n    return isNews`,
+    file: 'src/agent/local/checks/check-table.ts',
+    find: `this.saveState(id)\n    return isNews`,
+    replace: `if (isNews) this.saveState(id)\n    return isNews`,
     effect:
       'After a crash of its agent, a TTL check that was renewed in time is critical at once or expires early.',
   },
@@ -199,11 +199,48 @@ export const mutations: Readonly<Record<string, Mutation>> = {
       'A service registered before an agent restart and deregistered after it keeps its file, and comes back at the next restart.',
   },
   'replaced-check-keeps-running': {
-    file: 'src/agent/local/local-services.ts',
-    find: '    running?.stop()\n',
+    file: 'src/agent/local/checks/check-table.ts',
+    find: '    if (!kept) this.#live.get(id)?.stop()\n',
     replace: '',
     effect:
       "After a check is re-registered or reloaded with another URL, interval or TTL, the old one keeps running, so the old target's results or the old TTL's expiry give the instance the wrong health.",
+  },
+  'void-ticket-accepted': {
+    file: 'src/server/leader/sync-tickets.ts',
+    find: 'ticket: string): void {\n    this.#holderOf(node, ticket)',
+    replace: 'ticket: string): void {',
+    effect: 'A write of the sync that was stuck on its way overwrites a later one.',
+  },
+  'void-ticket-kept': {
+    file: 'src/agent/local/sync/core/ticket.ts',
+    find: '    this.isDue = true\n',
+    replace: '',
+    effect: 'After an election or a restore, the catalog rejects all changes of an agent.',
+  },
+  'inventory-spares-own-entries': {
+    file: 'src/server/leader/inventory.ts',
+    find: '(isOwned || isReinstalled)',
+    replace: 'isReinstalled',
+    effect: 'A restore revives a deregistered instance for good if the token of its agent cannot read it.',
+  },
+  'failed-node-masks-nothing': {
+    file: 'src/agent/local/checks/check-table.ts',
+    find: `standing === 'serving' ? []`,
+    replace: `standing !== 'unlisted' ? []`,
+    effect: 'Programs that died with their agent get traffic again when only the agent returns.',
+  },
+  'sync-always-sets-tags': {
+    file: 'src/agent/local/sync/core/tags.ts',
+    find: '{ ...sent, keepsTags: true }',
+    replace: 'sent',
+    effect: 'An agent overwrites the tags that a tool has set, unless it has read them first.',
+  },
+  'expired-instance-not-saved': {
+    file: 'src/agent/local/registrations.ts',
+    find: 'return expired && expiredRecord(expired)',
+    replace: 'return undefined',
+    effect:
+      'After a restart of its agent, heartbeats no longer restore an instance that its TTL has removed.',
   },
   'sync-misses-removed-tags': {
     file: 'src/agent/local/sync/core/compare.ts',
