@@ -27,6 +27,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'narrow-token-undoes-tags': {
     fault: 'An agent whose token may not read services overwrites the tags that a tool has set.',
     issue: 86,
+    fixedIn: 'both',
     matches: (failure) =>
       failure.breaks('latest-tags', /orders-/) &&
       failure.follows('switch-over', { text: /^a tool/ }) &&
@@ -37,6 +38,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'reload-drops-overridden-tags': {
     fault: 'A reload brings back the tags of an unchanged file.',
     issue: 86,
+    fixedIn: 'agents',
     matches: (failure) =>
       failure.breaks('latest-tags', /(orders-1 .* tag primary|orders-2 .* tag standby) .* reloaded/) &&
       failure.settings.database === 'file',
@@ -44,6 +46,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'agent-undoes-tag-override': {
     fault: 'An agent writes back the tags that it has just read, over a later change in the catalog.',
     issue: 86,
+    fixedIn: 'both',
     matches: (failure) =>
       failure.breaks('latest-tags', /tag standby .* a tool changed it twice/) &&
       failure.settings.database !== 'cluster',
@@ -52,6 +55,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     fault:
       'A restarted agent takes the tags of the catalog over those of a registration that it has not synced yet.',
     issue: 86,
+    fixedIn: 'agents',
     matches: (failure) =>
       failure.breaks('latest-tags', /it registered.* restarted/) && failure.settings.database === 'agent',
   },
@@ -59,6 +63,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     fault:
       'An agent takes its own unanswered write for the change of a tool, and adopts it over a later registration.',
     issue: 86,
+    fixedIn: 'both',
     matches: (failure) =>
       failure.breaks('latest-tags', /it registered (twice|again), .*disturbed/) &&
       failure.settings.database === 'agent',
@@ -66,19 +71,27 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'reload-renews-ttl': {
     fault: 'A reload counts as a heartbeat for the TTL checks in the files.',
     issue: 86,
+    fixedIn: 'agents',
     matches: (failure) =>
       failure.breaks('withheld', /orders-.* is dead/) &&
       failure.settings.database === 'file' &&
       failure.follows(reloads, { withinMs: 12_000, onSameHost }),
   },
   'heartbeat-after-removal': {
-    fault: 'An instance that its TTL has removed stays away when its heartbeats return.',
+    fault: 'A cluster service that its TTL has removed stays away when its heartbeats return.',
     issue: 86,
-    matches: (failure) => failure.breaks('heartbeat-restores'),
+    matches: (failure) => failure.breaks('heartbeat-restores') && failure.settings.database === 'cluster',
+  },
+  'heartbeat-after-removal-by-agent': {
+    fault: 'An instance that its agent has removed for its TTL stays away when its heartbeats return.',
+    issue: 86,
+    fixedIn: 'agents',
+    matches: (failure) => failure.breaks('heartbeat-restores') && failure.settings.database !== 'cluster',
   },
   'restarted-host-loses-healthy-instance': {
     fault: 'The probes that confirm a restarted agent count as failures, so the removal timer starts early.',
     issue: 86,
+    fixedIn: 'agents',
     endsRun: true,
     matches: (failure) =>
       failure.breaks(['listed', 'wakes'], / as absent, but it was (failing|healthy)/) &&
@@ -89,7 +102,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   },
   'sync-request-lost': {
     fault:
-      'The leader asks for a sync by a gossip broadcast, so without datagrams a removed entry stays away for a minute.',
+      'The leader asks for a sync only by datagrams, so without them a removed entry stays away for a minute.',
     issue: 86,
     endsRun: true,
     matches: (failure) =>
@@ -100,6 +113,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'lost-host-after-restore': {
     fault: 'After a start from a backup, the services of a host that never returns vanish without an alarm.',
     issue: 86,
+    fixedIn: 'servers',
     matches: (failure) => failure.breaks('outage-announced', /^no message names the loss/),
   },
   'forwarding-stalls': {

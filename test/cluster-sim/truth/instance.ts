@@ -4,6 +4,7 @@ import type { Run } from '../run.ts'
 import { heartbeatMs, ProbeLog, probeSchedules, removalMs, ttlMs, type checkKinds } from './check.ts'
 import { propagationMs, quietPropagationMs, type Health } from './disruptions.ts'
 import { Fact } from './fact.ts'
+import { mayMissRevivedEntries, returnsUnconfirmed } from './upgrade-limits.ts'
 
 export const services = ['web', 'db'] as const
 export type Service = (typeof services)[number]
@@ -48,6 +49,9 @@ export class Instance {
   requests = 0
   /** What its agent or the catalog may still believe. */
   readonly #beliefs = new Set<Health>(['absent'])
+  /** What a rewind may have revived, and its agent cannot remove. */
+  #leftovers: readonly Health[] = []
+  #wasInMaintenance = false
   readonly #run: Run
   /** Undefined for a TTL check. */
   readonly #probes: ProbeLog | undefined
@@ -94,6 +98,7 @@ export class Instance {
     if (this.#reality.isInMaintenance && change.isInMaintenance === false && !this.#isKnownAtAgent(0))
       this.#beliefs.add('healthy')
     this.#reality = { ...this.#reality, ...change }
+    this.#wasInMaintenance ||= this.#reality.isInMaintenance
     this.#changedMs = this.#run.world.nowMs
     this.update()
   }
@@ -130,6 +135,14 @@ export class Instance {
     this.change({})
   }
 
+  /** Until its agent has corrected that, the catalog may show it as it ever was. */
+  noteRewind(): void {
+    const past = this.fact.since(-Infinity)
+    if (mayMissRevivedEntries(this.#run, this.definition.host))
+      this.#leftovers = !this.#reality.isRegistered ? past : this.#wasInMaintenance ? ['failing'] : []
+    this.recall(past)
+  }
+
   update(): void {
     const beliefs = this.#beliefs
     if (!this.#reality.isRegistered && beliefs.size === 1 && beliefs.has('absent')) return
@@ -137,13 +150,15 @@ export class Instance {
     this.#followCheck()
     // An agent that has not yet accepted the maintenance gets a passing result, and rightly reports it.
     const mayPassAgain = this.requests > 0 && (this.#reality.program === 'healthy' || this.isReplaced)
+    const needsResult = silences.includes('dead') && !returnsUnconfirmed(this.#run, this.definition.host)
     if (this.isKnownInCatalog) beliefs.clear()
     // Once its node has failed, only a new result can make it healthy again.
-    else if (silences.includes('dead') && !mayPassAgain && beliefs.delete('healthy')) beliefs.add('failing')
+    else if (needsResult && !mayPassAgain && beliefs.delete('healthy')) beliefs.add('failing')
     if (!this.#isTolerated) beliefs.add(this.#health)
     if (beliefs.has('healthy') || beliefs.has('failing'))
       for (const belief of this.#run.disruptions.mayShow(this.definition.host)) beliefs.add(belief)
     if (beliefs.has('healthy') && this.#mayLoseHeartbeats) beliefs.add('failing')
+    for (const belief of this.#leftovers) beliefs.add(belief)
     this.#allowRemoval()
     // A new check is critical until its first result.
     if (beliefs.has('absent') && beliefs.has('healthy')) beliefs.add('failing')

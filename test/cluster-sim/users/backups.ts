@@ -51,7 +51,7 @@ export class Backups {
     this.#run.store.judge()
     const proposals = [...past].map(([fact, values]) => fact.propose(...values))
     const end = disruptions.begin(['all'], { aftermathMs: 20_000, mayShow: ['absent', 'failing', 'healthy'] })
-    for (const instance of programs.instances) instance.recall(instance.fact.since(-Infinity))
+    for (const instance of programs.instances) instance.noteRewind()
     this.rewoundMs = Infinity
     return {
       confirm: () => proposals.forEach(({ confirm }) => confirm()),
