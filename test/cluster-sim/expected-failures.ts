@@ -116,6 +116,14 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     fixedIn: 'servers',
     matches: (failure) => failure.breaks('outage-announced', /^no message names the loss/),
   },
+  'client-silent-behind-stalled-server': {
+    fault: 'A client agent has no condition while its server keeps failing to forward its writes.',
+    issue: 85,
+    matches: (failure) =>
+      failure.breaks('has-condition', /^at [ab]\d*, writes have failed .* leadership lost/) &&
+      failure.follows('lose-large-packets', { withinMs: 15_000 }) &&
+      failure.followsLine({ text: /leads without large packets/ }),
+  },
   'forwarding-stalls': {
     fault:
       'Writes keep failing on their way to a leader that gets no large packets, and no condition says so.',
