@@ -19,6 +19,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'cluster-service-keeps-old-role': {
     fault: 'With EnableTagOverride, the registration of a cluster service does not change its tags.',
     issue: 86,
+    fixedIn: 'servers',
     matches: (failure) =>
       failure.breaks('latest-tags', /orders-/) &&
       failure.settings.database === 'cluster' &&
@@ -80,6 +81,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
   'heartbeat-after-removal': {
     fault: 'A cluster service that its TTL has removed stays away when its heartbeats return.',
     issue: 86,
+    fixedIn: 'servers',
     matches: (failure) => failure.breaks('heartbeat-restores') && failure.settings.database === 'cluster',
   },
   'heartbeat-after-removal-by-agent': {
