@@ -55,6 +55,8 @@ export interface Query {
    * more than once.
    */
   readonly directTo?: readonly Pick<PoolMember, 'name' | 'host' | 'port'>[]
+  /** With `directTo`. Answers still use UDP. */
+  readonly overTcp?: boolean
   /**
    * Only members whose tags match all of these patterns answer. Patterns
    * are RE2 and may match any part of the value.

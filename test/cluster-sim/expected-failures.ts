@@ -106,6 +106,7 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     fault:
       'The leader asks for a sync only by datagrams, so without them a removed entry stays away for a minute.',
     issue: 86,
+    fixedIn: 'servers',
     endsRun: true,
     matches: (failure) =>
       failure.breaks(['listed', 'offered', 'wakes'], /absent, but/) &&
@@ -117,14 +118,6 @@ export const expectedFailures: Readonly<Record<string, Fault>> = {
     issue: 86,
     fixedIn: 'servers',
     matches: (failure) => failure.breaks('outage-announced', /^no message names the loss/),
-  },
-  'client-silent-behind-stalled-server': {
-    fault: 'A client agent has no condition while its server keeps failing to forward its writes.',
-    issue: 85,
-    matches: (failure) =>
-      failure.breaks('has-condition', /^at [ab]\d*, writes have failed .* leadership lost/) &&
-      failure.follows('lose-large-packets', { withinMs: 15_000 }) &&
-      failure.followsLine({ text: /leads without large packets/ }),
   },
   'forwarding-stalls': {
     fault:

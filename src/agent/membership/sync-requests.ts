@@ -24,6 +24,8 @@ const [batchMax, batchEveryMs] = [100, 50]
 const timeoutMs = 1_000
 /** Packets get lost, and an agent that has just joined may still be loading its registrations. */
 const attemptsMax = 5
+/** One of them uses TCP, because gossip keeps a member alive whose UDP is blocked. */
+const tcpAttempt = 3
 
 export function onSyncRequest(pool: Pick<GossipPool, 'onQuery'>, run: () => void): Stop {
   const answer = (): Buffer => {
@@ -64,10 +66,18 @@ export class SyncRequests {
   }
 
   #send(): void {
-    const { pool, clock, log } = this.#parts
+    const { clock } = this.#parts
     invariant(!this.#isStopped, 'a former leader sends no queries to agents')
     this.#cancelBatch = this.#waiting.size > 0 ? clock.after(batchEveryMs, () => this.#send()) : undefined
-    const batch = this.#takeDue(clock.nowMs())
+    const due = Map.groupBy(
+      this.#takeDue(clock.nowMs()),
+      ([, { attemptsLeft }]) => attemptsLeft === attemptsMax - tcpAttempt,
+    )
+    for (const [overTcp, batch] of due) this.#ask(new Map(batch), overTcp)
+  }
+
+  #ask(batch: ReadonlyMap<string, object>, overTcp: boolean): void {
+    const { pool, log } = this.#parts
     const directTo = [...batch.keys()].flatMap((node) => pool.member(node) ?? [])
     if (directTo.length === 0) return
     const onAnswer = ({ from }: { readonly from: string }): void => {
@@ -75,11 +85,11 @@ export class SyncRequests {
       if (this.#waiting.get(from) === batch.get(from)) this.#waiting.delete(from)
     }
     pool
-      .query({ name: syncQuery, payload, directTo, timeoutMs }, { onAnswer })
+      .query({ name: syncQuery, payload, directTo, overTcp, timeoutMs }, { onAnswer })
       .catch((error: unknown) => log.warn('could not ask agents to sync their nodes', { error }))
   }
 
-  #takeDue(nowMs: number): ReadonlyMap<string, object> {
+  #takeDue(nowMs: number): readonly (readonly [string, { readonly attemptsLeft: number }])[] {
     for (const [node, untilMs] of this.#pausedUntilMs) {
       if (untilMs > nowMs) break
       this.#pausedUntilMs.delete(node)
@@ -95,6 +105,6 @@ export class SyncRequests {
       this.#waiting.delete(node)
       if (--request.attemptsLeft > 0) this.#waiting.set(node, request)
     }
-    return new Map(due)
+    return due
   }
 }

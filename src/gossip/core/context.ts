@@ -31,6 +31,8 @@ export interface Exchange {
 /** What the driver must do, in the order of these fields. */
 export interface Effects {
   packets: PacketOut[]
+  /** To be sent over TCP. */
+  frames: Pick<StreamPing, 'to' | 'frame' | 'timeoutMs'>[]
   pings: StreamPing[]
   exchanges: Exchange[]
   events: MemberEvent[]
@@ -51,5 +53,5 @@ export interface Context {
 }
 
 export function noEffects(): Effects {
-  return { packets: [], pings: [], exchanges: [], events: [], userEvents: [] }
+  return { packets: [], frames: [], pings: [], exchanges: [], events: [], userEvents: [] }
 }

@@ -18,6 +18,7 @@ import { filtersMax, filtersOf, isFor } from './query-filter.ts'
 import { Recent } from './recent.ts'
 import { queryTimeoutMs } from './scaling.ts'
 import type { Swim } from './swim.ts'
+import { encodeUserFrame } from '../wire/frame.ts'
 
 /** serf's default limits for queries and responses, headers included. */
 const queryBytesMax = 1_024
@@ -70,7 +71,7 @@ export class Queries {
 
   /** Sends a query. `done` is called once. Throws `gossip.query-refused` or `pattern.malformed`. */
   ask(query: Query, listener: QueryListener, done: () => void): void {
-    const { members, queue, self, swim } = this.#parts
+    const { context, members, queue, self, swim } = this.#parts
     const message = this.#messageOf(query)
     const bytes = encodeSerf('query', message)
     if (bytes.length > queryBytesMax) {
@@ -81,6 +82,12 @@ export class Queries {
       this.#pending.open(message, { members: query.directTo.map(({ name }) => name), listener, done })
       for (const { name, host, port } of query.directTo) {
         if (name === self().name) this.receive(message)
+        else if (query.overTcp)
+          context.effects.frames.push({
+            to: { host, port },
+            frame: encodeUserFrame(bytes),
+            timeoutMs: message.timeoutNs / 1e6,
+          })
         else swim.send({ host, port }, asUserMessage(bytes))
       }
       return

@@ -5,7 +5,6 @@ import type { Coordinate } from '../../base/coordinate.ts'
 import { failure } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import type { KeyReport, KeyTask } from '../../base/rules/gossip-key.ts'
-import { shuffle } from '../../base/random.ts'
 import { liveMembersIn, refuseLongTags } from '../core/admission.ts'
 import type { Effects, StreamPing } from '../core/context.ts'
 import { PoolCore } from '../core/pool-core.ts'
@@ -36,6 +35,7 @@ import { NameCheck } from './name-check.ts'
 import { resolveAddress } from './resolve.ts'
 import { openSockets, type Sockets } from './sockets.ts'
 import { Streams } from './streams.ts'
+import { rejoin } from './rejoin.ts'
 
 /** The largest number of events that an exchange of state normally contains. */
 const waitingEventsMax = 512
@@ -64,15 +64,8 @@ interface OpenedParts {
   readonly ring: Keyring | undefined
 }
 
-/** After a restart, how long to wait for a known member before contacting the next one. */
-const nextContactMs = 1_000
 /** Waking this much too early costs less than setting the timer again after each packet. */
 const earlyMsMax = 50
-/**
- * How many of the members that the pool does not know are contacted
- * separately. If there are more, most of them are gone.
- */
-const unknownMax = 64
 
 class Pool implements GossipPool {
   readonly #parts: PoolParts
@@ -330,8 +323,10 @@ class Pool implements GossipPool {
     this.#scheduleWake()
   }
 
-  #carryOut({ packets, pings, exchanges, events, userEvents }: Effects): void {
+  #carryOut({ packets, frames, pings, exchanges, events, userEvents }: Effects): void {
     for (const { to, bytes } of packets) this.#sockets.send(to, this.#envelope.wrapPacket(bytes))
+    // The member closes the connection without an answer.
+    for (const each of frames) this.#streams.ask(each.to, each).catch(() => {})
     for (const ping of pings) void this.#pingByStream(ping)
     for (const { to, join } of exchanges) void this.#exchange(to, join)
     for (const event of events) {
@@ -454,42 +449,17 @@ class Pool implements GossipPool {
     return host === this.#settings.bindHost && port === this.#sockets.port
   }
 
-  /**
-   * Rejoins the pool after a restart. One known member is usually enough. If the pool does not know some of
-   * the others, they are contacted too, since some members may refuse each other.
-   */
-  async #rejoin(before: readonly (readonly [string, string])[]): Promise<void> {
-    const { clock, random, log } = this.#parts
+  #rejoin(before: readonly (readonly [string, string])[]): Promise<void> {
     // This agent may have had another name, or another agent may have had our address.
     const own = formatAddress(this.#address)
     const others = before.filter(([name, address]) => name !== this.#settings.name && address !== own)
-    let isJoined = false
-    const ask = async (address: string): Promise<void> => {
-      const { reached } = await this.#joinAll(address)
-      if (reached === 0 || isJoined || this.#stopping) return
-      isJoined = true
-      this.#input(() => this.#core.serf.announceJoin())
-      log.info('rejoined the pool through a known member', { address })
-    }
-    const asked: Promise<void>[] = []
-    for (const [, address] of shuffle(others, random)) {
-      if (isJoined || this.#stopping) break
-      const late = Promise.withResolvers<void>()
-      const cancelTimer = clock.after(nextContactMs, late.resolve)
-      asked.push(ask(address))
-      await Promise.race([asked.at(-1), late.promise])
-      cancelTimer()
-    }
-    if (!isJoined) await Promise.all(asked)
-    if (this.#stopping || others.length === 0) return
-    if (!isJoined) {
-      // The members may have moved, and contacted us.
-      if (this.members().length > 1) return
-      return log.warn('none of the known members responded', { asked: others.length })
-    }
-    const known = new Set(this.members().map(({ name }) => name))
-    const unknown = others.filter(([name]) => !known.has(name)).slice(0, unknownMax)
-    await Promise.all(unknown.map(([, address]) => this.#joinAll(address)))
+    return rejoin(others, {
+      ...this.#parts,
+      join: (address) => this.#joinAll(address),
+      announce: () => this.#input(() => this.#core.serf.announceJoin()),
+      members: () => this.members(),
+      isStopped: () => Boolean(this.#stopping),
+    })
   }
 }
 

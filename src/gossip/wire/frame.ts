@@ -218,6 +218,10 @@ export function encodePushPull({ join, nodes, userState }: PushPull): Buffer {
   return encodeCompressed(writer.finish())
 }
 
+export function encodeUserFrame(body: Buffer): Buffer {
+  return Buffer.concat([encodeTyped(swimType.user, userHeader, { userMsgLen: body.length }), body])
+}
+
 export function encodeError(error: string): Buffer {
   return encodeTyped(swimType.error, errorReply, { error })
 }
