@@ -27,7 +27,6 @@ import { ServerMonitor } from './server-monitor.ts'
 import { isLongRunning, withTimeout } from './with-timeout.ts'
 import type { Commit } from '../../ports/stamp.ts'
 import { isBlocking, waitMsOf, withWait } from '../../ports/blocking-query.ts'
-import { codeOf } from '../../base/error-code.ts'
 
 interface ForwarderParts {
   readonly link: AgentLink
@@ -178,8 +177,7 @@ export class Forwarder {
       } else if (this.#canTryAnotherServer(request, reply)) {
         if (wasWithLeader(reply)) search.untilMs += clock.nowMs() - askedAtMs
         this.#leave(server, search, 'server without a leader')
-      } else if (isInDoubt(reply) && codeOf(reply) !== 'raft.outcome-unknown')
-        this.#noteFailure(server, request, askedAtMs)
+      } else if (isInDoubt(reply)) this.#noteFailure(server, request, askedAtMs)
       return reply
     } catch (error) {
       if (!(error instanceof LinkLost)) return replyOf(error)
