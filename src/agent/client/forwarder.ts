@@ -170,6 +170,9 @@ export class Forwarder {
       )
       if (!reply) {
         search.left = [...(search.left ?? []), server.id]
+        // The reply itself may stall every connection. Its caller must not take that for a lack of changes.
+        if (isBlocking(request) && search.left.length > 1 && clock.nowMs() - askedAtMs < stalledMs)
+          return replyOf(new LinkLost(server.address, { unsent: false }))
         // The agent may have moved to a server that this request has tried before.
         search.lost.clear()
         search.lost.add(server.id)
