@@ -68,7 +68,7 @@ export function isAlike(a: unknown, b: unknown): boolean {
   return same(essence(one), essence(other))
 }
 
-const incidental = /^(createIndex|modifyIndex|output)$/i
+const incidental = /^(createIndex|modifyIndex|output|isOwned)$/i
 
 function essence(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
