@@ -10,6 +10,7 @@ import {
 } from '../../src/agent/membership/tags.ts'
 import type { ApiResponse } from '../../src/api/client/client.ts'
 import type { Case } from './case.ts'
+import { processTag } from '../../src/agent/membership/sync-requests.ts'
 
 export interface Picture {
   readonly status: number
@@ -120,6 +121,7 @@ const ownTags = new Set<string>([
   clusterTag,
   foundedTag,
   formatTag,
+  processTag,
   releaseTag,
   usesTag,
   versionsTag,

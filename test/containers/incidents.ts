@@ -197,7 +197,8 @@ async function restartInLoop(scene: Scene): Promise<void> {
     ['--restart=always', '--label=SERVICE_CHECK_TCP=true'],
     'busybox sleep 1; exit 1',
   )
-  await announced(scene, 'looping', 'flapping')
+  await reaches(scene, 'looping', 'State == flapping')
+  await eventually('the outage of looping', () => scene.about('looping').length > 0)
   await docker('rm', '--force', id)
 }
 
@@ -224,7 +225,7 @@ async function review({ about, api }: Scene, { host }: AgentProcess): Promise<vo
       .join()
   expect(['rolling', 'killed', 'hungry', 'broken'].map(events)).toEqual(['', 'gone', 'gone', 'gone'])
   expect(['ill', 'expiring', 'abandoned'].map(events)).toEqual(Array(3).fill('failure,gone'))
-  expect(events('looping')).toMatch(/^flapping(,gone)?$/)
+  expect(events('looping')).toMatch(/^(failure|gone)(,gone)?$/)
   const deployment = await api.health.history({ service: 'rolling', states: true })
   expect(deployment.filter(({ Status }) => Status === 'critical')).toEqual([])
   expect(deployment.flatMap(({ Cause }) => Cause || [])).toEqual(['stopped', 'stopped'])

@@ -345,16 +345,14 @@ describe('the local files of 0.6.0', () => {
   test('have the removals that no server has confirmed', async () => {
     expect((await load('client')).removals).toMatchObject([
       { kind: 'service', id: 'client:a:80', ending: { cause: 'crashed', exitCode: 3 } },
-      { kind: 'check', id: 'dropped', serviceId: 'web-1', goneAtIndex: undefined },
-      { kind: 'service', id: 'removed', ending: { cause: 'failing' }, goneAtIndex: undefined },
+      { kind: 'check', id: 'dropped', serviceId: 'web-1' },
+      { kind: 'service', id: 'removed', ending: { cause: 'failing' } },
     ])
   })
 
-  test('have confirmed removals, the boot of each result, and which token was the default', async () => {
+  test('need no confirmed removals, but have the boot of each result, and which token was the default', async () => {
     const { removals, states, tokens } = await load('local-files')
-    expect(removals).toMatchObject([
-      { kind: 'service', id: 'brief', ending: undefined, goneAtIndex: expect.any(Number) },
-    ])
+    expect(removals).toEqual([])
     expect(states).toMatchObject([{ id: 'probe', status: 'passing', bootId: expect.stringMatching(/./) }])
     for (const key of ['service proxy', 'check probe']) expect(tokens?.get(key)?.isDefault, key).toBe(true)
   })

@@ -15,7 +15,7 @@ const routesWithoutCases: Readonly<Record<string, RegExp>> = {
   'Only Proconsul has them':
     / \/v1\/(agent\/check\/run\/|catalog\/override|health\/(gone\/|silence)|operator\/notifications\/test|config-(batch|accept-primary)|connect\/mesh-gateway-modes)$/,
   'Only our agents and commands call them':
-    / \/v1\/internal\/(conditions|acl\/(explain|usage)|cluster-services\/|consumers\/|connect\/)/,
+    / \/v1\/internal\/(conditions|sync\/|acl\/(explain|usage)|cluster-services\/|consumers\/|connect\/)/,
 }
 
 const fieldsWithoutCases: Readonly<Record<string, RegExp>> = {

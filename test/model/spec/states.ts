@@ -18,6 +18,8 @@ export interface Watched {
   /** It lost an instance badly, and has not been healthy since. */
   hasLoss: boolean
   isGone: boolean
+  /** It has been down or gone, and only starting since. */
+  isInOutage?: boolean
   isSilenced: boolean
   /** How often it went from healthy to down or gone since it last ended in order. */
   outages: number
@@ -81,7 +83,8 @@ export const mayFlap = (watched: Watched | undefined): boolean => (watched?.fail
 
 /** The words that the overview may have for a service. */
 export function wordsFor(fleet: Fleet, service: string): (State | 'flapping' | undefined)[] {
-  const [state, watched] = [stateOf(fleet, service), fleet.services[service]]
+  const [counted, watched] = [stateOf(fleet, service), fleet.services[service]]
+  const state = counted === 'starting' && watched?.isInOutage ? 'down' : counted
   if (state && mustFlap(watched)) return ['flapping']
   return state && mayFlap(watched) ? [state, 'flapping'] : [state]
 }
@@ -101,6 +104,8 @@ export function applyToFleet(before: Fleet, operation: FleetOperation): Fleet {
       watched.failures++
     if (hasBegun && was.healthy > 0) watched.outages++
     if (is.healthy > 0) watched.hasLoss = false
+    watched.isInOutage =
+      stateOf(fleet, service) === 'starting' ? watched.isInOutage || watched.hasLoss : isOut(fleet, service)
     if (!stateOf(fleet, service)) Object.assign(watched, { outages: 0, hasLoss: false })
   }
   return fleet
