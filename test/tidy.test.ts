@@ -220,7 +220,7 @@ test('no file imports itself through others, except for types', () => {
   expect(cycles).toEqual([])
 })
 
-test('pure folders import nothing from node: but types', () => {
+test('pure folders import nothing from node: but types and a checksum', () => {
   const impure = [
     'src/base/dial/',
     'src/base/files/',
@@ -235,7 +235,7 @@ test('pure folders import nothing from node: but types', () => {
     (file) => pure.some((folder) => file.startsWith(folder)) && !impure.some((path) => file.startsWith(path)),
   )
   expect(files.length).toBeGreaterThan(30)
-  const wrong = files.filter((file) => /^import (?!type).* from 'node:/m.test(read(file)))
+  const wrong = files.filter((file) => /^import (?!type|\{ crc32 \}).* from 'node:/m.test(read(file)))
   expect(wrong).toEqual([])
 })
 
@@ -262,9 +262,9 @@ test('nothing that an agent loads at startup imports the ASN.1 library', () => {
   expect(importers).toEqual([])
 })
 
-test('only one folder uses private parts of Node.js', () => {
+test('only one folder uses private or experimental parts of Node.js', () => {
   const isPrivate =
-    /\b(?:_handle|_parent|_sharedCreds|httpAllowHalfOpen|getOwnPropertySymbols|kOn[A-Z]\w+:|process\.binding)/
+    /\b(?:_handle|_parent|_sharedCreds|httpAllowHalfOpen|getOwnPropertySymbols|kOn[A-Z]\w+:|process\.binding)|\._(?:final|destroy)\b|'node:ffi'/
   const folders = sources.filter((file) => isPrivate.test(read(file))).map((file) => dirname(file))
   expect([...new Set(folders)]).toEqual(['src/base/node-internals'])
 })

@@ -3,6 +3,7 @@
  * them restarts, which would delay Raft's heartbeats as a storm of handshakes does.
  */
 import type { Socket } from 'node:net'
+import { deferClosing } from '../base/node-internals/sockets.ts'
 import { processLocal } from '../base/system/process-local.ts'
 
 const stepsPerTurn = 32
@@ -11,9 +12,7 @@ const steps = processLocal(() => ({ inTurn: 0, waiting: [] as (() => void)[] }))
 
 /** The socket counts as destroyed immediately. If many others close too, it is released, and emits `close`, a few turns later. */
 export function paceClose(socket: Socket): void {
-  const [final, destroy] = [socket._final.bind(socket), socket._destroy.bind(socket)]
-  socket._final = (done) => pace(() => (socket.destroyed ? done() : final(done)))
-  socket._destroy = (error, done) => pace(() => destroy(error, done))
+  deferClosing(socket, pace)
 }
 
 function pace(step: () => void): void {

@@ -1,6 +1,6 @@
 /**
  * This directory contains all uses of Node.js internals. Any release may change them, and Proconsul can run on a newer one than it ships
- * with, so each agent checks them at start-up. `tls-server.ts` checks its own when a listener opens.
+ * with, so each agent checks them at start-up. `tls-server.ts` checks its own when a listener opens, and the callers of `libc.ts` have fallbacks.
  */
 import { createServer } from 'node:http'
 import { Socket } from 'node:net'

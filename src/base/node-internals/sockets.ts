@@ -45,3 +45,10 @@ export function expectingBytes<T extends Stream>(socket: T): T {
 export function makeBlocking(stream: Stream): void {
   handleOf(stream)?.setBlocking?.(true)
 }
+
+/** Lets `schedule` decide when the socket shuts down its sending side, and when it releases its handle. */
+export function deferClosing(socket: Socket, schedule: (step: () => void) => void): void {
+  const [final, destroy] = [socket._final.bind(socket), socket._destroy.bind(socket)]
+  socket._final = (done) => schedule(() => (socket.destroyed ? done() : final(done)))
+  socket._destroy = (error, done) => schedule(() => destroy(error, done))
+}

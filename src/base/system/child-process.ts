@@ -2,6 +2,7 @@
 import type * as ChildProcesses from 'node:child_process'
 import { readdirSync } from 'node:fs'
 import { getBuiltinModule } from 'node:process'
+import { loadCloseRange, loadFcntl } from '../node-internals/libc.ts'
 import { processLocal } from './process-local.ts'
 
 /** Constants of Linux. */
@@ -37,22 +38,16 @@ function working(load: () => () => boolean): (() => void) | undefined {
   }
 }
 
-/** Needs Linux 5.11 and glibc 2.34. */
 function markRange(): () => boolean {
-  const library = getBuiltinModule('node:ffi').dlopen(null, {
-    close_range: { arguments: ['u32', 'u32', 'i32'], return: 'i32' },
-  })
-  return () => library.functions.close_range(firstFile, lastFile, rangeCloseOnExec) === 0
+  const closeRange = loadCloseRange()
+  return () => closeRange(firstFile, lastFile, rangeCloseOnExec) === 0
 }
 
 /** Takes longer with each connection. */
 function markEach(): () => boolean {
-  const library = getBuiltinModule('node:ffi').dlopen(null, {
-    fcntl: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
-  })
+  const fcntl = loadFcntl()
   return () => {
-    for (const file of openFiles())
-      if (file >= firstFile) library.functions.fcntl(file, setFlags, closeOnExec)
+    for (const file of openFiles()) if (file >= firstFile) fcntl(file, setFlags, closeOnExec)
     return true
   }
 }

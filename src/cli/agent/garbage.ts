@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { loadMallocTrim } from '../../base/node-internals/libc.ts'
 import { MiB } from '../../base/syntax/bytes.ts'
 import { hostMemoryBytes, memory } from '../../base/system/memory.ts'
 
@@ -66,16 +67,11 @@ async function reclaimer(): Promise<() => void> {
   const gc = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
   setFlagsFromString('--no-expose-gc')
   // On other systems and older Node.js releases, freed native memory is not returned to the system.
-  const trim = await mallocTrim().catch(() => undefined)
+  const trim = await loadMallocTrim().catch(() => undefined)
   return () => {
     gc()
     // Buffers are freed in the background, and at the latest by the next collection.
     gc({ type: 'minor' })
     trim?.(0n)
   }
-}
-
-async function mallocTrim(): Promise<(padding: bigint) => unknown> {
-  const { dlopen } = await import('node:ffi')
-  return dlopen(null, { malloc_trim: { arguments: ['u64'], return: 'i32' } }).functions.malloc_trim
 }

@@ -5,6 +5,7 @@
  */
 import { closeSync } from 'node:fs'
 import { promisify } from 'node:util'
+import { loadDatagramCalls } from '../../base/node-internals/libc.ts'
 import { childProcess } from '../../base/system/child-process.ts'
 
 const readyMessage = 'READY=1'
@@ -23,11 +24,7 @@ export async function notifyReady(socket: string): Promise<void> {
 
 /** Node.js has no Unix datagram sockets. Rejects on releases that cannot call C functions. */
 async function send(socket: string): Promise<number> {
-  const { dlopen } = await import('node:ffi')
-  const { functions: system } = dlopen(null, {
-    socket: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
-    sendto: { arguments: ['i32', 'buffer', 'u64', 'i32', 'buffer', 'u32'], return: 'i64' },
-  })
+  const system = await loadDatagramCalls()
   const path = Buffer.from(socket.replace(/^@/, '\0'))
   const address = Buffer.concat([new Uint8Array(Uint16Array.of(family).buffer), path])
   const message = Buffer.from(readyMessage)

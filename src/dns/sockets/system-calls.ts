@@ -1,5 +1,6 @@
 /** Linux system calls that Node.js does not offer, made through the experimental `node:ffi`. */
 import type { Logger } from '../../base/logger.ts'
+import { loadBatchCalls } from '../../base/node-internals/libc.ts'
 
 type Call<Given extends unknown[]> = (...given: Given) => number
 
@@ -16,16 +17,7 @@ export interface System {
 
 /** Rejects if this release of Node.js does not support the calls, or not in this form. */
 export async function loadSystem(log: Logger): Promise<System> {
-  const { dlopen, getRawPointer } = await import('node:ffi')
-  const { functions } = dlopen(null, {
-    socket: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
-    setsockopt: { arguments: ['i32', 'i32', 'i32', 'buffer', 'u32'], return: 'i32' },
-    fcntl: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
-    bind: { arguments: ['i32', 'buffer', 'u32'], return: 'i32' },
-    recvmmsg: { arguments: ['i32', 'u64', 'u32', 'i32', 'u64'], return: 'i32' },
-    sendmmsg: { arguments: ['i32', 'u64', 'u32', 'i32'], return: 'i32' },
-    if_indextoname: { arguments: ['u32', 'buffer'], return: 'u64' },
-  })
+  const { functions, getRawPointer } = await loadBatchCalls()
   let isRefused = false
   /** After the first call that Node.js refuses, all calls return an error, like failed system calls. */
   const guard =

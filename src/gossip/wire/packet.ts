@@ -1,5 +1,5 @@
 /** UDP packets: compounds, compression and checksums around memberlist's messages. */
-import { crc32 } from './crc32.ts'
+import { crc32 } from 'node:zlib'
 import { compress, decompress } from './lzw.ts'
 import { Malformed } from '../../base/msgpack/malformed.ts'
 import { Reader } from '../../base/msgpack/reader.ts'
