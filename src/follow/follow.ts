@@ -89,11 +89,6 @@ export const systemTimers: Timers = {
   },
 }
 
-/** Returns delays that double from `min` to `max`. */
-export function exponentialBackoff({ min, max }: { min: number; max: number }): (failures: number) => number {
-  return (failures) => Math.min(max, min * 2 ** (failures - 1))
-}
-
 /** Identical requests with equal tokens share one query if they use the same `Follow`. */
 export function createFollow(given: FollowParts): Follow {
   const { handler, clock = systemTimers } = given

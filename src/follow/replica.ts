@@ -1,9 +1,10 @@
 /** Keeps a copy of one API response up to date. */
+import { exponentialBackoff } from '../base/backoff.ts'
 import { Cancellation } from '../base/cancellation.ts'
 import { isUnconfirmed } from '../base/error-code.ts'
 import { apiRequest, indexIn, replyOf, type ApiHandler, type ApiReply } from '../ports/request.ts'
 import { Copy, lastKnown, type CopyRules, type Outcome } from './copy.ts'
-import { exponentialBackoff, tokenHeaderOf, type Follow, type FollowRequest } from './follow.ts'
+import { tokenHeaderOf, type Follow, type FollowRequest } from './follow.ts'
 
 export interface ReplicaQuery<T> extends CopyRules, Pick<FollowRequest, 'subject' | 'token' | 'waitMs'> {
   /** Path and query. With `stale`, any server may respond, but the copy never goes back in time. */

@@ -1,4 +1,5 @@
 /** Copies tables from the primary datacenter while this server leads another one. Each table has a loop of its own. */
+import { exponentialBackoff } from '../base/backoff.ts'
 import { Cancellation } from '../base/cancellation.ts'
 import type { Condition } from '../base/condition.ts'
 import { failure, isFailure } from '../base/failure.ts'
@@ -15,7 +16,7 @@ import {
 } from '../ports/replication.ts'
 import { apiRequest, indexIn, type ApiHandler, type ApiReply } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
-import { createFollow, exponentialBackoff, tokenHeaderOf } from './follow.ts'
+import { createFollow, tokenHeaderOf } from './follow.ts'
 
 export interface ReplicationParts {
   readonly registry: Pick<Registry, 'state' | 'inDatacenter' | 'nowMs'>

@@ -1,13 +1,8 @@
 import { beforeEach, expect, test } from 'vitest'
+import { exponentialBackoff } from '../../src/base/backoff.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import { seededRandom } from '../../src/base/random.ts'
-import {
-  createFollow,
-  decodeJson,
-  exponentialBackoff,
-  type Follow,
-  type FollowRequest,
-} from '../../src/follow/follow.ts'
+import { createFollow, decodeJson, type Follow, type FollowRequest } from '../../src/follow/follow.ts'
 import type { ApiReply, ApiRequest } from '../../src/ports/request.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 

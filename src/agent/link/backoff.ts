@@ -1,9 +1,10 @@
+import { exponentialBackoff } from '../../base/backoff.ts'
+
 /** The number of failed attempts that are retried immediately, so that a short interruption causes no delay. */
 const freeAttempts = 3
-const firstMs = 50
-const longestMs = 2_000
+const delayMs = exponentialBackoff({ min: 100, max: 2_000, jitter: 1 })
 /** A refused connection costs the server nothing. The pause only spreads out the callers that reconnect once it is back. */
-const longestRefusedMs = 500
+const refusedDelayMs = exponentialBackoff({ min: 100, max: 500, jitter: 1 })
 /** Failures that are further apart are unrelated. */
 const forgetMs = 60_000
 
@@ -33,8 +34,8 @@ export class Backoff {
       if (nowMs > retryAtMs + forgetMs) this.#failures.delete(each)
     }
     const count = (this.#failures.get(target)?.count ?? 0) + 1
-    const limitMs = Math.min(isRefused ? longestRefusedMs : longestMs, firstMs * 2 ** (count - freeAttempts))
-    const pauseMs = count <= freeAttempts ? 0 : this.#random() * limitMs
+    const delayAfter = isRefused ? refusedDelayMs : delayMs
+    const pauseMs = count <= freeAttempts ? 0 : delayAfter(count - freeAttempts, { next: this.#random })
     this.#failures.set(target, { count, retryAtMs: nowMs + pauseMs })
   }
 

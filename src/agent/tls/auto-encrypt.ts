@@ -1,5 +1,6 @@
 /** For `auto_encrypt.tls`: requests a certificate from a server, and a new one before it expires or when it is rejected. */
 import { X509Certificate } from 'node:crypto'
+import { exponentialBackoff } from '../../base/backoff.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import { Listeners } from '../../base/listeners.ts'
@@ -20,8 +21,9 @@ const renewMs = 600_000
 const refusedSpreadMs = 3_000
 /** The backoff between requests, because a new certificate may not fix the cause of a rejection. */
 const refusedBackoffMs = 10_000
-const retryMinMs = 250
-const retryMaxMs = 30_000
+const retryDelayMs = exponentialBackoff({ min: 250, max: 30_000 })
+/** A new cluster raises its format level within seconds, but an upgrade may take days. */
+const upgradeDelayMs = exponentialBackoff({ min: 250, max: renewMs })
 const warnedMax = 100
 
 interface Parts {
@@ -127,20 +129,21 @@ export class AutoEncrypt implements TlsSource {
   /** The returned function stops the requests. */
   start(parts: Parts): () => void {
     const { clock, random } = parts
-    const ask = async (retryMs: number): Promise<void> => {
+    const ask = async (attempt: number): Promise<void> => {
       this.#hurry = undefined
       const problems = await this.#request(parts, parts.token())
       const isDone = problems?.length === 0
       if (isDone) this.#warned.clear()
       for (const problem of problems ?? []) this.#warnOnce(problem, parts.log)
-      // A new cluster raises its format level within seconds, but an upgrade may take days.
-      const maxMs = problems?.[0]?.warning === notForHttps ? renewMs : retryMaxMs
-      const nextRetryMs = isDone ? retryMinMs : Math.min(2 * retryMs, maxMs)
+      const awaitsUpgrade = problems?.[0]?.warning === notForHttps
+      const retryMs = (awaitsUpgrade ? upgradeDelayMs : retryDelayMs)(attempt)
+      // Attempts at the longest delay do not count, so that a long outage does not lengthen the wait for an upgrade.
+      const nextAttempt = awaitsUpgrade || retryDelayMs(attempt + 1) > retryMs ? attempt + 1 : attempt
       if (!this.#parts) return
       const [askedAtMs, delayMs] = [clock.nowMs(), isDone ? renewMs : retryMs]
       const askIn = (ms: number): void => {
         this.#stop()
-        this.#stop = clock.after(ms, () => void ask(nextRetryMs))
+        this.#stop = clock.after(ms, () => void ask(isDone ? 1 : nextAttempt))
       }
       askIn(delayMs)
       if (delayMs <= refusedBackoffMs) return
@@ -150,7 +153,7 @@ export class AutoEncrypt implements TlsSource {
       }
     }
     this.#parts = parts
-    void ask(retryMinMs)
+    void ask(1)
     return () => {
       this.#parts = this.#hurry = undefined
       this.#stop()

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { noAnswer, StatusError, type CloudContext } from '../../agent/discovery/ask.ts'
 import { credentialsFor } from '../../agent/discovery/aws-credentials.ts'
 import { publicEndpointOf, signed, type AwsCredentials } from '../../agent/discovery/aws-request.ts'
+import { exponentialBackoff } from '../../base/backoff.ts'
 import { HttpClient, readBody } from '../../base/http/client.ts'
 import { CliError } from '../cli-error.ts'
 
@@ -35,8 +36,7 @@ export interface S3Reply {
 }
 
 const attemptsMax = 5
-/** The longest pause after the first failure. It doubles each time. */
-const backoffMs = 400
+const retryDelayMs = exponentialBackoff({ min: 400, max: 3_200, jitter: 0.5 })
 const idleMs = 60_000
 /** The maximum size of a listing or an error response. */
 const textBytesMax = 64 * 1_048_576
@@ -116,7 +116,7 @@ export class S3Client {
         if (!mayPass || signal.aborted) throw error
         if (count === attemptsMax) throw new Error(`${error.message} (${count} attempts)`, { cause: error })
       }
-      await sleep(backoffMs * 2 ** (count - 1) * (0.5 + Math.random() / 2), undefined, { signal })
+      await sleep(retryDelayMs(count, { next: Math.random }), undefined, { signal })
     }
   }
 

@@ -1,9 +1,9 @@
 /** Whether to try again after a failure, and when. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { exponentialBackoff } from '../../base/backoff.ts'
 import { TransientCliError, CliError } from '../cli-error.ts'
 
-const firstBackoffMs = 1_000
-const pauseMsMax = 10_000
+const retryDelayMs = exponentialBackoff({ min: 1_000, max: 10_000 })
 /**
  * The limit for consecutive rejections, about five minutes. At startup, a rejection indicates a mistake in the command. Later it may be
  * transient: after an election, for example, Consul briefly does not recognize tokens.
@@ -41,7 +41,7 @@ export class RetryPolicy {
     if (!(error instanceof TransientCliError)) this.#rejections += 1
     const isPermanent = this.#rejections >= (this.#hasSucceeded ? rejectionsMax : this.#firstRejectionsMax)
     if (isPermanent || this.#failures >= this.#attemptsMax) throw error
-    return Math.min(pauseMsMax, firstBackoffMs * 2 ** (this.#failures - 1))
+    return retryDelayMs(this.#failures)
   }
 
   /** Retries until it succeeds. `tell` receives the reason for each retry. */

@@ -1,9 +1,9 @@
 /** A local cache of all objects of one kind, kept current by list and watch requests. */
 import { isDeepStrictEqual } from 'node:util'
+import { exponentialBackoff } from '../../base/backoff.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import { pause } from '../../base/pause.ts'
-import { exponentialBackoff } from '../../follow/follow.ts'
 import { isRefusal, ApiServerError, type ApiServer } from './api-server.ts'
 import { keyOf, type Kind, type RawObject } from './objects.ts'
 

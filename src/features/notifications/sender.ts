@@ -1,4 +1,5 @@
 /** Delivers one watch's queue in order. A message that the receiver keeps rejecting does not block the next. */
+import { exponentialBackoff } from '../../base/backoff.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Meter } from '../../base/metrics.ts'
 import { pause } from '../../base/pause.ts'
@@ -268,7 +269,7 @@ export class Sender {
   }
 
   #backOff(): Promise<void> {
-    return this.#pause(Math.min(retryMs.max, retryMs.min * 2 ** this.#failedRounds++))
+    return this.#pause(exponentialBackoff(retryMs)(++this.#failedRounds))
   }
 
   #pause(delayMs: number): Promise<void> {

@@ -1,3 +1,4 @@
+import { exponentialBackoff } from '../../base/backoff.ts'
 import type { Message } from '../core/types.ts'
 import type { Frame } from '../../gen/proconsul/raft/v1/Frame.ts'
 import { encodeFrame } from './codec.ts'
@@ -10,8 +11,7 @@ import { raftService } from './service.ts'
  */
 const queueBytesMax = 33_554_432
 const openTimeoutMs = 5_000
-const retryMinMs = 50
-const retryMaxMs = 1_000
+const retryDelayMs = exponentialBackoff({ min: 50, max: 1_000 })
 
 /** Marks the second stream, for urgent messages. */
 export const urgentLane = { lane: 'urgent' } as const
@@ -37,7 +37,7 @@ export class PeerSender {
   #urgent: Stream | undefined
   #isUrgentOpen = false
   #queuedBytes = 0
-  #retryDelayMs = retryMinMs
+  #failures = 0
   #retryAtMs = 0
   #dropped = false
 
@@ -90,7 +90,7 @@ export class PeerSender {
   }
 
   #opened(): void {
-    this.#retryDelayMs = retryMinMs
+    this.#failures = 0
     this.#openUrgent()
     if (!this.#dropped) return
     this.#dropped = false
@@ -117,8 +117,7 @@ export class PeerSender {
     this.#stream = this.#urgent = undefined
     this.#isUrgentOpen = false
     this.#queuedBytes = 0
-    this.#retryAtMs = performance.now() + this.#retryDelayMs
-    this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, retryMaxMs)
+    this.#retryAtMs = performance.now() + retryDelayMs(++this.#failures)
     this.#parts.onLost(reason)
   }
 }

@@ -1,4 +1,5 @@
 /** `bootstrap_snapshot`: a new cluster restores a backup before anybody sees its state. See DESIGN.md in this directory. */
+import { exponentialBackoff } from '../../base/backoff.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
@@ -11,7 +12,6 @@ import { stopAll, type Stop } from '../../base/stop.ts'
 import { describeSnapshots } from '../../agent/membership/formation.ts'
 import type { ServerDirectory } from '../../agent/membership/server-directory.ts'
 import { snapshotTag } from '../../agent/membership/tags.ts'
-import { exponentialBackoff } from '../../follow/follow.ts'
 import { replyOf } from '../../ports/request.ts'
 import type { Layer } from '../../ports/route.ts'
 import type { SnapshotFile, SnapshotFileReader, SnapshotPaths } from '../../ports/own-server.ts'

@@ -2,13 +2,13 @@
  * Runs the leader's tasks in a loop. A task compares the state with the desired state, and writes the difference. Events only trigger a
  * pass, so nothing is lost or applied in the wrong order.
  */
+import { exponentialBackoff } from '../../base/backoff.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 import type { Logger } from '../../base/logger.ts'
 import { pause } from '../../base/pause.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
-import { exponentialBackoff } from '../../follow/follow.ts'
 import { formatLevelTopic, type StateReader, type Topic } from '../../state/index.ts'
 import { leaderMoved } from '../registry.ts'
 

@@ -1,7 +1,8 @@
 /** Follows the health of a service on another node in the catalog. */
+import { exponentialBackoff } from '../../../base/backoff.ts'
 import type { Stop } from '../../../base/stop.ts'
 import { readCheck } from '../../../consul-json/check.ts'
-import { decodeJson, exponentialBackoff, type Follow } from '../../../follow/follow.ts'
+import { decodeJson, type Follow } from '../../../follow/follow.ts'
 import { Replica, type ReplicaQuery } from '../../../follow/replica.ts'
 import { type ApiHandler, apiRequest, isPartial } from '../../../ports/request.ts'
 import { membersOf } from '../../../records/decode.ts'

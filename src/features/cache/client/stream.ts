@@ -1,4 +1,5 @@
 /** Keeps a set of entries up to date through one stream, which it reopens whenever necessary. */
+import { exponentialBackoff } from '../../../base/backoff.ts'
 import type { Cancellation } from '../../../base/cancellation.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { isUnconfirmed } from '../../../base/error-code.ts'
@@ -31,7 +32,7 @@ const silentMsMax = 10_000
 /** What is read this soon after a silence may have waited in a buffer, for example while this process was paused. */
 const backlogMs = 250
 /** The retry delay doubles from the minimum to the maximum, with jitter so that hosts do not all reconnect together. */
-const [retryMsMin, retryMsMax] = [100, 5_000]
+const retryDelayMs = exponentialBackoff({ min: 100, max: 5_000, jitter: 0.8 })
 /** After this time and up to half as long again, the stream moves to the server that the agent uses by then. */
 const renewMs = 120_000
 /** After a server without a leader, this many attempts accept only a server that has one. */
@@ -255,8 +256,8 @@ export class Stream {
   #fail(reason: string): void {
     const { clock, random } = this.#parts
     this.#close()
-    const limitMs = this.#isJoining ? retryMsMin : Math.min(retryMsMax, retryMsMin * 2 ** this.#failures++)
-    this.#cancelRetry = clock.after(limitMs * (0.2 + 0.8 * random.next()), () => this.reopen())
+    const delayMs = retryDelayMs(this.#isJoining ? 1 : ++this.#failures, random)
+    this.#cancelRetry = clock.after(delayMs, () => this.reopen())
     const wasDown = this.isDown
     this.isDown = true
     this.#owner.onFailure(reason)

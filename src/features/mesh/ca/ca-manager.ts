@@ -1,11 +1,12 @@
 /** The leader creates the CA, removes old roots, monitors Vault, and in a secondary datacenter syncs with the primary. */
+import { exponentialBackoff } from '../../../base/backoff.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { codeOf } from '../../../base/error-code.ts'
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { isObject } from '../../../config/values.ts'
-import { createFollow, decodeJson, exponentialBackoff } from '../../../follow/follow.ts'
+import { createFollow, decodeJson } from '../../../follow/follow.ts'
 import type { Registry } from '../../../ports/registry.ts'
 import { apiRequest, type ApiReply } from '../../../ports/request.ts'
 import type { Tools } from '../../../ports/tools.ts'

@@ -1,5 +1,6 @@
 /** Compares the state of this server with that of the others in the background, and replaces it if they outvote it. */
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
+import { exponentialBackoff } from '../../../base/backoff.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { poll } from '../../../base/poll.ts'
@@ -12,6 +13,7 @@ const lookEveryMs = 1_000
 const compareEveryMs = 30_000
 /** After an attempt that left out a server, the delay doubles from here up to the usual one. */
 const retryMsMin = 2_000
+const retryDelayMs = exponentialBackoff({ min: retryMsMin, max: compareEveryMs })
 /** A server that differs again so soon would do so after each repair, and fill its disk with copies. */
 const replaceEveryMsMin = 3_600_000
 
@@ -34,7 +36,7 @@ export class StateCheck {
   /** The hash that all servers had at the last comparison. While it is unchanged, there is nothing to compare. */
   #sharedHash: string | undefined
   #dueMs = 0
-  #retryMs = retryMsMin
+  #failures = 0
   #isStopped = false
 
   constructor(parts: StateCheckParts) {
@@ -80,8 +82,8 @@ export class StateCheck {
     const isShared =
       verdict?.compared.length === configuration.servers.length && verdict.differing.length === 0
     this.#sharedHash = isShared ? own.find(([index]) => index === verdict.index)?.[1] : undefined
-    this.#dueMs = clock.nowMs() + (isShared ? compareEveryMs : this.#retryMs)
-    this.#retryMs = isShared ? retryMsMin : Math.min(2 * this.#retryMs, compareEveryMs)
+    this.#failures = isShared ? 0 : this.#failures + 1
+    this.#dueMs = clock.nowMs() + (isShared ? compareEveryMs : retryDelayMs(this.#failures))
     // Servers that are absent now do not make a wrong state right.
     if (verdict && (!this.isOutvoted || verdict.is === 'agreed')) this.#verdict = verdict
     if (verdict?.is === 'outvoted') this.#giveIn(verdict)

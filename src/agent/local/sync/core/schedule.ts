@@ -1,9 +1,11 @@
 /** When the catalog is read and outputs are sent, and how the sync backs off after failures. */
+import { exponentialBackoff } from '../../../../base/backoff.ts'
 import { isDenial, type Refusal, type SyncInputs } from './types.ts'
 
 const readEveryMs = 60_000
 const retryMsMin = 250
 const retryMsMax = 30_000
+const retryDelayMs = exponentialBackoff({ min: retryMsMin, max: retryMsMax })
 /** How long a token may take to appear: the first one is created after the first election, and new ones must reach every server. */
 const lateTokenMs = 3_000
 /** After losing the same leader, agents spread their reconnects over this time, at most one per millisecond. */
@@ -95,7 +97,7 @@ export class Schedule {
     this.failures = refusal ? this.failures + 1 : 0
     if (!refusal) return
     const attempts = isAnswered ? this.failures : this.unanswered
-    const backOffMs = this.#denied ? retryMsMin + this.#deniedMs : retryMsMin * 2 ** (attempts - 1)
+    const backOffMs = this.#denied ? retryMsMin + this.#deniedMs : retryDelayMs(attempts)
     this.readBy(nowMs + this.#jittered(Math.min(retryMsMax, backOffMs)))
   }
 

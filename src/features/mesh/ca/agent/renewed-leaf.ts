@@ -1,11 +1,12 @@
 /** Obtains a leaf certificate, and renews it on schedule and after a root rotation. Its key is generated here and stays in memory. */
+import { exponentialBackoff } from '../../../../base/backoff.ts'
 import { codeOf } from '../../../../base/error-code.ts'
 import { failure } from '../../../../base/failure.ts'
 import { Listeners } from '../../../../base/listeners.ts'
 import type { Meter } from '../../../../base/metrics.ts'
 import type { Stop } from '../../../../base/stop.ts'
 import { newKeyPair } from '../../../../base/tls/keys.ts'
-import { decodeJson, exponentialBackoff } from '../../../../follow/follow.ts'
+import { decodeJson } from '../../../../follow/follow.ts'
 import { apiRequest, replyOf, type ApiHandler, type ApiReply } from '../../../../ports/request.ts'
 import type { Tools } from '../../../../ports/tools.ts'
 import { parseServiceUri } from '../../names.ts'
