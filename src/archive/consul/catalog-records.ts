@@ -18,7 +18,7 @@ export const node = records.record(
 /** A service with named ports has both `Port` and `Ports` in our snapshots for Consul, because releases before 1.22 only read `Port`. */
 export const service: typeof declaredService = {
   ...declaredService,
-  read: (value) => withDefaultPort(declaredService.read(value)),
+  read: (value) => withWeights(withDefaultPort(declaredService.read(value))),
   write(record) {
     const { Ports, Proxy: proxy, Connect, ...others } = declaredService.write(withSentProxy(record))
     return {
@@ -28,4 +28,11 @@ export const service: typeof declaredService = {
       ...(Connect !== undefined && { Connect }),
     }
   },
+}
+
+/** Consul has stored weights since 1.2.3, and never accepts 0 for a passing instance. */
+function withWeights(saved: ReturnType<typeof declaredService.read>): typeof saved {
+  return saved.weights.passing === 0 && saved.weights.warning === 0
+    ? { ...saved, weights: { passing: 1, warning: 1 } }
+    : saved
 }

@@ -11,7 +11,7 @@ export interface Facts {
   readonly datacenters: readonly string[]
   /** The servers and clients in the gossip pool. */
   readonly members: readonly Member[]
-  /** The auth method names. Undefined if ACLs are disabled. */
+  /** The auth method names. Undefined if there can be none, or Consul is too old to ask. */
   readonly authMethods: readonly string[] | undefined
   readonly survey: Survey
   readonly omissions: readonly Omission[]
@@ -27,7 +27,13 @@ export interface Member {
 export const isServer = ({ Tags }: Member): boolean => Tags['role'] === 'consul'
 
 export function findingsOf(facts: Facts): readonly Finding[] {
-  const all = [...aboutRelease(facts), ...aboutSettings(facts), ...aboutRecords(facts), ...aboutOurs(facts)]
+  const all = [
+    ...aboutRelease(facts),
+    ...aboutFederation(facts),
+    ...aboutSettings(facts),
+    ...aboutRecords(facts),
+    ...aboutOurs(facts),
+  ]
   const order: readonly Importance[] = ['solve', 'lost', 'different']
   return order.flatMap((importance) => all.filter((each) => each.importance === importance))
 }
@@ -36,11 +42,41 @@ function find(importance: Importance, text: string, names: readonly string[] = [
   return { importance, text, names }
 }
 
+export const isOld = ({ Config }: AgentSelf): boolean => /^(?:0|1\.[0-7])\./.test(Config.Version)
+
+/** Whether datacenters share ACLs or a mesh. A primary cannot tell who follows it, so any other datacenter counts. */
+export function movesWithOthers({ consul, datacenters, survey }: Facts): boolean {
+  if (primaryOf(consul) !== consul.Config.Datacenter) return true
+  return datacenters.length > 1 && (aclOf(consul).ACLsEnabled === true || survey.hasProxies)
+}
+
+function primaryOf({ Config, DebugConfig = {} }: AgentSelf): string {
+  return (DebugConfig['PrimaryDatacenter'] || DebugConfig['ACLDatacenter'] || Config.Datacenter) as string
+}
+
+function* aboutFederation(facts: Facts): Iterable<Finding> {
+  const { consul, datacenters } = facts
+  if (movesWithOthers(facts)) {
+    const text =
+      `Tokens, intentions and mesh certificates come from the primary datacenter, ${primaryOf(consul)}, and do not replicate between Consul and Proconsul. ` +
+      'Stop no server yet: all datacenters that share this primary must move together'
+    yield find('solve', text, datacenters)
+  } else if (datacenters.length > 1) {
+    const text =
+      'Move one datacenter at a time. Requests and DNS names of other datacenters only work between servers of the same product'
+    yield find('different', text, datacenters)
+  }
+}
+
 function* aboutRelease({ consul, authMethods = [], survey }: Facts): Iterable<Finding> {
   const { Version } = consul.Config
   const [major = 0, minor = 0] = Version.split('.').map(Number)
-  if (major < 1 || (major === 1 && minor < 8)) {
+  if (isOld(consul)) {
     yield find('solve', `Consul ${Version} is too old: upgrade it to a release from 1.8 to 1.22 first`)
+    yield find('different', `Not inspected, because Consul ${Version} is older than 1.8`, [
+      'auth methods',
+      'settings that were renamed since',
+    ])
   } else if (major > 1 || minor > 22) {
     yield find('different', `Consul ${Version} is newer than the releases that this one knows, 1.8 to 1.22`)
   }
@@ -53,7 +89,7 @@ function* aboutRelease({ consul, authMethods = [], survey }: Facts): Iterable<Fi
   }
 }
 
-function* aboutSettings({ consul, datacenters, members }: Facts): Iterable<Finding> {
+function* aboutSettings({ consul, members }: Facts): Iterable<Finding> {
   const { LeaveOnTerm, AutoConfig } = (consul.DebugConfig ?? {}) as {
     readonly LeaveOnTerm?: boolean
     readonly AutoConfig?: { readonly Enabled?: boolean }
@@ -63,15 +99,22 @@ function* aboutSettings({ consul, datacenters, members }: Facts): Iterable<Findi
       'Because of leave_on_terminate, Consul servers leave when they are stopped, and the last one keeps accepting writes. Stop them with SIGKILL'
     yield find('solve', text)
   }
-  if (datacenters.length > 1) {
+  const wildcards = ipv4Wildcards(consul)
+  if (wildcards.length > 0) {
     const text =
-      'Move one datacenter at a time. Requests and DNS names of other datacenters only work between servers of the same product'
-    yield find('different', text, datacenters)
+      'Consul also serves IPv6 clients on 0.0.0.0, and Proconsul does not. If you have such clients, use "::" in client_addr or addresses'
+    yield find('different', text, wildcards)
   }
   const segments = members.flatMap(({ Tags }) => Tags['segment'] || [])
   if (segments.length > 0)
     yield find('lost', 'network segments, so all agents must reach each other', [...new Set(segments)])
   if (AutoConfig?.Enabled) yield find('lost', 'auto_config, so each agent needs a configuration of its own')
+}
+
+function ipv4Wildcards({ DebugConfig = {} }: AgentSelf): readonly string[] {
+  return ['HTTPAddrs', 'HTTPSAddrs', 'DNSAddrs', 'GRPCAddrs', 'GRPCTLSAddrs']
+    .flatMap((name) => (DebugConfig[name] ?? []) as readonly string[])
+    .filter((address) => address.includes('//0.0.0.0:'))
 }
 
 function* aboutRecords({ survey, omissions }: Facts): Iterable<Finding> {

@@ -1,9 +1,10 @@
 /** Collects everything about a Consul cluster that decides how it can be migrated. Changes nothing. */
 import type { AgentApi } from '../agent-api.ts'
+import { CliError } from '../cli-error.ts'
 import type { AgentSelf } from './agent-status.ts'
 import { fetchArchive, readArchive } from './archive.ts'
 import type { Consul } from './consul.ts'
-import type { Facts, Member } from './findings.ts'
+import { isOld, type Facts, type Member } from './findings.ts'
 import { Survey } from './survey.ts'
 import { loadTables } from '../../features/feature.ts'
 import { features } from '../../features/features.ts'
@@ -18,7 +19,7 @@ export async function inspect(consul: Consul, ours: AgentSelf | undefined): Prom
     consul: self,
     datacenters: await agent.get<string[]>('/v1/catalog/datacenters'),
     members: await agent.get<Member[]>('/v1/agent/members'),
-    authMethods: await authMethodsOf(agent),
+    authMethods: isOld(self) ? undefined : await authMethodsOf(agent),
     survey,
     omissions,
     ours,
@@ -34,9 +35,16 @@ export async function newSurvey(nowMs: number): Promise<Survey> {
   )
 }
 
+/** Undefined where there can be none: without ACLs, and in a secondary datacenter without token replication. */
 async function authMethodsOf(agent: AgentApi): Promise<readonly string[] | undefined> {
   const disabled = 401
-  const { status, body } = await agent.send('GET', '/v1/acl/auth-methods', { accept: disabled })
-  if (status === disabled) return undefined
-  return agent.read<{ readonly Name: string }[]>(body).map(({ Name }) => Name)
+  try {
+    const { status, body } = await agent.send('GET', '/v1/acl/auth-methods', { accept: disabled })
+    if (status === disabled) return undefined
+    return agent.read<{ readonly Name: string }[]>(body).map(({ Name }) => Name)
+  } catch (error) {
+    // Only the servers know whether they replicate tokens, and this may be a client agent.
+    if (error instanceof CliError && /token replication is required/i.test(error.message)) return undefined
+    throw error
+  }
 }

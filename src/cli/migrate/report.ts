@@ -1,6 +1,6 @@
 /** The result of an inspection, as text and as JSON. Pure. */
 import type { Content } from './content.ts'
-import { isServer, type Facts, type Finding, type Importance } from './findings.ts'
+import { isServer, movesWithOthers, type Facts, type Finding, type Importance } from './findings.ts'
 
 export interface Report {
   readonly address: string
@@ -29,7 +29,10 @@ export function reportText({ address, facts, findings, next }: Report): string {
   const advice = facts.ours
     ? 'Nothing was changed. To copy everything and follow changes:'
     : 'Nothing was changed. Start the new servers with new data directories and without joining Consul, then:'
-  return `${[title, ...sections.filter(Boolean), copied, `${advice}\n  ${next}`].join('\n\n')}\n`
+  const last = movesWithOthers(facts)
+    ? 'Nothing was changed. Follow "Move a federation" in docs/moving-from-consul.md.'
+    : `${advice}\n  ${next}`
+  return `${[title, ...sections.filter(Boolean), copied, last].join('\n\n')}\n`
 }
 
 export function reportJson({ address, facts, findings, next }: Report): string {

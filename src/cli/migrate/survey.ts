@@ -45,6 +45,10 @@ export class Survey {
     return this
   }
 
+  get hasProxies(): boolean {
+    return this.#proxies.length > 0
+  }
+
   findings(): readonly Finding[] {
     const recordsOf = <Row extends Stamped>({ name }: TableRef<Row>): readonly Row[] =>
       (this.#declared.get(name) ?? []) as Row[]

@@ -86,14 +86,14 @@ test('what must be solved first comes first', async () => {
   })
   const facts = await factsOf('1.8.7', { consul, ours, authMethods: ['gone'], datacenters: ['dc1', 'dc2'] })
   const found = texts(findingsOf(facts))
-  expect(found.slice(0, 4)).toEqual([
+  expect(found.slice(0, 5)).toEqual([
     expect.stringContaining('Consul 1.8.7 only saves the first auth method') as unknown,
+    expect.stringContaining('must move together') as unknown,
     expect.stringContaining('Stop them with SIGKILL') as unknown,
     'solve: domain is consul. in Consul and corp. in the new cluster: make them equal: ',
     'solve: acl.default_policy is deny in Consul and allow in the new cluster: make them equal: ',
   ])
-  expect(found.slice(4).join('\n')).not.toMatch(/^solve/m)
-  expect(found.join('\n')).toContain('Move one datacenter at a time')
+  expect(found.slice(5).join('\n')).not.toMatch(/^solve/m)
 })
 
 test.each([
@@ -215,4 +215,34 @@ test('a mesh gateway that carries the traffic of servers must be replaced first'
 test('entries and the authority are copied and compared', async () => {
   const counts = Object.fromEntries((await factsOf('1.21.4')).survey.content.counts)
   expect(counts).toMatchObject({ 'CA root': 1, 'CA configuration': 1, 'config entry': expect.any(Number) })
+})
+
+test.each([
+  ['a secondary, even if it is cut off', { PrimaryDatacenter: 'dc0' }, ['dc1'], ['solve']],
+  ['a primary with ACLs', { PrimaryDatacenter: 'dc1', ACLsEnabled: true }, ['dc1', 'dc2'], ['solve']],
+  ['datacenters that share nothing', { PrimaryDatacenter: 'dc1' }, ['dc1', 'dc2'], ['different']],
+  ['a single datacenter', { ACLsEnabled: true }, ['dc1'], []],
+])('a shared primary is a blocker: %s', async (_, settings, datacenters, expected) => {
+  const survey = (await newSurvey(0)).end()
+  const facts = await factsOf('1.21.4', {
+    consul: selfOf('1.21.4', settings),
+    datacenters,
+    survey,
+    omissions: [],
+  })
+  const findings = findingsOf(facts)
+  expect(findings.map(({ importance }) => importance)).toEqual(expected)
+  const text = reportText({ address: '', facts, findings, next: '' })
+  expect(text.includes('Move a federation')).toBe(expected[0] === 'solve')
+})
+
+test('the report names ports that lose IPv6, and what an old Consul cannot show', async () => {
+  const consul = selfOf('1.1.0', {
+    HTTPAddrs: ['tcp://10.0.0.0:8500'],
+    HTTPSAddrs: null,
+    DNSAddrs: ['udp://0.0.0.0:53'],
+  })
+  const report = texts(findingsOf(await factsOf('1.8.7', { consul }))).join('\n')
+  expect(report).toMatch(/IPv6 .*addresses: udp:..0.0.0.0:53$/m)
+  expect(report).toMatch(/Not inspected.*: auth methods/)
 })
