@@ -188,6 +188,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     generateToken: [peer],
     establish: [peer],
     exportedServices: [],
+    importedServices: [],
   },
   query: {
     list: [],

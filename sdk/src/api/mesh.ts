@@ -231,4 +231,8 @@ export class Peerings extends Endpoints {
   exportedServices(options?: ReadOptions): Read<readonly MeshRecord[]> {
     return this.read(path`/v1/exported-services`, options)
   }
+
+  importedServices(options?: ReadOptions): Read<readonly MeshRecord[]> {
+    return this.read(path`/v1/imported-services`, options)
+  }
 }

@@ -167,6 +167,8 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ]),
 
   ...sharing({ permission: peeringWrite, retry: 'always' }, [
+    // Only peers could export a service to this cluster, so this list is empty too.
+    get('/v1/imported-services', peering.listPeerings, { permission: 'by-record' }),
     get('/v1/peerings', peering.listPeerings, { permission: peeringRead }),
     get('/v1/peering/', peering.readPeering, { permission: peeringRead }),
     del('/v1/peering/', peering.refusePeering),
