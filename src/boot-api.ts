@@ -85,13 +85,11 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   shutdown.push(() => dns.stop())
   parts.conditions.add(() => dns.conditions())
 
-  const issuedCertificate = () => {
-    const { certificate, key } = parts.network.autoEncrypt?.current ?? {}
-    return certificate === undefined ? undefined : { certificate, key }
-  }
+  const { autoEncrypt, certificates } = parts.network
+  const grpcTls = autoEncrypt?.forHttps(certificates.grpc) ?? certificates.grpc
   const api = routes.classified(entryPoints.watches)
   const { xdsObserver } = parts
-  const serving = { api, tokens, callers: role.control?.callers, issuedCertificate, xdsObserver }
+  const serving = { api, tokens, callers: role.control?.callers, grpcTls, xdsObserver }
   for (const feature of parts.used) if (feature.serve) shutdown.push(await feature.serve(serving))
   return {
     reconfigure(next) {

@@ -18,6 +18,7 @@ import { ServerDirectory } from './membership/server-directory.ts'
 import { measureMembers } from './telemetry/members.ts'
 import { AutoEncrypt } from './tls/auto-encrypt.ts'
 import { Certificates } from './tls/certificates.ts'
+import { tlsOf } from '../config/tls-ports.ts'
 
 export interface Network {
   readonly certificates: Certificates
@@ -48,7 +49,7 @@ export async function openNetwork(
 ): Promise<Network> {
   const { datacenter } = config
   const tlsLog = log.child({ area: 'tls' })
-  const certificates = new Certificates(config.tls, { clock, wallNowMs: Date.now, log: tlsLog, metrics })
+  const certificates = new Certificates(tlsOf(config), { clock, wallNowMs: Date.now, log: tlsLog, metrics })
   shutdown.push(() => certificates.stop())
   const keyrings = await openKeyrings(config, log)
   const autoEncrypt = config.tls.autoEncrypt.tls ? new AutoEncrypt(certificates.internalRpc) : undefined

@@ -6,6 +6,7 @@ import type { ConfiguredKey } from './membership/new-key.ts'
 import { addTags, type Pools } from './membership/pools.ts'
 import { formatTag } from './membership/tags.ts'
 import type { Certificates } from './tls/certificates.ts'
+import { tlsOf } from '../config/tls-ports.ts'
 
 /** Holds the configuration that is in effect. */
 export interface CurrentConfig {
@@ -28,7 +29,7 @@ export async function reconfigure(
   { current, certificates, local, key, pools, listeners }: Parts,
 ): Promise<void> {
   const config = reloaded(current.config, next)
-  const useCertificates = certificates.read(config.tls)
+  const useCertificates = certificates.read(tlsOf(config))
   await local.reconfigure(config)
   await key.change(config.gossip.encryptKey)
   useCertificates()

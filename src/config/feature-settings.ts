@@ -2,6 +2,7 @@
 import { invariant } from '../base/invariant.ts'
 import type { AgentConfig } from './config.ts'
 import type { DebugFields, Resolved, Section } from './setting.ts'
+import type { GrpcTls } from './tls.ts'
 
 export interface FeatureSettings<S extends Section = Section> {
   /** The field of the configuration that holds the values. */
@@ -13,6 +14,8 @@ export interface FeatureSettings<S extends Section = Section> {
   readonly watchTypes?: readonly string[]
   /** What `validate` reports about a valid configuration, such as additional ports that it opens. */
   readonly notes?: (config: AgentConfig) => readonly string[]
+  /** The agent loads the certificate of the gRPC port together with its others. */
+  readonly grpcTls?: (config: AgentConfig) => GrpcTls | undefined
   /** Fields of `DebugConfig` that need more than the value of one field. */
   readonly debug?: (config: AgentConfig) => DebugFields
 }

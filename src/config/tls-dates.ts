@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto'
 import type { TlsSettings } from '../ports/tls.ts'
 import { readTlsFiles } from './tls-files.ts'
-import type { TlsConfig, TlsRules } from './tls.ts'
+import { allRules, type TlsConfig, type TlsRules } from './tls.ts'
 
 export interface DatedCertificate {
   readonly file: string
@@ -64,8 +64,8 @@ export function dateWarning(certificate: DatedCertificate, wallNowMs: number): s
 const inWords = (ms: number): string => new Date(ms).toISOString().replace('T', ' ').replace('.000Z', ' UTC')
 
 /** For `validate`: reports files that cannot be used, and certificates that expire soon. */
-export function tlsWarnings({ internalRpc, https }: TlsConfig, wallNowMs: number): string[] {
-  const found = [internalRpc, https].flatMap((rules) => {
+export function tlsWarnings(config: TlsConfig, wallNowMs: number): string[] {
+  const found = allRules(config).flatMap((rules) => {
     const { settings, problems } = readTlsFiles(rules)
     const dated = settings ? datedCertificates(rules, settings) : []
     return [...problems, ...dated.flatMap((each) => dateWarning(each, wallNowMs) ?? [])]

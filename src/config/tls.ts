@@ -23,7 +23,18 @@ export interface TlsRules {
   readonly verifyServerHostname: boolean
 }
 
-export type TlsConfig = Resolved<typeof tlsSettings>
+export interface GrpcTls {
+  /** Undefined if the settings are unusable. */
+  readonly rules: TlsRules | undefined
+  /** Without `certFile`, the port uses the certificate of `auto_encrypt`. */
+  readonly isIssued: boolean
+}
+
+/** `grpc` is absent unless that port is enabled; see `tlsOf`. */
+export type TlsConfig = Resolved<typeof tlsSettings> & { readonly grpc?: GrpcTls | undefined }
+
+export const allRules = ({ internalRpc, https, grpc }: TlsConfig): TlsRules[] =>
+  [internalRpc, https, grpc?.rules].filter((rules) => rules !== undefined)
 
 export interface AutoEncrypt {
   /** A client gets its certificate from the servers. */
@@ -38,8 +49,8 @@ export interface AutoEncrypt {
 }
 
 /** All files and directories in the settings. */
-export const tlsFilesOf = ({ internalRpc, https }: Pick<TlsConfig, 'internalRpc' | 'https'>): string[] =>
-  [internalRpc, https]
+export const tlsFilesOf = (config: TlsConfig): string[] =>
+  allRules(config)
     .flatMap(({ caFile, caPath, certFile, keyFile }) => [caFile, caPath, certFile, keyFile])
     .filter((path) => path !== undefined)
 

@@ -21,7 +21,7 @@ import type { Registry } from '../ports/registry.ts'
 import type { Replicator } from '../ports/replication.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { Layer } from '../ports/route.ts'
-import type { TlsSettings } from '../ports/tls.ts'
+import type { TlsSource } from '../ports/tls.ts'
 import type { Tools } from '../ports/tools.ts'
 import type { ServerTasks } from '../server/tasks.ts'
 import type { Table } from '../state/index.ts'
@@ -105,8 +105,8 @@ export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
   readonly api: ApiHandler
   /** Undefined if the agent records no consumers. */
   readonly xdsObserver?: XdsObserver | undefined
-  /** The certificate of `auto_encrypt`, once a server has issued it. */
-  issuedCertificate(): Pick<TlsSettings, 'certificate' | 'key'> | undefined
+  /** For `ports.grpc_tls`. */
+  readonly grpcTls: TlsSource
 }
 
 export interface ServerPorts extends AgentBasics {

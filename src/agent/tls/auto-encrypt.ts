@@ -78,7 +78,7 @@ export class AutoEncrypt implements TlsSource {
     return this.#listeners.add(run)
   }
 
-  /** The settings for HTTPS, with the issued certificate unless they have their own. */
+  /** The settings for HTTPS or gRPC, with the issued certificate unless they have their own. */
   forHttps(configured: TlsSource): TlsSource {
     const pair = (): Pair => this.#pair
     return {

@@ -8,7 +8,7 @@ import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
 import { datedCertificates, dateWarning, stageOf, type DatedCertificate } from '../../config/tls-dates.ts'
 import { readTlsFiles, type TlsFiles } from '../../config/tls-files.ts'
 import { trustWarnings } from '../../config/tls-trust.ts'
-import type { TlsConfig, TlsRules } from '../../config/tls.ts'
+import type { GrpcTls, TlsConfig, TlsRules } from '../../config/tls.ts'
 
 interface CertificateParts {
   readonly clock: Clock
@@ -30,6 +30,9 @@ export class Certificates {
   readonly #parts: CertificateParts
   readonly #internalRpc = new Source()
   readonly #https = new Source()
+  readonly #grpc = new Source()
+  /** What the gRPC port uses. Undefined until the files were first read. */
+  #grpcSection: Section | undefined
   #dated: readonly DatedCertificate[] = []
   /** The last warning about each file, to log each only once. */
   #warned = new Map<string, string>()
@@ -57,6 +60,11 @@ export class Certificates {
     return this.#https
   }
 
+  /** Has no settings if the port must stay closed. */
+  get grpc(): TlsSource {
+    return this.#grpc
+  }
+
   /** For HTTP and gRPC checks; undefined if the configuration does not let them use certificates of the agent. */
   readonly forChecks = (): TlsSettings | undefined =>
     this.#config.forChecks ? this.#internalRpc.current : undefined
@@ -81,6 +89,7 @@ export class Certificates {
     const found = [
       this.#readSection(internalRpc, this.#internalRpc.current),
       this.#readSection(https, this.#https.current, { isIssued: autoEncrypt.forHttps }),
+      this.#readGrpc(config.grpc),
     ] as const
     this.#retryAt(found.flatMap(({ validAtMs }) => validAtMs ?? []))
     const problems = new Set(found.flatMap((each) => each.problems))
@@ -93,6 +102,8 @@ export class Certificates {
       this.#config = config
       if (this.#internalRpc.set(found[0].settings)) void this.#checkTrust()
       this.#https.set(found[1].settings)
+      this.#grpcSection = found[2]
+      this.#grpc.set(found[2].settings)
       this.#look()
     }
   }
@@ -124,6 +135,18 @@ export class Certificates {
   #logNew({ name, file, endMs }: DatedCertificate): void {
     const expires = new Date(endMs).toISOString()
     this.#parts.log.info('a new certificate is in use', { name, file, expires })
+  }
+
+  /** Unusable files at the start close only this port, because release 0.3.0 ignored its settings. */
+  #readGrpc(grpc: GrpcTls | undefined): Section {
+    const inUse = this.#grpcSection
+    const closed = { settings: undefined, problems: [], dated: [] }
+    if (!grpc?.rules || (inUse && !inUse.settings)) return inUse ?? closed
+    const section = this.#readSection(grpc.rules, inUse?.settings, grpc)
+    if (inUse || section.settings) return section
+    for (const error of section.problems)
+      this.#parts.log.error('cannot use the certificate for ports.grpc_tls', { error })
+    return closed
   }
 
   #readSection(rules: TlsRules, current: TlsSettings | undefined, { isIssued = false } = {}): Section {

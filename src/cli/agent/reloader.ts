@@ -7,6 +7,7 @@ import { tlsFilesOf } from '../../config/tls.ts'
 import { failure } from '../../base/failure.ts'
 import type { AgentLog } from '../../log/log.ts'
 import type { RunningAgent } from '../../boot.ts'
+import { tlsOf } from '../../config/tls-ports.ts'
 
 interface ReloaderParts {
   readonly log: AgentLog
@@ -28,7 +29,7 @@ export class Reloader {
   constructor(parts: ReloaderParts) {
     this.#parts = parts
     const { config } = parts.atStart
-    this.#certificates = config ? tlsFilesOf(config.tls) : []
+    this.#certificates = config ? tlsFilesOf(tlsOf(config)) : []
   }
 
   /** Reload requests that arrive earlier wait until this is called. */
@@ -59,7 +60,7 @@ export class Reloader {
     const { config, given, warnings, problems } = readAgain()
     if (!config) throw failure('api.failed', { reason: problems.join('\n') })
     await agent.reconfigure(config)
-    this.#certificates = tlsFilesOf(config.tls)
+    this.#certificates = tlsFilesOf(tlsOf(config))
     log.setLevels({ level: config.logLevel, areaLevels: config.areaLogLevels })
     for (const warning of warnings) log.warn(warning)
     const settings = awaitingRestart(atStart.given, given)

@@ -7,6 +7,7 @@ import { readTlsFiles } from '../../config/tls-files.ts'
 import { trustWarnings } from '../../config/tls-trust.ts'
 import type { Command } from '../command.ts'
 import { CliError } from '../cli-error.ts'
+import { tlsOf } from '../../config/tls-ports.ts'
 
 const flags = {
   quiet: { kind: 'boolean', help: 'Print nothing if the configuration is valid' },
@@ -42,7 +43,7 @@ export const validate: Command = {
     if (values.quiet) return 0
     // Only warnings: the files may be on another host.
     const { config } = loaded
-    const { tls } = config
+    const tls = tlsOf(config)
     const trust = await trustWarnings(tls, readTlsFiles(tls.internalRpc).settings)
     const certificates = [...tlsWarnings(tls, Date.now()), ...trust]
     const notes = schema.features.flatMap((feature) => feature.notes?.(config) ?? [])

@@ -62,7 +62,6 @@ export function openXds(
         listeners = await (await import('./listeners.ts')).openListeners(agent, ports, loaded)
       return () => listeners?.stop()
     },
-    reconfigure: (next) => listeners?.reconfigure(next),
   }
 }
 

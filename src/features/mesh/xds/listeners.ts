@@ -18,7 +18,6 @@ export interface XdsListeners {
   /** -1 for a port that is not open, so that no proxy is pointed at another process. */
   readonly ports: { readonly Plaintext: number; readonly TLS: number }
   streams(): readonly ProxyStatus[]
-  reconfigure(config: AgentConfig): void
   stop(): void
 }
 
@@ -81,13 +80,12 @@ export async function openListeners(
     return listeners.length > before ? port : -1
   }
 
-  const tls = secure.port > 0 ? openTlsPort(config, { ports, log, refusals, serve }) : undefined
-  const opened = { Plaintext: await open(plain, serve), TLS: tls ? await open(secure, tls.take) : -1 }
+  const tls = secure.port > 0 ? openTlsPort(ports.grpcTls, { refusals, serve }) : undefined
+  const opened = { Plaintext: await open(plain, serve), TLS: tls ? await open(secure, tls) : -1 }
   for (const warning of exposureOf(config)) log.warn(warning)
   return {
     ports: opened,
     streams: () => server?.streams() ?? [],
-    reconfigure: (next) => tls?.reconfigure(next),
     stop() {
       for (const listener of listeners) listener.close()
       for (const socket of sockets) socket.destroy()

@@ -14,7 +14,7 @@ import {
   useAutoCert,
   warnOfGrpcExemption,
 } from '../../../config/tls-settings.ts'
-import type { TlsRules } from '../../../config/tls.ts'
+import type { GrpcTls, TlsRules } from '../../../config/tls.ts'
 
 export interface GrpcPort {
   /** -1 if it is disabled. */
@@ -84,8 +84,29 @@ export const xdsSettings = featureSettings({
     tls,
     useAutoCert,
   },
+  grpcTls,
   notes: (config): readonly string[] => [...openPorts(config), ...exposureOf(config)],
 })
+
+/** A reload changes the rules, but does not close the port. */
+function grpcTls(config: AgentConfig): GrpcTls | undefined {
+  const {
+    tls: rules,
+    useAutoCert: isIssued,
+    secure: { port },
+  } = settingsOf(config, xdsSettings)
+  if (port < 0) return undefined
+  return { rules: rules && missingIn(rules, isIssued) === undefined ? rules : undefined, isIssued }
+}
+
+function missingIn(rules: TlsRules, isIssued: boolean): string | undefined {
+  if (!isIssued && !(rules.certFile && rules.keyFile))
+    return 'there is no certificate. Set cert_file and key_file in tls.grpc or tls.defaults'
+  // Without CAs, any certificate that the system trusts would pass.
+  return rules.verifyIncoming && !rules.caFile && !rules.caPath
+    ? 'verify_incoming needs ca_file or ca_path in tls.grpc or tls.defaults'
+    : undefined
+}
 
 function portOf(
   settings: { readonly port: Setting<'number', number>; readonly addresses: Setting<'any'> },
@@ -114,12 +135,7 @@ function securePort(resolver: Resolver): GrpcPort {
   const rules = resolver.get(tls)
   if (port.port < 0 || !rules) return disabled
   const isIssued = resolver.get(useAutoCert) && resolver.get(tlsSettings.autoEncrypt).tls
-  const missing =
-    !isIssued && !(rules.certFile && rules.keyFile)
-      ? 'there is no certificate. Set cert_file and key_file in tls.grpc or tls.defaults'
-      : rules.verifyIncoming && !rules.caFile && !rules.caPath
-        ? 'verify_incoming needs ca_file or ca_path in tls.grpc or tls.defaults'
-        : undefined
+  const missing = missingIn(rules, isIssued)
   if (missing === undefined) {
     warnOfGrpcExemption(resolver)
     return port

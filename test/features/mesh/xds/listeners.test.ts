@@ -17,6 +17,9 @@ import { client, load, write } from '../../../config/loading.ts'
 import { claimNet } from '../../../support/loopback-net.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
 import { OpensslAuthority, type Pair } from '../../../support/openssl.ts'
+import { Certificates } from '../../../../src/agent/tls/certificates.ts'
+import { tlsOf } from '../../../../src/config/tls-ports.ts'
+import { tlsFilesOf } from '../../../../src/config/tls.ts'
 
 const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-xds-'))
@@ -43,18 +46,24 @@ async function open(config: AgentConfig) {
     config,
     tools: { clock: new ManualClock(), log, metrics: silentMetrics },
   } as unknown as AgentBasics
+  const certificates = new Certificates(tlsOf(config), { ...agent.tools, wallNowMs: Date.now })
+  const { grpc } = certificates
+  const issued = {
+    current: { ...grpc.current!, certificate: pem(second).cert, key: pem(second).key },
+    onChange: () => () => {},
+  }
   const listeners = await openListeners(
     agent,
     {
       api: () => Promise.reject(new Error('no stream begins in these tests')),
       tokens: undefined,
       callers: undefined,
-      issuedCertificate: () => ({ certificate: pem(second).cert, key: pem(second).key }),
+      grpcTls: grpc.current && !grpc.current.certificate ? issued : grpc,
     },
     () => Promise.resolve({} as Proxies),
   )
   onTestFinished(() => listeners.stop())
-  return { listeners, errors }
+  return { listeners, errors, certificates }
 }
 
 /** Resolves with the name in the certificate once the server speaks HTTP/2. */
@@ -88,12 +97,24 @@ test('a port that another program has is logged and reported as closed', async (
 
 test('a reload takes a new certificate, and keeps the old one if the new one is unusable', async () => {
   const host = `${net}.2`
-  const { listeners, errors } = await open(withTls(host, files(first)))
-  expect(await nameAt(host)).toBe('first')
-  listeners.reconfigure(withTls(host, files({ ...second, key: first.key })))
-  expect([await nameAt(host), errors.length]).toEqual(['first', 1])
-  listeners.reconfigure(withTls(host, files(second)))
-  expect(await nameAt(host)).toBe('second')
+  const { certificates } = await open(withTls(host, files(first)))
+  const reload = (pair: Pair): void => certificates.read(tlsOf(withTls(host, files(pair))))()
+  expect(tlsFilesOf(tlsOf(withTls(host, files(first))))).toEqual([first.cert, first.key])
+  expect(() => reload({ ...second, key: first.key })).toThrow('does not match')
+  expect(() => reload(authority.issue('expired', { days: -1 }))).toThrow('the current one stays in use')
+  expect([await nameAt(host), certificates.warnings]).toEqual([
+    'first',
+    [expect.stringMatching(/CN=first.* expires/)],
+  ])
+  reload(authority.issue('renewed', { days: 90 }))
+  expect([await nameAt(host), certificates.warnings]).toEqual(['renewed', []])
+})
+
+test('unusable files close the port, and stop neither the start nor a reload', async () => {
+  const config = withTls(`${net}.6`, files({ ...second, key: first.key }))
+  const { listeners, errors, certificates } = await open(config)
+  certificates.read(tlsOf(config))()
+  expect([listeners.ports.TLS, errors]).toEqual([-1, ['cannot use the certificate for ports.grpc_tls']])
 })
 
 test('verify_incoming refuses clients without a certificate', async () => {
