@@ -28,7 +28,13 @@ export interface Resource {
 }
 
 /** `by-host` is for routes with one virtual host per service: only the rejected virtual hosts keep their old version. */
-export type Fallback = Denial | Withdrawal | { readonly kind: 'by-host' }
+export type Fallback = Denial | Withdrawal | Reread | { readonly kind: 'by-host' }
+
+/** For a secret that names files. It is sent again and again, and `services` are closed until the client has accepted it once. */
+export interface Reread {
+  readonly kind: 'reread'
+  readonly services: readonly string[]
+}
 
 /** The fallback for access rules. `denial` has the same name and allows nothing. It also applies if any of `secrets` is rejected. */
 export interface Denial {

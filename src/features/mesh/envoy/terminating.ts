@@ -8,13 +8,14 @@ import { serviceSni } from '../names.ts'
 import type { LinkedService, Registration, TerminatingState } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { balancerFields, connectionFields, outlierFields, withEndpoints, type Cluster } from './clusters.ts'
+import { fileSecrets, fileSecretsOf } from './file-secrets.ts'
 import { inboundChain, inboundRules, intentionResources, revocationMetadata } from './inbound.ts'
 import { distinct, duration, rulesText, uint32, unlessZero, withdrawal } from './json.ts'
 import { gatewayAddresses, listener, upstreamStats } from './listeners.ts'
 import { memoized, memoizedList } from './memo.ts'
 import { anyHost, everyPath, hashPolicies, routeConfiguration } from './routes.ts'
 import { flagSetting, numberSetting, protocolOf, textSetting, usesHttp2, type Config } from './settings.ts'
-import { clientTls, leafSecret } from './tls.ts'
+import { clientTls, leafSecret, secretReference } from './tls.ts'
 
 export function terminatingResources(state: TerminatingState): Resource[] {
   const { registration, roots, mesh, services } = state
@@ -46,6 +47,7 @@ export function terminatingResources(state: TerminatingState): Resource[] {
       leafSecret(leaf, name),
       ...intentionResources(intentions, roots, name),
     ]),
+    ...fileSecrets(services.map(({ link }) => link)),
     ...sniRoutes.flatMap(({ resources }) => resources),
     ...listeners(
       registration,
@@ -160,20 +162,18 @@ export function keepalive(config: Config): EnvoyJson | undefined {
   }
 }
 
-/** `CAFile` enables TLS. The paths refer to files on the gateway's host. */
-function outsideTls(
-  { caFile, certFile, keyFile, sni }: GatewayService,
-  protocol: string,
-): EnvoyJson | undefined {
-  if (caFile === '') return undefined
+/** `CAFile` enables TLS. */
+function outsideTls(link: GatewayService, protocol: string): EnvoyJson | undefined {
+  const [trust, ...own] = fileSecretsOf(link).map(({ name }) => secretReference(name))
+  if (!trust) return undefined
+  const { sni } = link
   const name = { san_type: isIP(sni) === 0 ? 'DNS' : 'IP_ADDRESS', matcher: { exact: sni } }
-  const certificate = { certificate_chain: { filename: certFile }, private_key: { filename: keyFile } }
   const context = {
     alpn_protocols: usesHttp2(protocol) ? ['h2'] : [],
-    tls_certificates: certFile === '' ? [] : [certificate],
-    validation_context: {
-      trusted_ca: { filename: caFile },
-      match_typed_subject_alt_names: sni === '' ? [] : [name],
+    tls_certificate_sds_secret_configs: own,
+    combined_validation_context: {
+      default_validation_context: { match_typed_subject_alt_names: sni === '' ? [] : [name] },
+      validation_context_sds_secret_config: trust,
     },
   }
   return clientTls(context, sni)

@@ -81,7 +81,7 @@ function filesIn(state: ProxyState): CertificateFile[] {
       .map((each) => ({ path: each.certificate, subject: entryLabel(each).slice(0, 100), remedy }))
   }
   if (state.kind !== 'terminating-gateway') return []
-  const remedy = 'renew the file, and restart the gateway'
+  const remedy = 'renew the file'
   return state.services
     .flatMap(({ link: { certFile, caFile } }) => [
       { path: certFile, subject: 'the CertFile of a terminating gateway', remedy },

@@ -147,6 +147,18 @@ export class Protocol {
     if (subscription?.rejected.has(name)) subscription.awaited.add(name)
   }
 
+  /** Sends a resource again, whatever the client has made of it. */
+  resend(type: ResourceType, name: string): void {
+    const subscription = this.#subscriptions.get(type)
+    if (subscription?.sent.has(name)) subscription.awaited.add(name)
+  }
+
+  /** Whether the client has rejected the latest copy of a resource, or has not answered it yet. */
+  isInDoubt(type: ResourceType, name: string): boolean {
+    const { rejected, unanswered } = this.#subscriptions.get(type) ?? {}
+    return Boolean(rejected?.has(name) || unanswered?.resources.some((each) => each.name === name))
+  }
+
   /** Immediately removes a resource that is not in the snapshot, even if other resources still refer to it. */
   withdraw(type: ResourceType, name: string): void {
     const subscription = this.#subscriptions.get(type)

@@ -56,6 +56,7 @@ export const tokenCheckEveryMs = 5_000
 export const deadlineMs = 30_000
 /** How often a rejected listener or cluster is resent to the client. */
 export const retryEveryMs = 5_000
+export const rereadEveryMs = 60_000
 /** How long a stream with an unknown token has to identify itself. */
 export const namingMsMax = 1_000
 const messageLengthMax = 4_096
@@ -73,6 +74,7 @@ export class Stream {
   readonly #cancelDeadline: () => void
   #cancelTimer = (): void => {}
   #cancelRetry: (() => void) | undefined
+  #cancelReread: (() => void) | undefined
   #isAssigned = false
   #isResumed = false
   #tokenHash: string
@@ -182,6 +184,7 @@ export class Stream {
     if (status) this.#parts.roster?.noteEnd(status, endingOf(error))
     else if (error?.status === 'UNAUTHENTICATED') this.#parts.roster?.noteAttempt(this.#tokenHash)
     this.#cancelRetry?.()
+    this.#cancelReread?.()
     this.#cancelDeadline()
     this.#cancelTimer()
     this.#cancellation.cancel()
@@ -245,6 +248,17 @@ export class Stream {
       this.#log.error("cannot build a proxy's complete configuration", { error: problem ?? '' })
     this.#snapshot = this.#fallbacks.snapshot()
     this.flush()
+    this.#rereadLater()
+  }
+
+  #rereadLater(): void {
+    if (!this.#fallbacks.hasFiles || this.#cancellation.cancelled) return
+    this.#cancelReread ??= this.#parts.tools.clock.after(rereadEveryMs, () => {
+      this.#cancelReread = undefined
+      this.#fallbacks.rereadFiles()
+      this.flush()
+      this.#rereadLater()
+    })
   }
 
   #build(configuration: Configuration): string | undefined {
@@ -286,7 +300,8 @@ export class Stream {
   #noteRejection(type: ResourceType, blame: RejectedResources): void {
     const message = ownText(blame.message.slice(0, messageLengthMax))
     const names = this.#fallbacks.noteRejected(type, blame.resources, message)
-    if (this.#transport.dialect === 'delta' && (type === 'listener' || type === 'cluster')) this.#retryLater()
+    if (this.#transport.dialect === 'delta' && ['listener', 'cluster', 'secret'].includes(type))
+      this.#retryLater()
     if (names.length === 0) return
     this.#progress.noteRejection({ type, names, message })
     this.#parts.tools.metrics.meter('xds.server.rejections').add(1)

@@ -466,12 +466,15 @@ describe('a terminating gateway', () => {
     ])
     expect(find(built['endpoints pay.SNI'], 'socket_address')).toMatchObject([{ address: '10.0.1.1' }])
     expect(find(built['route pay.SNI'], 'route')).toMatchObject([{ auto_host_rewrite: true, timeout: '3s' }])
-    expect(find(built['cluster pay.SNI'], 'validation_context')).toEqual([
+    expect(find(built['cluster pay.SNI'], 'combined_validation_context')).toMatchObject([
       {
-        trusted_ca: { filename: '/ca.pem' },
-        match_typed_subject_alt_names: [{ san_type: 'DNS', matcher: { exact: 'pay.example.com' } }],
+        default_validation_context: {
+          match_typed_subject_alt_names: [{ san_type: 'DNS', matcher: { exact: 'pay.example.com' } }],
+        },
+        validation_context_sds_secret_config: { name: 'files:["/ca.pem"]' },
       },
     ])
+    expect(find(built['secret files:["/ca.pem"]'], 'trusted_ca')).toEqual([{ filename: '/ca.pem' }])
     expect(built['cluster mail.SNI']).not.toHaveProperty('transport_socket')
   })
 

@@ -232,3 +232,28 @@ test('a new client gets the routes of all services but the bad ones', () => {
   client.follow(routes(['bad', '1', '1', 'bad', '1']))
   expect(pathsIn(client.held.get('80'))).toEqual(['none', '1', '1', 'none', '1'])
 })
+
+test('a secret with files is sent again on request, and counts as rejected until a copy is accepted', () => {
+  const protocol = new Protocol('delta')
+  const fallbacks = new Fallbacks(protocol, new SharedEncoder())
+  const request = { type: 'secret', nonce: '', subscribe: [], unsubscribe: [], initialVersions: {} } as const
+  protocol.receive({ ...request, subscribe: ['files'] })
+  fallbacks.update(
+    [{ type: 'secret', name: 'files', json: {}, fallback: { kind: 'reread', services: ['db'] } }],
+    undefined,
+  )
+  const answer = (error?: string): unknown => {
+    const { nonce } = protocol.next(fallbacks.snapshot()!)!
+    const blame = protocol.receive({ ...request, nonce, error })
+    if (blame) fallbacks.noteRejected('secret', blame.resources, blame.message)
+    expect(protocol.next(fallbacks.snapshot()!)).toBeUndefined()
+    return [fallbacks.isRejected('secret', 'files'), fallbacks.closed]
+  }
+  expect(answer('no file')).toEqual([true, ['db']])
+  fallbacks.retry()
+  expect(answer()).toEqual([false, []])
+  fallbacks.rereadFiles()
+  expect(answer('half a file')).toEqual([true, []])
+  fallbacks.retry()
+  expect(answer()).toEqual([false, []])
+})

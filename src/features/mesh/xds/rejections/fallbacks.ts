@@ -9,7 +9,7 @@ import type { Resource, ResourceType } from '../../envoy/resource.ts'
 import type { SharedEncoder } from '../shared-encoder.ts'
 import { SharedRoutes } from './shared-routes.ts'
 
-type Client = Pick<Protocol, 'heldVersionOf' | 'offerAgain' | 'withdraw'>
+type Client = Pick<Protocol, 'heldVersionOf' | 'offerAgain' | 'withdraw' | 'resend' | 'isInDoubt'>
 
 interface Refused extends Versioned {
   readonly type: ResourceType
@@ -81,6 +81,20 @@ export class Fallbacks {
   retry(): void {
     const all = [...this.#refused.values()].filter(({ type }) => type === 'listener' || type === 'cluster')
     for (const { type, name, isEncoded } of all) if (isEncoded) this.#client.offerAgain(type, name)
+    for (const { type, name } of this.#files()) this.#client.offerAgain(type, name)
+  }
+
+  get hasFiles(): boolean {
+    return this.#files().length > 0
+  }
+
+  /** Envoy notices a file that is moved into place, but not one that is overwritten. */
+  rereadFiles(): void {
+    for (const { type, name } of this.#files()) this.#client.resend(type, name)
+  }
+
+  #files(): readonly Resource[] {
+    return this.#resources.filter(({ fallback }) => fallback?.kind === 'reread')
   }
 
   /** What the client should have now. Call it after each change of the configuration, and each request. */
@@ -130,7 +144,9 @@ export class Fallbacks {
     const withdrawn = this.#resources.flatMap((resource) => {
       const { type, name, fallback } = resource
       const refused = this.#refused.get(keyOf(resource))
-      if (fallback?.kind !== 'withdraw' || !refused || this.#client.heldVersionOf(type, name)) return []
+      if (!refused || this.#client.heldVersionOf(type, name)) return []
+      if (fallback?.kind === 'reread') return fallback.services
+      if (fallback?.kind !== 'withdraw') return []
       return refused.isWithdrawn || fallback.rules !== '' ? fallback.services : []
     })
     return [...new Set([...denied, ...withdrawn])]
@@ -143,7 +159,10 @@ export class Fallbacks {
   #forgetHealed({ resources }: Snapshot): void {
     for (const [key, { type, name, version, isEncoded }] of this.#refused) {
       const isReplaced = resources[type].get(name)?.version !== version
-      const isAccepted = this.#client.heldVersionOf(type, name)?.version === version
+      // A client may reject a version that it holds, if the files have changed.
+      const isInDoubt =
+        this.#client.isInDoubt(type, name) && this.#files().some((each) => keyOf(each) === key)
+      const isAccepted = !isInDoubt && this.#client.heldVersionOf(type, name)?.version === version
       if (!isEncoded || !(isReplaced || isAccepted)) continue
       this.#refused.delete(key)
       // The same version may return before any other was sent, and must then be rejected again.

@@ -12,6 +12,8 @@ export class Variants {
   readonly #encoder: SharedEncoder
   #resources: readonly Resource[] = []
   #hasRejectedRules = false
+  /** The secrets with files, and whether each was last sent in its plain form. It alternates with the variant. */
+  #wasPlain = new Map<string, boolean>()
 
   constructor(protocol: Protocol, encoder: SharedEncoder) {
     this.#protocol = protocol
@@ -20,6 +22,8 @@ export class Variants {
 
   update(resources: readonly Resource[]): void {
     this.#resources = resources.filter(({ variant }) => variant)
+    const files = this.#resources.filter(({ fallback }) => fallback?.kind === 'reread')
+    this.#wasPlain = new Map(files.map(({ name }) => [name, this.#wasPlain.get(name) ?? false]))
   }
 
   noteRequest({ type, error }: Request): void {
@@ -37,7 +41,10 @@ export class Variants {
     const { type, name, version } = encoded
     const held = this.#protocol.heldVersionOf(type, name)
     const isFromEarlierStream = held !== undefined && !('bytes' in held)
-    if (!isFromEarlierStream && !(type === 'extension' && this.#hasRejectedRules)) return encoded
+    const wasPlain = this.#wasPlain.get(name)
+    if (wasPlain !== undefined) this.#wasPlain.set(name, !wasPlain)
+    if (!(wasPlain ?? (isFromEarlierStream || (type === 'extension' && this.#hasRejectedRules))))
+      return encoded
     const resource = this.#resources.find((each) => each.type === type && each.name === name)
     if (!resource?.variant || !this.#encoder.isEncodingOf(resource, encoded)) return encoded
     return { ...encodeResource({ type, name, json: resource.variant(mark) }), version }

@@ -1,0 +1,55 @@
+/**
+ * The TLS files of a terminating gateway. Envoy reloads files only if a secret names them. The agent sends only their paths: these come
+ * from a config entry, whose author must not be able to read the agent's files.
+ */
+import type { GatewayService } from '../catalog/gateway-service.ts'
+import { resource } from './json.ts'
+import { memoized, memoizedList } from './memo.ts'
+import type { EnvoyJson, Resource } from './resource.ts'
+
+/**
+ * The CA, and the client certificate if there is one. The names contain the paths, so that no cluster keeps an old file if Envoy cannot
+ * read the new one.
+ */
+export const fileSecretsOf = memoized(
+  ({ caFile, certFile, keyFile }: GatewayService): readonly Resource[] => {
+    if (caFile === '') return []
+    const trust = fileSecret('validation_context', { trusted_ca: caFile })
+    if (certFile === '') return [trust]
+    return [trust, fileSecret('tls_certificate', { certificate_chain: certFile, private_key: keyFile })]
+  },
+)
+
+/** Services with the same files share a secret. */
+export function fileSecrets(links: readonly GatewayService[]): Resource[] {
+  const uses = links.flatMap((link) =>
+    fileSecretsOf(link).map((secret) => ({ secret, service: link.service })),
+  )
+  return [...Map.groupBy(uses, ({ secret }) => secret.name).values()].flatMap((all) =>
+    all[0]
+      ? usedBy(
+          all[0].secret,
+          undefined,
+          all.map(({ service }) => service),
+        )
+      : [],
+  )
+}
+
+const usedBy = memoizedList((secret: Resource, _: undefined, services: readonly string[]): Resource => ({
+  ...secret,
+  fallback: { kind: 'reread', services },
+}))
+
+/** Envoy watches only the first file's directory, because it may not list that of a key. The variant spells the directory differently. */
+function fileSecret(field: string, paths: Readonly<Record<string, string>>): Resource {
+  const all = Object.values(paths)
+  const files: EnvoyJson = Object.fromEntries(
+    Object.entries(paths).map(([name, filename]) => [name, { filename }]),
+  )
+  const [first = ''] = all
+  const directory = first.slice(0, Math.max(first.lastIndexOf('/'), first.lastIndexOf('\\')) + 1)
+  const secret = (path: string): Resource =>
+    resource('secret', `files:${JSON.stringify(all)}`, { [field]: { ...files, watched_directory: { path } } })
+  return { ...secret(`${directory}.`), variant: () => secret(`${directory}./.`).json }
+}
