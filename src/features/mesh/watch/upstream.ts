@@ -112,6 +112,7 @@ function withTargets(reading: Reading, chain: Chain, wanted: UpstreamContext): U
   const { name, discovery, previous } = wanted
   const targets = new Map<string, TargetState>()
   const unreachable = new Set<string>()
+  const denied = new Set<string>()
   let problem = ''
   let isPending = false
   for (const [id, target] of Object.entries(chain.targets)) {
@@ -120,6 +121,7 @@ function withTargets(reading: Reading, chain: Chain, wanted: UpstreamContext): U
     if (known?.isHidden) reading.noteHidden(target.service)
     const before = previous?.targets.get(id)
     if (answer.is === 'pending') isPending = true
+    if (answer.is === 'denied') denied.add(id)
     if (!known && (!before || before.endpoints.length > 0)) unreachable.add(id)
     if (unreachable.has(id) && 'problem' in answer) problem ||= answer.problem
     const empty = (): TargetState => ({ ...targetState(target, []), isUnknown: answer.is === 'late' })
@@ -133,7 +135,9 @@ function withTargets(reading: Reading, chain: Chain, wanted: UpstreamContext): U
     if (isLost) reading.problems.add(lossProblem(datacenter))
     targets.set(id, withLoss(state, isLost))
   }
-  if (previous && previous.chain !== chain && leadsNowhere(chain, unreachable)) {
+  // Waiting does not cure a denial, so such a route fails alone, unless the chain has no other.
+  const awaited = unreachable.size === targets.size ? unreachable : unreachable.difference(denied)
+  if (previous && previous.chain !== chain && leadsNowhere(chain, awaited)) {
     reading.holdBack(name, `its new route cannot be followed: ${problem}`)
     if (previous.chain) reading.keptChains?.set(chain, previous.chain)
     return undefined
