@@ -111,6 +111,8 @@ export class StateStore extends StateQueries implements StateReader {
       position,
       indexOffset,
       metadata: { ...added, ...Object.fromEntries(metadata) },
+      // A cluster that starts from a backup keeps the CA that the applications on its hosts trust.
+      inherited: metadata.has('cluster-id') ? [] : ['client-authority'],
       formatLevel,
       restore,
       recordsOf: (table) => (table.store ? this.tables.store(table).copy() : this.tables.rows(table).all()),

@@ -114,6 +114,7 @@ afterAll(async () => {
 
 test('empty servers wait for the same intact snapshot, and DNS of a client never loses a name', async () => {
   const answers = new Set<string>()
+  const authorities = await call(servers[0], 'GET /v1/connect/ca/roots?pem=true')
   let isOver = false
   const asking = eventually('the recovery is over', async () => {
     const { code, answers: found } = await lookUp().catch(() => ({ code: -1, answers: [] }))
@@ -137,6 +138,7 @@ test('empty servers wait for the same intact snapshot, and DNS of a client never
   await bootstrapped
   await expectClientBack('after-the-option')
   expect(await call(client, 'GET /v1/kv/colour?raw')).toBe('saved')
+  expect(await call(servers[0], 'GET /v1/connect/ca/roots?pem=true')).toBe(authorities)
   await eventually(
     'the cache follows the new servers',
     async () => (await client.get<[]>('/v1/health/service/after-the-option?stale')).length > 0,

@@ -38,6 +38,8 @@ export interface Owner {
   readonly indexOffset: number
   /** Permanent properties of this cluster, which no snapshot changes. */
   readonly metadata: Head['metadata']
+  /** The properties that the cluster takes from the snapshot, unless it has them. */
+  readonly inherited: readonly string[]
   /** The format level that all servers of this cluster support. A snapshot with a higher one is rewritten. */
   readonly formatLevel: number
   readonly restore?: Restore | undefined
@@ -185,7 +187,9 @@ function withOwnershipAt<T extends ServiceRecord | CheckRecord>(formatLevel: num
 }
 
 const adopters = byKind<Adopt>({
-  head(head: Head, lower, { formatLevel, metadata }): Head {
+  head(head: Head, lower, { formatLevel, metadata: own, inherited }): Head {
+    const saved = Object.entries(head.metadata).filter(([key]) => inherited.includes(key))
+    const metadata = { ...Object.fromEntries(saved), ...own }
     const reaped = { reapedKeys: lower(head.reapedKeys), reapedScopes: lower(head.reapedScopes) }
     return { ...head, ...reaped, format: formatLevel, metadata, applied: lower(head.applied) }
   },
