@@ -22,7 +22,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/records/': [],
   'src/state/': [],
   'src/ports/': ['src/state/'],
-  'src/follow/': ['src/ports/'],
+  'src/follow/': ['src/ports/', 'src/state/topics.ts'],
   'src/consul-json/': ['src/ports/', 'src/state/'],
   'src/access/': ['src/ports/', 'src/state/access.ts'],
   'src/archive/': cores,

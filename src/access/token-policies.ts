@@ -1,4 +1,5 @@
 /** Finds tokens, and the policies that they have directly or indirectly. */
+import { anonymousAccessorId } from '../base/failure.ts'
 import type { AccessReader, Grants, PolicyRecord, TokenRecord } from '../state/access.ts'
 import { anonymousSecret } from './built-in.ts'
 import { fillIn, policyTemplate } from './templates.ts'
@@ -59,6 +60,11 @@ function templated(templateName: string, name: string, what: string): readonly G
   const template = policyTemplate(templateName)
   if (!template) return []
   return [{ name: name === '' ? what : `${what} ${name}`, rules: fillIn(template, name), record: undefined }]
+}
+
+/** Whether a secondary datacenter has copied all three tables. It never creates the anonymous token, and copies it last. */
+export function hasCopies(access: AccessReader): boolean {
+  return access.one('tokens', anonymousAccessorId).run().value !== undefined
 }
 
 /** Longer than replication takes. Older tokens with missing links are no longer waiting for them. */

@@ -128,6 +128,7 @@ const keyOf = ({ resource, access, name, isBelow = false }: Use): string =>
 class ObservedAuthorizer implements Authorizer {
   /** Unique per token, so that tokens share no cached responses and each one's use is recorded. */
   readonly id: string
+  readonly isTrial = true
   readonly #accessorId: string
   readonly #real: Authorizer
   readonly #usage: Usage

@@ -29,6 +29,8 @@ export interface AccessControl {
   readonly applied?: () => number
   /** The permissions of stored tokens depend only on this server's state, and their use is not recorded. */
   readonly followsState?: boolean
+  /** This is a server outside the primary datacenter. */
+  readonly isSecondary?: boolean
 }
 
 /** Clients that can work without ACLs continue after this error. */
@@ -179,6 +181,7 @@ export class Rights {
     const permission: RoutePermission = route.permission ?? { resource: 'acl', access: 'write' }
     if (permission === 'by-record' && this.#caller?.isUnresolved) throw failure('access.unresolved')
     if (typeof permission === 'string') return
+    if (permission.isCheckedInPrimary && this.#control.isSecondary) return
     const { resource, access, on } = permission
     const name = on === 'name-in-path' ? nameInPath(this.#request) : on ? this.#control.nodeName : ''
     this.require(resource, access, name)

@@ -88,4 +88,8 @@ export const gates = {
   announcedOutages: 6,
   /** A server that is told to `leave` waits for the leader's permission, which older leaders never give. */
   leaveByLeader: 6,
+  /** In a secondary datacenter, deleting a replica changes no local record, and the other way round. */
+  plainAclCopies: 6,
+  /** The leader records the default for intentions, which trial mode keeps. Older leaders would let the record go stale. */
+  trialIntentions: 6,
 } as const

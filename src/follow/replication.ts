@@ -4,7 +4,7 @@ import { Cancellation } from '../base/cancellation.ts'
 import type { Condition } from '../base/condition.ts'
 import { failure, isFailure } from '../base/failure.ts'
 import { pause } from '../base/pause.ts'
-import type { Stop } from '../base/stop.ts'
+import { stopAll, type Stop } from '../base/stop.ts'
 import type { AgentTokens } from '../ports/agent-tokens.ts'
 import type { Registry } from '../ports/registry.ts'
 import {
@@ -16,6 +16,7 @@ import {
 } from '../ports/replication.ts'
 import { apiRequest, indexIn, type ApiHandler, type ApiReply } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
+import { formatLevelTopic } from '../state/topics.ts'
 import { createFollow, tokenHeaderOf } from './follow.ts'
 
 export interface ReplicationParts {
@@ -108,7 +109,17 @@ class TableCopier<Row> {
     this.#table = table
   }
 
+  /** Starts over after a restore, which brings back revoked rows, and at a new format level, which may admit omitted ones. */
   async run(handler: ApiHandler, leading: Cancellation): Promise<void> {
+    while (!leading.cancelled) {
+      const current = new Cancellation()
+      const end = (): void => current.cancel()
+      const stop = stopAll([leading.onCancel(end), this.#parts.registry.state.watch([formatLevelTopic], end)])
+      await this.#follow(handler, current).finally(stop)
+    }
+  }
+
+  async #follow(handler: ApiHandler, leading: Cancellation): Promise<void> {
     const { registry, tokens, tools } = this.#parts
     const [table, status] = [this.#table, this.status]
     // The previous leader may not have copied everything.
@@ -117,7 +128,7 @@ class TableCopier<Row> {
       status.isRunning = false
       this.lastError = undefined
     })
-    const basis = (): string => `${registry.state.restores} ${table.basis?.()}`
+    const basis = (): string => String(table.basis?.())
     let copied = { basis: '', cluster: undefined as string | undefined, isComplete: true }
     let asked = { basis: '', since: 0 }
     const knownIndex = (): number => (copied.basis === basis() ? status.index : 0)

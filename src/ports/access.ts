@@ -60,6 +60,8 @@ export interface Authorizer {
    * Whether the access is allowed for every name that starts with `prefix`. An empty prefix means all names.
    */
   allowsAllBelow(resource: Resource, access: Access, prefix: string): boolean
+  /** In trial mode, `allowsAllBelow` may be false although every name is allowed, so that each use is recorded. */
+  readonly isTrial?: true
   /**
    * Only in trial mode: records the scope of a read. The rows of its result do not show the scope, because keys, instances and nodes may
    * be added later.

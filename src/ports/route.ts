@@ -17,6 +17,8 @@ export interface NeededPermission {
   readonly access: Access
   /** What the permission applies to: the name at the end of the path, or the node of this agent. */
   readonly on?: 'name-in-path' | 'this-node'
+  /** A secondary datacenter leaves the check to the primary. A handler that does not forward the request must check it itself. */
+  readonly isCheckedInPrimary?: true
 }
 
 /**

@@ -40,6 +40,8 @@ export interface ChangeAccessCommand {
   readonly set: { readonly [K in AccessKind]?: readonly AccessData[K][] }
   /** Accessor IDs of tokens, names of auth methods, IDs of all others. */
   readonly remove: { readonly [K in AccessKind]?: readonly string[] }
+  /** From level 6. Links stay, because the primary datacenter may bring the record back. So do the global tokens of an auth method. */
+  readonly inSecondary?: true
 }
 
 /**

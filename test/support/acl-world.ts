@@ -12,6 +12,7 @@ import type { LocalRegistry } from './local-registry.ts'
 import type { ManualClock } from './manual-clock.ts'
 
 export const management = '11111111-1111-4111-8111-111111111111'
+export const managementId = '22222222-2222-4222-8222-222222222222'
 
 type Answered = Awaited<ReturnType<typeof ask>>
 
@@ -45,7 +46,12 @@ export function aclWorld(changes: Partial<AclSettings> = {}): AclWorld {
   }
   const late: { callers?: Callers } = {}
   const of: Callers['of'] = (secret) => late.callers?.of(secret) ?? Promise.reject(new Error('too early'))
-  const access = { callers: { of }, nodeName: 'n1', isListingRestricted: false }
+  const access = {
+    callers: { of },
+    nodeName: 'n1',
+    isListingRestricted: false,
+    isSecondary: acl.primaryDatacenter !== 'dc1',
+  }
   const { registry, clock, api } = registryWorld({}, access, acl)
   let ids = 0
   registry.newId = () => `aaaaaaaa-0000-4000-8000-${String(++ids).padStart(12, '0')}`
@@ -72,7 +78,7 @@ export function aclWorld(changes: Partial<AclSettings> = {}): AclWorld {
       tokens: [
         aToken({ accessorId: anonymousAccessorId, ...secretHash('anonymous') }),
         aToken({
-          accessorId: '22222222-2222-4222-8222-222222222222',
+          accessorId: managementId,
           ...secretHash(management),
           policies: [managementPolicyId],
         }),

@@ -40,10 +40,21 @@ export function keepAccess(
     async run() {
       if (isPrimary) await writeMissingBuiltIns(registry)
       if (isPrimary) await keepInitialToken()
+      else await markSecondary(parts)
       await removeExpired(parts, lifetimes, isPrimary)
       return lookEveryMs
     },
   }
+}
+
+/** Without token replication, nothing else may show after a promotion that this datacenter's data was protected. */
+async function markSecondary({ registry }: KeeperParts): Promise<void> {
+  const { state } = registry
+  if (
+    state.metadata('acl-secondary') === undefined &&
+    state.access.one('policies', managementPolicyId).run().value
+  )
+    await registry.write({ type: 'set-metadata', key: 'acl-secondary', value: 'yes' })
 }
 
 /** The returned function creates the token unless it exists or was deleted. A restore may remove it at any time. */

@@ -20,12 +20,12 @@ export const changeAccess: CommandDeclaration<ChangeAccessCommand> = {
   type: 'change-access',
   number: 60,
   level: gates.acls,
-  apply({ set, remove }, state, index) {
+  apply({ set, remove, inSecondary = false }, state, index) {
     for (const kind of ['policies', 'roles', 'tokens'] as const) {
       const refused = conflictOf(state, kind, { set: set[kind] ?? [], remove: remove[kind] ?? [] })
       if (refused !== undefined) return { refused }
     }
-    for (const kind of kinds) removeAll(state, kind, { ids: remove[kind] ?? [], index })
+    for (const kind of kinds) removeAll(state, kind, { ids: remove[kind] ?? [], index, inSecondary })
     for (const kind of kinds) for (const data of set[kind] ?? []) state.rows(tableOf(kind)).put(data, index)
     return { done: true }
   },
@@ -73,13 +73,20 @@ function conflictOf(
   return `Invalid ${what}: A ${what} with Name ${JSON.stringify(taken.name)} already exists`
 }
 
+/** The field that a secondary datacenter adds to its deletions. */
+export const asSecondary = (formatLevel: number): Pick<ChangeAccessCommand, 'inSecondary'> =>
+  formatLevel >= gates.plainAclCopies ? { inSecondary: true } : {}
+
+interface Removal {
+  readonly ids: readonly string[]
+  readonly index: number
+  readonly inSecondary: boolean
+}
+
 /** Also removes the links to each record, or the records that were created through it. */
-function removeAll(
-  state: StateWriter,
-  kind: AccessKind,
-  { ids, index }: { readonly ids: readonly string[]; readonly index: number },
-): void {
-  if (kind === 'policies' || kind === 'roles') {
+function removeAll(state: StateWriter, kind: AccessKind, removal: Removal): void {
+  const { ids, index, inSecondary } = removal
+  if (!inSecondary && (kind === 'policies' || kind === 'roles')) {
     const holders = kind === 'policies' ? (['roles', 'tokens'] as const) : (['tokens'] as const)
     const unlinkers = holders.map((holder) => unlinker(state, holder, kind))
     for (const id of ids) {
@@ -92,7 +99,7 @@ function removeAll(
   }
   for (const id of ids) {
     const removed = state.rows(tableOf(kind)).delete(id, index)
-    if (removed && kind === 'authMethods') removeMadeWith(state, id, index)
+    if (removed && kind === 'authMethods') removeMadeWith(state, id, removal)
   }
 }
 
@@ -118,10 +125,11 @@ function unlinker(
   }
 }
 
-function removeMadeWith(state: StateWriter, name: string, index: number): void {
+function removeMadeWith(state: StateWriter, name: string, { index, inSecondary }: Removal): void {
   const isOurs = ({ authMethod }: { readonly authMethod: string }): boolean =>
     foldCase(authMethod) === foldCase(name)
   const [rules, tokens] = [state.rows(accessTables.bindingRules), state.rows(accessTables.tokens)]
   for (const { id } of rules.all().filter(isOurs)) rules.delete(id, index)
-  for (const { accessorId } of tokens.all().filter(isOurs)) tokens.delete(accessorId, index)
+  for (const { accessorId, isLocal } of tokens.all().filter(isOurs))
+    if (isLocal || !inSecondary) tokens.delete(accessorId, index)
 }

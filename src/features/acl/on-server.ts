@@ -32,9 +32,9 @@ export function openServerAccess(server: Omit<ServerPorts, 'callerOf'>, tokens: 
     return message === '' ? [] : [{ code: 'auth-method-off', message }]
   })
   const callers = serverCallers(registry, { config, tokens, usage, clock, log: aclLog })
-  const followsState = !usage && config.primaryDatacenter === config.datacenter
+  const isSecondary = config.primaryDatacenter !== config.datacenter
   return {
-    control: { ...accessControl(config, callers), followsState },
+    control: { ...accessControl(config, callers), isSecondary, followsState: !usage && !isSecondary },
     handlers: aclHandlers(aclSettings(config, { usage, replication })),
     whileLeader: (repeat) => repeat(keepAccess({ registry, clock, log }, config)),
   }

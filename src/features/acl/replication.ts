@@ -1,11 +1,12 @@
 /** Policies, roles and global tokens, as tables that are replicated from the primary datacenter. */
+import { anonymousAccessorId } from '../../base/failure.ts'
 import { decodeJson } from '../../follow/follow.ts'
 import { inPieces } from '../../follow/replication.ts'
 import type { AclReplication } from '../../ports/acl.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { Page, ReplicatedTable, Replicator } from '../../ports/replication.ts'
 import type { AccessRecord } from '../../state/index.ts'
-import { changeAccess } from './commands.ts'
+import { asSecondary, changeAccess } from './commands.ts'
 
 type Kind = keyof AclReplication
 type Copied = AccessRecord<Kind>
@@ -18,11 +19,30 @@ export function replicateAccess(
   registry: Pick<Registry, 'state' | 'write'>,
   { replicatesTokens }: { readonly replicatesTokens: boolean },
 ): AclReplication {
-  const add = (kind: Kind) => replicator.add(tableOf(registry, kind))
+  const policies = replicator.add(tableOf(registry, 'policies'))
+  const roles = replicator.add(tableOf(registry, 'roles'))
+  if (!replicatesTokens) return { policies, roles }
+  const areOthersCopied = (): boolean => policies.index > 0 && roles.index > 0
+  const tokens = replicator.add(withAnonymousLast(tableOf(registry, 'tokens'), areOthersCopied))
+  return { policies, roles, tokens }
+}
+
+/** Servers stop asking the primary datacenter when the anonymous token arrives; see `hasCopies`. */
+function withAnonymousLast(
+  table: ReplicatedTable<Copied>,
+  areOthersCopied: () => boolean,
+): ReplicatedTable<Copied> {
+  const isMark = (record: Copied): boolean =>
+    idOf(record) === anonymousAccessorId && !table.copyOf(anonymousAccessorId)
   return {
-    policies: add('policies'),
-    roles: add('roles'),
-    ...(replicatesTokens && { tokens: add('tokens') }),
+    ...table,
+    isDangling: (record) => (isMark(record) && !areOthersCopied()) || (table.isDangling?.(record) ?? false),
+    async write({ added, ...others }, page) {
+      const mark = added.find(isMark)
+      const last = mark && areOthersCopied() ? [mark] : []
+      await table.write({ ...others, added: [...added.filter((each) => each !== mark), ...last] }, page)
+      if (mark && last.length === 0) throw new Error('policies and roles must be replicated first')
+    },
   }
 }
 
@@ -33,7 +53,7 @@ function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): Repli
     name: `acl-${kind}`,
     path: `/v1/internal/acl/records/${kind}`,
     intervalMs: 1_000,
-    // Deleting an auth method also deletes all tokens that carry its name.
+    // Below level 6, deleting an auth method also deletes all tokens that carry its name.
     basis: () => (kind === 'tokens' ? state.access.all('authMethods').run().index : 0),
     read(reply) {
       const page = decodeJson(reply) as Omit<Page<Copied>, 'rows'> & { readonly records: readonly Copied[] }
@@ -52,6 +72,7 @@ function tableOf(registry: Pick<Registry, 'state' | 'write'>, kind: Kind): Repli
       // Removals come first, because new records may reuse the names.
       const removals = [...inPieces(removed.map(idOf), pieceBytes)].map((ids) => ({
         remove: { [kind]: ids },
+        ...asSecondary(state.formatLevel),
       }))
       // Updates may revoke permissions, so they must not wait behind new records for which there is no room.
       const pieces = [changed, added].flatMap((records) => [...inPieces(records.map(dataOf), pieceBytes)])

@@ -84,7 +84,7 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ 
       retry: 'always',
     }),
   ]),
-  ...sharing({ permission: aclWrite }, [
+  ...sharing({ permission: { ...aclWrite, isCheckedInPrimary: true } }, [
     ...stamped(
       (api) => api.replayToken,
       [put('/v1/acl/token', (api) => api.createToken), put('/v1/acl/token/', (api) => api.writeToken)],
@@ -97,6 +97,16 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ 
       (api) => api.replayRole,
       [put('/v1/acl/role', (api) => api.writeRole), put('/v1/acl/role/', (api) => api.writeRole)],
     ),
+    ...stamped(
+      (api) => api.replayWrite,
+      [
+        del('/v1/acl/token/', (api) => api.deleteToken),
+        del('/v1/acl/policy/', (api) => api.deletePolicy),
+        del('/v1/acl/role/', (api) => api.deleteRole),
+      ],
+    ),
+  ]),
+  ...sharing({ permission: aclWrite }, [
     ...stamped(
       (api) => api.replayAuthMethod,
       [
@@ -114,9 +124,6 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ 
     ...stamped(
       (api) => api.replayWrite,
       [
-        del('/v1/acl/token/', (api) => api.deleteToken),
-        del('/v1/acl/policy/', (api) => api.deletePolicy),
-        del('/v1/acl/role/', (api) => api.deleteRole),
         del('/v1/acl/auth-method/', (api) => api.deleteAuthMethod),
         del('/v1/acl/binding-rule/', (api) => api.deleteBindingRule),
       ],

@@ -106,6 +106,8 @@ export interface SetMetadataCommand {
     | 'quota-floor'
     | 'restored'
     | 'server-secret'
+    | 'acl-secondary'
+    | `intention-default ${number}`
     | `entries-origin ${number}`
     | `initial-token ${string}`
     | `initial-token-deleted ${string}`

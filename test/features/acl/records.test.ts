@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { managementPolicyId } from '../../../src/access/built-in.ts'
 import { anonymousAccessorId } from '../../../src/base/failure.ts'
 import type { TokenRecord } from '../../../src/state/access.ts'
-import { aclWorld, management, type AclWorld } from '../../support/acl-world.ts'
+import { aclWorld, managementId, management, type AclWorld } from '../../support/acl-world.ts'
 
 let world: AclWorld
 beforeEach(() => {
@@ -288,6 +288,10 @@ test('templated policies are built in', async () => {
 })
 
 describe('the first token', () => {
+  beforeEach(
+    () => void world.registry.apply({ type: 'change-access', set: {}, remove: { tokens: [managementId] } }),
+  )
+
   test('is created once, and again after a reset by an operator', async () => {
     const first = await world.ask('PUT /v1/acl/bootstrap', '', '')
     const { ID, SecretID } = first.json as { ID: string; SecretID: string }

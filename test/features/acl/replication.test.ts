@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { replicateAccess } from '../../../src/features/acl/replication.ts'
-import { failure } from '../../../src/base/failure.ts'
+import { anonymousAccessorId, failure } from '../../../src/base/failure.ts'
 import { replyOf } from '../../../src/ports/request.ts'
 import type { AccessKind, ChangeAccessCommand } from '../../../src/state/index.ts'
 import { aPolicy, aRole, aToken } from '../../state/builders.ts'
@@ -180,11 +180,7 @@ test('after a restore here, deleted tokens do not stay', async () => {
   for (const chunk of backup) restored.add(chunk)
   restored.finish(++here.index)
   expect(idsOf('tokens')).toEqual(['token-1'])
-  await eventually('the token is deleted again', () => {
-    clock.advance(1_000)
-    primary.clock.advance(10_000)
-    return idsOf('tokens').length === 0
-  })
+  await eventually('the token is deleted again', () => idsOf('tokens').length === 0)
 })
 
 test('after the primary has started from a backup, records below the last index are copied too', async () => {
@@ -252,4 +248,31 @@ test('while the quota refuses new records, updates and removals are still copied
     return here.state.access.one('policies', 'policy-1').run().value?.rules === 'acl = "deny"'
   })
   expect(idsOf('policies')).toEqual(['policy-1'])
+})
+
+test('the anonymous token, which marks the tables as copied, waits for the other tables', async () => {
+  changePrimary({ tokens: [aToken({ accessorId: anonymousAccessorId })] })
+  here.others.set('west', async (request) =>
+    request.path.endsWith('/roles') ? replyOf(failure('raft.no-leader')) : primary.api(request),
+  )
+  const { tokens: status } = lead()
+  await clock.advanceUntil(() => status?.failure !== undefined)
+  expect(idsOf('tokens')).toEqual(['token-1'])
+  here.others.set('west', (request) => primary.api(request))
+  await copied('tokens', anonymousAccessorId, 'token-1')
+})
+
+test.each([
+  [5, { policies: [], roles: [] }],
+  [6, { policies: ['policy-1'], roles: ['role-1'] }],
+])('at level %i, replicated deletions leave a local token with %j', async (level, links) => {
+  here.apply({ type: 'raise-format-level', level })
+  const own = aToken({ accessorId: 'own', isLocal: true, policies: ['policy-1'], roles: ['role-1'] })
+  here.apply({ type: 'change-access', set: { tokens: [own] }, remove: {} })
+  lead()
+  await copied('roles', 'role-1')
+  changePrimary({}, { policies: ['policy-1'], roles: ['role-1'] })
+  await copied('roles')
+  await copied('policies', 'policy-2')
+  expect(here.state.access.one('tokens', 'own').run().value).toMatchObject(links)
 })

@@ -117,6 +117,8 @@ test('the retry of every stamped write gets the first reply, and writes nothing'
   }
   await writeCore(twice)
   await writeMesh(twice)
+  // It has a token already.
+  leader.world.resets.push(leader.world.registry.state.access.all('policies').run().index)
   await writeAcls(twice)
   expect(routes.all.filter((route) => route.retry === 'stamped' && !tried.has(route)).map(nameOf)).toEqual([])
 })

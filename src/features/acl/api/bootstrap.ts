@@ -1,5 +1,5 @@
 /** The bootstrap endpoint, which creates a cluster's first token. */
-import { managementPolicyId } from '../../../access/built-in.ts'
+import { managementPolicyId, reservedIdPrefix } from '../../../access/built-in.ts'
 import { writeMissingBuiltIns } from '../../../access/missing-built-ins.ts'
 import { tokenWithPolicies } from '../../../access/new-token.ts'
 import { readBootstrapBody } from '../json/bodies.ts'
@@ -28,11 +28,12 @@ export async function bootstrap(context: AclContext, { request }: Call): Promise
   // A new leader must see an earlier bootstrap, and must not overwrite an anonymous token that it has not applied yet.
   await registry.readBarrier('default')
   // Tools repeat a bootstrap with the same secret, and treat this error as "nothing changed".
-  const resetIndex = await allowedReset(context)
+  const resetIndex = access.bootstrappedAt
+  const isReset = (await allowedReset(context)) > 0
   const secretId = BootstrapSecret === '' ? registry.newId() : checkedSecret(BootstrapSecret, registry)
   // A new cluster's leader may not have written the built-in policies yet, which would leave the token without permissions.
   await writeMissingBuiltIns(registry)
-  if (resetIndex > 0) await context.acl.resetFile.remove()
+  if (isReset) await context.acl.resetFile.remove()
   const token = tokenWithPolicies(
     {
       accessorId: registry.newId(),
@@ -67,7 +68,8 @@ const noLongerAllowed = (index: number): Error =>
 
 /** The index of the bootstrap that an operator wants to repeat; 0 for the first. */
 async function allowedReset(context: AclContext): Promise<number> {
-  const { bootstrappedAt } = context.registry.state.access
+  const { state } = context.registry
+  const bootstrappedAt = state.access.bootstrappedAt || inheritedAt(state)
   if (bootstrappedAt === 0) return 0
   const { resetFile } = context.acl
   const index = await resetFile.read()
@@ -76,6 +78,17 @@ async function allowedReset(context: AclContext): Promise<number> {
     throw refusal(`Invalid bootstrap reset index (specified ${index}, reset index: ${bootstrappedAt})`)
   }
   return index
+}
+
+/** Stands in for the index of the bootstrap in a former secondary datacenter, which never had one. 0 in a new cluster. */
+function inheritedAt(state: Registry['state']): number {
+  const { access } = state
+  const [policies, tokens] = [access.all('policies').run().value, access.all('tokens').run().value]
+  const ids = [...policies.map(({ id }) => id), ...tokens.map(({ accessorId }) => accessorId)]
+  // Backups and older releases lack the mark.
+  const isInUse =
+    state.metadata('acl-secondary') !== undefined || ids.some((id) => !id.startsWith(reservedIdPrefix))
+  return isInUse ? (access.one('policies', managementPolicyId).run().value?.createIndex ?? 1) : 0
 }
 
 function checkedSecret(secret: string, registry: Registry): string {

@@ -17,6 +17,8 @@ import { doneReply, errorReply, jsonReply } from '../../../api/replies.ts'
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import type { Run } from '../../../api/routing/route.ts'
 import type { Stamping } from '../../../ports/stamp.ts'
+import { hasCopies } from '../../../access/token-policies.ts'
+import { asSecondary } from '../commands.ts'
 
 export interface AclContext extends RegistryContext {
   readonly acl: AclSettings
@@ -32,6 +34,12 @@ interface RecordKey {
 /** Whether this datacenter has its own tokens. */
 export function hasLocalTokens(context: AclContext): boolean {
   return isPrimary(context) || context.acl.replicatesTokens
+}
+
+/** Whether this server can answer for a token itself. Pass its record, if it has one. */
+export function knowsToken(context: AclContext, token: { readonly isLocal: boolean } | undefined): boolean {
+  if (isPrimary(context)) return true
+  return context.acl.replicatesTokens && (token?.isLocal || hasCopies(context.registry.state.access))
 }
 
 export function isPrimary(context: AclContext): boolean {
@@ -73,8 +81,9 @@ export async function remove(
 ): Promise<ApiReply> {
   const deletion = { kind, id: foldCase(id) }
   context.deletions.add(deletion)
+  const place = isPrimary(context) ? {} : asSecondary(context.registry.state.formatLevel)
   try {
-    return doneReply(true, await change(context, request, { set: {}, remove: { [kind]: [id] } }))
+    return doneReply(true, await change(context, request, { set: {}, remove: { [kind]: [id] }, ...place }))
   } finally {
     context.deletions.delete(deletion)
   }

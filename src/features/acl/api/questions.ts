@@ -7,7 +7,7 @@ import type { Access, Permission, Resource } from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
 import type { TokenRecord } from '../../../state/access.ts'
-import { askPrimary, hasLocalTokens, type AclContext } from './context.ts'
+import { askPrimary, knowsToken, type AclContext } from './context.ts'
 import type { Call } from '../../../api/call.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import type { Rights } from '../../../api/rights.ts'
@@ -79,7 +79,8 @@ export function permissionOf({
 export async function explainAccess(context: AclContext, call: Call): Promise<ApiReply> {
   const { registry } = context
   const { request, query } = call
-  if (!hasLocalTokens(context)) {
+  const own = registry.state.access.tokenBySecret(registry.hashOf(tokenOf(request)))
+  if (!knowsToken(context, own)) {
     const target = `${request.query}&datacenter=${encodeURIComponent(registry.datacenter)}`
     return askPrimary(context, { ...call, request: { ...request, query: target } })
   }

@@ -15,6 +15,7 @@ import {
   cannotDelete,
   hasLocalTokens,
   isPrimary,
+  knowsToken,
   missing,
   orNotFound,
   refusal,
@@ -52,11 +53,12 @@ const visibleTokens: Visibility<readonly TokenRecord[]> = {
 }
 
 export async function listTokens(context: AclContext, call: Call): Promise<ApiReply> {
-  if (!hasLocalTokens(context)) return askPrimary(context, call)
   const { registry } = context
   const { access } = registry.state
-  const isWanted = filterOf(call.query)
   const all = access.all('tokens')
+  const local = all.run().value.find(({ isLocal }) => isLocal)
+  if (!knowsToken(context, local)) return askPrimary(context, call)
+  const isWanted = filterOf(call.query)
   const isValid = (token: TokenRecord): boolean => !isExpired(token, registry.nowMs())
   // Expired tokens stay in the state until the leader removes them.
   const expired = all.run().value.length - all.run().value.filter(isValid).length
@@ -125,10 +127,10 @@ export function tokenBySecret({ registry }: AclContext, secret: string): TokenRe
 
 export async function readToken(context: AclContext, call: Call): Promise<ApiReply> {
   if (call.rest === '') throw missing('token AccessorID')
-  if (!hasLocalTokens(context)) return askPrimary(context, call)
   const { registry } = context
   const { access } = registry.state
   const one = withNames(access.one('tokens', call.rest), access)
+  if (!knowsToken(context, one.run().value)) return askPrimary(context, call)
   const isValid = (token: TokenRecord | undefined): token is TokenRecord =>
     token !== undefined && !isExpired(token, registry.nowMs())
   const isFull = call.query.has('expanded')
@@ -146,8 +148,9 @@ export async function readToken(context: AclContext, call: Call): Promise<ApiRep
 
 export async function createToken(context: AclContext, call: Call): Promise<ApiReply> {
   const body = readTokenBody(call.request.body)
-  if (body.Local && !hasLocalTokens(context)) throw refusal('Local tokens are disabled')
   if (!body.Local && !isPrimary(context)) return askPrimary(context, call)
+  call.rights.require('acl', 'write')
+  if (!hasLocalTokens(context)) throw refusal('Local tokens are disabled')
   return saveToken(context, call.request, newToken(body, context.registry))
 }
 
@@ -161,6 +164,7 @@ export async function writeToken(context: AclContext, call: Call): Promise<ApiRe
   const { registry } = context
   const token = registry.state.access.one('tokens', id).run().value
   if (!isPrimary(context) && !token?.isLocal) return askPrimary(context, call)
+  call.rights.require('acl', 'write')
   if (!token || isExpired(token, registry.nowMs())) {
     throw verb ? failure('access.unknown-token') : refusal(`Cannot find token ${JSON.stringify(id)}`)
   }
@@ -200,6 +204,7 @@ export async function deleteToken(context: AclContext, call: Call): Promise<ApiR
   if (id === anonymousAccessorId) throw refusal('Delete operation not permitted on the anonymous token')
   const token = context.registry.state.access.one('tokens', id).run().value
   if (!isPrimary(context) && !token?.isLocal) return askPrimary(context, call)
+  call.rights.require('acl', 'write')
   if (!token) throw cannotDelete('token')
   if (token.secretId === tokenOf(request)) {
     throw refusal("Deletion of the request's authorization token is not permitted")

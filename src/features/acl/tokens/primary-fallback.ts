@@ -10,7 +10,9 @@ import { hashOf } from './policy-compiler.ts'
 import { isUnknownToken } from './remote-token-resolver.ts'
 
 interface FallbackParts {
-  readonly copies: Callers & { isIncomplete(secret: string): boolean }
+  readonly copies: Callers & { isIncomplete(secret: string): boolean; decides(secret: string): boolean }
+  /** Resolves tokens as a server without replication does. */
+  readonly untilCopied: Callers
   /** Must not cache, or a token would keep working after its replica is deleted. */
   readonly primary: Callers
   readonly clock: Clock
@@ -40,7 +42,9 @@ export class PrimaryFallback implements Callers {
     return found.then(
       (caller) => this.#completed(caller, secret),
       async (error: unknown) => {
-        const caller = isUnknownToken(error) ? await this.#ask(secret) : undefined
+        if (!isUnknownToken(error)) throw error
+        if (!this.#parts.copies.decides(secret)) return this.#parts.untilCopied.of(secret)
+        const caller = await this.#ask(secret)
         if (caller) return caller
         // Until the first tokens are replicated, only the primary datacenter can confirm that a token does not exist.
         const mayExist = isFailure(error, 'access.not-bootstrapped') && !this.#refused.has(hashOf(secret))
@@ -51,6 +55,7 @@ export class PrimaryFallback implements Callers {
 
   #completed(copy: Caller, secret: string): Caller | Promise<Caller> {
     if (this.#complete.has(copy)) return copy
+    if (!this.#parts.copies.decides(secret)) return this.#parts.untilCopied.of(secret)
     if (this.#parts.copies.isIncomplete(secret)) return this.#ask(secret).then((caller) => caller ?? copy)
     this.#complete.add(copy)
     return copy

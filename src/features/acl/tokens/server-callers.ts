@@ -15,13 +15,13 @@ export function serverCallers(registry: Registry, parts: AgentCallersParts): Cal
   const copies = (): StateCallers => new StateCallers({ registry, log, wallNowMs }, acl)
   if (primaryDatacenter === datacenter) return forAgent(copies(), parts)
   const ask: ApiHandler = (request) => registry.inDatacenter(primaryDatacenter, request)
-  const remote = { ask, clock, log, wallNowMs }
+  const remote = new RemoteCallers({ ask, clock, log, wallNowMs }, parts.config)
   // Tokens that were replicated before replication was disabled may be stale, so the primary datacenter decides.
-  if (!acl.replicatesTokens) return forAgent(new RemoteCallers(remote, parts.config), parts)
+  if (!acl.replicatesTokens) return forAgent(remote, parts)
   // A lagging server in the primary may still have a token that is already deleted here. Replication logs any outage.
   const primary = new RemoteCallers(
     { ask, clock, log: silentLogger, wallNowMs },
     { datacenter, acl: { ...acl, cacheMs: 0, downPolicy: 'deny' }, needsCurrent: true },
   )
-  return forAgent(new PrimaryFallback({ copies: copies(), primary, clock }), parts)
+  return forAgent(new PrimaryFallback({ copies: copies(), untilCopied: remote, primary, clock }), parts)
 }

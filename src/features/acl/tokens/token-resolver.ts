@@ -1,4 +1,4 @@
-import { awaitsCopies, findToken, policiesOf } from '../../../access/token-policies.ts'
+import { awaitsCopies, findToken, hasCopies, policiesOf } from '../../../access/token-policies.ts'
 import { anonymousAccessorId, failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { UnconfirmedError } from '../../../base/unconfirmed-error.ts'
@@ -68,6 +68,12 @@ export class StateCallers implements Callers {
     const caller = { accessorId, description, expiresAtMs, authorizer: this.#compiler.compile(policies) }
     this.#callers.set(token, caller)
     return caller
+  }
+
+  /** In a secondary datacenter, whether the state decides about this token: it is local, or the tables have been copied. */
+  decides(secret: string): boolean {
+    const { access } = this.#parts.registry.state
+    return hasCopies(access) || (access.tokenBySecret(hashOf(secret))?.isLocal ?? false)
   }
 
   /** Whether this server has the token, but not yet all its policies and roles. */

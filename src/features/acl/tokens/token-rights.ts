@@ -2,7 +2,7 @@
 import { awaitsCopies, findToken, policiesOf } from '../../../access/token-policies.ts'
 import { anonymousAccessorId, failure } from '../../../base/failure.ts'
 import type { ApiReply } from '../../../ports/request.ts'
-import { askPrimary, hasLocalTokens, isPrimary, type AclContext } from '../api/context.ts'
+import { askPrimary, isPrimary, knowsToken, type AclContext } from '../api/context.ts'
 import type { Call } from '../../../api/call.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import { tokenOf } from '../../../api/rights.ts'
@@ -15,10 +15,9 @@ export async function readTokenRights(context: AclContext, call: Call): Promise<
   const { access } = registry.state
   const secret = tokenOf(request)
   const hashOf = (text: string): string => registry.hashOf(text)
+  const stored = findToken(access, secret, { hashOf, nowMs: registry.nowMs() })
   // Even without replication, there may still be stale replicas.
-  const token = hasLocalTokens(context)
-    ? findToken(access, secret, { hashOf, nowMs: registry.nowMs() })
-    : undefined
+  const token = knowsToken(context, stored) ? stored : undefined
   // The token is valid but not stored here, so the primary datacenter must have it.
   if (!token && !isPrimary(context)) return askPrimary(context, call)
   if (token && !isPrimary(context) && awaitsCopies(token, access, registry.nowMs())) {

@@ -1,7 +1,7 @@
 /** Detects CA problems long before a service would be left without a certificate. */
 import { X509Certificate } from 'node:crypto'
 import type { Condition } from '../../../base/condition.ts'
-import { activeRootOf, crossCertsOf, issuerOf } from './authority.ts'
+import { activeRootOf, crossCertsOf, issuerOf, signerOf } from './authority.ts'
 import type { CertificateFiles } from './certificate-files.ts'
 import { builtInProvider, settingsIn } from './configuration.ts'
 import type { CaManager } from './ca-manager.ts'
@@ -36,6 +36,17 @@ export function lacksKey({ configuration: { provider, usesVault } }: Authority):
     `no leaf certificate can be signed or renewed without the active root's key, and ${why}; ` +
     'run proconsul connect ca set-config -force-without-cross-signing with the provider "consul"'
   )
+}
+
+/** For a primary datacenter. The leader does not create a root by itself, because the old primary may return, and calls may fail. */
+export function promotionConditions(authority: Authority | undefined, nowMs: number): Condition[] {
+  const signer = signerOf(authority)
+  if (!signer || signer.isRoot) return []
+  const end = endText(validityOf(signer.certificate).notAfterMs, nowMs)
+  const message =
+    `the key of the mesh's root stayed in the former primary datacenter, so no intermediate certificate can be renewed, and this datacenter's ${end}; ` +
+    'create a new root with proconsul connect ca set-config -force-without-cross-signing'
+  return [{ code: 'mesh-authority', message }]
 }
 
 /** The leader does not replace such a root automatically, because its own clock may be the wrong one. */

@@ -61,7 +61,9 @@ export async function configured(
   const old = signerOf(before)
   const earlier = settingsIn(before?.configuration.config ?? {})
   const isSameKey = keyFields.every((name) => earlier[name] === settings[name])
-  return old?.isRoot && isSameKey ? next : withNewRoot(before, next, rotation)
+  // A former secondary datacenter keeps its intermediate until the operator forces a new root.
+  const isKept = old && (old.isRoot || !wanted.forceWithoutCrossSigning)
+  return isKept && isSameKey ? next : withNewRoot(before, next, rotation)
 }
 
 function configurationOf(

@@ -13,7 +13,7 @@ import { activeRootOf, authorityIn, issuerOf } from './authority.ts'
 import { settingsIn } from './configuration.ts'
 import type { CaSettings } from './api/context.ts'
 import { CertificateFiles } from './certificate-files.ts'
-import { conditionsOf, suppliedTo } from './expiry.ts'
+import { conditionsOf, promotionConditions, suppliedTo } from './expiry.ts'
 import * as handlers from './api/handlers.ts'
 import { CaManager } from './ca-manager.ts'
 import { listMeshRoots } from './api/roots.ts'
@@ -85,6 +85,8 @@ export async function open({
     secondsUntil(issuerOf(authorityIn(registry.state))?.certificate.validToDate.getTime()),
   )
   conditions.add(() => conditionsOf(authorityIn(registry.state), keeper, registry.nowMs()))
+  if (primaryDatacenter === config.datacenter)
+    conditions.add(() => promotionConditions(authorityIn(registry.state), registry.nowMs()))
   const files = new CertificateFiles(clock)
   conditions.add(() => expiryConditions(suppliedTo(authorityIn(registry.state), files), registry.nowMs()))
   return {

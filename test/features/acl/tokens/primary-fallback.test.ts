@@ -11,12 +11,14 @@ import { aclWorld, type AclWorld } from '../../../support/acl-world.ts'
 import { memoryTokens } from '../../../support/agent-tokens.ts'
 import { LocalRegistry } from '../../../support/local-registry.ts'
 import { ManualClock } from '../../../support/manual-clock.ts'
+import { anonymousAccessorId } from '../../../../src/base/failure.ts'
 
 let primary: AclWorld
 let here: LocalRegistry
 let clock: ManualClock
 let callers: Callers
 let token: TokenData
+let anonymous: TokenData
 let asked: number
 const policy = aPolicy({ rules: 'key "a" { policy = "read" }' })
 
@@ -37,6 +39,8 @@ beforeEach(() => {
   })
   token = aToken({ secretHash: here.hashOf('NEW'), policies: [policy.id], createdAtMs: primary.nowMs })
   change(primary.registry, { policies: [policy], tokens: [token] })
+  anonymous = aToken({ accessorId: anonymousAccessorId, secretHash: here.hashOf('anonymous') })
+  change(here, { tokens: [anonymous] })
   const acl = {
     enabled: true,
     defaultPolicy: 'deny',
@@ -107,4 +111,21 @@ test('a silent primary datacenter delays only the first unknown token', async ()
   clock.advance(2_000)
   await expect(first).rejects.toMatchObject(refused)
   await expect(mayRead('TWO')).rejects.toMatchObject(refused)
+})
+
+test('until the tables are copied, the primary decides about global tokens, and its answers are cached', async () => {
+  change(here, { tokens: [{ ...token, policies: [] }] }, { tokens: [anonymousAccessorId] })
+  change(primary.registry, { tokens: [{ ...anonymous, policies: [policy.id] }] })
+  expect([await mayRead(''), await mayRead('NEW'), await mayRead(''), asked]).toEqual([true, true, true, 2])
+  change(here, { tokens: [anonymous] })
+  expect([await mayRead(''), await mayRead('NEW'), asked]).toEqual([false, false, 2])
+})
+
+test('a local token never needs the primary', async () => {
+  change(
+    here,
+    { policies: [policy], tokens: [{ ...token, isLocal: true }] },
+    { tokens: [anonymousAccessorId] },
+  )
+  expect([await mayRead('NEW'), asked]).toEqual([true, 0])
 })
