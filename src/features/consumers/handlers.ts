@@ -29,7 +29,7 @@ export interface ConsumersContext extends RegistryContext {
   /** Records the reads of agents that cannot report their readers. Undefined if this server records nothing. */
   readonly recorder: Recorder | undefined
   /** Undefined if the ACL default policy also applies to intentions. */
-  readonly intentionPolicy?: DefaultPolicy | undefined
+  readonly intentionPolicy?: () => DefaultPolicy
   /** Throws `link.busy` until the gossip pool is open. */
   readonly cluster: () => { readonly pool: GossipPool; readonly rounds: Rounds }
 }
@@ -79,7 +79,7 @@ export async function readGraph(context: ConsumersContext, call: Call): Promise<
 const inTurn = fairSemaphore()
 
 async function graphReply(context: ConsumersContext, call: Call, readers: Collection): Promise<ApiReply> {
-  const { registry, intentionPolicy = context.defaultPolicy } = context
+  const { registry } = context
   const { query, rights, request } = call
   const { graphOf } = await import('./graph/graph.ts')
   if (request.cancellation.cancelled) throw failure('api.cancelled')
@@ -90,7 +90,7 @@ async function graphReply(context: ConsumersContext, call: Call, readers: Collec
       state,
       datacenter,
       rights,
-      intentionPolicy,
+      intentionPolicy: context.intentionPolicy?.() ?? context.defaultPolicy,
       readers: readers.consumers,
       around: query.first('service'),
     }),

@@ -5,7 +5,7 @@ import { settingsOf } from '../../config/feature-settings.ts'
 import { forwardedHeader, routedHeader, type ClassifiedRequest, type Layer } from '../../ports/route.ts'
 import type { Callers } from '../../ports/access.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
-import { ownDefaultPolicy } from '../mesh/intentions/settings.ts'
+import { serverDefault } from '../mesh/intentions/server-default.ts'
 import * as handlers from './handlers.ts'
 import { Inbox } from './inbox.ts'
 import type { Read } from './reader-table.ts'
@@ -36,7 +36,7 @@ export function openServerConsumers(
     return joined
   }
   const authorizerOf = (accessorId: string) => callers?.authorizerOf?.(accessorId)
-  const intentionPolicy = ownDefaultPolicy(config)
+  const intentionPolicy = serverDefault(config, registry.state)
   return {
     handlers: (core) =>
       bindFeatureRoutes(consumerRoutes, handlers, {

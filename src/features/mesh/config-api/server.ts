@@ -7,11 +7,11 @@ import { settingsOf } from '../../../config/feature-settings.ts'
 import type { ConditionSource } from '../../../ports/conditions.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
 import type { GatewayConditions } from '../api-gateway/conditions.ts'
-import { ownDefaultPolicy } from '../intentions/settings.ts'
+import { serverDefault } from '../intentions/server-default.ts'
 import { entriesMax } from '../writes/apply.ts'
 import { bootstrapEntries, usableEntries } from './bootstrap.ts'
 import * as handlers from './handlers.ts'
-import type { MeshContext } from '../entries/primary.ts'
+import { meshContext, type MeshOptions } from '../entries/primary.ts'
 import { markOwnEntries } from './own-entries.ts'
 import { replicatedEntries } from './replication.ts'
 import { entryRoutes } from './routes.ts'
@@ -21,17 +21,8 @@ import { UnusableEntries } from './unusable.ts'
 
 export { entryMethods as consulMethods } from './consul/methods.ts'
 
-/** By default, this datacenter is the primary. `defaultPolicy` is the default intention policy, if it differs from the ACL default. */
-export function entryHandlers(
-  settings: Partial<Pick<MeshContext, 'primaryDatacenter' | 'defaultPolicy' | 'domain'>> = {},
-): Handlers<RegistryContext> {
-  return (core) =>
-    bindFeatureRoutes(entryRoutes, handlers, {
-      ...core,
-      primaryDatacenter: core.registry.datacenter,
-      domain: 'consul',
-      ...settings,
-    })
+export function entryHandlers(options: MeshOptions = {}): Handlers<RegistryContext> {
+  return (core) => bindFeatureRoutes(entryRoutes, handlers, meshContext(core, options))
 }
 
 export async function open(server: ServerPorts): Promise<FeatureOnServer> {
@@ -58,11 +49,14 @@ export async function open(server: ServerPorts): Promise<FeatureOnServer> {
   const unusable = new UnusableEntries(registry.state)
   server.conditions.add(() => unusable.conditions())
   server.conditions.add(gatewayConditions(registry))
-  const settings = { defaultPolicy: ownDefaultPolicy(config) ?? 'allow', domain: config.dns.domain }
+  const [defaultPolicy, { domain }] = [serverDefault(config, registry.state), config.dns]
   server.replicator?.add(replicatedEntries(registry))
-  const tasks = () => [markOwnEntries(registry), bootstrapEntries({ registry, tools, settings }, entries)]
+  const tasks = () => [
+    markOwnEntries(registry),
+    bootstrapEntries({ registry, tools, settings: { defaultPolicy: defaultPolicy(), domain } }, entries),
+  ]
   return {
-    handlers: entryHandlers({ primaryDatacenter: primary, ...settings }),
+    handlers: entryHandlers({ primaryDatacenter: primary, defaultPolicy, domain }),
     ...(isPrimary && { whileLeader: (repeat) => stopAll(tasks().map(repeat)) }),
   }
 }

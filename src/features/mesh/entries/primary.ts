@@ -18,3 +18,23 @@ export function inPrimary<Context extends Omit<MeshContext, 'domain'>>(run: Run<
       : askInPrimary(registry, primaryDatacenter, call.request)
   }
 }
+
+export interface MeshOptions {
+  /** If absent, this datacenter is the primary. */
+  readonly primaryDatacenter?: string
+  /** The default for intentions. If absent, the ACL default policy applies. */
+  readonly defaultPolicy?: () => MeshContext['defaultPolicy']
+  readonly domain?: string
+}
+
+export function meshContext(core: RegistryContext, options: MeshOptions): MeshContext {
+  const { primaryDatacenter = core.registry.datacenter, domain = 'consul' } = options
+  return {
+    ...core,
+    primaryDatacenter,
+    domain,
+    get defaultPolicy() {
+      return options.defaultPolicy?.() ?? core.defaultPolicy
+    },
+  }
+}

@@ -129,7 +129,7 @@ export function matchIntentions(context: RegistryContext, call: Call): Promise<A
   )
   return read(context, call, {
     query: joined('', [matches, trustDomainQuery(state)], (both) => both),
-    form: none ? 'empty' : '',
+    form: `${context.defaultPolicy}${none ? ' empty' : ''}`,
     cacheable: true,
     visible: visibleToAll,
     permission: () =>

@@ -2,13 +2,12 @@
 import type { RegistryContext } from '../../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../../api/routing/route.ts'
 import type { FeatureOnServer, ServerPorts } from '../../feature.ts'
-import { inPrimary } from '../entries/primary.ts'
+import { inPrimary, meshContext, type MeshOptions } from '../entries/primary.ts'
 import { isMeshEnabled, meshDisabled } from '../settings.ts'
-import type { DefaultPolicy } from './intention.ts'
 import { refusal } from './parameters.ts'
 import * as reads from './reads.ts'
 import { intentionRoutes } from './routes.ts'
-import { ownDefaultPolicy } from './settings.ts'
+import { recordDefault, serverDefault } from './server-default.ts'
 import * as writes from './writes.ts'
 
 export { intentionMethods as consulMethods } from './consul-methods.ts'
@@ -25,36 +24,21 @@ const api = {
 
 export type IntentionApi = typeof api
 
-interface IntentionOptions {
-  /** If absent, this datacenter is the primary. */
-  readonly primaryDatacenter?: string
-  /** If absent, the ACL default policy also applies to intentions. */
-  readonly defaultPolicy?: DefaultPolicy | undefined
-  /** The DNS domain. */
-  readonly domain?: string
-}
-
-export function intentionHandlers(options: IntentionOptions = {}): Handlers<RegistryContext> {
-  return (core) => {
-    const { primaryDatacenter = core.registry.datacenter, defaultPolicy = core.defaultPolicy } = options
-    return bindFeatureRoutes(intentionRoutes, api, {
-      ...core,
-      domain: 'consul',
-      ...options,
-      primaryDatacenter,
-      defaultPolicy,
-    })
-  }
+export function intentionHandlers(options: MeshOptions = {}): Handlers<RegistryContext> {
+  return (core) => bindFeatureRoutes(intentionRoutes, api, meshContext(core, options))
 }
 
 const disabled: Handlers<RegistryContext> = () =>
   intentionRoutes.map((route) => [route, () => Promise.reject(refusal(meshDisabled))])
 
-export async function open({ config }: ServerPorts): Promise<FeatureOnServer> {
+export async function open({ config, registry, tools }: ServerPorts): Promise<FeatureOnServer> {
   const options = {
     primaryDatacenter: config.primaryDatacenter,
-    defaultPolicy: ownDefaultPolicy(config),
+    defaultPolicy: serverDefault(config, registry.state),
     domain: config.dns.domain,
   }
-  return { handlers: isMeshEnabled(config) ? intentionHandlers(options) : disabled }
+  return {
+    handlers: isMeshEnabled(config) ? intentionHandlers(options) : disabled,
+    whileLeader: (repeat) => repeat(recordDefault(config, registry, tools.log)),
+  }
 }

@@ -10,7 +10,7 @@ export const intentionSettings = featureSettings({
     defaultPolicy: setting('default_intention_policy', {
       // Release 0.3.0 accepted any value here.
       kind: 'any',
-      defaultMeans: "deny if acl.default_policy is deny, otherwise the servers' default",
+      defaultMeans: "deny if acl.default_policy is deny and enforced, otherwise the servers' default",
       help: 'Whether a call that no intention covers is allowed: `allow` or `deny`',
       example: '"deny"',
       debug: 'DefaultIntentionPolicy',
@@ -26,9 +26,9 @@ export const intentionSettings = featureSettings({
   },
 })
 
-/** This agent's own default policy. Without one, a client agent uses the servers' default, and a server allows. */
+/** This agent's own default policy. Without one, a client agent uses the servers' default, and a server `serverDefault`. */
 export function ownDefaultPolicy(config: AgentConfig): DefaultPolicy | undefined {
   const { defaultPolicy } = settingsOf(config, intentionSettings)
   if (defaultPolicy) return defaultPolicy
-  return config.acl.enabled && config.acl.defaultPolicy === 'deny' ? 'deny' : undefined
+  return config.acl.enabled && !config.acl.trial && config.acl.defaultPolicy === 'deny' ? 'deny' : undefined
 }
