@@ -30,7 +30,7 @@ export function reportText({ address, facts, findings, next }: Report): string {
     ? 'Nothing was changed. To copy everything and follow changes:'
     : 'Nothing was changed. Start the new servers with new data directories and without joining Consul, then:'
   const last = movesWithOthers(facts)
-    ? 'Nothing was changed. Follow "Move a federation" in docs/moving-from-consul.md.'
+    ? 'Nothing was changed. Follow "Move a federation" in docs/reference/moving-from-consul.md.'
     : `${advice}\n  ${next}`
   return `${[title, ...sections.filter(Boolean), copied, last].join('\n\n')}\n`
 }

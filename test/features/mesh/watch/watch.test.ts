@@ -236,26 +236,6 @@ test('a redirect to a datacenter that does not answer leaves the old target, whi
   expect([target?.endpoints, seen.last().problems]).toMatchObject([[{ address: '192.0.2.1', port: 3 }], []])
 })
 
-test('a route that the token may not read fails alone, but does not replace all others', async () => {
-  const seen = await follow()
-  const [admin, next] = [{ service: 'admin' }, { service: 'next' }]
-  agent.set('/v1/health/connect/admin', 'Permission denied', { status: 403 })
-  agent.set('/v1/health/connect/next', [rowJson(2)])
-  agent.set('/v1/discovery-chain/db', chainJson('db', admin))
-  await settle()
-  expect(seen.last().heldBack).toMatchObject([{ service: 'db' }])
-  const { Chain } = chainJson('db', admin, next) as { Chain: { Targets: object } }
-  const ids = Object.keys(Chain.Targets)
-  const resolvers = Object.fromEntries(
-    ids.map((Target) => [Target, { Type: 'resolver', Resolver: { Target } }]),
-  )
-  const start = { Type: 'splitter', Splits: ids.map((NextNode) => ({ Weight: 50, NextNode })) }
-  agent.set('/v1/discovery-chain/db', { Chain: { ...Chain, Nodes: { start, ...resolvers } } })
-  await settle()
-  expect(portsOf(seen.last().upstreams[0]?.state)).toEqual([[], [2]])
-  expect(seen.last()).toMatchObject({ heldBack: [], problems: [expect.stringContaining('"admin"')] })
-})
-
 test('a failover datacenter that does not answer delays the first state only for a while', async () => {
   agent.set(
     '/v1/discovery-chain/db',

@@ -121,6 +121,24 @@ describe.each(['a proxy', 'a gRPC channel'])('%s', (kind) => {
     expect(savedTexts()).toEqual([])
   })
 
+  test('lets a route that its token may not read fail alone, but not replace all others', async () => {
+    const has = await restart()
+    await has([1], [])
+    const [admin, next] = [{ service: 'admin' }, { service: 'next' }]
+    agent.set('/v1/health/connect/admin', 'Permission denied', { status: 403 })
+    agent.set('/v1/health/connect/next', [rowJson(2)])
+    agent.set('/v1/discovery-chain/db', chainJson('db', admin))
+    await has([1], ['db'])
+    const { Chain } = chainJson('db', admin, next) as { Chain: object }
+    const ids = [admin, next].map(idOf)
+    const resolvers = Object.fromEntries(
+      ids.map((Target) => [Target, { Type: 'resolver', Resolver: { Target } }]),
+    )
+    const start = { Type: 'splitter', Splits: ids.map((NextNode) => ({ Weight: 50, NextNode })) }
+    agent.set('/v1/discovery-chain/db', { Chain: { ...Chain, Nodes: { start, ...resolvers } } })
+    await has([2], [])
+  })
+
   test('keeps it through a second chain that cannot be read', async () => {
     await holdBack()
     let has = await restart()
