@@ -210,6 +210,7 @@ export const coreMetrics = {
   'memory.total_bytes': { kind: 'gauge', help: 'Memory available for requests and caches, after the state' },
   'memory.caches_bytes': { kind: 'gauge', help: 'Memory used by cached HTTP responses and DNS answers' },
   'memory.requests_bytes': { kind: 'gauge', help: 'Memory used by long requests that are in progress' },
+  'memory.streams_bytes': { kind: 'gauge', help: 'Memory used by bursts of short HTTP/2 requests' },
   'memory.incoming_bytes': {
     kind: 'gauge',
     help: 'Memory used by requests that are being received or committed',

@@ -51,6 +51,8 @@ export interface RouteFacts {
   readonly exposes?: readonly string[]
   /** Required for every write that servers handle. */
   readonly retry?: RetryPolicy
+  /** The reply is a stream that HTTP clients keep open, so it counts as a watch. */
+  readonly isEndless?: boolean
   /** The reply is an endless stream whose reader opens it again when it ends, so it can follow its agent to another server. */
   readonly isReopened?: boolean
   /** The request or the reply contains a file of any length, which is passed on while it arrives. */

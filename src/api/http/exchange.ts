@@ -39,6 +39,8 @@ export interface Exchange extends PendingRequest {
   /** False after the end of a body that the client has aborted. */
   readonly isBodyComplete: boolean
 
+  /** Sets `extraBytes`. Watches and short requests are counted separately, so that watches never crowd out a heartbeat. */
+  classify?(isWatch: boolean): void
   /**
    * From now on, the request is cancelled if the client disconnects. Returns a rejection, or a promise if it must wait for earlier
    * requests.

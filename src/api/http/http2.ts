@@ -23,9 +23,14 @@ export interface Http2Settings {
   readonly connectionsMax: () => number
 }
 
-/** The maximum number of concurrent streams per connection. A client that needs more opens another connection. */
-export const streamsMax = 1_000
-/** Further streams of a connection count towards the memory of requests. */
+/**
+ * Java fails a request beyond this limit instead of opening another connection. So it exceeds the blocking queries that an address may
+ * have by default, and the memory account limits the streams.
+ */
+export const streamsMax = 16_384
+/** Rejections for lack of memory that a client has not read. Further streams are reset. */
+const rejectedMax = 1_000
+/** A connection has this many watches, and as many short requests, outside of the memory account. */
 const freeStreams = 8
 const streamBytes = 8_192
 /** A body is written in slices, so that it uses little of its connection's memory, and a slow client shows progress. */
@@ -36,15 +41,17 @@ const options = {
   maxHeaderListPairs: 2_000,
   // Otherwise a header with a space at its end is dropped silently, and a request with a token becomes anonymous.
   strictFieldWhitespaceValidation: false,
-  maxSessionMemory: (2 * streamsMax * sliceBytes) / 1_000_000,
+  // No limit: the counter of Node.js 24.16 leaks with each cancelled response.
+  maxSessionMemory: 2 ** 31,
   // Clients cancel blocking queries by resetting their streams. Beyond this, the connection is closed.
-  streamResetBurst: 10 * streamsMax,
-  streamResetRate: streamsMax,
+  streamResetBurst: 2 * streamsMax,
+  streamResetRate: 1_000,
 }
 
 interface Connection {
   readonly caller: Caller
   readonly exchanges: Set<Http2Exchange>
+  readonly counts: Record<'watches' | 'short' | 'rejected', number>
   readonly settings: Http2Settings
   readonly waiting: ClientConnections
   /** If set, the response to every request on this connection. */
@@ -69,7 +76,8 @@ export class Http2Connections {
     const caller = { remoteAddress: socket.remoteAddress, remotePort: socket.remotePort }
     const refusal = refused && textReply(parseInt(refused.status, 10), refused.text)
     const exchanges = new Set<Http2Exchange>()
-    const connection = { caller, exchanges, settings, refusal, waiting: this.#waiting }
+    const counts = { watches: 0, short: 0, rejected: 0 }
+    const connection = { caller, exchanges, counts, settings, refusal, waiting: this.#waiting }
     socket.allowHalfOpen = false
     const session = performServerHandshake(socket, options)
     // A client that reads nothing would never see the graceful close.
@@ -120,7 +128,7 @@ class Http2Exchange implements Exchange {
   readonly body: ServerHttp2Stream
   readonly headers: IncomingHttpHeaders
   readonly headBytes: number = 0
-  readonly extraBytes: number
+  extraBytes = 0
   readonly #connection: Connection
 
   constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, connection: Connection) {
@@ -132,7 +140,17 @@ class Http2Exchange implements Exchange {
       this.headBytes += name.length + value.length
       if (name !== ':path') headers[name] = value.trim()
     }
-    this.extraBytes = connection.exchanges.size < freeStreams ? 0 : streamBytes
+  }
+
+  classify(isWatch: boolean): void {
+    if (this.#count(isWatch ? 'watches' : 'short') > freeStreams) this.extraBytes = streamBytes
+  }
+
+  /** Counts this stream until it closes, and returns the new count. */
+  #count(group: keyof Connection['counts']): number {
+    const { counts } = this.#connection
+    this.onClose(() => counts[group]--)
+    return ++counts[group]
   }
 
   get method(): string {
@@ -202,7 +220,9 @@ class Http2Exchange implements Exchange {
     else this.body.once('close', run)
   }
 
-  dropIfWaiting(): void {}
+  dropIfWaiting(): void {
+    if (this.#count('rejected') > rejectedMax) this.body.close(constants.NGHTTP2_REFUSED_STREAM)
+  }
 
   send(status: number, head: Head, body: Buffer): Promise<void> | undefined {
     const { stalledMs } = this.#connection.settings

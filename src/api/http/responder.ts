@@ -192,11 +192,18 @@ export class Responder {
 }
 
 /** Accounts for a long URL and long headers until the response has been sent. Returns an error reply if too many are in progress. */
-function hold({ exchange, path, query }: RequestContext): ApiReply | undefined {
-  const held = holdRequest(
-    path.length + parsedFactor * query.length + exchange.headBytes,
-    exchange.extraBytes,
+function hold({ exchange, path, route, query }: RequestContext): ApiReply | undefined {
+  const headBytes = path.length + parsedFactor * query.length + exchange.headBytes
+  if (!exchange.classify) return keep(exchange, holdRequest(headBytes))
+  const isWatch = route?.isEndless === true || (!route?.isWrite && waitsForNews.test(query))
+  exchange.classify(isWatch)
+  return (
+    keep(exchange, holdRequest(headBytes)) ??
+    keep(exchange, holdRequest(0, exchange.extraBytes, isWatch ? 'requests' : 'streams'))
   )
+}
+
+function keep(exchange: Exchange, held: ReturnType<typeof holdRequest>): ApiReply | undefined {
   if (held instanceof Error) {
     exchange.dropIfWaiting()
     return errorReply(held)

@@ -60,7 +60,9 @@ export class TlsFront {
       socket.on('error', () => {})
       const refusal = this.#refused.get(rawSocketOf(socket))
       this.#handshakes.finish(socket, () => {
-        if (socket.alpnProtocol === 'h2') http2?.add(socket, refusal)
+        // The client closed it unused while it waited, and its next owner would never see that event.
+        if (socket.readableEnded) socket.destroy()
+        else if (socket.alpnProtocol === 'h2') http2?.add(socket, refusal)
         else if (refusal) closeWith(socket.resume(), refusal.status, refusal.text)
         else for (const take of takers) take.call(server, socket)
       })

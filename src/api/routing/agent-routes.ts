@@ -18,8 +18,8 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
     get('/v1/agent/version', self.readVersion, { permission: 'none' }),
     get('/v1/agent/host', self.readHost, { permission: operatorRead }),
     get('/v1/agent/metrics', metrics.read),
-    get('/v1/agent/metrics/stream', metrics.stream),
-    get('/v1/agent/monitor', monitor),
+    get('/v1/agent/metrics/stream', metrics.stream, { isEndless: true }),
+    get('/v1/agent/monitor', monitor, { isEndless: true }),
     put('/v1/agent/leave', self.leave, { permission: agentWrite }),
     put('/v1/agent/reload', self.reload, { permission: agentWrite }),
     put('/v1/agent/maintenance', services.setNodeMaintenance, {

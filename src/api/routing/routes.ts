@@ -130,14 +130,16 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   put('/v1/event/fire/', events.fire, { ...withoutLeader, scope: 'cluster', permission: eventWrite }),
   ...sharing({ permission: 'by-record' }, [
     get('/v1/watch/kv/', watch.watchKeys, {
+      isEndless: true,
       exposes: ['/v1/kv/*'],
       consumes: { kind: 'key', isStream: true },
     }),
     get('/v1/watch/service/', watch.watchInstances, {
+      isEndless: true,
       exposes: ['/v1/health/service/*'],
       consumes: { kind: 'service', isStream: true },
     }),
-    get('/v1/watch/services', watch.watchServices, { exposes: ['/v1/catalog/services'] }),
+    get('/v1/watch/services', watch.watchServices, { isEndless: true, exposes: ['/v1/catalog/services'] }),
   ]),
 
   ...sharing({ scope: 'cluster', isRateExempt: true }, [

@@ -2,10 +2,10 @@
  * Central accounting for memory that grows with requests. The total is what remains after the state. An owner may grow in proportion to
  * the free memory, so the largest owner is rejected first, and some memory stays free for the others.
  */
-import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { failure, type RegistryError } from '../failure.ts'
 import { formatBytes, MiB } from '../syntax/bytes.ts'
+import { hostMemoryBytes } from './host-memory.ts'
 import { processLocal } from './process-local.ts'
 
 /** The heap of a server without data and with empty caches, including the area for new objects. */
@@ -21,12 +21,15 @@ export function memoryLimitBytes(): number {
   return Math.min(getHeapStatistics().heap_size_limit, 0.75 * hostMemoryBytes())
 }
 
-/** The container's memory limit if there is one, otherwise the host's memory. */
-export const hostMemoryBytes = (): number => Math.min(process.constrainedMemory() || Infinity, totalmem())
+export { hostMemoryBytes }
 
 /** `timesFree`: an owner may hold this multiple of the free memory. It is lower for heap objects, because a full heap is fatal. */
 const owners = {
-  requests: { timesFree: 1, what: 'requests with long addresses or headers, or many on one connection,' },
+  requests: {
+    timesFree: 1,
+    what: 'requests with long addresses or headers, or many watches on one connection,',
+  },
+  streams: { timesFree: 1, what: 'many short requests on one connection' },
   incoming: { timesFree: 3, what: 'requests that are being received or committed' },
   lists: { timesFree: 1, what: 'lists that are being encoded' },
   answers: { timesFree: 3, what: 'large responses that clients have not read yet' },
@@ -56,7 +59,14 @@ export class MemoryAccount {
   onGrowth: (() => void) | undefined
   readonly #limitBytes: number
   readonly #hostBytes: number
-  readonly #held: Record<Owner, number> = { requests: 0, incoming: 0, lists: 0, answers: 0, proxies: 0 }
+  readonly #held: Record<Owner, number> = {
+    requests: 0,
+    streams: 0,
+    incoming: 0,
+    lists: 0,
+    answers: 0,
+    proxies: 0,
+  }
   #heldBytes = 0
   #grownBytes = 0
   readonly #states = new Set<() => number>()

@@ -165,8 +165,8 @@ test('one connection carries many blocking queries, and a reset cancels only its
   })
   await client.request('GET', '/v1/kv/a')
   expect(client.session.remoteSettings.maxConcurrentStreams).toBe(streamsMax)
-  const streams = Array.from({ length: 600 }, (_, at) => client.begin('GET', `/v1/kv/${at}?index=1`).end())
-  await eventually('all wait', () => waiting.size === 600)
+  const streams = Array.from({ length: 1_100 }, (_, at) => client.begin('GET', `/v1/kv/${at}?index=1`).end())
+  await eventually('all wait', () => waiting.size === 1_100)
   for (const stream of streams.slice(1)) stream.close(constants.NGHTTP2_CANCEL)
   await eventually('one waits', () => waiting.size === 1)
   expect((await client.request('GET', '/v1/kv/a')).body.toString()).toBe('now')
@@ -201,6 +201,50 @@ test('without memory, a connection still gets a few requests at a time', async (
   expect((await client.request('GET', '/v1/kv/a', { query: 'index=1' })).status).toBe(429)
 })
 
+test.each(['/v1/kv/a?index=1', '/v1/watch/services'])(
+  'the memory of watches such as %s never rejects a renewal',
+  async (target) => {
+    exhaustMemory('requests')
+    const { client } = await serve(async (request) => {
+      if (request.method === 'GET') await cancelled(request)
+      return reply('')
+    })
+    for (let count = 0; count < 8; count++) client.begin('GET', target).end()
+    expect((await responseOf(client.begin('GET', target).end())).status).toBe(429)
+    const renewals = await Promise.all(
+      Array.from({ length: 50 }, () => client.request('PUT', '/v1/session/renew/a')),
+    )
+    expect(new Set(renewals.map(({ status }) => status))).toEqual(new Set([200]))
+  },
+)
+
+test('a flood of short requests is limited, and so are its unfinished rejections', async () => {
+  exhaustMemory('streams')
+  const { client } = await serve(echo)
+  const unfinished = () => client.begin('PUT', '/v1/kv/a')
+  Array.from({ length: 8 }, unfinished)
+  expect((await client.request('GET', '/v1/kv/a')).status).toBe(429)
+  const last = Array.from({ length: 1_010 }, unfinished).at(-1)
+  await eventually('it is reset', () => last?.rstCode === constants.NGHTTP2_REFUSED_STREAM)
+})
+
+test.each(['h2', 'http/1.1'])(
+  'connections for %s that the client closes unused are closed at once',
+  async (protocol) => {
+    const { listener } = await serve(echo, { timeLimits: { headMs: 250_000, stalledMs: 250_000 } })
+    const closed = Array.from({ length: 30 }, () => {
+      const socket = connect({ ...listener.address, ...trust, ALPNProtocols: [protocol] }, () => socket.end())
+      return new Promise((resolve) =>
+        socket
+          .resume()
+          .on('error', () => {})
+          .on('close', resolve),
+      )
+    })
+    await Promise.all(closed)
+  },
+)
+
 test('beyond the first streams of a connection, answers and bodies of middle size count too', async () => {
   exhaustMemory('answers')
   exhaustMemory('incoming')
@@ -216,6 +260,8 @@ test('beyond the first streams of a connection, answers and bodies of middle siz
   ]
   expect(await statuses()).toEqual([200, 200, 200])
   for (let count = 0; count < 8; count++) client.begin('GET', '/v1/kv/a?index=1').end()
+  expect(await statuses()).toEqual([200, 200, 200])
+  for (let count = 0; count < 8; count++) client.begin('GET', '/v1/kv/a?slow').end()
   expect(await statuses()).toEqual([429, 429, 200])
 })
 
