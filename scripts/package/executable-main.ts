@@ -7,12 +7,13 @@ import { getRawAsset } from 'node:sea'
 import { pathToFileURL } from 'node:url'
 import { SourceTextModule, type SourceTextModuleOptions } from 'node:vm'
 import {
-  defaultHeapOption,
   hasOwnHeapOption,
   inheritedHeapOptions,
   readAtStart,
   setAside,
 } from '../../src/base/application-variables.ts'
+import { resolverVariable, serveLookups } from '../../src/base/dial/serve-lookups.ts'
+import { heapOption } from '../../src/base/system/host-memory.ts'
 import { optionsVariable } from './options-variable.ts'
 
 const loaded = new Map<string, SourceTextModule>()
@@ -61,7 +62,7 @@ const lasting = ['NODE_DEBUG', 'NODE_DEBUG_NATIVE', 'NODE_V8_COVERAGE', 'PROCONS
 function startAgain(): void {
   const { env } = process
   const inherited = inheritedHeapOptions(env).join(' ')
-  const heap = isAgent && !hasOwnHeapOption(env) ? inherited || defaultHeapOption : ''
+  const heap = isAgent && !hasOwnHeapOption(env) ? inherited || heapOption() : ''
   const options = `${heap} ${env['PROCONSUL_NODE_OPTIONS'] ?? ''}`
   process.execve?.(process.execPath, [process.argv0, ...process.argv.slice(2)], {
     ...env,
@@ -69,11 +70,16 @@ function startAgain(): void {
   })
 }
 
-// The rest of what `bin/proconsul` does. Windows cannot replace a process, so its executable contains the limit of the heap.
-const mustStartAgain = isAgent || lasting.some((name) => process.env[name])
-setAside(process.env, readAtStart)
-if (mustStartAgain && process.platform !== 'win32' && !(optionsVariable in process.env)) startAgain()
-delete process.env[optionsVariable]
-process.env['UV_THREADPOOL_SIZE'] = '16'
-process.env['PROCONSUL_INVOKED_AS'] = basename(process.argv0).replace(/\.exe$/i, '')
-await load('./proconsul.js')
+/** The rest of what `bin/proconsul` does. Windows cannot replace a process, so its executable contains the limit of the heap. */
+async function runCommand(): Promise<void> {
+  const mustStartAgain = isAgent || lasting.some((name) => process.env[name])
+  setAside(process.env, readAtStart)
+  if (mustStartAgain && process.platform !== 'win32' && !(optionsVariable in process.env)) startAgain()
+  delete process.env[optionsVariable]
+  process.env['UV_THREADPOOL_SIZE'] = '16'
+  process.env['PROCONSUL_INVOKED_AS'] = basename(process.argv0).replace(/\.exe$/i, '')
+  await load('./proconsul.js')
+}
+
+if (process.env[resolverVariable] && process.send) serveLookups()
+else await runCommand()

@@ -5,6 +5,10 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
+/** `fraction` of libuv's pool, but at least one thread. */
+export const threadsOf = (fraction: number): number =>
+  Math.max(1, Math.floor(fraction * (Number(env['UV_THREADPOOL_SIZE']) || 4)))
+
 /**
  * Limits how many threads of libuv's pool one kind of work occupies. Files, compression and name lookups share that pool,
  * so unlimited work of one kind would delay the others, including the Raft log.
@@ -13,9 +17,8 @@ export class ThreadShare {
   readonly #waiting = new Set<Waiting>()
   #free: number
 
-  /** `fraction` of the pool, but at least one thread. */
   constructor(fraction: number) {
-    this.#free = Math.max(1, Math.floor(fraction * (Number(env['UV_THREADPOOL_SIZE']) || 4)))
+    this.#free = threadsOf(fraction)
   }
 
   /** Jobs start in the order of the calls. Each must use one thread at a time. */

@@ -1,6 +1,7 @@
-import { expect, test, vi } from 'vitest'
-import { DirectLookup, type ResolverFiles } from '../../../src/base/dial/direct-lookup.ts'
-import { lookupOne, Lookups } from '../../../src/base/dial/lookup.ts'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { lookupOne } from '../../../src/base/dial/lookup.ts'
+import { LookupQueue } from '../../../src/base/dial/lookup-queue.ts'
+import { startResolver, type ResolverProcess } from '../../../src/base/dial/resolver-process.ts'
 
 /** The C library of a host whose only address besides the loopback interface is one of IPv6. */
 vi.mock('node:dns/promises', async (original) => ({
@@ -13,76 +14,90 @@ test('localhost has its IPv4 address also on a host with only IPv6', async () =>
   expect(await lookupOne('localhost')).toBe('127.0.0.1')
 })
 
-const failing = (code: string): Promise<never> => Promise.reject(Object.assign(new Error(code), { code }))
-
-test('lookups do not wait for a thread, and those that were answered never take one', async () => {
-  const stuck = Promise.withResolvers<string[]>()
-  const asked: string[] = []
-  const system = (name: string) => (
-    asked.push(name),
-    name === 'ldap' ? Promise.resolve(['10.0.0.2']) : stuck.promise
-  )
-  const lookups = new Lookups({ system, direct: async (name) => (name === 'ldap' ? [] : ['10.0.0.1']) })
-  const names = Array.from({ length: 200 }, (_, at) => `app-${at}`)
-  const [found, ofOtherSource] = [names.map((name) => lookups.find(name)), lookups.find('ldap')]
-  expect(await Promise.all(found)).toEqual(names.map(() => ['10.0.0.1']))
-  const running = [...asked]
-  stuck.resolve(['10.0.0.1'])
-  expect(await ofOtherSource).toEqual(['10.0.0.2'])
-  expect(asked).toEqual([...running, 'ldap'])
-})
-
-test('a quick answer of the system is final, is shared, and is not cached', async () => {
-  let calls = 0
-  const lookups = new Lookups({
-    system: () => (calls++, failing('ENOTFOUND')),
-    direct: async () => ['10.0.0.1'],
-  })
-  await expect(Promise.all([lookups.find('a'), lookups.find('a')])).rejects.toThrow('ENOTFOUND')
-  await expect(lookups.find('a')).rejects.toThrow('ENOTFOUND')
-  expect(calls).toBe(2)
-})
-
-const zone: Readonly<Record<string, string>> = {
-  'web.corp': '10.0.0.1',
-  'web.corp.lab': '10.0.0.2',
-  'db.lab': '10.0.0.3',
-  'slow.lab': '10.0.0.4',
-  'nas.local': '10.0.0.5',
-  own: '10.0.0.6',
+/** Names that begin with `slow` wait for `answer`. Each address names the process that found it. */
+function aQueue({ canStart = true } = {}) {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const slow = Promise.withResolvers<void>()
+  const [asked, starts, running] = [[] as string[], [] as number[], new Set<ResolverProcess>()]
+  const askIn =
+    (where: string, isAlive = () => true): ResolverProcess['ask'] =>
+    async ({ name }) => {
+      asked.push(name)
+      if (name.startsWith('slow')) await slow.promise
+      if (name === 'absent') throw new Error('ENOTFOUND')
+      return isAlive() ? [where] : new Promise(() => {})
+    }
+  const start = async (capacity: number): Promise<ResolverProcess> => {
+    starts.push(capacity)
+    if (!canStart) throw new Error('EAGAIN')
+    const { promise: exited, resolve } = Promise.withResolvers<void>()
+    const child: ResolverProcess = {
+      ask: askIn('child', () => running.has(child)),
+      exited,
+      stop: () => (running.delete(child), resolve()),
+    }
+    running.add(child)
+    return child
+  }
+  const queue = new LookupQueue({ ask: askIn('agent'), capacity: 2, start })
+  const find = (name: string) => queue.find({ name, hints: 0 })
+  const findMany = (prefix: string, length: number) =>
+    Promise.all(Array.from({ length }, (_, at) => find(prefix + at)))
+  return { find, findMany, asked, starts, running, answer: slow.resolve }
 }
-const servers = {
-  resolve4: (name: string) => {
-    const address = zone[name.replace(/\.$/, '')]
-    return address ? Promise.resolve([address]) : failing(name === 'slow.corp' ? 'ETIMEOUT' : 'ENOTFOUND')
-  },
-  resolve6: () => failing('ENODATA'),
-} as unknown as ConstructorParameters<typeof DirectLookup>[1]
-const mdns = 'hosts: files mdns4_minimal [NOTFOUND=return] dns'
-const systemd = 'hosts: files myhostname resolve [!UNAVAIL=return] dns'
 
-test.each<[string, Partial<ResolverFiles>, string[]]>([
-  ['Own', { hosts: '10.1.0.1 x own # web\n::2 own' }, ['10.1.0.1', '::2']],
-  ['own', { hosts: '10.1.0.1 own', nsswitch: 'hosts:dns files' }, ['10.0.0.6']],
-  ['web', { resolv: 'search corp lab' }, ['10.0.0.1']],
-  ['web', { hostName: 'host.corp' }, ['10.0.0.1']],
-  ['db', { resolv: 'domain x\nsearch corp lab' }, ['10.0.0.3']],
-  ['web.corp', { resolv: 'search lab' }, ['10.0.0.1']],
-  ['web.corp', { resolv: 'search lab\noptions rotate ndots:5' }, ['10.0.0.2']],
-  ['web.corp.', { resolv: 'search lab\noptions ndots:5' }, ['10.0.0.1']],
-  ['slow', { resolv: 'search corp lab' }, []],
-  ['web.corp', { nsswitch: 'hosts: files' }, []],
-  ['web.corp', { nsswitch: 'hosts: files ldap dns' }, []],
-  ['web.corp', { nsswitch: 'hosts: files [NOTFOUND=return] dns' }, []],
-  ['web.corp', { nsswitch: mdns }, ['10.0.0.1']],
-  ['nas.local', { nsswitch: mdns }, []],
-  ['web.corp', { nsswitch: systemd, resolv: 'nameserver 127.0.0.53' }, ['10.0.0.1']],
-  ['web.corp', { nsswitch: systemd, resolv: 'nameserver 10.0.0.53' }, []],
-  ['own', { nsswitch: 'hosts: myhostname dns', hostName: 'own' }, []],
-])('directly, %s with %j is %j', async (name, files, expected) => {
-  const lookup = new DirectLookup(
-    { nsswitch: '', hosts: '', resolv: '', hostName: 'host', ...files },
-    servers,
-  )
-  expect(await lookup.find(name)).toEqual(expected)
+test('an answer is shared and not cached, and a burst of fast lookups starts no process', async () => {
+  const { find, findMany, asked, starts } = aQueue()
+  await expect(Promise.all([find('absent'), find('absent')])).rejects.toThrow('ENOTFOUND')
+  await expect(find('absent')).rejects.toThrow('ENOTFOUND')
+  expect(asked).toHaveLength(2)
+  await findMany('fast', 100)
+  await vi.advanceTimersByTimeAsync(1_000)
+  expect(starts).toEqual([])
+})
+
+test('hundreds of slow names hold up no other, and their processes end only when idle', async () => {
+  const { find, findMany, running, answer } = aQueue()
+  const [slow, fast] = [findMany('slow', 700), find('fast')]
+  await vi.advanceTimersByTimeAsync(250)
+  expect(await fast).toEqual(['child'])
+  await vi.advanceTimersByTimeAsync(120_000)
+  expect(running.size).toBe(3)
+  answer()
+  await slow
+  await vi.advanceTimersByTimeAsync(60_000)
+  expect(running.size).toBe(0)
+})
+
+test('processes and waiting names have a limit', async () => {
+  const { find, findMany, starts } = aQueue()
+  void findMany('slow', 16_384)
+  await vi.advanceTimersByTimeAsync(1_000)
+  expect(starts).toEqual([64, 256, 512, 512])
+  await expect(find('more')).rejects.toThrow('16384 other lookups')
+})
+
+test.each([true, false])(
+  'the agent takes the lookups of a process that fails (it started: %s)',
+  async (canStart) => {
+    const { findMany, starts, running, answer } = aQueue({ canStart })
+    const slow = findMany('slow', 10)
+    await vi.advanceTimersByTimeAsync(1_000)
+    for (const child of running) child.stop()
+    await vi.advanceTimersByTimeAsync(1_000)
+    answer()
+    expect(new Set((await slow).flat())).toEqual(new Set(['agent']))
+    expect(starts).toHaveLength(1)
+  },
+)
+
+test('a real process returns the addresses and errors of the system', async () => {
+  const child = await startResolver(2)
+  onTestFinished(() => (child.stop(), child.exited))
+  await expect(child.ask({ name: 'a\0b', hints: 0 })).rejects.toMatchObject({ code: 'ERR_INVALID_ARG_VALUE' })
+  await expect(child.ask({ name: 'a'.repeat(300), hints: 0 })).rejects.toMatchObject({
+    syscall: 'getaddrinfo',
+  })
+  expect(await child.ask({ name: 'localhost', hints: 0 })).toContain('127.0.0.1')
 })

@@ -21,6 +21,7 @@ const exported = {
 /** `modules/require.ts` supplies these. */
 const substitutes: Readonly<Record<string, string>> = {
   'src/base/system/process-local.ts': 'simulated:process-local',
+  'src/base/dial/resolver-process.ts': 'simulated:resolver-process',
   'src/base/invariant.ts': 'simulated:invariant',
   'src/base/node-internals/check.ts': 'simulated:node-internals',
   'src/base/tls/self-check.ts': 'simulated:self-check',

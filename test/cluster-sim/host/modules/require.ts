@@ -6,7 +6,7 @@ import { Client } from '../grpc/client.ts'
 import { Server } from '../grpc/server.ts'
 import { kernel } from '../kernel/kernel.ts'
 import { timerPromises, timers } from '../kernel/timers.ts'
-import { lookup, lookupAsPromise, Resolver } from '../network/resolver.ts'
+import { lookup, lookupAsPromise, Resolver, startResolver } from '../network/resolver.ts'
 import { connect, Socket } from '../network/socket.ts'
 import { createSocket } from '../network/udp.ts'
 import { pureCrypto, simulatedCrypto } from './crypto.ts'
@@ -69,6 +69,7 @@ const restrictedModules: Readonly<Record<string, readonly [pure: string, simulat
 const loaded = new Map<string, object>([
   ['level', { Level }],
   ['simulated:process-local', { processLocal }],
+  ['simulated:resolver-process', { startResolver }],
   ['simulated:invariant', simulatedInvariant],
   ['simulated:node-internals', { checkNodeInternals: () => [] }],
   // A new root of the mesh is tried in a TLS handshake.

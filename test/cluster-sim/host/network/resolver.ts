@@ -1,6 +1,7 @@
-/** `lookup` of `node:dns`, which calls getaddrinfo in the thread pool, and `Resolver`, which needs no thread. */
+/** `lookup` of `node:dns`, which calls getaddrinfo in the thread pool, and the ways around that pool. */
 import type { LookupAddress, LookupOptions } from 'node:dns'
 import { isIP } from 'node:net'
+import type { ResolverProcess } from '../../../../src/base/dial/resolver-process.ts'
 import { current, kernel } from '../kernel/kernel.ts'
 import { loopback } from './address.ts'
 
@@ -17,8 +18,7 @@ export function lookup(name: string, options: LookupOptions | Answer, answer?: A
   }
   if (isIP(name)) return process.nextTick(report, name)
   const { machine, threads } = current()
-  const inHostsFile =
-    name === 'localhost' ? loopback : name === machine.hostName ? machine.address : undefined
+  const inHostsFile = readHostsFile(name)
   threads.submit({
     isLookup: true,
     start: () => (inHostsFile === undefined ? machine.lookupMs : hostsFileMs),
@@ -38,7 +38,26 @@ export function lookupAsPromise(
   )
 }
 
-/** It asks the same name server, and knows no hosts file. Names have no IPv6 address. */
+function readHostsFile(name: string): string | undefined {
+  const { hostName, address } = current().machine
+  return name === 'localhost' ? loopback : name === hostName ? address : undefined
+}
+
+const processStartMs = 100
+
+/** A child process, whose threads are its own. */
+export async function startResolver(): Promise<ResolverProcess> {
+  await new Promise<void>((started) => kernel().schedule(current(), processStartMs, started))
+  const { promise: exited, resolve: stop } = Promise.withResolvers<void>()
+  const ask: ResolverProcess['ask'] = async ({ name }) => {
+    const address = readHostsFile(name) ?? (await askNameServer(name))
+    if (address === undefined) throw notFound(name)
+    return [address]
+  }
+  return { ask, exited, stop }
+}
+
+/** For release 0.6.0. It asks the same name server, and knows no hosts file. Names have no IPv6 address. */
 export class Resolver {
   async resolve4(name: string): Promise<string[]> {
     const address = await askNameServer(name)

@@ -1,0 +1,57 @@
+/** A child process that calls `getaddrinfo` in a thread pool of its own. */
+import { readAtStart } from '../application-variables.ts'
+import { childProcess } from '../system/child-process.ts'
+import { resolverVariable, serveLookups, type LookupAnswer, type LookupQuestion } from './serve-lookups.ts'
+
+export interface ResolverProcess {
+  /** Takes one question per name at a time. Never settles if the process exits first. */
+  ask(question: LookupQuestion): Promise<readonly string[]>
+  readonly exited: Promise<void>
+  stop(): void
+}
+
+const startMsMax = 30_000
+
+/** Resolves when the process can run `capacity` lookups concurrently. */
+export async function startResolver(capacity: number): Promise<ResolverProcess> {
+  const inherited = Object.entries(process.env).filter(([name]) => !readAtStart.includes(name))
+  const child = childProcess().spawn(process.execPath, ['-e', `(${String(serveLookups)})()`], {
+    // libuv gives half of its threads to lookups.
+    env: {
+      ...Object.fromEntries(inherited),
+      [resolverVariable]: '1',
+      UV_THREADPOOL_SIZE: String(2 * capacity),
+    },
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+    cwd: '/',
+    windowsHide: true,
+  })
+  const stop = (): void => void child.kill('SIGKILL')
+  const exited = new Promise<void>((resolve) =>
+    child.on('error', () => resolve()).on('exit', () => resolve()),
+  )
+  const late = setTimeout(stop, startMsMax)
+  const first = await Promise.race([new Promise((resolve) => child.once('message', resolve)), exited])
+  clearTimeout(late)
+  if (first !== 'ready') throw new Error('the resolver process did not start')
+
+  const pending = new Map<string, PromiseWithResolvers<readonly string[]>>()
+  child.on('message', (answer: LookupAnswer) => {
+    const caller = pending.get(answer.name)
+    pending.delete(answer.name)
+    if (pending.size === 0) child.unref()
+    if ('error' in answer) caller?.reject(Object.assign(new Error(answer.error.message), answer.error))
+    else caller?.resolve(answer.addresses)
+  })
+  // While idle, it must not keep an application alive that has stopped its embedded agent.
+  child.channel?.unref()
+  child.unref()
+  const ask: ResolverProcess['ask'] = (question) => {
+    const caller = Promise.withResolvers<readonly string[]>()
+    pending.set(question.name, caller)
+    child.ref()
+    child.send(question, (error) => error && stop())
+    return caller.promise
+  }
+  return { ask, exited, stop }
+}
