@@ -1,6 +1,5 @@
 /** A small client for the API of a container engine. Docker checks and the registration of containers share it. */
 import { readFileSync } from 'node:fs'
-import type { IncomingMessage } from 'node:http'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import {
@@ -9,6 +8,7 @@ import {
   type HttpError,
   type OpenResponse,
   readBody,
+  type ResponseStream,
 } from '../../base/http/client.ts'
 import { formatAddress, parseAddress } from '../../base/net/address.ts'
 import { trusting } from '../../base/net/trust.ts'
@@ -73,7 +73,7 @@ const answerBytesMax = 64 * 1_048_576
 const prefixes = processLocal(() => new Map<string, string>())
 
 /** Resolves when the headers of a successful response have arrived. */
-export async function sendToEngine(address: EngineAddress, request: EngineRequest): Promise<IncomingMessage> {
+export async function sendToEngine(address: EngineAddress, request: EngineRequest): Promise<ResponseStream> {
   request.signal.throwIfAborted()
   const known = prefixes.get(address.text)
   let prefix = known ?? (await askPrefix(address, request.signal))
@@ -133,6 +133,6 @@ function tlsOptions({ folder, verify }: NonNullable<EngineAddress['tls']>): Clie
   return { ...trusting(read('ca.pem')), ...(cert && key && { cert, key }), rejectUnauthorized: verify }
 }
 
-async function textOf(answer: IncomingMessage): Promise<string> {
+async function textOf(answer: ResponseStream): Promise<string> {
   return String(await readBody(answer, answerBytesMax))
 }

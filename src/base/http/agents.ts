@@ -1,7 +1,9 @@
 /** Opens the connections of `node:http`: directly or in a tunnel through a proxy, with or without TLS. */
+import { once } from 'node:events'
 import { Agent, type AgentOptions, request } from 'node:http'
 import type { RequestOptions } from 'node:https'
 import type { Duplex } from 'node:stream'
+import type { TLSSocket } from 'node:tls'
 import { expectingBytes } from '../node-internals/sockets.ts'
 import { connectAddress, dial, nameIn, type Destination } from '../dial/connect.ts'
 import type { Lookup } from '../dial/lookup.ts'
@@ -15,6 +17,18 @@ export interface DialSettings {
   /** Aborts a connection that is still being opened. Node.js does not pass `signal` on to an agent. */
   readonly dialSignal?: AbortSignal | undefined
   readonly dialLookup?: Lookup | undefined
+  /** If set, the request gets its connection only after the TLS handshake, or fails with `Http2Chosen`. */
+  readonly ALPNProtocols?: string[]
+}
+
+/** Nothing was sent. The caller takes over the connection. */
+export class Http2Chosen extends Error {
+  readonly socket: Duplex
+
+  constructor(socket: Duplex) {
+    super('the server has chosen HTTP/2')
+    this.socket = socket
+  }
 }
 
 type ConnectOptions = RequestOptions & DialSettings
@@ -40,14 +54,30 @@ export async function createAgent(protocol: string, options: AgentOptions, proxy
     }
   }
   agent.createConnection = (wanted: ConnectOptions, connected?: unknown) => {
-    if (!proxy && nameIn(wanted as Destination) === undefined)
+    if (!proxy && !wanted.ALPNProtocols && nameIn(wanted as Destination) === undefined)
       return over(connectAddress(wanted as Destination), wanted)
     open(wanted, proxy)
-      .then((transport) => expectingBytes(over(transport, wanted)))
+      .then((transport) => negotiated(over(transport, wanted), wanted))
+      .then(expectingBytes)
       .then((socket) => (connected as Connected)(null, socket), connected as Connected)
     return undefined
   }
   return agent
+}
+
+async function negotiated(
+  socket: Duplex,
+  { ALPNProtocols, dialSignal: signal }: ConnectOptions,
+): Promise<Duplex> {
+  if (!ALPNProtocols) return socket
+  signal?.addEventListener('abort', () => socket.destroy())
+  await once(
+    socket.on('error', () => {}),
+    'secureConnect',
+    { signal },
+  )
+  if ((socket as TLSSocket).alpnProtocol === 'h2') throw new Http2Chosen(socket)
+  return socket
 }
 
 function open(wanted: ConnectOptions, proxy: Proxy | undefined): Promise<Duplex> {

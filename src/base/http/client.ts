@@ -1,9 +1,11 @@
 /** The client for all outgoing HTTP requests, with Go's defaults. A lint rule prevents other directories from bypassing it. */
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
+import type { IncomingHttpHeaders } from 'node:http'
 import { Body } from '../body.ts'
 import { Connections, type ConnectionSettings } from './connections.ts'
 import { errorWithCode, Exchange, type HttpRequest } from './exchange.ts'
+import type { ResponseStream } from './over-http2.ts'
 
+export type { ResponseStream }
 export type { ClientTls, ConnectionSettings } from './connections.ts'
 export { HttpError, type HttpRequest } from './exchange.ts'
 
@@ -16,7 +18,7 @@ export interface HttpResponse {
 
 export interface OpenResponse extends Omit<HttpResponse, 'body'> {
   /** The caller must consume or destroy the body. */
-  readonly body: IncomingMessage
+  readonly body: ResponseStream
 }
 
 export interface BodyLimit {

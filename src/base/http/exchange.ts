@@ -1,5 +1,5 @@
 /** One request from its first connection to the end of its last response. */
-import { type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http'
+import { type ClientRequest, type OutgoingHttpHeaders, request } from 'node:http'
 import type { Duplex, Readable } from 'node:stream'
 import { timerMsMax } from '../clock.ts'
 import { formatDurationMs } from '../duration.ts'
@@ -7,7 +7,8 @@ import type { Proxy } from '../net/proxy.ts'
 import { userAgent } from '../version.ts'
 import type { Connections, Hop } from './connections.ts'
 import { headersAfter, redirectIn, type RedirectRule, redirectsMax } from './redirects.ts'
-import type { DialSettings } from './agents.ts'
+import { Http2Chosen, type DialSettings } from './agents.ts'
+import type { ResponseStream } from './over-http2.ts'
 
 type RequestBody = string | Uint8Array | Readable
 
@@ -34,6 +35,11 @@ export interface HttpRequest {
   readonly keepsOwnHeaders?: boolean
   /** Called with each new connection before anything is read. Setting it also enables lenient parsing of malformed responses. */
   readonly repair?: (socket: Duplex) => void
+  /**
+   * Offers HTTP/2 to HTTPS servers, unless the body is a stream. If that fails without a response, the request is repeated over
+   * HTTP/1.1. Not for use with `idleMs` or keep-alive.
+   */
+  readonly offersHttp2?: boolean
 }
 
 /** The request failed without a complete response. The message omits the URL, which may contain a secret. */
@@ -84,7 +90,7 @@ export class Exchange {
   }
 
   /** Resolves with the head of the last response. Calls `onEnd` when its body has ended too, or the request has failed. */
-  async run(onEnd: () => void): Promise<IncomingMessage> {
+  async run(onEnd: () => void): Promise<ResponseStream> {
     const { signal, timeoutMs = Infinity } = this.#request
     const timer = this.#failAfter(timeoutMs, 'timed out after')
     const end = (): void => {
@@ -129,7 +135,7 @@ export class Exchange {
     return setTimeout(fail, ms).unref()
   }
 
-  async #follow(): Promise<IncomingMessage> {
+  async #follow(): Promise<ResponseStream> {
     const { redirects, keepsOwnHeaders } = this.#request
     for (let count = 0, hop = this.#hop; ; count += 1) {
       const response = await this.#send(hop)
@@ -153,7 +159,7 @@ export class Exchange {
     }
   }
 
-  async #send(hop: Hop): Promise<IncomingMessage> {
+  async #send(hop: Hop, mayOffer = this.#request.offersHttp2): Promise<ResponseStream> {
     const { url, method } = hop
     if (!/^https?:$/.test(url.protocol)) throw new Error(`expected http or https, not ${url.protocol}`)
     this.#proxy = this.#connections.proxyFor(url)
@@ -161,14 +167,21 @@ export class Exchange {
     this.#hop = hop
     if (this.#failure) throw this.#failure
     const dialing = new AbortController()
-    const own: DialSettings = { dialSignal: dialing.signal }
+    const offersHttp2 = mayOffer === true && url.protocol === 'https:' && !isStream(this.#body)
+    const own: DialSettings = {
+      dialSignal: dialing.signal,
+      ...(offersHttp2 && { ALPNProtocols: ['h2', 'http/1.1'] }),
+    }
     const lenience = this.#request.repair && { insecureHTTPParser: true }
     const outgoing = request({ ...options, ...own, ...lenience, maxHeaderSize: headBytesMax })
     try {
-      return await this.#responseTo(outgoing)
+      return await this.#responseTo(outgoing, offersHttp2)
     } catch (error) {
+      if (error instanceof Http2Chosen) return this.#sendOverHttp2(error.socket, outgoing)
       dialing.abort()
       outgoing.destroy()
+      if (offersHttp2 && (error as HttpError).code?.endsWith('NO_APPLICATION_PROTOCOL'))
+        return this.#send(hop, false)
       // The server may have closed a keep-alive connection just as the request was sent. Each attempt uses up one pooled connection.
       const wasStale = outgoing.reusedSocket && /^(?:ECONNRESET|EPIPE)$/.test((error as HttpError).code ?? '')
       if (wasStale && (method === 'GET' || method === 'HEAD') && !isStream(this.#body)) return this.#send(hop)
@@ -176,9 +189,27 @@ export class Exchange {
     }
   }
 
-  #responseTo(outgoing: ClientRequest): Promise<IncomingMessage> {
+  async #sendOverHttp2(socket: Duplex, unsent: ClientRequest): Promise<ResponseStream> {
+    const body = this.#body as Exclude<RequestBody, Readable> | undefined
+    try {
+      const { sendOverHttp2 } = await import('./over-http2.ts')
+      if (this.#failure) throw this.#failure
+      const response = await new Promise<ResponseStream>((resolve, reject) => {
+        this.#interrupt = reject
+        sendOverHttp2(socket, this.#hop.url, unsent, body).then(resolve, reject)
+      })
+      this.#interrupt = (error) => response.destroy(error)
+      return response
+    } catch (error) {
+      socket.destroy()
+      // A TLS proxy may accept a protocol that its backend lacks, and IIS demands HTTP/1.1 for some paths.
+      return this.#send(this.#hop, false).catch(() => Promise.reject(error as Error))
+    }
+  }
+
+  #responseTo(outgoing: ClientRequest, isNegotiated: boolean): Promise<ResponseStream> {
     const { idleMs, repair } = this.#request
-    const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
+    const { promise, resolve, reject } = Promise.withResolvers<ResponseStream>()
     const connecting = this.#failAfter(connectMsMax, 'no connection after')
     const connected = (): void => clearTimeout(connecting)
     // Node.js reports nothing about a request that is destroyed before it has a connection.
@@ -187,7 +218,7 @@ export class Exchange {
       if (outgoing.reusedSocket) return connected()
       repair?.(socket)
       socket.setKeepAlive(true, probeAfterMs)
-      if (outgoing.protocol === 'https:') socket.once('secureConnect', connected)
+      if (outgoing.protocol === 'https:' && !isNegotiated) socket.once('secureConnect', connected)
       else if (socket.connecting) socket.once('connect', connected)
       else connected()
     })

@@ -1,13 +1,13 @@
 /** Signed requests to one bucket, which are retried after transient failures, as S3 recommends. */
 import { createHash } from 'node:crypto'
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
+import type { IncomingHttpHeaders } from 'node:http'
 import { isIP } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { noAnswer, StatusError, type CloudContext } from '../../agent/discovery/ask.ts'
 import { credentialsFor } from '../../agent/discovery/aws-credentials.ts'
 import { publicEndpointOf, signed, type AwsCredentials } from '../../agent/discovery/aws-request.ts'
 import { exponentialBackoff } from '../../base/backoff.ts'
-import { HttpClient, readBody } from '../../base/http/client.ts'
+import { HttpClient, readBody, type ResponseStream } from '../../base/http/client.ts'
 import { CliError } from '../cli-error.ts'
 
 export interface BucketSettings {
@@ -101,7 +101,7 @@ export class S3Client {
   }
 
   /** Resolves when a successful response begins. Its body may still break off. */
-  open(request: S3Request, signal: AbortSignal): Promise<IncomingMessage> {
+  open(request: S3Request, signal: AbortSignal): Promise<ResponseStream> {
     return this.#retry(signal, () => this.#attempt(request, signal))
   }
 
@@ -120,7 +120,7 @@ export class S3Client {
     }
   }
 
-  async #attempt(request: S3Request, signal: AbortSignal): Promise<IncomingMessage> {
+  async #attempt(request: S3Request, signal: AbortSignal): Promise<ResponseStream> {
     const { method, key, query = {}, body } = request
     const search = Object.entries(query).map(([name, value]) => `${name}=${encode(value)}`)
     const url = `${this.#url}${key.split('/').map(encode).join('/')}${search.length > 0 ? '?' : ''}${search.join('&')}`
@@ -144,7 +144,7 @@ export class S3Client {
     throw this.#errorIn(response, text)
   }
 
-  #read(response: IncomingMessage): Promise<string> {
+  #read(response: ResponseStream): Promise<string> {
     return readBody(response, textBytesMax).then(String, (error) => this.#broken(error))
   }
 
@@ -152,7 +152,7 @@ export class S3Client {
     throw new TemporaryError(noAnswer(this.#url, error).message, { cause: error })
   }
 
-  #errorIn({ statusCode = 0, headers }: IncomingMessage, text: string): Error {
+  #errorIn({ statusCode = 0, headers }: ResponseStream, text: string): Error {
     const field = (name: string): string | undefined => new RegExp(`<${name}>([^<]+)<`).exec(text)?.[1]
     if (field('Code') === 'ExpiredToken') this.#cached = undefined
     const region = String(headers['x-amz-bucket-region'] ?? this.#settings.region)

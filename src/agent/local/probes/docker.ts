@@ -1,4 +1,4 @@
-import type { IncomingMessage } from 'node:http'
+import type { Readable } from 'node:stream'
 import { Tail } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
 import { askEngine, engineAddress, sendToEngine } from '../docker-engine.ts'
@@ -45,7 +45,7 @@ async function execute(
 }
 
 /** Both outputs arrive in frames with an 8-byte header, whose last 4 bytes are the length. */
-async function readFrames(answer: IncomingMessage, take: (chunk: Buffer) => void): Promise<void> {
+async function readFrames(answer: Readable, take: (chunk: Buffer) => void): Promise<void> {
   let head = Buffer.alloc(0)
   let leftBytes = 0
   for await (const chunk of answer) {

@@ -1,6 +1,10 @@
-import type { IncomingMessage } from 'node:http'
 import { finished } from 'node:stream'
-import { HttpClient, type HttpError, type HttpRequest } from '../../../base/http/client.ts'
+import {
+  HttpClient,
+  type HttpError,
+  type HttpRequest,
+  type ResponseStream,
+} from '../../../base/http/client.ts'
 import type { CheckStatus } from '../../../state/records.ts'
 import { cutBytes } from '../checks/check-output.ts'
 import type { CheckAction } from '../../../ports/local-services.ts'
@@ -58,13 +62,15 @@ function requestOf(
     body: body ? Buffer.from(body) : undefined,
     redirects: ({ status }) => followsRedirects && !passingStatuses?.includes(status),
     keepsOwnHeaders: true,
+    // HTTP/2 cannot upgrade a connection.
+    offersHttp2: !Object.keys(headers).some((name) => name.toLowerCase() === 'upgrade'),
     repair: normalizeHead,
   }
 }
 
 /** Without `bodyContains`, the status line decides the result, and an interrupted body only shortens the output. */
 function collect(
-  response: IncomingMessage,
+  response: ResponseStream,
   { method, url, passingStatuses, bodyContains }: HttpAction,
   bodyBytesMax: number,
   done: (result: ProbeResult) => void,

@@ -1,0 +1,75 @@
+/** HTTPS checks let the server choose the version of HTTP. */
+import { once } from 'node:events'
+import { createServer as createPlainServer } from 'node:http'
+import { constants, createSecureServer, type Http2ServerRequest, type Http2ServerResponse } from 'node:http2'
+import type { AddressInfo, Server, Socket } from 'node:net'
+import { text } from 'node:stream/consumers'
+import { createServer as createTlsServer } from 'node:tls'
+import { expect, onTestFinished, test } from 'vitest'
+import { cert, key } from './certificate.ts'
+import { httpCheck, resultOf, type HttpAction } from './result-of.ts'
+
+const tls = { serverName: '', skipVerify: true }
+
+/** The test ends only when the check has closed its connections. */
+async function urlOf(server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => new Promise((closed) => server.close(() => closed())))
+  return `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+async function answer(request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
+  const { url, method, headers, httpVersion } = request
+  const body = await text(request)
+  if (url === '/endless') response.write('x'.repeat(100_000))
+  else if (url === '/cut') response.write('so far', () => request.stream.destroy(new Error('failed')))
+  else if (url === '/old' && httpVersion === '2.0') request.stream.close(constants.NGHTTP2_HTTP_1_1_REQUIRED)
+  else
+    response
+      .writeHead(Number(url.slice(1)) || 200, { location: '/' })
+      .end(
+        [httpVersion, method, body, headers[':authority'], headers.authorization].filter(Boolean).join(' '),
+      )
+}
+const aServer = (allowHTTP1 = false): Server =>
+  createSecureServer({ cert, key, allowHTTP1 }, (request, response) => void answer(request, response))
+
+test.each<[string, Partial<HttpAction>, string, string]>([
+  ['/', {}, 'passing', '200 OK Output: 2.0 GET'],
+  ['/', { method: 'HEAD' }, 'passing', '200 OK'],
+  ['/503', {}, 'critical', '503 Service Unavailable'],
+  ['/307', { method: 'POST', body: 'ping' }, 'passing', '2.0 POST ping'],
+  ['/', { headers: { Host: ['shop'], Connection: ['close'] } }, 'passing', 'GET shop Basic YTpi'],
+  ['/', { bodyContains: 'other' }, 'critical', 'the body does not contain'],
+  ['/endless', {}, 'passing', 'xxx'],
+  ['/cut', {}, 'passing', '200 OK'],
+  ['/', { tls: { ...tls, skipVerify: false } }, 'critical', 'self-signed'],
+])('with only HTTP/2, %s with %j is %s', async (path, changes, status, output) => {
+  const url = (await urlOf(aServer())).replace('//', '//a:b@') + path
+  expect(await resultOf(httpCheck(url, { tls, ...changes }))).toMatchObject({
+    status,
+    output: expect.stringContaining(output),
+  })
+})
+
+test('a request without a response times out', async () => {
+  const server = createSecureServer({ cert, key })
+  const result = await resultOf(httpCheck(await urlOf(server), { tls }), 4_096, once(server, 'stream'))
+  expect(result).toMatchObject({ status: 'critical', output: expect.stringContaining('i/o timeout') })
+})
+
+function behindTlsProxy(protocol: string): Server {
+  const backend = createPlainServer((_, response) => response.end('1.1'))
+  return createTlsServer({ cert, key, ALPNProtocols: [protocol] }, (socket: Socket) =>
+    backend.emit('connection', socket),
+  )
+}
+
+test.each([
+  ['demands HTTP/1.1', () => aServer(true)],
+  ['accepts HTTP/2 without speaking it', () => behindTlsProxy('h2')],
+  ['rejects both offers', () => behindTlsProxy('http/1.0')],
+])('a server that %s still passes', async (_, create) => {
+  const result = await resultOf(httpCheck(`${await urlOf(create())}/old`, { tls }))
+  expect(result).toMatchObject({ status: 'passing', output: expect.stringContaining('Output: 1.1') })
+})
