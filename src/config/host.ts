@@ -18,6 +18,7 @@ export interface HostAddress {
   readonly bits?: number
   /** `up`, `broadcast`, `loopback`, `point-to-point`, `multicast`; undefined: only `up`. */
   readonly flags?: readonly string[]
+  readonly mtu?: number | undefined
 }
 
 export function thisHost({ network, unsupported }: System = system): Host {
@@ -27,6 +28,7 @@ export function thisHost({ network, unsupported }: System = system): Host {
       on,
       ip: entry.address,
       flags: network.flagsOf(on, entry),
+      mtu: network.mtuOf?.(on),
       ...(entry.cidr !== null && { bits: Number(entry.cidr.split('/')[1]) }),
     })),
   )

@@ -8,6 +8,7 @@ import { contains, formatIp, hostMask, networkOf, type Network } from './network
 export interface Interface extends Network {
   readonly name: string
   readonly flags: readonly string[]
+  readonly mtu?: number | undefined
   /** Whether this interface has the default route. */
   readonly isDefault: boolean
 }

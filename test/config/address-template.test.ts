@@ -13,7 +13,7 @@ const host: Host = {
     { on: 'eth0', ip: 'fe80::1', bits: 64, flags: ['up', 'broadcast', 'multicast'] },
     { on: 'eth1', ip: '192.168.7.20', bits: 24, flags: ['up', 'broadcast', 'multicast'] },
     { on: 'eth1', ip: 'fd00::7:8', bits: 48, flags: ['up', 'broadcast', 'multicast'] },
-    { on: 'eth2', ip: '8.8.4.4', bits: 30, flags: ['up', 'broadcast', 'multicast'] },
+    { on: 'eth2', ip: '8.8.4.4', mtu: 2_800, bits: 30, flags: ['up', 'broadcast', 'multicast'] },
   ],
 }
 
@@ -62,6 +62,26 @@ describe('templates of go-sockaddr are filled in with the addresses of the host:
     ['{{ GetPrivateInterfaces | limit 1 | math "mask" "16" | attr "string" }}', '192.168.0.0/16'],
     ['{{ . | include "name" "eth2" | join "first_usable" "" }}', '8.8.4.5'],
     ['{{ attr "mask_bits" (GetAllInterfaces | include "name" "eth2") }}', '30'],
+    [
+      '{{ range GetPrivateInterfaces }}{{ . | attr "address" }} {{ end }}',
+      '192.168.7.20 fd00::7:8 10.1.2.3 ',
+    ],
+    ['{{range $n, $a := GetPrivateInterfaces}}{{if $n}},{{end}}{{$a.Name}}{{end}}', 'eth1,eth1,eth0'],
+    [
+      '{{ range GetPublicInterfaces }}{{ if gt .MTU 1500 }}{{ attr "address" . }}{{ end }}{{ end }}',
+      '8.8.4.4',
+    ],
+    ['{{ with $all := GetPublicInterfaces -}}\n {{- range $all -}} {{ .Name }} {{- end }}{{ end }}', 'eth2'],
+    [
+      '{{ with GetInterfaceIP "wg0" }}{{ . }}{{ else with GetPublicIP }}{{ . }}{{ else }}::1{{ end }}',
+      '8.8.4.4',
+    ],
+    ['{{ range include "name" "wg0" $ }}x{{ else }}{{/* none */}}::1{{ end }}', '::1'],
+    [
+      '{{ $a := "" }}{{ range . }}{{ if and (not $a) (ne .Name "lo") }}{{ $a = .Name }}{{ end }}{{ end }}{{ $a }}',
+      'eth0',
+    ],
+    ['{{ if eq (len .) 1 7 }}{{ index . 2 | attr "address" }}{{ end }}', '10.1.2.3'],
     ['{{ GetInterfaceIP "eth2" }}:53', '8.8.4.4:53'],
   ])('%s gives %s', (template, filled) => {
     expect(fillIn(template, host)).toBe(filled)
@@ -78,6 +98,13 @@ describe('an invalid template leads to an error with valid alternatives:', () =>
     ['{{ GetAllInterfaces | sort "weight" }}', /^unknown order "weight"/],
     ['{{ GetAllInterfaces | attr "weight" }}', /^unknown attribute "weight"/],
     ['{{ GetAllInterfaces | offset 99 | attr "name" }}', /there are 7 addresses/],
+    ['{{ range . }}', /lacks its/],
+    ['{{ end }}', /needs an if/],
+    ['{{ if 1 }}{{ else }}{{ else }}{{ end }}', /misplaced/],
+    ['{{ range $a := . }}{{ end }}{{ $a }}', /unknown variable/],
+    ['{{ range . }}{{ .Speed }}{{ end }}', /unknown field Speed/],
+    ['{{ range . }}{{ .MTU }}{{ end }}', /MTU of lo is unknown/],
+    [`${'{{range $}}'.repeat(12)}127.0.0.1 ::1 ${'{{end}}'.repeat(12)}`, /fewer nested/],
     ['{{ attr "name" }}', /must be a list such as GetAllInterfaces/],
     ['{{ GetInterfaceIP }}', /must be a quoted string/],
     ['{{ GetInterfaceIP "eth0 }}', /cannot be read after/],

@@ -44,6 +44,7 @@ export const posix: System = {
     // On Linux, only programs of the same user can share a port with `reusePort`. Other systems may not support it.
     udpSharing: process.platform === 'linux' ? { reusePort: true } : { reuseAddr: true },
     defaultRoute: () => defaultRoute(readSystem('/proc/net/route')),
+    mtuOf: (name) => Number(readSystem(`/sys/class/net/${name.replace(/:.*/, '')}/mtu`)) || undefined,
     flagsOf(name) {
       const bits = Number(readSystem(`/sys/class/net/${name}/flags`) || flagBits.up)
       return Object.entries(flagBits).flatMap(([flag, bit]) => ((bits & bit) === 0 ? [] : [flag]))

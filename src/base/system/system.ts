@@ -42,6 +42,8 @@ export interface Network {
   /** Returns the interface with the default route, or undefined if that is unknown. */
   defaultRoute(interfaces: NodeJS.Dict<NetworkInterfaceInfo[]>): string | undefined
   flagsOf(name: string, address: NetworkInterfaceInfo): string[]
+  /** Only Linux reports it. */
+  mtuOf?(name: string): number | undefined
 }
 
 export interface ServiceState {
