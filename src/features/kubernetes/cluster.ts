@@ -34,6 +34,16 @@ export interface DesiredState {
 
 const identityTimeoutMs = 5_000
 
+/** Selects every Service that an agent with other settings could register, under its bare name. */
+const anySelection = {
+  excludeNamespaces: [],
+  registerByDefault: true,
+  registerClusterIp: true,
+  servicePrefix: '',
+  namespaceSuffix: false,
+  nodePortAddress: 'external-first',
+} satisfies Partial<KubernetesSettings>
+
 export class Cluster {
   readonly changes = new Listeners()
   readonly services: Mirror<Service>
@@ -115,20 +125,37 @@ export class Cluster {
     }
   }
 
-  /** Excludes instances whose pod or address is gone: no agent would manage them, so they would stay healthy forever. */
+  /** Excludes instances that no Service provides any more: no agent would manage them, so they would stay healthy forever. */
   #liveInOtherNamespaces(entries: readonly Entry[]): readonly Entry[] {
     const outside = entries.filter((entry) => !isInNamespaces(namespaceOf(entry), this.#settings))
     if (outside.length === 0) return []
-    const live = new Set<string>()
-    for (const { namespace, endpoints } of this.slices.objects.values()) {
-      for (const { address, target } of endpoints.filter(({ isTerminating }) => !isTerminating))
-        live.add(`${namespace}/${address}`).add(`${namespace}/${target?.uid}`)
+    const settings = {
+      ...this.#settings,
+      ...anySelection,
+      namespaces: [...new Set(outside.map(namespaceOf))],
     }
-    for (const { namespace, externalIps, balancers } of this.services.objects.values())
-      for (const address of [...externalIps, ...balancers]) live.add(`${namespace}/${address}`)
-    return outside.filter((entry) =>
-      live.has(`${namespaceOf(entry)}/${podUidOf(entry) ?? entry.service.Address}`),
+    const possible = [...this.services.objects].flatMap(([key, service]) =>
+      (service.type === 'LoadBalancer' ? [false, true] : [false]).flatMap(
+        (loadBalancerPods) => this.#planOf(key, service, { ...settings, loadBalancerPods }).instances,
+      ),
     )
+    const byPlace = Map.groupBy(
+      possible.flatMap(({ namespace, service: { Service: name, Address, Port, Meta } }) =>
+        [Address, Meta?.['external-k8s-ref-uid']].map((pod) => ({
+          name,
+          place: `${namespace} ${pod} ${Port}`,
+        })),
+      ),
+      ({ place }) => place,
+    )
+    return outside.filter((entry) => {
+      const { Service: stored, Address, Port } = entry.service
+      const namespace = namespaceOf(entry)
+      // The agent that registered it may have another prefix and suffix.
+      return byPlace
+        .get(`${namespace} ${podUidOf(entry) ?? Address} ${Port}`)
+        ?.some(({ name }) => stored.endsWith(name) || stored.endsWith(`${name}-${namespace}`))
+    })
   }
 
   /** A pod that keeps crashing also keeps its endpoint, so the health of these instances must follow their pods. */
@@ -152,9 +179,9 @@ export class Cluster {
     })
   }
 
-  #planOf(key: string, service: Service): Plan {
+  #planOf(key: string, service: Service, settings = this.#settings): Plan {
     const own = [...(this.#slicesOf.get(key) ?? [])].toSorted((a, b) => compareText(a.name, b.name))
-    return planOf(service, own, { settings: this.#settings, nodes: this.#nodes.objects })
+    return planOf(service, own, { settings, nodes: this.#nodes.objects })
   }
 
   #replaceSlice(before: Slice | undefined, after: Slice | undefined): void {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { missingWriters } from '../../../src/features/kubernetes/server.ts'
 import { apiRequest, type ApiHandler } from '../../../src/ports/request.ts'
-import { aService } from './objects.ts'
+import { anEndpoint, aService, aSlice } from './objects.ts'
 import { running, send, setPods } from './steps.ts'
 import { World } from './world.ts'
 
@@ -128,6 +128,28 @@ test('an agent with other namespaces reports that, and removes no live pod of th
   setPods(world, { 'web-1': 'terminating', 'web-2': 'ready' })
   await world.inTime(() => world.pods() === 'web-2 passing')
 })
+
+test.each(['opts out', 'is deleted'])(
+  'in an excluded namespace, the instances of a Service go when it %s',
+  async (change) => {
+    const { world, agent } = await running()
+    world.kube.put(aService('twin'), aSlice('twin', [anEndpoint('web-1')]))
+    await world.atOnce(() => world.instances('twin-shop').length === 1)
+    await agent.stop()
+    const other = world.agent({
+      name: 'b',
+      namespaces: ['bank'],
+      servicePrefix: 'b-',
+      registerByDefault: false,
+    })
+    await world.inTime(() => other.says('kubernetes-problems').startsWith('The instances from'))
+    expect(world.instances('twin-shop')).toHaveLength(1)
+    if (change === 'is deleted') world.kube.delete('services', 'shop/twin')
+    else world.kube.put(aService('twin', { annotations: { 'service-sync': 'false' } }))
+    await world.inTime(() => world.instances('twin-shop').length === 0)
+    expect(world.pods()).toBe('web-1 passing')
+  },
+)
 
 test('the node of a machine is never used', async () => {
   const world = await World.start()
