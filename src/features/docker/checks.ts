@@ -35,7 +35,7 @@ export function healthCheck(serviceId: string, { health, name }: Container): Con
 
 export const crashCheckName = 'Docker container'
 
-/** Keeps callers away from the service of a container that has already crashed. */
+/** Keeps callers away from the service of a container that has already crashed, or that a reboot has stopped. */
 export const crashCheck = (serviceId: string, output: string): ContainerCheck =>
   reported(healthCheckId(serviceId), crashCheckName, { status: 'critical', output })
 

@@ -4,11 +4,13 @@ import { dialErrorText } from '../../agent/local/probes/dial.ts'
 import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
 import type { Stop } from '../../base/stop.ts'
+import { currentBoot } from '../../base/system/boot.ts'
 import type { AgentConfig } from '../../config/config.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { AgentBasics, AgentPorts, FeatureOnAgent } from '../feature.ts'
 import { type Site, siteOf } from './addresses.ts'
 import type { Network } from './container.ts'
+import { holdBackAfterReboot } from './reboot.ts'
 import { Reconciler } from './reconciler.ts'
 import { dockerSettings } from './settings.ts'
 import { ContainerWatcher } from './watcher.ts'
@@ -34,6 +36,7 @@ export function openDocker(
       settingsOf(config, dockerSettings).token?.reveal() ??
       tokens?.get('config_file_service_registration') ??
       ''
+    noteBoot(agent, local, token())
     const services = new Reconciler(
       { local, clock, log, token, isDefined: (id) => definedIds.has(id) },
       site(),
@@ -81,6 +84,17 @@ export function openDocker(
   }
 
   return { start, reconfigure }
+}
+
+function noteBoot(
+  { config: { dataDir }, tools }: AgentBasics,
+  local: AgentPorts['local'],
+  token: string,
+): void {
+  if (!dataDir) return
+  holdBackAfterReboot({ local, dataDir, boot: currentBoot(), token }).catch((error: unknown) =>
+    tools.log.error("could not save the host's boot ID for its containers", { error }),
+  )
 }
 
 /** An engine that is shutting down refuses new connections, but still sends events for the containers that it stops. */

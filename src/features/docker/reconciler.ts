@@ -198,7 +198,7 @@ export class Reconciler {
     if (!existing && applied?.container.startedAt === container.startedAt && mayExpire(planned))
       return undefined
     if (existing && applied?.planned === planned && applied.token === token) return undefined
-    // The agent may have exited in the middle of `reportCrash`.
+    // The host has rebooted, or the agent has exited in the middle of `reportCrash`.
     if (local.checks().get(healthCheckId(id))?.name === crashCheckName) this.#release(id)
     this.#applied.set(id, { container, planned, token })
     const definitions = planned.checks.map(({ definition }) => definition)

@@ -53,7 +53,7 @@ export async function anAgent(
   engine: MockEngine,
   { dataDir, memory, hcl = '', tokens, isDisabled }: Options = {},
 ) {
-  const config = configOf(hcl)
+  const config = { ...configOf(hcl), dataDir }
   const {
     clock,
     agent: local,
