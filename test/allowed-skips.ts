@@ -23,6 +23,8 @@ export const allowedSkips: readonly AllowedSkip[] = [
     test: 'dotnet:',
     reason: 'needs the .NET SDK and packages from NuGet, which CI cannot reach',
   },
+  { file: 'test/e2e/sdk-workers.test.ts', test: 'under PM2', reason: 'needs PM2 from npm; set PM2=FILE' },
+  { file: 'test/interop/kestrel.test.ts', reason: 'needs the .NET 10 SDK, which is large; set DOTNET=FILE' },
   { file: 'test/interop/mesh/built-in-proxy.test.ts', reason: needsConsul('1.18 or newer') },
   { file: 'test/interop/mesh/grpc.test.ts', test: 'the library for go ', reason: slowToBuild },
   { file: 'test/interop/mesh/grpc.test.ts', test: 'the library for java ', reason: slowToBuild },

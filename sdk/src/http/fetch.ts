@@ -2,6 +2,7 @@
 import { Client } from '../client.ts'
 import { isUnsent } from '../transport/errors.ts'
 import { noInstance, ServicePools } from './pools.ts'
+import { followRedirect } from './redirect.ts'
 
 /** The idempotent methods, as HTTP defines them. */
 const repeatable = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'])
@@ -90,23 +91,32 @@ export function serviceFetch(client: Client = new Client()): typeof fetch {
     // The signal of a request stops following the caller's once that request is garbage collected.
     const signal =
       init?.signal === undefined && input instanceof Request ? input.signal : (init?.signal ?? null)
+    const isRepeatable = repeatable.has(request.method)
+    // If `fetch` follows redirects, an error may belong to a later request. Some options leave no other way.
+    const needsProof = !isRepeatable && request.redirect === 'follow'
+    const isManual = needsProof && request.integrity === '' && request.mode === 'cors'
+    const hasProof = isManual || !needsProof
     const tried = new Set<string>()
     let reason: unknown
     for (;;) {
       const instance = await pool.next(tried, request.signal)
       if (!instance) throw noInstance(pool, tried, reason)
       url.host = instance.host
+      const body = fixed ?? upload?.fromStart() ?? request.clone().body
+      const sent = { ...fields, body, signal, duplex: 'half' } as RequestInit
+      let response: Response
       try {
-        const body = fixed ?? upload?.fromStart() ?? request.clone().body
-        return await fetch(url, { ...fields, body, signal, duplex: 'half' } as RequestInit)
+        response = await fetch(url, isManual ? { ...sent, redirect: 'manual' } : sent)
       } catch (error) {
         request.signal.throwIfAborted()
         const { cause } = error as { readonly cause?: Parameters<typeof isUnsent>[0] }
-        if (upload?.isGone || (!repeatable.has(request.method) && !isUnsent(cause))) throw error
+        if (upload?.isGone || !(isRepeatable || (hasProof && isUnsent(cause)))) throw error
         reason = error
         tried.add(instance.host)
         pool.rest(instance.host)
+        continue
       }
+      return isManual ? followRedirect(response, sent) : response
     }
   }
 }

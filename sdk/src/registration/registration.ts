@@ -8,6 +8,7 @@ import { ownAddress } from './address.ts'
 import { checkOf, intervalMs, type CheckOption } from './check.ts'
 import { closeServer, listeningAddress, sendClientsAway, watchUnused, type ServerLike } from './drain.ts'
 import { onStop } from './signals.ts'
+import { Workers } from './workers.ts'
 
 export interface ServiceOptions {
   readonly name: string
@@ -41,6 +42,8 @@ export interface ServiceOptions {
 
 /** How long a stopping service waits for its agent, which may be gone. */
 const requestTimeoutMs = 5_000
+/** How long busy connections get to move to another worker. PM2 kills a worker after 1.6 s. */
+const handOverMsMax = 500
 const leaving = 'the service is shutting down'
 
 export class Registration {
@@ -59,6 +62,9 @@ export class Registration {
   #registeredWith: string | undefined
   #forget = (): void => {}
   readonly #endUnused: () => void
+  readonly #workers: Workers
+  /** Other workers keep serving the instance. */
+  #isHandedOver = false
 
   static async create(client: Client, options: ServiceOptions): Promise<Registration> {
     const { name, server } = options
@@ -67,9 +73,22 @@ export class Registration {
     const port = options.port || listens?.port
     if (port === undefined)
       throw new TypeError(`the service ${name} needs a port, or the server that listens on it`)
-    const address = options.address ?? (await ownAddress(client, listens?.address))
-    const registration = new Registration(client, { options, address, port })
-    await registration.#register()
+    // Before any request, because a process manager stops the old worker as soon as the new one listens.
+    const workers = new Workers([
+      client.http.target.address,
+      options.id ?? [name, options.address ?? listens?.address],
+      port,
+    ])
+    await workers.join()
+    let registration: Registration
+    try {
+      const address = options.address ?? (await ownAddress(client, listens?.address))
+      registration = new Registration(client, { options, address, port }, workers)
+      await registration.#register()
+    } catch (error) {
+      workers.leave()
+      throw error
+    }
     registration.#kept = registration.#keep()
     void registration.#keepReporting()
     if (options.signals ?? server !== undefined) registration.#forget = onStop(() => registration.close())
@@ -83,7 +102,9 @@ export class Registration {
       address,
       port,
     }: { readonly options: ServiceOptions; readonly address: string; readonly port: number },
+    workers: Workers,
   ) {
+    this.#workers = workers
     this.#client = client
     this.#options = options
     this.#endUnused = options.server ? watchUnused(options.server) : () => {}
@@ -106,13 +127,24 @@ export class Registration {
   async #close(): Promise<void> {
     const { server, closesServer = true, finishMs = 30_000 } = this.#options
     if (server) await this.retire()
-    if (server && closesServer) await closeServer(server, finishMs, this.#endUnused)
+    const closed = server && closesServer ? closeServer(server, finishMs, this.#endUnused) : undefined
+    // Any earlier, gRPC's health service would fail the check that the workers share.
+    if (closed && this.#isHandedOver) server?.sendClientsAway?.()
+    await closed
     this.#end.abort()
     // The background loop may be re-registering the service.
     await this.#kept
-    const signal = AbortSignal.timeout(requestTimeoutMs)
-    await this.#client.agent.deregisterService(this.id, { signal }).catch(this.#client.problem)
+    if (!this.#isHandedOver && !(await this.#workers.othersRemain())) await this.#deregister()
     this.#forget()
+  }
+
+  async #deregister(): Promise<void> {
+    try {
+      await this.#client.agent.deregisterService(this.id, { signal: AbortSignal.timeout(requestTimeoutMs) })
+    } catch (error) {
+      // Workers that stop together may each be the last.
+      if (!(error instanceof ApiError && error.status === 404)) this.#client.problem(error)
+    }
   }
 
   /** The first step of `close`: clients learn that they should use other instances, and get time to do so. */
@@ -123,11 +155,26 @@ export class Registration {
   async #retire(): Promise<void> {
     const { server, drainMs = 2_000 } = this.#options
     this.#end.abort()
+    this.#isHandedOver = await this.#workers.othersRemain()
+    if (this.#isHandedOver) {
+      if (server && !server.sendClientsAway) sendClientsAway(server)
+      return pause(Math.min(drainMs, handOverMsMax))
+    }
     if (server) sendClientsAway(server)
     const { agent } = this.#client
     const options = { reason: leaving, signal: AbortSignal.timeout(requestTimeoutMs) }
     await agent.setServiceMaintenance(this.id, true, options).catch(this.#client.problem)
+    // A worker that has started meanwhile may have looked for this mark too early.
+    if (await this.#workers.othersRemain())
+      await this.#endDrain(AbortSignal.timeout(requestTimeoutMs)).catch(this.#client.problem)
     await pause(drainMs)
+  }
+
+  /** Leaves an operator's maintenance alone. */
+  async #endDrain(signal: AbortSignal): Promise<void> {
+    const { agent } = this.#client
+    const mark = (await agent.checks({ signal }))[`_service_maintenance:${this.id}`]
+    if (mark?.Notes === leaving) await agent.setServiceMaintenance(this.id, false, { signal })
   }
 
   async #register(): Promise<void> {
@@ -136,8 +183,7 @@ export class Registration {
     await agent.registerService(this.#service, { replaceChecks: true })
     this.#registeredWith = token
     // An earlier process with the same ID may have exited before it could deregister.
-    const old = (await agent.checks())[`_service_maintenance:${this.id}`]
-    if (old?.Notes === leaving && !this.#end.signal.aborted) await agent.setServiceMaintenance(this.id, false)
+    await this.#endDrain(this.#end.signal)
     await this.#reportHealth({ unref: false })
   }
 

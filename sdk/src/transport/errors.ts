@@ -50,7 +50,7 @@ interface SystemError {
 
 /** Whether a system error means that nothing was sent. A host can also become unreachable during a request. */
 export const isUnsent = ({ code = '', syscall = '' }: SystemError = {}): boolean =>
-  unsent.has(code) && !/^(read|write)/.test(syscall)
+  syscall === 'connect' || (unsent.has(code) && !/^(read|write)/.test(syscall))
 
 const unsent = new Set([
   'ECONNREFUSED',
@@ -60,6 +60,7 @@ const unsent = new Set([
   'ENETUNREACH',
   'EADDRNOTAVAIL',
   'ENOENT',
+  'UND_ERR_CONNECT_TIMEOUT',
 ])
 
 /** Recognises errors by their text, for Consul and Proconsul 0.1.0. */
