@@ -33,7 +33,7 @@ export function statsOf(sources: StatsSources): Readonly<Record<string, Section>
     ...(conditions.length > 0 && { conditions: Object.fromEntries(conditions) }),
     consul: {
       server: String(config.server),
-      known_servers: String(pools.lan.members().filter(({ tags }) => tags['role'] === 'consul').length),
+      known_servers: String(knownServers(pools)),
       ...(status && { leader: String(status.role === 'Leader'), leader_addr: status.leaderAddress ?? '' }),
     },
     ...(disk?.freeBytes !== undefined && { disk: diskSection(disk) }),
@@ -49,6 +49,11 @@ export function statsOf(sources: StatsSources): Readonly<Record<string, Section>
     ...(pools.wan && { serf_wan: pools.wan.stats() }),
     ...(certificates.expiresMs !== undefined && { tls: tlsSection(certificates) }),
   }
+}
+
+/** Monitoring scripts alert when this is 0. */
+function knownServers({ lan }: Pools): number {
+  return lan.members().filter(({ tags, status }) => tags['role'] === 'consul' && status === 'alive').length
 }
 
 function quotaSection({ usedBytes, bytes }: ReturnType<OwnServer['quota']>): Section {

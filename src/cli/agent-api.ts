@@ -240,10 +240,10 @@ function tokenOf(
   { token, 'token-file': file }: AgentApiOptions['flags'],
   environment: AgentApiOptions['environment'],
 ) {
-  if (file) return readToken(file)
-  if (token) return token
   const { CONSUL_HTTP_TOKEN_FILE: defaultFile, CONSUL_HTTP_TOKEN: usual } = environment
-  return defaultFile ? readToken(defaultFile) : usual
+  // An empty file counts as absent, as in Consul.
+  if (file) return readToken(file) || token || usual
+  return token || (defaultFile && readToken(defaultFile)) || usual
 }
 
 const readToken = oncePerPipe((file): string => {

@@ -6,6 +6,8 @@ export interface CliEnvironment {
   /** The program name as typed: `proconsul` or `consul`. */
   readonly program: string
   readonly environment: Readonly<Record<string, string | undefined>>
+  /** The arguments that were not UTF-8, by their garbled text, with their bytes if the system reveals them. */
+  readonly binaryArguments?: ReadonlyMap<string, Buffer | undefined>
   /** Writes data to stdout, unmodified. */
   print(data: string | Uint8Array): void
   /** Writes a line to stderr. */

@@ -2,6 +2,13 @@
 import { buffer } from 'node:stream/consumers'
 import { readLater, setAside } from '../base/application-variables.ts'
 import { flushLogs, flushLogsSync } from '../base/files/line-writer.ts'
+import {
+  binaryArguments,
+  completeWriter,
+  correctHeapLimit,
+  mayBeUnderNohup,
+  nameProcess,
+} from './own-process.ts'
 import { startProgram } from './program.ts'
 import { runCommandLine } from './run.ts'
 import { openOutput } from '../log/standard-output.ts'
@@ -9,6 +16,8 @@ import type { CliEnvironment } from './environment.ts'
 import { system } from '../base/system/system.ts'
 import { signalsOf } from './signals.ts'
 
+nameProcess(process.env.PROCONSUL_INVOKED_AS || 'proconsul')
+if (process.argv[2] === 'agent') correctHeapLimit()
 setAside(process.env, readLater)
 // Node.js has already opened our compile cache, and child processes must not write to it.
 delete process.env['NODE_COMPILE_CACHE']
@@ -26,7 +35,7 @@ const flushMsMax = 2_000
 const outputTo = (
   stream: typeof process.stdout | typeof process.stderr,
   name: string,
-): CliEnvironment['print'] => (isAgent ? openOutput(stream, name) : (data) => void stream.write(data))
+): CliEnvironment['print'] => (isAgent ? openOutput(stream, name) : completeWriter(stream))
 const print = outputTo(process.stdout, 'the standard output')
 const printError = outputTo(process.stderr, 'the standard error')
 if (isAgent) process.on('exit', flushLogsSync)
@@ -34,6 +43,7 @@ if (isAgent) process.on('exit', flushLogsSync)
 const cli: CliEnvironment = {
   program: process.env.PROCONSUL_INVOKED_AS === 'consul' ? 'consul' : 'proconsul',
   environment: process.env,
+  binaryArguments: binaryArguments(process.argv.slice(2)),
   print,
   printError: (line) => printError(`${line}\n`),
   readInput: () => buffer(process.stdin),
@@ -55,7 +65,8 @@ const cli: CliEnvironment = {
     write: async (dataDir, servers) => (await import('../boot-server.ts')).writePeersFile(dataDir, servers),
   },
   startProgram,
-  ...signalsOf(process, system),
+  // An agent survives SIGHUP anyway, and reloads.
+  ...signalsOf(process, system, { ignoresHangup: process.argv[2] !== 'agent' && mayBeUnderNohup() }),
 }
 
 /** If `lock` exited, its program would continue without the lock. */
@@ -63,8 +74,9 @@ const survivesOutput = isAgent || process.argv[2] === 'lock'
 
 process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
   if (survivesOutput) return
-  // `proconsul kv get -recurse | head` closes the pipe early, which is not an error.
-  if (code === 'EPIPE') process.exit(0)
+  // `proconsul kv get -recurse | head` closes the pipe early, which is not an error. The command must still finish its
+  // writes, and only `monitor` would never end.
+  if (code === 'EPIPE') return process.argv[2] === 'monitor' ? process.exit(0) : undefined
   cli.printError(`Error writing the output: ${message}`)
   process.exit(1)
 })
@@ -76,6 +88,6 @@ if (isAgent) {
   process.exit(exitCode)
 }
 // Written data may still be in transit to a slow pipe, or fail, which changes the exit code; see above.
-process.stdout.write('', (error) => {
-  if (!error || survivesOutput) process.exit(exitCode)
+process.stdout.write('', (error?: NodeJS.ErrnoException | null) => {
+  if (!error || error.code === 'EPIPE' || survivesOutput) process.exit(exitCode)
 })

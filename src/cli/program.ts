@@ -1,6 +1,8 @@
 import type { ChildProcess } from 'node:child_process'
+import { isatty } from 'node:tty'
 import type { CliEnvironment } from './environment.ts'
 import { system } from '../base/system/system.ts'
+import { markVariable, ProcessTree } from './process-tree.ts'
 
 export interface Program {
   readonly command: string
@@ -18,8 +20,12 @@ export interface RunningProgram {
   readonly pid: number | undefined
   /** Undefined after success, otherwise the reason of the failure. */
   readonly ended: Promise<string | undefined>
-  /** Also signals its descendants, unless it reads our input. Does nothing if the program has exited. */
+  /** SIGTERM and SIGKILL reach all its descendants. Other signals reach its process group, or only itself if it reads our input. */
   signal(name: NodeJS.Signals): void
+  /** Whether it or any of its descendants is running. */
+  isRunning(): boolean
+  /** Whether it died of a signal. */
+  wasKilled(): boolean
 }
 
 interface SpawnSettings {
@@ -46,7 +52,7 @@ const passedSignals = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const
 export async function passSignals(
   cli: Pick<CliEnvironment, 'nextStop' | 'onSignal'>,
   running: () => RunningProgram | undefined,
-  stop: () => void,
+  stop: (passed?: NodeJS.Signals) => void,
 ): Promise<never> {
   for (const name of passedSignals) {
     cli.onSignal(name, () => {
@@ -57,7 +63,7 @@ export async function passSignals(
   }
   for (;;) {
     const name = await cli.nextStop()
-    stop()
+    stop(name)
     running()?.signal(name)
   }
 }
@@ -65,24 +71,41 @@ export async function passSignals(
 /** Inherits our standard output and error. */
 export function startProgram(program: Program): RunningProgram {
   try {
-    return follow(spawnProgram(program), program)
+    const mark = program.withInput && hasTerminal() ? crypto.randomUUID() : undefined
+    return follow(spawnProgram(program, mark), program, mark)
   } catch (error) {
-    return { pid: undefined, ended: Promise.resolve(notStarted(error as Error)), signal: () => {} }
+    return {
+      pid: undefined,
+      ended: Promise.resolve(notStarted(error as Error)),
+      signal: () => {},
+      isRunning: () => false,
+      wasKilled: () => false,
+    }
   }
 }
 
 const notStarted = ({ message }: Error): string => `it could not be started: ${message}`
 
-function spawnProgram({ command, args, environment, withInput, input }: Program): ChildProcess {
+const hasTerminal = (): boolean => [0, 1, 2].some((descriptor) => isatty(descriptor))
+
+/** `mark` is set if the program must stay in our process group. */
+function spawnProgram(
+  { command, args, environment, withInput, input }: Program,
+  mark: string | undefined,
+): ChildProcess {
   return system.programs.spawn([command, ...args], {
-    env: { ...process.env, ...environment },
+    env: { ...process.env, ...environment, ...(mark && { [markVariable]: mark }) },
     stdio: [input !== undefined ? 'pipe' : withInput ? 'inherit' : 'ignore', 'inherit', 'inherit'],
     // A process group can be terminated as a whole, but cannot read from the terminal.
-    detached: !withInput,
+    detached: !mark,
   })
 }
 
-function follow(child: ChildProcess, { withInput, input }: Program): RunningProgram {
+function follow(
+  child: ChildProcess,
+  { withInput, input }: Program,
+  mark: string | undefined,
+): RunningProgram {
   // Many programs exit before they have read all of their input.
   child.stdin?.on('error', () => {})
   child.stdin?.end(input)
@@ -93,15 +116,31 @@ function follow(child: ChildProcess, { withInput, input }: Program): RunningProg
       else resolve(signal === null ? `exit status ${code}` : `signal: ${signal}`)
     })
   })
+  const tree = new ProcessTree(child, mark)
+  const hasExited = (): boolean => child.exitCode !== null || child.signalCode !== null
   return {
     pid: child.pid,
     ended,
+    isRunning: () => tree.scan().length > 0 || !hasExited(),
+    wasKilled: () => child.signalCode !== null,
     signal(name) {
-      try {
-        system.programs.signal(child, name, withInput ? 'process' : 'group')
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
-      }
+      // Any signal may end a parent, so the scan comes first.
+      const members = tree.scan()
+      const isForAll = name === 'SIGTERM' || name === 'SIGKILL'
+      const toGroup = !mark && (isForAll || !withInput)
+      if (toGroup || !hasExited())
+        ifPossible(() => system.programs.signal(child, name, toGroup ? 'group' : 'process'))
+      for (const { pid, group } of isForAll ? members : [])
+        if ((toGroup ? group : pid) !== child.pid) ifPossible(() => process.kill(pid, name))
     },
+  }
+}
+
+/** The process may have exited, or belong to another user, as under sudo. */
+function ifPossible(signal: () => void): void {
+  try {
+    signal()
+  } catch (error) {
+    if (!['ESRCH', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
   }
 }

@@ -12,6 +12,7 @@ export async function runCommandLine(typed: readonly string[], cli: CliEnvironme
   const name = findCommand(argv)
   if (name === undefined) return overview(argv, cli)
   try {
+    refuseGarbled(name, argv, cli)
     const command = await commandTable[name]?.load()
     const outcome = await command?.run(argv.slice(name.split(' ').length), cli)
     if (outcome !== 'help') return outcome ?? 0
@@ -22,6 +23,17 @@ export async function runCommandLine(typed: readonly string[], cli: CliEnvironme
     cli.printError(error.message)
     return error.exitCode
   }
+}
+
+/** Only the value of `kv put` keeps its bytes. An agent must keep starting with the flags that it has always had. */
+function refuseGarbled(name: string, argv: readonly string[], { binaryArguments }: CliEnvironment): void {
+  const isValue = (text: string, at: number): boolean =>
+    name === 'kv put' && at === argv.length - 1 && binaryArguments?.get(text) !== undefined
+  const at = argv.findIndex((text, place) => binaryArguments?.has(text) && !isValue(text, place))
+  if (at >= 0 && name !== 'agent')
+    throw new CliError(
+      `Argument ${at + 1} is not valid UTF-8; convert it with iconv, or pass the data in a file`,
+    )
 }
 
 /** Translates Consul's command aliases. */

@@ -5,13 +5,16 @@ import type { CliEnvironment } from './environment.ts'
 export function signalsOf(
   source: Pick<NodeJS.EventEmitter, 'on' | 'once'>,
   { stopSignals }: Pick<System, 'stopSignals'>,
+  { ignoresHangup = false } = {},
 ): Pick<CliEnvironment, 'nextStop' | 'onSignal'> {
+  if (ignoresHangup) source.on('SIGHUP', () => {})
   return {
     nextStop: () =>
       new Promise((resolve) => {
         for (const [name, meaning] of Object.entries(stopSignals)) source.once(name, () => resolve(meaning))
       }),
     onSignal(name, run) {
+      if (name === 'SIGHUP' && ignoresHangup) return
       // On Windows, SIGHUP means that the console is closing, not that the agent should reload.
       if (!(name in stopSignals)) source.on(name, run)
     },

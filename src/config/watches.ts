@@ -6,7 +6,9 @@ import { setting } from './setting.ts'
 import { isObject, type Block } from './values.ts'
 
 /** The data to follow. Each type corresponds to one endpoint of the HTTP API, which is queried repeatedly. */
-export type Subject =
+export type Subject = Endpoint & { readonly filter?: string }
+
+type Endpoint =
   | { readonly type: 'key'; readonly key: string }
   | { readonly type: 'keyprefix'; readonly prefix: string }
   | { readonly type: 'services' | 'nodes' | 'connect_roots' }
@@ -52,10 +54,10 @@ type Json = Readonly<Record<string, unknown>>
 const fieldsOf = {
   key: ['key'],
   keyprefix: ['prefix'],
-  services: [],
-  nodes: [],
-  service: ['service', 'tag', 'passingonly'],
-  checks: ['service', 'state'],
+  services: ['filter'],
+  nodes: ['filter'],
+  service: ['service', 'tag', 'passingonly', 'filter'],
+  checks: ['service', 'state', 'filter'],
   event: ['name'],
   connect_roots: [],
   connect_leaf: ['service'],
@@ -88,7 +90,8 @@ export function readWatch(json: Json): Watch {
 export function readSubject(json: Json): Subject {
   const type = typeOf(json)
   refuseUnknownFields(json, [...commonFields, ...fieldsOf[type]])
-  return subjectOf(type, json)
+  const filter = text(json, 'filter')
+  return { ...subjectOf(type, json), ...(filter && { filter }) }
 }
 
 export function refuseUnknownFields(json: Json, known: readonly string[]): void {

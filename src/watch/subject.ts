@@ -9,6 +9,7 @@ export type WatchQuery = Pick<Watch, 'subject' | 'datacenter' | 'stale'>
 export function targetOf({ subject, datacenter, stale }: WatchQuery): string {
   const [path, ...flags] = requestOf(subject)
   const query = [...flags]
+  if (subject.filter) query.push(`filter=${encodeURIComponent(subject.filter)}`)
   if (datacenter !== undefined) query.push(`dc=${encodeURIComponent(datacenter)}`)
   if (stale) query.push('stale')
   return query.length > 0 ? `${path}?${query.join('&')}` : path

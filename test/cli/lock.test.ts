@@ -54,6 +54,7 @@ afterEach(async () => {
 class FakeProgram {
   readonly program: Program
   readonly signals: string[] = []
+  #isRunning = true
   readonly #ended = Promise.withResolvers<string | undefined>()
 
   constructor(program: Program) {
@@ -61,6 +62,7 @@ class FakeProgram {
   }
 
   end(fault?: string): void {
+    this.#isRunning = false
     this.#ended.resolve(fault)
   }
 
@@ -69,7 +71,13 @@ class FakeProgram {
       this.signals.push(name)
       this.end(`signal: ${name}`)
     }
-    return { pid: 7, ended: this.#ended.promise, signal }
+    return {
+      pid: 7,
+      ended: this.#ended.promise,
+      signal,
+      isRunning: () => this.#isRunning,
+      wasKilled: () => false,
+    }
   }
 }
 

@@ -1,7 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { fromPs, ownProcess } from '../../src/base/system/process-table.ts'
 import { startProgram } from '../../src/cli/program.ts'
 import { eventually } from '../support/eventually.ts'
 
@@ -33,6 +34,10 @@ test('a signal reaches all that the program started', async () => {
   expect(await program.ended).toBe('signal: SIGTERM')
   await eventually('the child is gone', () => !isThere(pid))
   program.signal('SIGKILL')
+})
+
+test.runIf(existsSync('/bin/ps'))('ps, which macOS relies on, agrees about this process', () => {
+  expect(fromPs('-A')).toContainEqual({ ...ownProcess(), identity: expect.stringMatching(/\d:\d/) })
 })
 
 /** Whoever is dead and not yet buried does not count. */

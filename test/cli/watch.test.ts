@@ -1,6 +1,6 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { CliEnvironment } from '../../src/cli/environment.ts'
 import { runWith } from './fake-environment.ts'
 
@@ -26,4 +26,18 @@ test('a watch whose terminal closes while nothing runs ends', async () => {
     agent.closeAllConnections()
     agent.close()
   }
+})
+
+test.each([
+  ['Permission denied: token lacks agent:read', 0],
+  ['ACL not found', 1],
+])('a watch needs a known token, but no permission for the agent: %s', async (refusal, code) => {
+  const agent = createServer(({ url }, response) => {
+    if (url === '/v1/agent/self') response.writeHead(403).end(refusal)
+    else response.writeHead(200, { 'X-Consul-Index': '1' }).end('[]')
+  })
+  await new Promise<void>((resolve) => agent.listen(0, '127.0.15.1', resolve))
+  onTestFinished(() => agent.close().closeAllConnections())
+  const address = `-http-addr=127.0.15.1:${(agent.address() as AddressInfo).port}`
+  expect(await runWith(['watch', address, '-type=nodes'])).toMatchObject({ code })
 })

@@ -46,6 +46,8 @@ export const kvPut = agentCommand({
     const [key = '', data] = args
     if (key === '') throw new CliError('Error! Missing KEY argument')
     if (args.length > 2) throw new CliError(`Error! Too many arguments (expected 1 or 2, got ${args.length})`)
+    if (cli.binaryArguments?.has(key))
+      throw new CliError(`Error! The key ${key} is not valid UTF-8; convert it with iconv`)
     if (key.startsWith('/')) {
       throw new CliError(`Error! Failed writing data: Invalid key. Key must not begin with a '/': ${key}`)
     }
@@ -89,7 +91,7 @@ export function flagsAndExpiry(flags: string | undefined, expire: string | undef
 /** The argument itself, the content of a `@FILE`, or standard input for `-`. */
 export async function readValue(data: string | undefined, cli: CliEnvironment): Promise<Buffer> {
   if (data === '-') return cli.readInput()
-  if (!data?.startsWith('@')) return Buffer.from(data ?? '')
+  if (!data?.startsWith('@')) return cli.binaryArguments?.get(data ?? '') ?? Buffer.from(data ?? '')
   try {
     return readFileSync(data.slice(1))
   } catch (error) {

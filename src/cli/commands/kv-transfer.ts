@@ -60,11 +60,9 @@ export const kvImport = agentCommand({
     if (args.length > 1) throw new CliError(`Error! Too many arguments (expected 1, got ${args.length})`)
     const entries = readEntries(await readValue(data, cli), data)
     // All entries are validated before the first is written.
-    const decoded = entries.map((entry) => ({ ...entry, value: decode(entry) }))
-    const prefix = flags.prefix ? `${flags.prefix.replace(/\/$/, '')}/` : ''
-    for (const { key } of decoded) await checkName(api, prefix + key)
-    const write = async ({ key, flags: number, value, expire }: Decoded): Promise<string> => {
-      const name = prefix + key
+    const decoded = withPrefix(entries, flags.prefix).map((entry) => ({ ...entry, value: decode(entry) }))
+    for (const { key } of decoded) await checkName(api, key)
+    const write = async ({ key: name, flags: number, value, expire }: Decoded): Promise<string> => {
       const query = flagsAndExpiry(String(number), expire)
       const answer = await sendFor(name, api, 'PUT', { query, body: value })
       if (answer !== 'true') throw new CliError(`${errorPrefix} for key ${name}`)
@@ -79,6 +77,22 @@ export const kvImport = agentCommand({
     }
   },
 })
+
+/** Joins prefix and key with exactly one slash. */
+function withPrefix(entries: readonly Entry[], prefix: string | undefined): readonly Entry[] {
+  if (!prefix) return entries
+  const sources = new Map<string, string>()
+  return entries.map((entry) => {
+    const key = `${prefix.replace(/\/+$/, '')}/${entry.key.replace(/^\/+/, '')}`
+    const other = sources.get(key) ?? entry.key
+    if (other !== entry.key)
+      throw new CliError(
+        `Error! The keys ${other} and ${entry.key} would both become ${key}; rename one of them; nothing was written`,
+      )
+    sources.set(key, entry.key)
+    return { ...entry, key }
+  })
+}
 
 type Decoded = Omit<Entry, 'value'> & { readonly value: Buffer }
 

@@ -18,6 +18,9 @@ import type { CliEnvironment } from '../environment.ts'
 const defaultTtlMs = 15_000
 /** How long the child may take to exit before it is killed. At most the TTL, because the session expires after twice the TTL. */
 const graceMsMax = 5_000
+const killMsMax = 1_000
+/** No event reports the exit of a process that is not our child. */
+const pollMs = 50
 
 export const lock = agentCommand({
   purpose: 'Runs a program while holding a lock, and terminates it if the lock is lost.',
@@ -144,7 +147,7 @@ class LockRunner {
   /** Resolves with whether the child failed. Throws a `CliError` if it did not run, or was terminated early. */
   async run(): Promise<boolean> {
     const { api, contest, name, terms } = this.#plan
-    const stop = (): void => this.#stop.abort()
+    const stop = (passed?: NodeJS.Signals): void => this.#stop.abort(passed)
     void passSignals(this.#plan.cli, () => this.#program, stop)
     this.#report(contest.title)
     const session = await HeldSession.create(api, { name, behavior: contest.behavior, ...terms })
@@ -198,6 +201,9 @@ class LockRunner {
     if (outcome === 'lost' || outcome === 'stopped') {
       this.#report(outcome === 'lost' ? 'Lock lost, killing child' : 'Shutdown triggered, killing child')
       await this.#end(running, graceMs)
+    } else if (running.wasKilled() && running.isRunning()) {
+      // Only a shell in front of the program may have died.
+      await this.#end(running, graceMs)
     }
     return outcome
   }
@@ -210,12 +216,20 @@ class LockRunner {
 
   async #end(running: RunningProgram, graceMs: number): Promise<void> {
     this.#report(`Terminating child pid ${running.pid}`)
-    running.signal('SIGTERM')
-    const ended = new AbortController()
-    void running.ended.then(() => ended.abort())
-    await pause(graceMs, ended.signal)
-    // Processes that it started may still be running.
+    // Many programs take a second signal as a demand to skip their cleanup.
+    if (this.#stop.signal.reason !== 'SIGTERM') running.signal('SIGTERM')
+    const grace = AbortSignal.timeout(Math.ceil(graceMs))
+    while (!grace.aborted && running.isRunning()) await pause(pollMs, grace)
+    const killing = AbortSignal.timeout(killMsMax)
     running.signal('SIGKILL')
+    while (!killing.aborted && running.isRunning()) {
+      await pause(pollMs, killing)
+      running.signal('SIGKILL')
+    }
+    if (running.isRunning())
+      this.#plan.cli.printError(
+        'Warning: a process of the program could not be killed; it may belong to another user',
+      )
     await running.ended
     this.#report('Child terminated')
   }

@@ -35,6 +35,11 @@ export const servicesRegister = agentCommand({
       help: 'Address of the service (default: the address of the node)',
     },
     port: { kind: 'number', value: 'PORT', help: 'Port of the service' },
+    socket: {
+      kind: 'text',
+      value: 'PATH',
+      help: 'Unix socket of the service, instead of -address and -port',
+    },
     'named-port': {
       kind: 'list',
       value: 'NAME=PORT',
@@ -62,6 +67,7 @@ export const servicesRegister = agentCommand({
       Kind: flags.kind,
       Address: flags.address,
       Port: flags.port,
+      SocketPath: flags.socket,
       Ports: flags['named-port']?.map(namedPort),
       Tags: flags.tag,
       Meta: flags.meta && Object.fromEntries(flags.meta.map((pair) => splitPair('meta', pair))),

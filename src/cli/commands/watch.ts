@@ -35,6 +35,11 @@ const subjectFlags = {
   passingonly: { kind: 'text', value: 'true|false', help: 'Only healthy instances, for type service' },
   state: { kind: 'text', value: 'STATE', help: 'Only checks in this state, for type checks' },
   name: { kind: 'text', value: 'NAME', help: 'Only events with this name, for type event' },
+  filter: {
+    kind: 'text',
+    value: 'EXPRESSION',
+    help: 'Only results that match this filter, for types services, nodes, service and checks',
+  },
 } as const
 
 export const watch = agentCommand({
@@ -56,18 +61,39 @@ export const watch = agentCommand({
   async run({ flags, args, api, cli }) {
     // The API client adds the datacenter and staleness to every request.
     const query = { subject: subjectFrom(flags), datacenter: undefined, stale: false }
-    await api.get('/v1/agent/self')
+    await expectAgent(api)
     const handlers = new Handlers(cli, args, flags.shell ?? true)
     return handlers.follow(query, api)
   },
 })
 
+/** A wrong address or an unknown token fails at once. The token needs no permission for the agent itself. */
+async function expectAgent(api: AgentApi): Promise<void> {
+  const { status, body } = await api.send('GET', '/v1/agent/self', { accept: 403 })
+  if (status === 200) api.read(body)
+  // Consul sends no error codes.
+  else if (!body.includes('Permission denied'))
+    throw new CliError(
+      `Error querying Consul agent: Unexpected response code: 403 (${body.toString().trim()})`,
+    )
+}
+
 function subjectFrom(flags: FlagValues<typeof subjectFlags>): Subject {
-  const { type, key, prefix, service, tag, passingonly, state, name } = flags
+  const { type, key, prefix, service, tag, passingonly, state, name, filter } = flags
   if (passingonly !== undefined && !/^(1|0|t|f|true|false)$/i.test(passingonly)) {
     throw new CliError(`-passingonly=${passingonly}: expected true or false`)
   }
-  const watchFields = { type, key, prefix, service, tag, state, name, service_id: flags['service-id'] }
+  const watchFields = {
+    type,
+    key,
+    prefix,
+    service,
+    tag,
+    state,
+    name,
+    filter,
+    service_id: flags['service-id'],
+  }
   const given = Object.entries(watchFields).filter(([, value]) => value !== undefined)
   const passing = passingonly !== undefined && { passingonly: /^(1|t|true)$/i.test(passingonly) }
   try {
