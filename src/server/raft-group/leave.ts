@@ -1,4 +1,4 @@
-/** An operator's `leave`. The leader removes one server at a time, so two that leave at once cannot both count on the other. */
+/** An operator's `leave`. The leader demotes one server at a time, so two that leave at once cannot both count on the other. */
 import { publishTag, stoppingTag } from '../../agent/membership/tags.ts'
 import { failure } from '../../base/failure.ts'
 import { gates } from '../../base/format-level.ts'
@@ -25,22 +25,22 @@ export async function prepareLeave(parts: LeaveParts, pool: LanPool, force: bool
   if (parts.state.formatLevel < gates.leaveByLeader) return
   await announceStop(parts, pool, 'retires')
   try {
-    await untilRemoved(parts)
+    await untilDemoted(parts)
   } catch (error) {
-    // A leader that removes this server just now will add it again.
+    // A leader that demotes this server just now will promote it again.
     if (pool.self().tags[stoppingTag] === 'retires') publishTag(pool, stoppingTag, undefined)
     throw error
   }
 }
 
-async function untilRemoved(parts: LeaveParts): Promise<void> {
+async function untilDemoted(parts: LeaveParts): Promise<void> {
   const { raft, servers, clock, log } = parts
   const untilMs = clock.nowMs() + handoverMsMax
   while (votes(raft.status().id, raft.status().configuration)) {
     if (clock.nowMs() >= untilMs) throw failure('agent.leave-unconfirmed')
     // The leader may have let another server go first.
     await refuseLoss(parts)
-    // A leader never removes itself.
+    // A leader never demotes itself.
     await resign(raft, servers, log)
     await statusChange(parts, { limitMs: lookEveryMs })
   }

@@ -38,7 +38,7 @@ export const silentMsMax = 2_000
 /** The next change; undefined if none is needed. */
 export function nextChange(view: GroupView): GroupChange | undefined {
   const group = new Group(view)
-  return group.move() ?? group.remove() ?? group.admit() ?? group.promote()
+  return group.move() ?? group.remove() ?? group.demote() ?? group.admit() ?? group.promote()
 }
 
 /** The state of the group at one time, combined with gossip. */
@@ -87,6 +87,16 @@ class Group {
     return useless && this.#without(useless, 'failed and reduces the failure tolerance')
   }
 
+  /** A server that an operator retires keeps receiving the log, so it can serve its requests until it has left the gossip pool. */
+  demote(): GroupChange | undefined {
+    const { self, configuration } = this.#view
+    const retiring = this.#voters.find(
+      ({ id }) =>
+        id !== self && this.#stoppingOf(id) === 'retires' && canDoWithout(id, configuration, this.#responds),
+    )
+    return retiring && this.#replace({ ...retiring, voter: false }, 'gives up its vote in order to leave')
+  }
+
   admit(): GroupChange | undefined {
     const [newcomer] = this.#newcomers
     if (!newcomer) return undefined
@@ -130,7 +140,6 @@ class Group {
   #mayLeave(id: ServerId): boolean {
     const { configuration } = this.#view
     const responds = this.#responds
-    if (this.#stoppingOf(id) === 'retires') return canDoWithout(id, configuration, responds)
     const isShutdown = this.#voters.every((voter) => !responds(voter.id) || this.#stoppingOf(voter.id))
     return (
       this.#known.get(id)?.stopping === 'leaves' &&

@@ -333,3 +333,15 @@ describe('servers that stop', () => {
     expect(awaitedBeforeStop({ ...view, configuration: { servers: voters(group) } })).toBe(expected)
   })
 })
+
+test('of two servers that retire together one loses its vote, and keeps the log until it has left', () => {
+  const retiring = (id: string) => member(id, { stopping: 'retires' })
+  const demoted = [voter('a'), nonVoter('b'), voter('c')]
+  expect(next(three, [member('a'), retiring('b'), retiring('c')])).toEqual(demoted)
+  expect(next(demoted, [member('a'), retiring('b'), retiring('c')])).toBeUndefined()
+  expect(next(demoted, [member('a'), member('b', { status: 'left' }), member('c')])).toEqual([
+    voter('a'),
+    voter('c'),
+  ])
+  expect(next(demoted, [member('a'), member('b'), member('c')])).toEqual(three)
+})
