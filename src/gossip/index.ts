@@ -20,3 +20,4 @@ export type {
 } from './ports.ts'
 export { restartGraceMs } from './core/restart.ts'
 export { addressFilter } from './driver/address-filter.ts'
+export { smallPoolMax } from './core/scaling.ts'

@@ -101,7 +101,7 @@ export const noDigest = { reading: 'reading', unusable: 'unusable' } as const
 
 /**
  * Proconsul-only tag: a server is about to stop. With `stays`, it remains in the Raft group. `leaves` asks the leader to remove it after
- * a signal, and `retires` after an operator's `leave`.
+ * a signal, and `retires` to take its vote after an operator's `leave`.
  */
 export const stoppingTag = 'stopping'
 
@@ -265,8 +265,8 @@ export function refuseUnion(theirs: Members, ours: Members, isNeeded = false): s
 
 /** In a merged pool, Consul agents would send each request to one cluster or the other. */
 function refuseOtherCluster(theirs: Members, ours: Members): string | undefined {
-  const known = ours.flatMap(({ tags }) => tags[clusterTag] ?? [])
   const servers = theirs.flatMap(({ name, tags: { [clusterTag]: id } }) => (id ? [{ name, id }] : []))
+  const known = servers.length === 0 ? [] : ours.flatMap(({ tags }) => tags[clusterTag] ?? [])
   const [[here], [foreign]] = [known, servers]
   if (here === undefined || !foreign || servers.some(({ id }) => known.includes(id))) return undefined
   return `Member '${foreign.name}' ${otherData(foreign.id, here)}`
@@ -277,7 +277,10 @@ function refuseOtherCluster(theirs: Members, ours: Members): string | undefined 
  * as one node, and Raft as one server. An agent that only changed its name or address is not a duplicate.
  */
 function refuseTwins(theirs: Members, ours: Members): string | undefined {
-  const byId = new Map(ours.map((member) => [member.tags['id'], member]))
+  const ids = new Set(theirs.map(({ tags }) => tags['id']))
+  const byId = new Map(
+    ours.filter(({ tags }) => ids.has(tags['id'])).map((member) => [member.tags['id'], member]),
+  )
   for (const { name, host, tags } of theirs) {
     const duplicate = tags['id'] ? byId.get(tags['id']) : undefined
     if (!duplicate || duplicate.name === name || duplicate.host === host) continue

@@ -3,7 +3,7 @@ import { failure } from '../../base/failure.ts'
 import type { PoolMember, PoolSettings } from '../ports.ts'
 import { formatIp } from '../wire/ip.ts'
 import { decodeTags, encodeTags, type Tags } from '../wire/serf-messages.ts'
-import { peerStates, type Alive, type NodeState } from '../wire/swim-messages.ts'
+import type { Alive } from '../wire/swim-messages.ts'
 import type { Peer, Versions } from './roster.ts'
 
 /**
@@ -48,7 +48,7 @@ export function refusalReason(candidate: Candidate, refuse: PoolSettings['refuse
     return `its tags take ${meta.length} bytes, but at most ${tagBytesMax} are allowed`
   if (!versions || !isCompatible(versions)) return 'its protocol version is not compatible with ours'
   if (!tags) return 'its tags are malformed'
-  return refuse(describe({ ...candidate, tags, versions }, 'alive'))
+  return refuse(describe({ name, address: candidate.address, tags, versions }, 'alive'))
 }
 
 const ownVersionBytes = Buffer.from(ownVersions)
@@ -82,14 +82,6 @@ export function describeCandidate({
   versions = ownVersions,
 }: Candidate): PoolMember {
   return describe({ name, address, tags, versions }, 'alive')
-}
-
-/** The live members in the state of another pool. */
-export function liveMembersIn(nodes: readonly NodeState[]): PoolMember[] {
-  return nodes
-    .filter(({ state }) => peerStates[state] === 'alive')
-    .flatMap((node) => readCandidate({ ...node, node: node.name }) ?? [])
-    .map(describeCandidate)
 }
 
 /** The member counts as dead until its first alive message is accepted. */

@@ -19,8 +19,6 @@ const leavingMsMax = 30_000
 
 interface Member {
   view: PoolMember
-  /** Lamport time of the last intent that was applied. Older ones are ignored. */
-  statusLTime: number
   sinceMs: number
 }
 
@@ -47,6 +45,8 @@ export class Members {
   leaving = false
   readonly #parts: MembersParts
   readonly #members = new Map<string, Member>()
+  /** For each member, the Lamport time of the last intent that was applied. Older ones are ignored. */
+  readonly #statusLTimes = new Map<string, number>()
   readonly #early = new Map<string, EarlyIntent>()
   /** Unlike early intents these do not expire, because a prune is announced only once. */
   readonly #rumors = new Map<string, 'present' | 'left'>()
@@ -65,7 +65,7 @@ export class Members {
   }
 
   all(): PoolMember[] {
-    return Array.from(this.#members.values(), (member) => member.view)
+    return [...this.#members.values()].map((member) => member.view)
   }
 
   get(name: string): PoolMember | undefined {
@@ -76,8 +76,8 @@ export class Members {
     return this.#rumors
   }
 
-  statusLTimes(): Map<string, number> {
-    return new Map(Array.from(this.#members, ([name, { statusLTime }]) => [name, statusLTime]))
+  statusLTimes(): ReadonlyMap<string, number> {
+    return this.#statusLTimes
   }
 
   // Reported by SWIM.
@@ -89,11 +89,13 @@ export class Members {
     this.#rumors.delete(peer.name)
     const member: Member = known ?? {
       view: describe(peer, early?.leaving ? 'leaving' : 'alive'),
-      statusLTime: early?.lTime ?? 0,
       sinceMs: this.#parts.context.timers.nowMs,
     }
     if (known) known.view = describe(peer, 'alive')
-    else this.#members.set(peer.name, member)
+    else {
+      this.#members.set(peer.name, member)
+      this.#statusLTimes.set(peer.name, early?.lTime ?? 0)
+    }
     this.#emit('join', member)
   }
 
@@ -117,8 +119,8 @@ export class Members {
     this.clock.witness(lTime)
     const member = this.#members.get(node)
     if (!member) return this.#keepEarly(node, { leaving: false, lTime })
-    if (lTime <= member.statusLTime) return false
-    member.statusLTime = lTime
+    if (lTime <= this.#lTimeOf(node)) return false
+    this.#statusLTimes.set(node, lTime)
     if (member.view.status === 'leaving') {
       member.view = { ...member.view, status: 'alive' }
       this.#emit('update', member)
@@ -130,14 +132,14 @@ export class Members {
     this.clock.witness(lTime)
     const member = this.#members.get(node)
     if (!member) return this.#keepEarly(node, { leaving: true, lTime })
-    if (lTime <= member.statusLTime) return false
+    if (lTime <= this.#lTimeOf(node)) return false
     if (node === this.#parts.selfName && !this.leaving) {
       this.#parts.refuteLeave()
       return false
     }
     // Update this even if the status stays the same, or two members
     // would resend the intent to each other forever.
-    member.statusLTime = lTime
+    this.#statusLTimes.set(node, lTime)
     if (member.view.status === 'alive') {
       member.view = { ...member.view, status: 'leaving' }
       member.sinceMs = this.#parts.context.timers.nowMs
@@ -156,6 +158,10 @@ export class Members {
     if (member.view.status === 'leaving')
       timers.after(2 * timing.leaveTimeoutMs + timing.leavePropagateMs, forget)
     else forget()
+  }
+
+  #lTimeOf(name: string): number {
+    return this.#statusLTimes.get(name) ?? 0
   }
 
   #keepEarly(node: string, intent: Omit<EarlyIntent, 'atMs'>): boolean {
@@ -178,7 +184,7 @@ export class Members {
       if (name === this.#parts.selfName) continue
       // It may have returned without learning of its own leave. It then refutes this with a newer join.
       if (status === 'leaving' && timers.nowMs - member.sinceMs > leavingMsMax)
-        this.#parts.sendLeave(member.view, { node: name, lTime: member.statusLTime + 1, prune: false })
+        this.#parts.sendLeave(member.view, { node: name, lTime: this.#lTimeOf(name) + 1, prune: false })
       if (status !== 'failed' && status !== 'left') continue
       const ownMs = tags['rc_tm'] === undefined ? undefined : parseDurationMs(tags['rc_tm'])
       const retentionMs =
@@ -198,6 +204,7 @@ export class Members {
     const isGone = status === 'left' || status === 'failed'
     invariant(isGone && name !== this.#parts.selfName, 'only other members that are gone are forgotten')
     this.#members.delete(name)
+    this.#statusLTimes.delete(name)
     this.#parts.forgotten(name)
     this.#emit('reap', member)
   }

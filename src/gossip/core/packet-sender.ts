@@ -18,18 +18,26 @@ export function broadcastBytesMax(context: Pick<Context, 'packetBytesMax'>): num
   return context.packetBytesMax - compoundHeadBytes - partBytes
 }
 
+export interface GossipQueues {
+  /** These go first, in this order. */
+  readonly urgent: readonly BroadcastQueue[]
+  /** These take turns to fill the rest, so that the backlog of one starves no other. */
+  readonly shared: readonly BroadcastQueue[]
+}
+
 export class PacketSender {
   readonly #context: Context
-  /** In order of priority. */
-  readonly #queues: readonly BroadcastQueue[]
+  readonly #queues: GossipQueues
+  #turn = 0
 
-  constructor(context: Context, queues: readonly BroadcastQueue[]) {
+  constructor(context: Context, queues: GossipQueues) {
     this.#context = context
     this.#queues = queues
   }
 
   get hasGossip(): boolean {
-    return this.#queues.some((queue) => queue.length > 0)
+    const { urgent, shared } = this.#queues
+    return [...urgent, ...shared].some((queue) => queue.length > 0)
   }
 
   /** Sends a message and gossip to an address, which may not belong to a member. */
@@ -54,7 +62,12 @@ export class PacketSender {
       bytesLeft: this.#context.packetBytesMax - compoundHeadBytes - usedBytes,
       overheadBytes: partBytes,
     }
-    return this.#queues.flatMap((queue) => queue.take(space))
+    const { urgent, shared } = this.#queues
+    const first = urgent.flatMap((queue) => queue.take(space))
+    this.#turn = (this.#turn + 1) % shared.length
+    const favored = shared[this.#turn] as BroadcastQueue
+    const reserved = favored.take(space)
+    return [...first, ...shared.flatMap((queue) => (queue === favored ? reserved : queue.take(space)))]
   }
 
   #post(to: Address, messages: readonly Buffer[], checksum: boolean): void {

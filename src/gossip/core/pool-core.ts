@@ -6,13 +6,14 @@ import type { Address } from '../../base/net/address.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Random } from '../../base/random.ts'
 import type { PoolSettings } from '../ports.ts'
-import { encodePushPull, type PushPull } from '../wire/frame.ts'
+import type { PushPull } from '../wire/frame.ts'
 import { decodePacket } from '../wire/packet.ts'
 import { readCandidate } from './admission.ts'
 import { Warnings } from './warnings.ts'
 import { noEffects, type Context, type Effects } from './context.ts'
 import { packetBytesMax } from './packet-sender.ts'
 import { Serf, type SerfParts } from './serf.ts'
+import { StateEncoder } from './state-encoder.ts'
 import { Timers } from './timers.ts'
 import { lanTiming } from './timing.ts'
 
@@ -37,6 +38,7 @@ export interface PoolCoreParts extends Pick<SerfParts, 'drops'> {
 export class PoolCore {
   readonly serf: Serf
   readonly #context: Context
+  readonly #encoder = new StateEncoder()
 
   constructor(parts: PoolCoreParts) {
     const { settings, address, overheadBytes = 0, read = readCandidate, random, log } = parts
@@ -84,17 +86,19 @@ export class PoolCore {
 
   /** Returns the frame that starts or answers a push/pull. */
   localState(join: boolean): Buffer {
-    return encodePushPull({ join, nodes: this.serf.swim.nodeStates(), userState: this.serf.sharedState() })
+    return this.#encoder.encode(join, this.serf.swim.peers(), this.serf.sharedState())
   }
 
   /**
-   * Merges a state that another member sent. `asked` means that it answers ours.
+   * Merges a state that another member sent. `asked` means that it answers ours, which went to `contact`.
    * Returns the reason if the state was refused.
    */
-  merge(state: PushPull, asked: boolean): string | undefined {
-    const refusal = state.join ? this.serf.swim.unionRefusalReason(state.nodes) : undefined
-    if (refusal === undefined) this.serf.merge(state, asked && state.join)
-    return refusal
+  merge(state: PushPull, asked: boolean, contact?: Address): string | undefined {
+    const refusal = state.join ? this.serf.swim.remote.unionRefusalReason(state.nodes) : undefined
+    if (refusal !== undefined) return refusal
+    this.serf.merge(state, asked && state.join)
+    if (contact && state.join) this.serf.swim.followUp(contact, state.nodes)
+    return undefined
   }
 
   takeEffects(): Effects {

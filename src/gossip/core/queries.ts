@@ -71,7 +71,7 @@ export class Queries {
 
   /** Sends a query. `done` is called once. Throws `gossip.query-refused` or `pattern.malformed`. */
   ask(query: Query, listener: QueryListener, done: () => void): void {
-    const { context, members, queue, self, swim } = this.#parts
+    const { context, members, self, swim } = this.#parts
     const message = this.#messageOf(query)
     const bytes = encodeSerf('query', message)
     if (bytes.length > queryBytesMax) {
@@ -95,8 +95,15 @@ export class Queries {
     const asked = members().filter(({ status }) => status === 'alive')
     const expected = asked.filter((member) => isFor(message.filters, member)).map(({ name }) => name)
     this.#pending.open(message, { members: expected, listener, done })
-    queue.add({ bytes: asUserMessage(bytes) })
+    this.broadcast(message, bytes)
     this.receive(message)
+  }
+
+  /** Gossips an encoded query for as long as its sender may wait for answers. */
+  broadcast({ timeoutNs }: QueryMessage, bytes: Buffer): void {
+    const { timers } = this.#parts.context
+    const untilMs = timers.nowMs + timeoutNs / 1e6
+    this.#parts.queue.add({ bytes: asUserMessage(bytes), isExpired: () => timers.nowMs > untilMs })
   }
 
   /** Returns true if the query is new and must be passed on, whether or not it is meant for us. */
@@ -122,7 +129,7 @@ export class Queries {
   #messageOf(query: Query): QueryMessage {
     const { context, members, self } = this.#parts
     const { name, payload, wantAck, relayFactor = 0, timeoutMs } = query
-    const alive = members().filter(({ status }) => status === 'alive').length
+    const alive = (): number => members().filter(({ status }) => status === 'alive').length
     const filters = filtersOf(query)
     if (filters.length > filtersMax) {
       const reason = `it has ${filters.length} filters, but at most ${filtersMax} are allowed`
@@ -137,7 +144,7 @@ export class Queries {
       filters,
       flags: (wantAck ? queryFlag.ack : 0) | (query.directTo ? queryFlag.noRebroadcast : 0),
       relayFactor,
-      timeoutNs: Math.round(1e6 * (timeoutMs ?? queryTimeoutMs(context.timing.gossipIntervalMs, alive))),
+      timeoutNs: Math.round(1e6 * (timeoutMs ?? queryTimeoutMs(context.timing.gossipIntervalMs, alive()))),
       name,
       payload,
     }

@@ -5,6 +5,9 @@ import type { Tags } from '../wire/serf-messages.ts'
 import type { PeerState } from '../wire/swim-messages.ts'
 import type { Suspicion } from './suspicion.ts'
 
+/** More than any real pool has. Forged members must not fill the memory. */
+export const peersMax = 65_536
+
 /** memberlist min, max, current; serf min, max, current. */
 export type Versions = readonly [number, number, number, number, number, number]
 
@@ -57,6 +60,11 @@ export class Roster {
 
   all(): readonly Peer[] {
     return this.#order
+  }
+
+  /** In the order in which they became known. */
+  byAge(): readonly Peer[] {
+    return [...this.#byName.values()]
   }
 
   /** Inserts at a random position, so that new members are not all probed at the end of the round. */

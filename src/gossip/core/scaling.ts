@@ -4,14 +4,17 @@
  */
 import type { PoolTiming } from '../ports.ts'
 
+/** Up to this size, work that grows with the pool needs no restraint. */
+export const smallPoolMax = 32
+
 /** How often each broadcast is sent. After that, it has almost certainly reached every member. */
 export function retransmitLimit(mult: number, members: number): number {
   return mult * Math.ceil(Math.log10(members + 1))
 }
 
 export function pushPullIntervalMs(baseMs: number, members: number): number {
-  if (members <= 32) return baseMs
-  return baseMs * (Math.ceil(Math.log2(members) - Math.log2(32)) + 1)
+  if (members <= smallPoolMax) return baseMs
+  return baseMs * (Math.ceil(Math.log2(members) - Math.log2(smallPoolMax)) + 1)
 }
 
 /** How long to wait for answers to a query. `alive` is the number of members that can answer. */

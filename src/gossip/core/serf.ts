@@ -207,7 +207,9 @@ export class Serf implements SwimListener {
       eventLTime: this.events.clock.time,
       queryLTime: this.queries.clock.time,
       statusLTimes: this.#members.statusLTimes(),
-      leftMembers: this.members().flatMap(({ name, status }) => (status === 'left' ? [name] : [])),
+      leftMembers: this.members()
+        .filter(({ status }) => status === 'left')
+        .map(({ name }) => name),
       events: this.events.shared(),
     })
   }
@@ -291,10 +293,9 @@ export class Serf implements SwimListener {
     if (message?.kind === 'relay') return this.queries.relay(message.body)
     // A message that does not fit into a packet came over TCP and cannot be passed on.
     if (!message || payload.length >= broadcastBytesMax(this.#context) || !this.#applyIfNew(message)) return
-    const { intent, query, event } = this.#queues
-    const queue = message.kind === 'query' ? query : message.kind === 'userEvent' ? event : intent
     // Pass on the original bytes. Other members compare them, and may know fields that we do not.
-    queue.add({ bytes: asUserMessage(payload) })
+    if (message.kind === 'query') return this.queries.broadcast(message.body, payload)
+    this.#queues[message.kind === 'userEvent' ? 'event' : 'intent'].add({ bytes: asUserMessage(payload) })
   }
 
   /** Applies a message. Returns true if it must be passed on. */

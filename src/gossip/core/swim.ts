@@ -4,33 +4,34 @@
  */
 import { invariant } from '../../base/invariant.ts'
 import type { Address } from '../../base/net/address.ts'
-import type { PoolMember, PoolSettings } from '../ports.ts'
-import { parseIp } from '../wire/ip.ts'
+import type { PoolSettings } from '../ports.ts'
 import { encodeTags, type Tags } from '../wire/serf-messages.ts'
 import {
-  encodeSwim,
   peerStates,
   type Accusation,
   type Alive,
   type NodeState,
   type SwimMessage,
 } from '../wire/swim-messages.ts'
-import { describe, newPeer, refusalReason, ownVersions, type Candidate } from './admission.ts'
-import { BroadcastQueue } from './broadcast-queue.ts'
+import { newPeer, refusalReason, ownVersions, type Candidate } from './admission.ts'
+import { Announcements, encodeAlive, type Urgency } from './announcements.ts'
+import type { BroadcastQueue } from './broadcast-queue.ts'
 import type { Context } from './context.ts'
 import { PacketSender } from './packet-sender.ts'
 import { Health } from './health.ts'
 import { Prober } from './prober.ts'
-import { isDown, Roster, sameAddress, type Peer } from './roster.ts'
-import { pushPullIntervalMs, retransmitLimit, suspicionBounds } from './scaling.ts'
+import { isAlive, RemoteStates } from './remote-states.ts'
+import { isDown, peersMax, Roster, sameAddress, type Peer } from './roster.ts'
+import { pushPullIntervalMs, retransmitLimit, smallPoolMax, suspicionBounds } from './scaling.ts'
 import { isRestarting, restartGraceMs } from './restart.ts'
 import { Suspicion } from './suspicion.ts'
 
 const uint32Max = 0xffff_ffff
-/** More than any real pool has. Forged members must not fill the memory. */
-const peersMax = 65_536
 /** The minimum time for which we suspect a member, in probe intervals, even if others report it dead. */
 const refutationProbes = 2
+
+/** Whether a view of the pool has so many more members than another that the other belongs to a newcomer. */
+const dwarfs = (size: number, other: number): boolean => size > smallPoolMax + 4 * other
 
 /** The layer above, which distinguishes members that left from those that failed. */
 export interface SwimListener {
@@ -56,20 +57,23 @@ interface SwimParts {
   readonly refuse: PoolSettings['refuse']
   readonly refuseUnion: PoolSettings['refuseUnion']
   readonly listener: SwimListener
-  /** The queues of the layer above. They get the space that ours leaves in a packet. */
+  /** The queues of the layer above. */
   readonly queues: readonly BroadcastQueue[]
 }
 
 export class Swim {
   readonly self: Peer
+  readonly remote: RemoteStates
   readonly health = new Health()
   readonly #context: Context
   readonly #parts: SwimParts
   readonly #roster: Roster
-  readonly #queue: BroadcastQueue
+  readonly #announcements: Announcements
   readonly #sender: PacketSender
   readonly #prober: Prober
   #leaving = false
+  /** The number of members that are not down. */
+  #present = 0
   /** Set while gossip is paused because there is nothing to send. */
   #pausedSinceMs: number | undefined
 
@@ -78,13 +82,15 @@ export class Swim {
     this.#context = parts.context
     const { timers, timing, random } = parts.context
     this.#roster = new Roster(random)
-    this.#queue = new BroadcastQueue({
-      lengthMax: () => peersMax,
-      sendsMax: () => retransmitLimit(timing.retransmitMult, this.#roster.size),
-    })
-    const queues = [this.#queue, ...parts.queues]
-    for (const queue of queues) queue.added = () => this.#resumeGossip()
-    this.#sender = new PacketSender(parts.context, queues)
+    this.remote = new RemoteStates(parts, this.#roster)
+    this.#announcements = new Announcements(() => retransmitLimit(timing.retransmitMult, this.#roster.size))
+    const { own, refutation, routine } = this.#announcements.queues
+    const [urgent, shared] = [
+      [own, refutation],
+      [routine, ...parts.queues],
+    ]
+    for (const queue of [...urgent, ...shared]) queue.added = () => this.#resumeGossip()
+    this.#sender = new PacketSender(parts.context, { urgent, shared })
     this.self = this.#roster.add(
       newPeer({ ...parts, meta: encodeTags(parts.tags), versions: ownVersions }, timers.nowMs),
     )
@@ -105,12 +111,12 @@ export class Swim {
   }
 
   get queueLength(): number {
-    return this.#queue.length
+    return this.#announcements.length
   }
 
   start(): void {
     const { timers, timing, random } = this.#context
-    this.self.state = 'alive'
+    this.#become(this.self, 'alive')
     this.self.incarnation = 1
     this.#parts.listener.joined(this.self)
     this.#announceSelf()
@@ -164,10 +170,8 @@ export class Swim {
   /** From now on, messages about us are no longer refuted. `done` is called when the others have been informed. */
   leave(done: () => void): void {
     this.#leaving = true
-    const { name, incarnation } = this.self
     this.#become(this.self, 'left')
-    const bytes = encodeSwim('dead', { incarnation, node: name, from: name })
-    this.#queue.add({ bytes, subject: name, finished: done })
+    this.#announcements.leave(this.self, done)
     this.#parts.listener.down(this.self)
   }
 
@@ -192,57 +196,40 @@ export class Swim {
     for (const peer of peers) if (!this.#sender.sendGossip(peer)) return
   }
 
-  nodeStates(): NodeState[] {
-    return this.#roster.all().map((peer) => ({
-      name: peer.name,
-      addr: parseIp(peer.address.host) ?? Buffer.alloc(0),
-      port: peer.address.port,
-      meta: peer.meta,
-      incarnation: peer.incarnation,
-      state: peerStates.indexOf(peer.state),
-      vsn: Buffer.from(peer.versions),
-    }))
-  }
-
-  /**
-   * Returns why this state must not be merged when joining: none of its live members can be admitted, or the
-   * two pools cannot be combined. Individual members that cannot be admitted are skipped by `merge`.
-   */
-  unionRefusalReason(nodes: readonly NodeState[]): string | undefined {
-    let reason: string | undefined
-    const theirs: PoolMember[] = []
-    let isAnyAdmitted = false
-    const refuse = (member: PoolMember): string | undefined => {
-      theirs.push(member)
-      const refusal = this.#parts.refuse(member)
-      isAnyAdmitted ||= refusal === undefined
-      return refusal
-    }
-    for (const node of nodes) {
-      if (node.name === this.self.name || peerStates[node.state] !== 'alive') continue
-      const candidate = this.#context.read({ ...node, node: node.name })
-      const refusal = candidate ? refusalReason(candidate, refuse) : 'its address is malformed'
-      if (refusal !== undefined) reason ??= `${node.name} cannot be admitted: ${refusal}`
-    }
-    if (!isAnyAdmitted) return reason
-    const ours = this.#roster.all().filter(({ state }) => state === 'alive')
-    return this.#parts.refuseUnion?.(
-      theirs,
-      ours.map((peer) => describe(peer, 'alive')),
-    )
+  peers(): readonly Peer[] {
+    return this.#roster.byAge()
   }
 
   /** `joining` means that we requested this state in order to join. */
   merge(nodes: readonly NodeState[], joining: boolean): void {
+    // Gossip about a large pool would mostly go to that pool, which knows it. The few others are told directly.
+    const isCatchingUp = dwarfs(nodes.length, this.#present)
+    if (isCatchingUp) this.#exchangeWithOutsiders(nodes)
     for (const node of nodes) {
       const { name, incarnation } = node
       const state = peerStates[node.state]
       if (joining && name === this.self.name) this.#claimName(node)
-      if (state === 'alive') this.#alive({ ...node, node: name })
+      if (state === 'alive') this.#alive({ ...node, node: name }, node, isCatchingUp)
       // If others consider a member dead, we only suspect it, so that it can still refute. One that left may have restarted since.
       else if (state !== undefined) this.#suspect({ incarnation, node: name, from: this.self.name })
       if (state === 'left') this.#confirmLeave({ incarnation, node: name, from: name })
     }
+  }
+
+  /** Call after merging the answer to a join. Our request went out before we knew this answer, or those of other contacts. */
+  followUp(contact: Address, nodes: readonly NodeState[]): void {
+    const { self } = this
+    const record = nodes.find(({ name }) => name === self.name)
+    if (record && record.incarnation < self.incarnation && !this.#leaving)
+      this.#sender.send(contact, encodeAlive(self))
+    if (dwarfs(this.#present, nodes.length))
+      this.#context.effects.exchanges.push({ to: contact, join: false })
+  }
+
+  #exchangeWithOutsiders(nodes: readonly NodeState[]): void {
+    const listed = new Set(nodes.filter(isAlive).map(({ name }) => name))
+    for (const { address } of this.pick(smallPoolMax, ({ name }) => !listed.has(name)))
+      this.#context.effects.exchanges.push({ to: address, join: false })
   }
 
   /** Nobody who saw the leave confirms our suspicion, so it would last long and then spread as a failure. */
@@ -285,12 +272,12 @@ export class Swim {
     if (peer) effects.exchanges.push({ to: peer.address, join: false })
   }
 
-  #alive(alive: Alive): void {
+  #alive(alive: Alive, listed?: NodeState, isCatchingUp = false): void {
     if (alive.node === this.self.name) return this.#aliveSelf(alive)
     const known = this.#roster.get(alive.node)
     // Most alive messages repeat what is known. Skip them early.
     if (known && !isDown(known) && alive.incarnation <= known.incarnation) return
-    const candidate = this.#context.read(alive)
+    const candidate = listed ? this.remote.read(listed) : this.#context.read(alive)
     if (!candidate) return
     const moved = known !== undefined && !sameAddress(known.address, candidate.address)
     if (known && !moved && alive.incarnation <= known.incarnation) return
@@ -306,11 +293,12 @@ export class Swim {
     if (known && moved && !this.#mayMove(known, alive)) return this.#resolveAddress(known, alive)
     if (!known && this.#roster.size >= peersMax) return
     const peer = known ?? this.#roster.add(newPeer(candidate, this.#context.timers.nowMs))
-    this.#accept(peer, { ...candidate, incarnation: alive.incarnation })
+    this.#accept(peer, { ...candidate, incarnation: alive.incarnation }, isCatchingUp && !known)
   }
 
-  #accept(peer: Peer, update: Candidate & { readonly incarnation: number }): void {
+  #accept(peer: Peer, update: Candidate & { readonly incarnation: number }, isOldNews = false): void {
     const wasDown = isDown(peer)
+    const urgency = peer.suspicion ? 'refutation' : 'routine'
     invariant(wasDown || update.incarnation >= peer.incarnation, "a live member's incarnation never drops")
     const changed = !peer.meta.equals(update.meta) || !sameAddress(peer.address, update.address)
     peer.suspicion?.cancel()
@@ -323,7 +311,7 @@ export class Swim {
       peer.tags = update.tags ?? {}
     }
     this.#become(peer, 'alive')
-    this.#announceAlive(peer)
+    if (!isOldNews) this.#announceAlive(peer, urgency)
     if (wasDown) this.#parts.listener.joined(peer)
     else if (changed) this.#parts.listener.updated(peer)
   }
@@ -403,15 +391,15 @@ export class Swim {
     if (peer === this.self) return this.#refute(suspect.incarnation)
     if (!peer || suspect.incarnation < peer.incarnation) return
     if (peer.suspicion) {
-      if (peer.suspicion.confirm(suspect.from)) this.#announceAccusation('suspect', suspect)
+      if (peer.suspicion.confirm(suspect.from)) this.#announcements.accuse('suspect', suspect)
       return
     }
     if (peer.state !== 'alive') return
     peer.incarnation = suspect.incarnation
     this.#become(peer, 'suspect')
-    this.#announceAccusation('suspect', suspect)
+    this.#announcements.accuse('suspect', suspect)
     const { timers, timing, random } = this.#context
-    const present = this.#roster.all().filter((other) => !isDown(other)).length
+    const present = this.#present
     const bounds = suspicionBounds(timing, { members: this.#roster.size, present })
     peer.suspicion = new Suspicion(timers, bounds, {
       accuser: suspect.from,
@@ -428,9 +416,9 @@ export class Swim {
   #expireSuspicion(peer: Peer): void {
     const { suspicion } = peer
     invariant(suspicion && peer.state === 'suspect', 'a suspicion expires only for a suspect')
-    const conclude = (isAlive: boolean): void => {
+    const conclude = (hasAnswered: boolean): void => {
       if (peer.suspicion !== suspicion) return
-      if (!isAlive)
+      if (!hasAnswered)
         return this.#dead({ incarnation: peer.incarnation, node: peer.name, from: this.self.name })
       suspicion.cancel()
       peer.suspicion = undefined
@@ -456,7 +444,7 @@ export class Swim {
     peer.suspicion = undefined
     peer.incarnation = dead.incarnation
     this.#become(peer, dead.node === dead.from ? 'left' : 'dead')
-    this.#announceAccusation('dead', dead)
+    this.#announcements.accuse('dead', dead)
     this.#parts.listener.down(peer)
   }
 
@@ -471,30 +459,24 @@ export class Swim {
 
   #raiseAbove(incarnation: number, finished?: () => void): void {
     this.self.incarnation = Math.min(uint32Max, Math.max(this.self.incarnation, incarnation) + 1)
-    this.#announceAlive(this.self, finished)
+    this.#announceAlive(this.self, 'own', finished)
   }
 
   #announceSelf(): void {
-    this.#announceAlive(this.self)
+    this.#announceAlive(this.self, 'own')
   }
 
-  #announceAlive(peer: Peer, finished?: () => void): void {
+  #announceAlive(peer: Peer, urgency: Urgency, finished?: () => void): void {
     // Members known before the start come from our own records, so there is nothing to announce.
-    if (this.self.incarnation === 0) return
-    const { name, address, incarnation, meta, versions } = peer
-    const addr = parseIp(address.host) ?? Buffer.alloc(0)
-    const alive = { incarnation, node: name, addr, port: address.port, meta, vsn: Buffer.from(versions) }
-    this.#queue.add({ bytes: encodeSwim('alive', alive), subject: name, ...(finished && { finished }) })
-  }
-
-  #announceAccusation(kind: 'suspect' | 'dead', accusation: Accusation): void {
-    this.#queue.add({ bytes: encodeSwim(kind, accusation), subject: accusation.node })
+    if (this.self.incarnation > 0) this.#announcements.alive(peer, urgency, finished)
   }
 
   #become(peer: Peer, state: Peer['state']): void {
     invariant(!peer.suspicion, 'a suspicion ends before its member changes state')
     if (peer.state === state) return
+    if (!isDown(peer)) this.#present -= 1
     peer.state = state
+    if (!isDown(peer)) this.#present += 1
     peer.stateSinceMs = this.#context.timers.nowMs
   }
 }

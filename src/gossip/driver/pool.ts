@@ -5,7 +5,7 @@ import type { Coordinate } from '../../base/coordinate.ts'
 import { failure } from '../../base/failure.ts'
 import { descriptors, lacksDescriptor } from '../../base/files/descriptors.ts'
 import type { KeyReport, KeyTask } from '../../base/rules/gossip-key.ts'
-import { liveMembersIn, refuseLongTags } from '../core/admission.ts'
+import { refuseLongTags } from '../core/admission.ts'
 import type { Effects, StreamPing } from '../core/context.ts'
 import { PoolCore } from '../core/pool-core.ts'
 import { lanTiming } from '../core/timing.ts'
@@ -419,10 +419,10 @@ class Pool implements GossipPool {
       const answer = await this.#streams.ask(to, { frame, timeoutMs: this.#streamTimeoutMs })
       if (answer.kind === 'error' || answer.kind === 'refused') return answer.body
       if (answer.kind !== 'pushPull') return 'its answer is not a pool state'
-      onAnswer?.({ from: to, members: liveMembersIn(answer.body.nodes) })
+      onAnswer?.({ from: to, members: this.#core.serf.swim.remote.liveMembers(answer.body.nodes) })
       let refusal: string | undefined
       this.#input(() => {
-        refusal = this.#core.merge(answer.body, true)
+        refusal = this.#core.merge(answer.body, true, to)
       })
       return refusal ?? (join ? await this.#nameCheck.findConflict(answer.body.nodes) : undefined)
     } catch (error) {

@@ -4,18 +4,22 @@ import { connectAddress } from '../../base/dial/connect.ts'
 import type { Address } from '../../base/net/address.ts'
 import type { Clock } from '../../base/clock.ts'
 import { descriptors } from '../../base/files/descriptors.ts'
-import { FrameReader, type Frame, type StreamRules } from '../wire/frame.ts'
+import { FrameReader, type Frame } from '../wire/frame.ts'
 import type { Envelope } from './envelope.ts'
+import { ExchangePacer } from './exchange-pacer.ts'
 
-const incomingMax = 128
-/** Limit for all incoming streams together. The state of the largest pools takes a few megabytes. */
+const incomingMax = 1_024
+/** Limit for all incoming streams and their answers together. The state of the largest pools takes a few megabytes. */
 const incomingBytesMax = 64 * 1_024 * 1_024
+/** Longer than a probe, or the state of a small pool. */
+const shortBytesMax = 8 * 1_024
 
 export class Streams {
   readonly #clock: Clock
   readonly #envelope: Envelope
   readonly #source: string | undefined
   readonly #open = new Set<Socket>()
+  readonly #pacer: ExchangePacer
   #incoming = 0
   #incomingBytes = 0
   #closed = false
@@ -25,6 +29,7 @@ export class Streams {
     this.#clock = clock
     this.#envelope = envelope
     this.#source = source
+    this.#pacer = new ExchangePacer(clock)
   }
 
   /** Sends a frame and resolves with the answer. Rejects if none arrives in time. */
@@ -39,7 +44,7 @@ export class Streams {
         reject(new Error(`${other}; gossip uses port 8301, and 8302 between datacenters`))
         socket.destroy()
       })
-      this.#readFrame(socket, this.#envelope.answerRules, (answer) => {
+      this.#readAnswer(socket, (answer) => {
         resolve(answer)
         socket.destroy()
       })
@@ -63,25 +68,29 @@ export class Streams {
     // A peer that disconnects either has what it needs or will retry.
     socket.on('error', () => socket.destroy())
     let bytes = 0
-    socket.on('data', ({ length }: Buffer) => {
+    const count = ({ length }: Buffer): void => {
       bytes += length
       this.#incomingBytes += length
-      if (this.#incomingBytes > incomingBytesMax) socket.destroy()
-    })
+      if (this.#incomingBytes > incomingBytesMax && bytes > shortBytesMax) socket.destroy()
+    }
+    socket.on('data', count)
     socket.on('close', () => {
       this.#incoming -= 1
       this.#incomingBytes -= bytes
       stopWaiting()
     })
-    this.#readFrame(socket, this.#envelope.requestRules, (frame) => {
+    this.#readRequest(socket, (frame) => {
       const reply = answer(frame)
-      if (reply) socket.end(this.#envelope.wrapAnswer(reply))
-      else socket.destroy()
+      if (!reply) return void socket.destroy()
+      socket.end(this.#envelope.wrapAnswer(reply))
+      // What the kernel has not taken stays in memory until the peer reads.
+      if (socket.writableLength > 0) count(reply)
     })
   }
 
   closeAll(): void {
     this.#closed = true
+    this.#pacer.stop()
     for (const socket of this.#open) socket.destroy()
   }
 
@@ -91,8 +100,33 @@ export class Streams {
     return this.#clock.after(timeoutMs, () => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)))
   }
 
-  #readFrame(socket: Socket, rules: StreamRules, found: (frame: Frame) => void): void {
-    const reader = new FrameReader(rules)
+  /** Probes are answered at once. Decoding a long frame, and answering any state, wait for the pacer. */
+  #readRequest(socket: Socket, found: (frame: Frame) => void): void {
+    const reader = new FrameReader(this.#envelope.requestRules)
+    const chunks: Buffer[] = []
+    let [bytes, frame]: [number, Frame | undefined] = [0, undefined]
+    const proceed = (): void => {
+      if (socket.destroyed) return
+      frame ??= reader.push(Buffer.concat(chunks.splice(0)))
+      if (frame) found(frame)
+    }
+    socket.on('data', (chunk: Buffer) => {
+      if (frame) return
+      bytes += chunk.length
+      if (bytes > shortBytesMax) {
+        chunks.push(chunk)
+        return this.#pacer.run('long', proceed)
+      }
+      frame = reader.push(chunk)
+      if (frame?.kind === 'pushPull') this.#pacer.run('short', proceed)
+      else if (frame) found(frame)
+    })
+    socket.on('end', () => socket.writableEnded || socket.destroy())
+    socket.on('close', () => this.#pacer.cancel(proceed))
+  }
+
+  #readAnswer(socket: Socket, found: (frame: Frame) => void): void {
+    const reader = new FrameReader(this.#envelope.answerRules)
     let whole = false
     socket.on('data', (chunk: Buffer) => {
       // Keep reading after the frame, so that the end of the stream is noticed.

@@ -2,8 +2,10 @@
 import { Malformed } from '../../base/msgpack/malformed.ts'
 import { encodeCompressed, readCompressed } from './packet.ts'
 import { Reader } from '../../base/msgpack/reader.ts'
-import { type Kind, encodeTyped } from './struct.ts'
+import { compress, compressSegment } from './lzw.ts'
+import { type Kind, type Of, encodeTyped } from './struct.ts'
 import {
+  compressed,
   errorReply,
   nodeState,
   pushPullHeader,
@@ -210,12 +212,25 @@ function refused(reason: string, isReported: boolean): Frame {
 
 /** TCP frames are always compressed, even if that makes them longer, as in memberlist. */
 export function encodePushPull({ join, nodes, userState }: PushPull): Buffer {
-  const writer = new Writer(256 * (nodes.length + 1) + userState.length)
-  writer.byte(swimType.pushPull)
-  pushPullHeader.write(writer, { join, nodes: nodes.length, userStateLen: userState.length })
+  const header = { join, nodes: nodes.length, userStateLen: userState.length }
+  const head = encodeTyped(swimType.pushPull, pushPullHeader, header)
+  return encodeCompressed(Buffer.concat([head, encodeNodes(nodes), userState]))
+}
+
+/** `segments` come from `compressSegment`, and contain the members and then the user state. */
+export function encodeSegmentedPushPull(
+  header: Of<typeof pushPullHeader>,
+  segments: readonly Buffer[],
+): Buffer {
+  const head = compressSegment(encodeTyped(swimType.pushPull, pushPullHeader, header))
+  const buf = Buffer.concat([head, ...segments, compress(Buffer.alloc(0))])
+  return encodeTyped(swimType.compress, compressed, { algo: 0, buf })
+}
+
+export function encodeNodes(nodes: readonly NodeState[]): Buffer {
+  const writer = new Writer(256 * (nodes.length + 1))
   for (const node of nodes) nodeState.write(writer, node)
-  writer.append(userState)
-  return encodeCompressed(writer.finish())
+  return writer.finish()
 }
 
 export function encodeUserFrame(body: Buffer): Buffer {

@@ -53,8 +53,17 @@ export function decompress(packed: Uint8Array, bytesMax: number): Buffer {
 
 /** The output is identical to that of Go 1.17 and later. */
 export function compress(plain: Uint8Array): Buffer {
+  return codesOf(plain).finish()
+}
+
+/** A segment ends with an empty table at a byte boundary, so it can precede another segment or the output of `compress`. */
+export function compressSegment(plain: Uint8Array): Buffer {
+  return codesOf(plain).finishSegment()
+}
+
+function codesOf(plain: Uint8Array): CodeWriter {
   const codes = new CodeWriter(plain.length)
-  if (plain.length === 0) return codes.finish()
+  if (plain.length === 0) return codes
   const table = new PairTable(plain.length)
   let prefix = plain[0] as number
   for (let at = 1; at < plain.length; at++) {
@@ -70,7 +79,7 @@ export function compress(plain: Uint8Array): Buffer {
     prefix = byte
   }
   codes.write(prefix)
-  return codes.finish()
+  return codes
 }
 
 class CodeReader {
@@ -106,8 +115,8 @@ class CodeWriter {
   #top = endCode
 
   constructor(plainBytes: number) {
-    // At worst, one 12-bit code per byte, a clear code for every 3 837 of them, and the end code.
-    this.#packed = Buffer.allocUnsafe(Math.ceil(plainBytes * 1.51) + 8)
+    // At worst, one 12-bit code per byte, a clear code for every 3 837 of them, and the codes at the end.
+    this.#packed = Buffer.allocUnsafe(Math.ceil(plainBytes * 1.51) + 16)
     this.#pack(clearCode)
   }
 
@@ -127,6 +136,14 @@ class CodeWriter {
     this.#pack(endCode)
     if (this.#count > 0) this.#packed[this.#length++] = this.#bits
     return this.#packed.subarray(0, this.#length)
+  }
+
+  /** Further clear codes are padding: each takes one bit more than a byte. */
+  finishSegment(): Buffer {
+    this.#pack(clearCode)
+    this.#width = widthMin
+    while (this.#count > 0) this.#pack(clearCode)
+    return Buffer.from(this.#packed.subarray(0, this.#length))
   }
 
   #pack(code: number): void {

@@ -1,5 +1,6 @@
 /** Whole pools in memory. Times are those of the simulated clock, so nothing here depends on the machine. */
 import { describe, expect, test } from 'vitest'
+import { nodeStateOf } from '../../../src/gossip/core/state-encoder.ts'
 import type { PoolMember, PoolSettings } from '../../../src/gossip/ports.ts'
 import { peerStates } from '../../../src/gossip/wire/swim-messages.ts'
 import { Network, statusOf, type Host } from '../support/network.ts'
@@ -13,7 +14,10 @@ function eventsAbout(hosts: readonly Host[], kind: string): string[] {
 }
 
 function suspects(host: Host, other: Host): boolean {
-  const record = host.core.serf.swim.nodeStates().find(({ name }) => name === other.name)
+  const record = host.core.serf.swim
+    .peers()
+    .map(nodeStateOf)
+    .find(({ name }) => name === other.name)
   return record !== undefined && peerStates[record.state] === 'suspect'
 }
 

@@ -1,5 +1,6 @@
 /** How a member detects which others are alive, and how that affects its own health score. */
 import { expect, test } from 'vitest'
+import { nodeStateOf } from '../../../src/gossip/core/state-encoder.ts'
 import { encodeSwim, type SwimBody } from '../../../src/gossip/wire/swim-messages.ts'
 import { Member } from '../support/member.ts'
 import { tcpPing } from '../wire/vectors.ts'
@@ -82,12 +83,17 @@ test('a dead member receives gossip for a while and is then removed', () => {
   expect(hears(1_000)).toBe(true)
   me.wait(1_500)
   expect(hears(5_000)).toBe(false)
-  expect(me.core.serf.swim.nodeStates().map(({ name }) => name)).not.toContain('dead')
+  expect(
+    me.core.serf.swim
+      .peers()
+      .map(nodeStateOf)
+      .map(({ name }) => name),
+  ).not.toContain('dead')
 })
 
 test('wrong versions of ours are corrected, since they would keep others from joining', () => {
   const me = new Member()
-  const [own] = me.core.serf.swim.nodeStates()
+  const [own] = me.core.serf.swim.peers().map(nodeStateOf)
   if (!own) throw new Error('this member does not know itself')
   const { meta, vsn } = own
   me.receiveAlive('me', 1, { port: 8301, meta, vsn })

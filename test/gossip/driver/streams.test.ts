@@ -82,10 +82,11 @@ test('a stream that stalls is closed after a timeout', async () => {
   await new Promise((resolve) => socket.on('close', resolve))
 })
 
-test('more than 128 simultaneous streams are refused', async () => {
+test('more than 1,024 simultaneous streams are refused', async () => {
   await pool.stop()
   await start({ streamTimeoutMs: 600_000 })
-  const sockets = await Promise.all(Array.from({ length: 128 }, () => begin()))
+  const sockets: Socket[] = []
+  while (sockets.length < 1_024) sockets.push(await begin())
   const refused = await ask(ping('one')).catch((error: NodeJS.ErrnoException) => error.code)
   expect([undefined, 'ECONNRESET', 'EPIPE']).toContain(refused)
   const [first] = sockets

@@ -5,6 +5,7 @@ import { seededRandom, type Random } from '../../../src/base/random.ts'
 import type { Effects } from '../../../src/gossip/core/context.ts'
 import { readCandidate } from '../../../src/gossip/core/admission.ts'
 import { PoolCore } from '../../../src/gossip/core/pool-core.ts'
+import { nodeStateOf } from '../../../src/gossip/core/state-encoder.ts'
 import type { ReceivedEvent, MemberEvent, PoolSettings, PoolStatus } from '../../../src/gossip/ports.ts'
 import { FrameReader, type PushPull } from '../../../src/gossip/wire/frame.ts'
 import { peerStates, type Alive, type NodeState } from '../../../src/gossip/wire/swim-messages.ts'
@@ -66,7 +67,7 @@ export class Network {
   /** Adds `count` members that have known each other for a long time. */
   settle(count: number): Host[] {
     const hosts = Array.from({ length: count }, (_, at) => this.#prepare(`n${at + 1}`, {}))
-    const nodes = hosts.flatMap(({ core }) => core.serf.swim.nodeStates()).map(asAlive)
+    const nodes = hosts.flatMap(({ core }) => core.serf.swim.peers().map(nodeStateOf)).map(asAlive)
     const userState = hosts[0]?.core.serf.sharedState() ?? Buffer.alloc(0)
     for (const { name, core } of hosts) {
       const others = nodes.filter((node) => node.name !== name)
@@ -199,7 +200,7 @@ export class Network {
     this.traffic.exchanges += 1
     this.traffic.exchangeBytes += request.length + answer.length
     to.core.merge(readState(request), false)
-    return from.core.merge(readState(answer), true)
+    return from.core.merge(readState(answer), true, to.address)
   }
 
   #at({ host, port }: Address): Host | undefined {

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { compress, decompress } from '../../../src/gossip/wire/lzw.ts'
+import { compress, compressSegment, decompress } from '../../../src/gossip/wire/lzw.ts'
 
 const text = Buffer.from('TOBEORNOTTOBEORTOBEORNOT')
 
@@ -31,4 +31,14 @@ test('data is unchanged after compression and decompression, even when the code 
 test('a run of one byte, where each code is used while it is being defined', () => {
   const run = Buffer.alloc(3_000_000, 'a')
   expect(decompress(compress(run), run.length).equals(run)).toBe(true)
+})
+
+test('segments can be concatenated, whatever the width of their last code', () => {
+  const [noise] = fc.sample(fc.uint8Array({ minLength: 4_200, maxLength: 4_200 }), {
+    seed: 1,
+    unbiased: true,
+  })
+  const parts = Array.from({ length: 4_200 }, (_, length) => noise!.subarray(0, length))
+  const packed = Buffer.concat([...parts.map(compressSegment), compress(text)])
+  expect(decompress(packed, 10_000_000).equals(Buffer.concat([...parts, text]))).toBe(true)
 })
