@@ -61,6 +61,8 @@ const avoidMs = 15_000
  * every agent to the leader would cost more than it saves.
  */
 const leaderMs = 10_000
+/** So many writes in a row are worth that connection. One sync has fewer, and thousands of agents may sync at once. */
+const frequentWritesMin = 32
 /** How long a request waits before its server is probed. Grows with `raft_multiplier`. */
 const patienceMs = 300
 /** A server is silent if nothing arrives for this long after a probe. Grows with `raft_multiplier`. */
@@ -92,7 +94,7 @@ export class Forwarder {
   /** The server that responded last. Only its loss is logged, not that of each server tried after it. */
   #proven: ServerMember | undefined
   #chooseAgainAtMs = 0
-  #leader: { readonly id: string; readonly untilMs: number } | undefined
+  #leader: { readonly id: string; readonly untilMs: number; readonly writes: number } | undefined
   readonly #lost: LostServers
   readonly #probes: LeaderProbes
   readonly #monitor: ServerMonitor
@@ -284,7 +286,10 @@ export class Forwarder {
   }
 
   #rememberLeader(request: ClassifiedRequest, id: string): void {
-    if (this.#isForOurLeader(request)) this.#leader = { id, untilMs: this.#parts.clock.nowMs() + leaderMs }
+    if (!this.#isForOurLeader(request)) return
+    const nowMs = this.#parts.clock.nowMs()
+    const earlier = this.#leader && nowMs < this.#leader.untilMs ? this.#leader.writes : 0
+    this.#leader = { id, untilMs: nowMs + leaderMs, writes: earlier + 1 }
   }
 
   /** The leader, if it is known and connected. Otherwise the usual server forwards the write. */
@@ -293,7 +298,8 @@ export class Forwarder {
     const known = this.#leader
     if (!known || lost.has(known.id) || !this.#isForOurLeader(request)) return undefined
     const leader = servers.byId(known.id)
-    if (clock.nowMs() >= known.untilMs || leader?.status !== 'alive') return undefined
+    if (clock.nowMs() >= known.untilMs || known.writes < frequentWritesMin || leader?.status !== 'alive')
+      return undefined
     return !this.#lost.has(leader.address) && link.isReady(leader.address) ? leader : undefined
   }
 

@@ -8,14 +8,14 @@ import type { Tools } from '../../ports/tools.ts'
 import type { ClusterChoice } from '../client/cluster/choice.ts'
 import type { Network } from '../network.ts'
 import { isComplete } from './formation.ts'
-import { Joiner, type Missing } from './joiner.ts'
+import { Joiner, rejoinStaggerMs, type Missing } from './joiner.ts'
 import type { Datacenter } from './known-datacenters.ts'
 import type { Pools } from './pools.ts'
 import { serversBehind } from './tags.ts'
 
 interface Parts {
   readonly config: AgentConfig
-  readonly tools: Pick<Tools, 'clock' | 'log'>
+  readonly tools: Pick<Tools, 'clock' | 'random' | 'log'>
   readonly pools: Pools
   readonly network: Pick<Network, 'servers' | 'datacenters' | 'choice'>
   /** Undefined on a client agent. */
@@ -49,6 +49,7 @@ function lanJoiner({ config, tools, pools: { lan: pool }, network, server, onFat
   const { servers, choice } = network
   // If servers share an address, each attempt may reach another server, or a client.
   const hasCluster = (): boolean => (server?.hasState() ? server.status().hasLeader : isComplete(servers))
+  const alive = (): number => pool.members().filter(({ status }) => status === 'alive').length
   const joiner = new Joiner(
     {
       ...tools,
@@ -57,6 +58,7 @@ function lanJoiner({ config, tools, pools: { lan: pool }, network, server, onFat
       isComplete: () => pool.members().length > 1 && hasCluster(),
       onAnswer: (answer) => servers.reached.notify(serversBehind(answer)),
       onAttempt: () => choice?.settle(),
+      staggerMs: choice && (() => rejoinStaggerMs(alive(), tools.random)),
     },
     config,
   )

@@ -1,16 +1,25 @@
 /** The join loop of a gossip pool. Its sources say who is missing, and it tries their addresses until nobody is. */
+import { exponentialBackoff } from '../../base/backoff.ts'
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import { poll } from '../../base/poll.ts'
+import type { Random } from '../../base/random.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
-import type { GossipPool, JoinAnswer } from '../../gossip/index.ts'
+import { smallPoolMax, type GossipPool, type JoinAnswer } from '../../gossip/index.ts'
 import { isCloudSearch } from '../../config/clouds.ts'
 import type { Joining } from '../../config/joining.ts'
 import type { FindAll } from '../discovery/discover.ts'
 
 /** Agents that are started together find each other without waiting for a whole interval. */
 const firstIntervalMs = 500
+
+/** Each attempt costs a server the whole pool, and one success tells all members. So a large pool makes about five a second. */
+const staggerMsPerMember = 200
+
+export function rejoinStaggerMs(alive: number, random: Random): number {
+  return alive > smallPoolMax ? random.next() * (alive - smallPoolMax) * staggerMsPerMember : 0
+}
 
 export interface Missing {
   /** A new name is tried at once, even if its address has been failing. */
@@ -20,7 +29,7 @@ export interface Missing {
 }
 
 export interface JoinerParts {
-  readonly pool: GossipPool
+  readonly pool: Pick<GossipPool, 'join' | 'members' | 'onEvent'>
   /** Whether the members that a starting agent expects are present. */
   readonly isComplete: () => boolean
   readonly clock: Clock
@@ -31,6 +40,8 @@ export interface JoinerParts {
   readonly onAnswer?: (answer: JoinAnswer) => void
   /** Called after each attempt with the configured addresses. */
   readonly onAttempt?: () => void
+  /** Delays each attempt with the configured addresses, except the one at the start. */
+  readonly staggerMs?: (() => number) | undefined
   /** Resolves cloud auto-join entries to addresses. */
   readonly findAll?: FindAll
 }
@@ -58,6 +69,7 @@ export class Joiner {
   #isRunning = false
   /** Until a configured address has answered with the pool complete. Reaching our own address, or only some others, is not enough. */
   #isStarting = true
+  #hasTried = false
   #hasMet = false
   #cloudFailure = ''
 
@@ -103,7 +115,7 @@ export class Joiner {
       if (this.#targets.has(address)) continue
       const target: Target = { names: members.map(({ name }) => name), attempts: 0 }
       this.#targets.set(address, target)
-      void this.#attempt(address, target)
+      this.#stagger(address, target)
     }
   }
 
@@ -112,10 +124,22 @@ export class Joiner {
     await this.#joinConfigured().catch(() => {})
   }
 
+  /** A long delay is drawn again at each retry interval, because the pool may shrink. */
+  #stagger(address: string | undefined, target: Target): void {
+    const { clock, staggerMs } = this.#parts
+    const { retryIntervalMs } = this.#joining
+    const delayMs = address === undefined && this.#hasTried ? (staggerMs?.() ?? 0) : 0
+    this.#hasTried ||= address === undefined
+    if (delayMs === 0) return void this.#attempt(address, target)
+    target.cancelTimer = clock.after(Math.min(delayMs, retryIntervalMs), () =>
+      delayMs > retryIntervalMs ? this.#stagger(address, target) : void this.#attempt(address, target),
+    )
+  }
+
   async #attempt(address: string | undefined, target: Target): Promise<void> {
     const { pool, clock, log, giveUp, onAttempt } = this.#parts
     const { retryIntervalMs, retryMax } = this.#joining
-    const waitMs = Math.min(retryIntervalMs, firstIntervalMs * 2 ** target.attempts++)
+    const waitMs = exponentialBackoff({ min: firstIntervalMs, max: retryIntervalMs })(++target.attempts)
     const joining = address === undefined ? this.#joinConfigured().finally(onAttempt) : pool.join([address])
     const error = await joining.then(
       () => undefined,
@@ -134,7 +158,7 @@ export class Joiner {
     }
     target.cancelTimer = clock.after(waitMs, () => {
       this.update()
-      if (this.#targets.get(address) === target) void this.#attempt(address, target)
+      if (this.#targets.get(address) === target) this.#stagger(address, target)
     })
   }
 

@@ -208,23 +208,25 @@ describe('writes', () => {
 
   test('go directly to the leader once it is known and connected, and reads stay where they are', async () => {
     const { handle, asked, state } = cluster()
-    for (const each of [write, write, write, request, write]) await handle(each)
+    for (let time = 0; time < 33; time++) await handle(write)
     const [own] = asked
-    expect(asked).toEqual([own, own, state.leader, own, state.leader])
+    expect(new Set(asked.splice(0))).toEqual(new Set([own]))
+    for (const each of [write, request, write]) await handle(each)
+    expect(asked).toEqual([state.leader, own, state.leader])
   })
 
   test('find a new leader through the old one', async () => {
     const { handle, asked, state } = cluster()
-    for (let time = 0; time < 3; time++) await handle(write)
+    for (let time = 0; time < 34; time++) await handle(write)
     const old = state.leader
     state.leader = 's3'
     for (let time = 0; time < 3; time++) await handle(write)
-    expect(asked.slice(3)).toEqual([old, asked[0], 's3'])
+    expect(asked.slice(34)).toEqual([old, asked[0], 's3'])
   })
 
   test('go through another server when the leader is lost', async () => {
     const { handle, state } = cluster()
-    for (let time = 0; time < 3; time++) await handle(write)
+    for (let time = 0; time < 34; time++) await handle(write)
     state.down = state.leader
     state.leader = 's3'
     expect((await handle(write)).status).toBe(200)
@@ -233,7 +235,7 @@ describe('writes', () => {
   test('that are rare do not keep a connection to the leader', async () => {
     const { handle, asked, clock } = cluster()
     for (let time = 0; time < 4; time++) {
-      await handle(write)
+      for (let burst = 0; burst < 20; burst++) await handle(write)
       clock.advance(15_000)
     }
     expect(new Set(asked).size).toBe(1)

@@ -1,7 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { lostDatacenters } from '../../../src/agent/membership/join-cluster.ts'
-import { Joiner, type JoinerParts, type Missing } from '../../../src/agent/membership/joiner.ts'
+import {
+  Joiner,
+  rejoinStaggerMs,
+  type JoinerParts,
+  type Missing,
+} from '../../../src/agent/membership/joiner.ts'
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
+import { seededRandom } from '../../../src/base/random.ts'
 import type { Joining } from '../../../src/config/joining.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { FakePool, serverMember } from '../../server/fake-pool.ts'
@@ -92,4 +98,26 @@ test('a datacenter is lost while none of its servers is alive, and all are while
     'dc (missing)',
   ])
   expect(lostDatacenters(others, true)).toHaveLength(4)
+})
+
+test('a large pool rejoins about five times a second, and a small one without delay', () => {
+  const random = seededRandom(1)
+  for (const size of [500, 5_000]) {
+    const early = Array.from({ length: size }, () => rejoinStaggerMs(size, random)).filter(
+      (ms) => ms < 30_000,
+    )
+    expect(Math.abs(early.length / 30 - 5)).toBeLessThan(1.5)
+  }
+  expect(rejoinStaggerMs(32, random)).toBe(0)
+})
+
+test('the join at the start is not staggered, and a long delay ends when the pool shrinks', async () => {
+  let delayMs = 900_000
+  const { joiner, missing, joinsWithin } = joining({}, { staggerMs: () => delayMs })
+  expect(await joinsWithin(250)).toHaveLength(1)
+  missing.push({ name: 'a server' })
+  joiner.update()
+  expect(await joinsWithin(50_000)).toEqual([])
+  delayMs = 5_000
+  expect(await joinsWithin(16_000)).toHaveLength(1)
 })

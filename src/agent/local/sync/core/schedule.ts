@@ -10,6 +10,9 @@ const retryDelayMs = exponentialBackoff({ min: retryMsMin, max: retryMsMax })
 const lateTokenMs = 3_000
 /** After losing the same leader, agents spread their reconnects over this time, at most one per millisecond. */
 const comebackMs = 500
+/** Those with nothing to publish can wait, so a large pool compares about 200 nodes a second. */
+const comparisonMs = 5
+const smallClusterMax = 128
 
 export interface PassOutcome {
   /** False: the cluster did not respond at all. */
@@ -67,9 +70,11 @@ export class Schedule {
     this.#readAtMs = Math.min(this.#readAtMs, atMs)
   }
 
-  readSoon(nowMs: number): void {
+  readSoon(nowMs: number, hasChanges: boolean): void {
     const agents = this.#inputs.clusterSize()
-    this.readBy(nowMs + this.#inputs.random.next() * Math.min(agents, comebackMs * clusterScale(agents)))
+    const urgentMs = Math.min(agents, comebackMs * clusterScale(agents))
+    const spreadMs = hasChanges ? urgentMs : Math.max(urgentMs, comparisonMs * (agents - smallClusterMax))
+    this.readBy(nowMs + this.#inputs.random.next() * spreadMs)
   }
 
   /** Whether a read is due. If so, the next one is planned. */
@@ -112,5 +117,5 @@ export class Schedule {
 
 /** 1 for up to 128 agents, then one more with every doubling, so that the load on the servers grows slowly. */
 export function clusterScale(agents: number): number {
-  return agents <= 128 ? 1 : Math.ceil(Math.log2(agents / 128)) + 1
+  return agents <= smallClusterMax ? 1 : Math.ceil(Math.log2(agents / smallClusterMax)) + 1
 }

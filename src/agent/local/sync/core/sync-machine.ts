@@ -74,6 +74,7 @@ export class SyncMachine {
   #version = 0
   /** The version at which the last pass began. */
   #passVersion = 0
+  #settledVersion = 0
 
   /** `saved`: the removals from before a restart. */
   constructor(inputs: SyncInputs, saved: readonly Removal[] = []) {
@@ -151,7 +152,7 @@ export class SyncMachine {
         return this.#removals.add(event.removal, this.#nowMs)
       case 'sync-soon':
         if (this.#schedule.readDenial) this.#forgetEntries()
-        return this.#schedule.readSoon(this.#nowMs)
+        return this.#schedule.readSoon(this.#nowMs, this.#version > this.#settledVersion)
       case 'sync-requested':
         this.#ticket.isDue = true
         return this.#schedule.readBy(this.#nowMs)
@@ -382,6 +383,7 @@ export class SyncMachine {
     }
     if (!isAnswered) return
     this.#ticket.noteCompletePass()
+    if (!refusal) this.#settledVersion = this.#passVersion
     this.#emit({ kind: 'settled', version: this.#passVersion })
   }
 
