@@ -9,6 +9,7 @@ import {
   type Methods,
 } from '../consul-rpc/index.ts'
 import type { Pools } from '../agent/membership/pools.ts'
+import type { PoolMember } from '../gossip/index.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ApiHandler } from '../ports/request.ts'
 import type { OtherProtocol } from '../rpc/agent-port.ts'
@@ -80,9 +81,8 @@ export class ConsulAgents {
   /** Resolves as soon as gossip knows a live member with this address. */
   async #isMember(host: string): Promise<boolean> {
     const { lan: pool } = await this.#parts.pools
-    const isThere = (): boolean =>
-      pool.members().some((member) => member.host === host && member.status === 'alive')
-    if (isThere()) return true
+    const isThere = (member: PoolMember): boolean => member.host === host && member.status === 'alive'
+    if (pool.members().some(isThere)) return true
     return new Promise((resolve) => {
       const end = (found: boolean): void => {
         giveUp()
@@ -90,8 +90,8 @@ export class ConsulAgents {
         resolve(found)
       }
       const giveUp = this.#parts.clock.after(timeoutMs, () => end(false))
-      const forget = pool.onEvent(() => {
-        if (isThere()) end(true)
+      const forget = pool.onEvent(({ member }) => {
+        if (isThere(member)) end(true)
       })
     })
   }

@@ -14,7 +14,9 @@ export function withOwnMembers(
 ): GossipPool {
   const members = (): readonly PoolMember[] => {
     const { otherClusters } = agreement
-    return pool.members().map((member) => shown(otherClusters, member))
+    return otherClusters.length === 0
+      ? pool.members()
+      : pool.members().map((member) => shown(otherClusters, member))
   }
   const onEvent = (listener: (event: MemberEvent) => void): Stop => {
     let known = agreement.otherClusters

@@ -19,7 +19,9 @@ export function list({ membership, wan }: AgentContext, { query, rights }: Call)
       access: 'read',
       name,
     }))
-    return jsonReply(await filterInSteps(rows.map(memberJson), keep), 200, headers)
+    // The list has no index to wait for, so the web UI polls it. It pauses a millisecond longer for each member of a large pool.
+    const pause = members.length > 500 && { 'X-Proconsul-Poll-Ms': String(members.length) }
+    return jsonReply(await filterInSteps(rows.map(memberJson), keep), 200, { ...headers, ...pause })
   }
   if (query.first('wan')) {
     if (segment && segment !== '_all')

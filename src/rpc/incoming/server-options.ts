@@ -15,6 +15,8 @@ export const newcomerMessages: MessageLimits = { messageBytesMax: 65_536, arrivi
 export function serverOptions(limits: MessageLimits): ServerOptions {
   return {
     ...streamOptions,
+    // Callers detect a lost server with their own pings. Ours only free resources, and thousands of them are most of an idle server's work.
+    'grpc.keepalive_time_ms': 15_000,
     // Our agents open a connection for each stream.
     'grpc.max_concurrent_streams': 16,
     interceptors: [withinLimits(limits)],

@@ -12,9 +12,10 @@ import type { GossipPool } from '../../gossip/index.ts'
 import type { ConditionGroup, ReportedConditions, Reporter } from '../../ports/conditions.ts'
 import { processTag } from '../../agent/membership/sync-requests.ts'
 
-type Pool = Pick<GossipPool, 'members' | 'member'>
+type Pool = Pick<GossipPool, 'member'>
 
 interface Report {
+  readonly reporter: Reporter
   readonly conditions: readonly Condition[]
   readonly atMs: number
   /** The gossip tag that identifies the agent's process. */
@@ -74,7 +75,7 @@ export class ConditionReports implements ReportedConditions {
     if (conditions.length === 0) return
     if (this.#reports.size >= reportsMax)
       throw failure('link.busy', { reason: `${reportsMax} agents already report conditions` })
-    this.#reports.set(key, { conditions, process, atMs: this.#clock.nowMs() })
+    this.#reports.set(key, { reporter, conditions, process, atMs: this.#clock.nowMs() })
   }
 
   groups(): readonly ConditionGroup[] {
@@ -98,17 +99,18 @@ export class ConditionReports implements ReportedConditions {
   }
 
   #pruneAndGroup(pool: Pool): ConditionGroup[] {
-    const alive = pool.members().filter(({ status }) => status === 'alive')
-    const byKey = new Map(alive.map((each) => [keyOf({ id: each.tags['id'] ?? '', node: each.name }), each]))
-    for (const [key, { atMs }] of this.#reports)
-      if (!byKey.has(key) || this.#clock.nowMs() >= atMs + expiresMs) this.#lose(key)
-    const rows = [...byKey].flatMap(([key, member]) =>
-      (this.#reports.get(key)?.conditions ?? []).map((each) => ({
-        ...each,
-        node: member.name,
-        isServer: serverOf(member) !== undefined,
-      })),
-    )
+    const rows = [...this.#reports].flatMap(([key, { reporter, conditions, atMs }]) => {
+      const member = pool.member(reporter.node)
+      const isCurrent = member?.status === 'alive' && (member.tags['id'] ?? '') === reporter.id
+      if (isCurrent && this.#clock.nowMs() < atMs + expiresMs)
+        return conditions.map((each) => ({
+          ...each,
+          node: member.name,
+          isServer: serverOf(member) !== undefined,
+        }))
+      this.#lose(key)
+      return []
+    })
     return [...Map.groupBy(rows, ({ code }) => code)].toSorted(compareKeys).map(([code, nodes]) => ({
       code,
       severity: conditionTable[code].severity,

@@ -52,7 +52,7 @@ function aCluster() {
         ({ name: node, status, tags: { id: `id-${node}`, process } }) as unknown as PoolMember,
     )
   const member = (node: string) => members().find(({ name }) => name === node)
-  let stop = reports.start({ members, member })
+  let stop = reports.start({ member })
   onTestFinished(() => stop())
   /** Resolves with the codes and nodes that the leader knows then. */
   const after = async (waitSeconds: number): Promise<string[]> => {
@@ -64,7 +64,7 @@ function aCluster() {
     }
     return reports.groups().map(({ code, nodes }) => `${code}: ${nodes.map(({ node }) => node).join()}`)
   }
-  const elect = (): void => void (stop = reports.start({ members, member }))
+  const elect = (): void => void (stop = reports.start({ member }))
   return { world, reports, a, b, seconds, after, loseLeader: () => stop(), elect }
 }
 
