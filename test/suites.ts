@@ -31,7 +31,7 @@ const inProcessFiles = without(filesOf('**/*'), processFiles)
 
 const sim = without(filesOf('sim/**/*'), filesOf('sim/deep'))
 const clusterSim = filesOf('cluster-sim/{*,host/agents}')
-const clusterSimDeep = filesOf('cluster-sim/{deep,deep-procedures,mutations}')
+const clusterSimDeep = filesOf('cluster-sim/{deep,deep-procedures,mutations,open-faults}')
 const deep = [
   ...filesOf('sim/deep'),
   ...filesOf('raft/crash/**/*'),
