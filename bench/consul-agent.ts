@@ -4,9 +4,11 @@
  */
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { clusterScale } from '../src/agent/local/sync/core/schedule.ts'
 import { ValueReader } from '../src/consul-rpc/value-reader.ts'
 import { encodeHead, flags, FrameReader, kinds, type Frame } from '../src/consul-rpc/yamux/frames.ts'
 import { encodeValues, plain } from '../src/base/msgpack/value.ts'
+import { identityOf, servicesOf } from './identity.ts'
 
 type Json = Readonly<Record<string, unknown>>
 
@@ -73,15 +75,14 @@ const coordinate = {
   Vec: [-0.021, -0.006, 0.005, -0.009, 0.02, -0.017, -0.022, 0.000_7],
 }
 
-/** Among 256 to 512 nodes, where Consul's agents compare their records less often than in a small cluster. */
-const comparedMs = 180_000
-
 /** How long agents try to reach a server before they report an error to a program, which then asks again. */
 const retryMs = 7_000
 
 export interface ConsulAgentSettings {
   readonly number: number
   readonly servers: readonly string[]
+  /** The size of the pool, with which the intervals grow. */
+  readonly members: number
   readonly services: number
   /** How many of them it waits for, like templates and proxies do. */
   readonly followed: number
@@ -99,7 +100,7 @@ export class ConsulAgent {
 
   constructor(settings: ConsulAgentSettings) {
     this.#settings = settings
-    this.#name = `host-${settings.number}`
+    this.#name = identityOf(settings.number).name
   }
 
   stop(): void {
@@ -114,17 +115,16 @@ export class ConsulAgent {
     const { Services: found } = services['NodeServices'] as { readonly Services: readonly Json[] | null }
     const known = new Set(found?.map(({ ID }) => ID))
     if (known.size === 0) await this.#register({})
-    for (let number = 0; number < this.#settings.services; number++) {
-      const id = `service-${(this.#settings.number + number) % 100}`
+    for (const id of servicesOf(this.#settings.number, this.#settings.services)) {
       if (!known.has(id)) await this.#register(this.#service(id))
     }
   }
 
   /** Does everything that an agent does at rest, until it is stopped. */
   live(): void {
-    const { number, followed } = this.#settings
-    void this.#repeat(comparedMs, () => this.synchronize())
-    void this.#repeat(15_000, () =>
+    const { number, followed, members } = this.#settings
+    void this.#repeat(60_000 * clusterScale(members), () => this.synchronize())
+    void this.#repeat(Math.max(15_000, members / 0.064), () =>
       this.#call('Coordinate.Update', { ...this.#place, Coord: coordinate, Segment: '' }),
     )
     void this.#repeat(120_000, () => this.#call('Status.Ping', {}))
@@ -191,11 +191,11 @@ export class ConsulAgent {
   }
 
   async #register(records: object): Promise<void> {
-    const address = `10.1.${this.#settings.number >> 8}.${this.#settings.number & 255}`
+    const { id, address } = identityOf(this.#settings.number)
     this.writes++
     await this.#call('Catalog.Register', {
       ...this.#place,
-      ID: `00000000-0000-4000-8000-${String(this.#settings.number).padStart(12, '0')}`,
+      ID: id,
       Address: address,
       TaggedAddresses: { lan: address, wan: address, lan_ipv4: address, wan_ipv4: address },
       NodeMeta: { 'consul-network-segment': '' },
@@ -208,6 +208,7 @@ export class ConsulAgent {
   }
 
   async #call(method: string, args: object): Promise<Json> {
+    if (this.#isOver) throw new Error('this agent is stopped')
     if (!this.#connection?.isOpen) {
       const { servers, number } = this.#settings
       this.#connection = new Connection(servers[(number + this.#attempts++) % servers.length] as string)

@@ -60,7 +60,7 @@ class Trial {
     const servers = this.cluster.servers.map(({ host }) => host)
     this.agents = Array.from(
       { length: count },
-      (_, number) => new ConsulAgent({ number, servers, services: 4, followed: 4 }),
+      (_, number) => new ConsulAgent({ number, servers, members: count, services: 4, followed: 4 }),
     )
   }
 

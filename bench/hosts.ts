@@ -21,6 +21,7 @@ import { option } from './option.ts'
 import { processorTime } from './processor-time.ts'
 import { steadyProduct } from './products.ts'
 import { SimulatedHost } from './simulated-host.ts'
+import { knownServer, simulatedLink } from './simulated-link.ts'
 
 const hostCount = option('hosts', 2_000)
 const followed = option('followed', 20)
@@ -33,12 +34,17 @@ if (followed > serviceCount) throw new Error(`--followed=${followed} needs at le
 
 const random = seededRandom(1)
 const cluster = new BenchCluster(steadyProduct(), 71)
-const addresses = cluster.servers.map(({ host }) => `${host}:8300`)
+/** Without gossip, the servers always count as alive. */
+const known = cluster.servers.map(({ host }) => knownServer(host, host))
 const writer = new AgentLink({ log: silentLogger, datacenter: 'dc1', credentials: plainText })
 const subjects = Array.from({ length: serviceCount }, (_, number): Subject => `service:s${number}`)
-const hosts = Array.from({ length: hostCount }, (_, number) => {
+const hosts = Array.from({ length: hostCount }, () => {
   const own = shuffle([...subjects], random).slice(0, followed)
-  return new SimulatedHost(own, addresses, seededRandom(2 + number))
+  return new SimulatedHost(
+    own,
+    simulatedLink(() => known, random),
+    random,
+  )
 })
 
 interface Write {

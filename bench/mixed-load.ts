@@ -16,7 +16,7 @@ import { inRandomOrder } from './rounds.ts'
 import { scenarios } from './scenarios.ts'
 import { register, wakeUps } from './wake-ups.ts'
 
-const plan = planOf({ rounds: 5, seconds: 1, warmUpSeconds: 4 })
+const plan = planOf({ rounds: 5, seconds: 1, warmUpSeconds: 5 })
 const [registrations, watchers] = [option('registrations', 10_000), option('watchers', 4_000)]
 const release = chosenRelease()
 const clusters = products(process.env['PROCONSUL'] ?? ourBundle(), release)

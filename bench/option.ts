@@ -3,8 +3,11 @@ import type { Plan } from './rounds.ts'
 
 /** Reads a number from the command line: `--minutes=60`. */
 export function option(name: string, usual: number): number {
-  const given = process.argv.find((argument) => argument.startsWith(`--${name}=`))
-  return given ? Number(given.slice(name.length + 3)) : usual
+  return Number(textOption(name, String(usual)))
+}
+
+export function textOption(name: string, usual: string): string {
+  return process.argv.find((argument) => argument.startsWith(`--${name}=`))?.slice(name.length + 3) ?? usual
 }
 
 /** Reads `--rounds`, `--seconds`, `--warm-up` and `--seed`. */

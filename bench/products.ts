@@ -28,7 +28,7 @@ export interface Product {
 }
 
 /** Proconsul and Consul have the same commands, and here the same timings: the fastest that both support. */
-function consulLike(name: string, program: string, flags: readonly string[] = []): Product {
+export function consulLike(name: string, program: string, flags: readonly string[] = []): Product {
   return {
     name,
     program,
@@ -133,7 +133,7 @@ export const titleOf = ({ name }: Product): string =>
 
 export const isOurs = ({ name }: Product): boolean => name !== 'consul' && name !== 'etcd'
 
-function withServerSettings(product: Product, settings: readonly string[]): Product {
+export function withServerSettings(product: Product, settings: readonly string[]): Product {
   const flags = settings.map((each) => `-hcl=${each}`)
   return { ...product, args: (place) => [...product.args(place), ...(place.number > 3 ? [] : flags)] }
 }

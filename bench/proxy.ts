@@ -18,7 +18,7 @@ import { option, planOf } from './option.ts'
 import { processorTime } from './processor-time.ts'
 import { figureOf, inRandomOrder, ratioOf } from './rounds.ts'
 
-const plan = planOf({ rounds: 3, seconds: 2, warmUpSeconds: 2 })
+const plan = planOf({ rounds: 3, seconds: 2, warmUpSeconds: 5 })
 const { seconds } = plan
 const megabyte = Buffer.alloc(1_000_000, 'x')
 const ports = { service: 8080, inbound: 21_000, upstream: 9191 }

@@ -1,26 +1,10 @@
-/** The cache of a client agent with its own connection. It has the product's link, forwarder and stream, but keeps no rows. */
-import { Forwarder } from '../src/agent/client/forwarder.ts'
-import { AgentLink } from '../src/agent/link/index.ts'
-import type { ClusterChoice } from '../src/agent/client/cluster/choice.ts'
+/** The cache of a client agent. It has the product's stream, but keeps no rows. */
 import { systemClock as clock } from '../src/agent/system-clock.ts'
-import { silentLogger as log } from '../src/base/logger.ts'
-import { silentMetrics as metrics } from '../src/base/metrics.ts'
 import type { Random } from '../src/base/random.ts'
 import { Entry, type Contact } from '../src/features/cache/client/entry.ts'
 import { Stream, type StreamOwner } from '../src/features/cache/client/stream.ts'
 import type { Change, Head, Subject } from '../src/features/cache/protocol.ts'
-import { plainText } from '../src/rpc/credentials.ts'
-import { classified } from '../test/support/routes.ts'
-
-/** The defaults of a client agent. */
-const settings = {
-  holdMs: 7_000,
-  rebalanceMs: 120_000,
-  raftMultiplier: 1,
-  defaultWaitMs: 300_000,
-  answerMs: 60_000,
-  rate: () => ({ perSecond: Infinity, burst: 0 }),
-}
+import type { SimulatedLink } from './simulated-link.ts'
 
 class TimedEntry extends Entry {
   /** Each index that arrived, and when. */
@@ -44,17 +28,15 @@ class TimedEntry extends Entry {
 }
 
 export class SimulatedHost implements StreamOwner {
-  readonly secret = ''
-  readonly #link = new AgentLink({ log, datacenter: 'dc1', credentials: plainText })
+  readonly secret: string
+  readonly #link: SimulatedLink
   readonly #entries: ReadonlyMap<Subject, TimedEntry>
   readonly #stream: Stream
 
-  /** Without gossip, the servers at `addresses` always count as alive. */
-  constructor(subjects: readonly Subject[], addresses: readonly string[], random: Random) {
-    const members = addresses.map((address) => ({ id: address, node: address, address, status: 'alive' }))
-    const servers = { alive: () => members } as unknown as ClusterChoice
-    const parts = { link: this.#link, servers, clock, random, log, metrics, elsewhere: () => undefined }
-    this.#stream = new Stream({ ask: classified(new Forwarder(parts, settings).handle), clock, random }, this)
+  constructor(subjects: readonly Subject[], link: SimulatedLink, random: Random, secret = '') {
+    this.secret = secret
+    this.#link = link
+    this.#stream = new Stream({ ask: link.ask, clock, random }, this)
     this.#entries = new Map(subjects.map((subject) => [subject, new TimedEntry(subject, clock.nowMs())]))
     for (const entry of this.#entries.values()) this.#stream.entries.add(entry)
   }

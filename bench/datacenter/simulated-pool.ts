@@ -1,0 +1,248 @@
+/**
+ * The gossip of thousands of members, as the few real agents experience it. The members share one view, and listen on all addresses, so
+ * this must run in a network namespace of its own.
+ */
+import { createSocket } from 'node:dgram'
+import { connect, createServer, type Socket } from 'node:net'
+import { Listeners } from '../../src/base/listeners.ts'
+import { newPeer, ownVersions, readCandidate } from '../../src/gossip/core/admission.ts'
+import { encodeAlive } from '../../src/gossip/core/announcements.ts'
+import { packetBytesMax } from '../../src/gossip/core/packet-sender.ts'
+import type { Peer } from '../../src/gossip/core/roster.ts'
+import { pushPullIntervalMs, suspicionBounds } from '../../src/gossip/core/scaling.ts'
+import { StateEncoder } from '../../src/gossip/core/state-encoder.ts'
+import type { Envelope } from '../../src/gossip/driver/envelope.ts'
+import { lanTiming } from '../../src/gossip/index.ts'
+import { FrameReader, type Frame, type StreamRules } from '../../src/gossip/wire/frame.ts'
+import { decodePacket, encodePacket } from '../../src/gossip/wire/packet.ts'
+import {
+  asUserMessage,
+  decodeSerf,
+  encodeSerf,
+  encodeSharedState,
+  encodeTags,
+  type Tags,
+} from '../../src/gossip/wire/serf-messages.ts'
+import { encodeSwim, type Alive, type SwimMessage } from '../../src/gossip/wire/swim-messages.ts'
+import { identityOf } from '../identity.ts'
+
+const [realPort, ownPort] = [8301, 9301]
+const none = Buffer.alloc(0)
+/** A member receives as many packets as it sends. */
+const packetEveryMs = lanTiming.gossipIntervalMs / lanTiming.gossipNodes
+
+interface Real {
+  readonly peer: Peer
+  /** The gossip that has yet to reach it. Each message arrives once, which is the best case. */
+  readonly inbox: Buffer[]
+  answeredAtMs: number
+}
+
+export class SimulatedPool {
+  readonly members: readonly Peer[]
+  /** Notified when a real agent has failed or returned. */
+  readonly changes = new Listeners()
+  readonly newLeaders = new Listeners()
+  readonly syncRequests = new Listeners<[number: number]>()
+  readonly #envelope: Envelope
+  readonly #byName: ReadonlyMap<string, Peer>
+  readonly #reals = new Map<string, Real>()
+  readonly #encoder = new StateEncoder()
+  readonly #udp = createSocket({ type: 'udp4', reuseAddr: true, recvBufferSize: 4 << 20 }).bind(ownPort)
+  #eventTime = 0
+
+  constructor(size: number, tagsOf: (number: number) => Tags, envelope: Envelope) {
+    this.#envelope = envelope
+    this.members = Array.from({ length: size }, (_, number) => {
+      const [{ name, address: host }, tags] = [identityOf(number), tagsOf(number)]
+      return newPeer(
+        { name, address: { host, port: ownPort }, tags, meta: encodeTags(tags), versions: ownVersions },
+        0,
+      )
+    })
+    this.#byName = new Map(this.members.map((member) => [member.name, member]))
+    this.#udp.on('message', (packet, from) => this.#packet(packet, from.address))
+    createServer((socket) => this.#serve(socket)).listen(ownPort, '0.0.0.0')
+    setInterval(() => this.#reals.forEach((real) => this.#deliver(real)), packetEveryMs)
+    setInterval(() => this.#reals.forEach((real) => this.#visit(real)), lanTiming.probeIntervalMs)
+  }
+
+  isAlive(host: string): boolean {
+    return this.#reals.get(host)?.peer.state === 'alive'
+  }
+
+  start(number: number): void {
+    const member = this.members[number] as Peer
+    if (member.incarnation === 0) this.#listenAs(number)
+    member.incarnation += 1
+    member.state = 'alive'
+    this.#spread(encodeAlive(member))
+  }
+
+  /** The failure is announced at once, so results leave out the time to detect it. */
+  fail(number: number): void {
+    this.#spread(this.#declareDead(this.members[number] as Peer))
+  }
+
+  /** Like `fail`, for a real agent. */
+  failReal(host: string): void {
+    this.#spread(this.#declareDead((this.#reals.get(host) as Real).peer), true)
+    this.changes.notify()
+  }
+
+  /** The join of a member that knows only itself. Resolves with whether it was answered. */
+  join(number: number, host: string): Promise<boolean> {
+    return this.#exchange(host, () => this.#state([this.members[number] as Peer], true))
+  }
+
+  /** The join of a member that knows the whole pool. */
+  rejoin(host: string): Promise<boolean> {
+    return this.#exchange(host, () => this.#wholeState(true))
+  }
+
+  /** An exchange whose answer is read. The others are not, because that would take a core. */
+  pushPull(host: string): Promise<boolean> {
+    return this.#exchange(host, () => this.#wholeState(false), true)
+  }
+
+  /** A direct query does not name its recipient, so each member needs a socket. */
+  #listenAs(number: number): void {
+    createSocket({ type: 'udp4', reuseAddr: true })
+      .bind(ownPort, identityOf(number).address)
+      .on('message', (packet, from) => this.#packet(packet, from.address, number))
+  }
+
+  #packet(packet: Buffer, from: string, number?: number): void {
+    const plain = this.#envelope.openPacket(packet)
+    if (typeof plain === 'string' || (number !== undefined && this.members[number]?.state !== 'alive')) return
+    for (const message of decodePacket(plain).messages) this.#receive(message, from, number)
+  }
+
+  #receive({ kind, body }: SwimMessage, from: string, number: number | undefined): void {
+    if (kind === 'ping') this.#send(from, [encodeSwim('ack', { seqNo: body.seqNo, payload: none })])
+    else if (kind === 'indirectPing') {
+      const answer = this.#byName.get(body.node)?.state === 'alive' ? 'ack' : 'nack'
+      this.#send(from, [encodeSwim(answer, { seqNo: body.seqNo, payload: none })])
+    } else if (kind === 'ack') Object.assign(this.#reals.get(from) ?? {}, { answeredAtMs: performance.now() })
+    else if (kind === 'alive') this.#learn(body)
+    else if (kind === 'user') this.#userMessage(body, from, number)
+    else if (kind === 'suspect' || kind === 'dead') this.#refute(body.node, body.incarnation)
+  }
+
+  #refute(name: string, incarnation: number): void {
+    const member = this.#byName.get(name)
+    if (member?.state !== 'alive' || incarnation < member.incarnation) return
+    member.incarnation = incarnation + 1
+    this.#spread(encodeAlive(member), true)
+  }
+
+  #userMessage(bytes: Buffer, from: string, number: number | undefined): void {
+    const message = decodeSerf(bytes)
+    if (message?.kind === 'userEvent' && message.body.lTime > this.#eventTime) {
+      this.#eventTime = message.body.lTime
+      this.#spread(asUserMessage(bytes), true)
+      this.newLeaders.notify()
+    } else if (message?.kind === 'query' && message.body.name === 'proconsul:sync' && number !== undefined) {
+      const response = { ...message.body, from: identityOf(number).name, flags: 0 }
+      this.#send(from, [asUserMessage(encodeSerf('response', response))])
+      this.syncRequests.notify(number)
+    }
+  }
+
+  #learn(alive: Alive): void {
+    const candidate = alive.port === realPort ? readCandidate(alive) : undefined
+    const known = candidate && this.#reals.get(candidate.address.host)
+    if (!candidate || alive.incarnation <= (known?.peer.incarnation ?? 0)) return
+    const peer: Peer = { ...newPeer(candidate, 0), incarnation: alive.incarnation, state: 'alive' }
+    this.#reals.set(peer.address.host, { peer, inbox: known?.inbox ?? [], answeredAtMs: performance.now() })
+    this.#spread(encodeAlive(peer), true)
+    if (known?.peer.state === 'dead') this.changes.notify()
+  }
+
+  /** Each second the pool probes a member. It also exchanges state with it, more often if it has failed. */
+  #visit({ peer, answeredAtMs }: Real): void {
+    const { length } = this.members
+    const { host } = peer.address
+    const everyMs =
+      peer.state === 'dead'
+        ? lanTiming.reconnectIntervalMs
+        : pushPullIntervalMs(lanTiming.pushPullIntervalMs, length)
+    if (Math.random() < lanTiming.probeIntervalMs / everyMs) void this.pushPull(host)
+    if (peer.state === 'dead') return
+    const { minMs } = suspicionBounds(lanTiming, { members: length, present: length })
+    if (performance.now() > answeredAtMs + minMs) return this.failReal(host)
+    this.#send(host, [
+      encodeSwim('ping', { seqNo: 1, node: peer.name, sourceAddr: none, sourcePort: 0, sourceNode: '' }),
+    ])
+  }
+
+  #declareDead(peer: Peer): Buffer {
+    peer.state = 'dead'
+    return encodeSwim('dead', { incarnation: peer.incarnation, node: peer.name, from: 'a-witness' })
+  }
+
+  #spread(message: Buffer, isUrgent = false): void {
+    for (const { inbox } of this.#reals.values()) inbox.splice(isUrgent ? 0 : inbox.length, 0, message)
+  }
+
+  #deliver({ peer, inbox }: Real): void {
+    let bytesLeft = packetBytesMax - this.#envelope.overheadBytes - 2
+    const count = inbox.findIndex(({ length }) => (bytesLeft -= length + 2) < 0)
+    if (inbox.length > 0) this.#send(peer.address.host, inbox.splice(0, count < 0 ? inbox.length : count))
+  }
+
+  #send(host: string, messages: readonly Buffer[]): void {
+    this.#udp.send(this.#envelope.wrapPacket(encodePacket(messages, false)), realPort, host)
+  }
+
+  #wholeState(join: boolean): Buffer {
+    const reals = [...this.#reals.values()].map(({ peer }) => peer)
+    return this.#state([...this.members.filter(({ incarnation }) => incarnation > 0), ...reals], join)
+  }
+
+  #state(peers: readonly Peer[], join: boolean): Buffer {
+    const statusLTimes = new Map(peers.map(({ name }) => [name, 1]))
+    const clocks = { lTime: 2, eventLTime: this.#eventTime + 1, queryLTime: 1 }
+    return this.#encoder.encode(
+      join,
+      peers,
+      encodeSharedState({ ...clocks, statusLTimes, leftMembers: [], events: [] }),
+    )
+  }
+
+  #serve(socket: Socket): void {
+    socket.on('error', () => {})
+    if (this.members.find(({ address }) => address.host === socket.localAddress)?.state !== 'alive')
+      return void socket.resume()
+    this.#read(socket, this.#envelope.requestRules, ({ kind, body }) => {
+      if (kind === 'ping')
+        socket.write(this.#envelope.wrapAnswer(encodeSwim('ack', { seqNo: body.seqNo, payload: none })))
+      if (kind === 'pushPull') socket.write(this.#envelope.wrapAnswer(this.#wholeState(body.join)))
+      socket.end()
+    })
+  }
+
+  #read(socket: Socket, rules: StreamRules, found?: (frame: Frame) => void): void {
+    const reader = new FrameReader(rules)
+    socket.on('data', (chunk: Buffer) => {
+      const frame = reader.push(chunk)
+      if (frame) found?.(frame)
+      if (frame?.kind !== 'pushPull') return
+      for (const node of frame.body.nodes)
+        if (node.port === realPort && node.state === 0) this.#learn({ ...node, node: node.name })
+    })
+  }
+
+  #exchange(host: string, frame: () => Buffer, isRead = false): Promise<boolean> {
+    const signal = AbortSignal.timeout(lanTiming.streamTimeoutMs)
+    const socket = connect({ host, port: realPort, signal }, () =>
+      socket.write(this.#envelope.wrapRequest(frame())),
+    )
+    if (isRead) this.#read(socket, this.#envelope.answerRules)
+    socket.resume().on('error', () => {})
+    // An error message is shorter than any state.
+    return new Promise((resolve) =>
+      socket.on('close', (hadError) => resolve(!hadError && socket.bytesRead > 256)),
+    )
+  }
+}
