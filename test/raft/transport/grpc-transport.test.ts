@@ -430,3 +430,18 @@ describe('a snapshot', () => {
     await givenUp
   })
 })
+
+test('a question gets an answer only from the server and the cluster that it is meant for', async () => {
+  const [a, b] = await pair()
+  const ask = async (id: string, ofAnyCluster = false): Promise<string | undefined> =>
+    (await a.transport.ask(id, b.address, Buffer.from('ping'), { ofAnyCluster }))?.toString()
+  b.transport.answerWith((question) => Buffer.from(`${question} back`))
+  await eventually('it answers', async () => (await ask('b')) === 'ping back')
+  expect(await ask('c')).toBeUndefined()
+  a.clusterId = 'one'
+  b.clusterId = 'another'
+  expect(await ask('b')).toBeUndefined()
+  await eventually('it answers any cluster', async () => (await ask('b', true)) === 'ping back')
+  await b.stop()
+  expect(await ask('b', true)).toBeUndefined()
+})
