@@ -1,14 +1,13 @@
 /**
  * Generates parts of `docs/` from the code: `node scripts/run.mjs scripts/docs.ts`. Pages are written manually, except
- * for the text between `<!-- begin NAME -->` and `<!-- end -->`.
+ * for `docs/api/` and the text between `<!-- begin NAME -->` and `<!-- end -->`.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Flag, FlagTable } from '../src/config/flags.ts'
 import { foreignSettings, type ForeignSetting } from '../src/config/foreign-settings.ts'
-import { features, metricTable, schema } from '../src/features/features.ts'
+import { metricTable, schema } from '../src/features/features.ts'
 import * as rows from '../src/api/filter/fields.ts'
-import { RouteTable } from '../src/api/routing/route-table.ts'
 import { conditionTable } from '../src/base/condition-table.ts'
 import { failures, type FailureCode } from '../src/base/failure.ts'
 import { compareKeys } from '../src/base/order.ts'
@@ -17,6 +16,11 @@ import { backupMetrics } from '../src/cli/backup/metrics.ts'
 import { proxyMetrics } from '../src/features/mesh/proxy/metrics.ts'
 import { commandTable } from '../src/cli/command-table.ts'
 import type { Help } from '../src/cli/command.ts'
+import { declarations } from './api/declarations.ts'
+import { endpoints, routes as routeTable, topics } from './api/endpoints.ts'
+import { openApi } from './api/openapi.ts'
+import { overviewParts, pageOf } from './api/pages.ts'
+import { code, table } from './markdown.ts'
 import { remedies } from './remedies.ts'
 import { settingSections } from './settings-table.ts'
 
@@ -32,6 +36,13 @@ export const pages = [
   'reference/backups',
   'reference/mesh-proxy',
 ].map((name) => join(import.meta.dirname, `../docs/${name}.md`))
+
+/** Files that are generated as a whole, by their paths in the repository. */
+export const generatedFiles: ReadonlyMap<string, string> = new Map([
+  ['docs/api/openapi.json', `${JSON.stringify(openApi, undefined, 2)}\n`],
+  ['ui/api.d.ts', declarations],
+  ...topics.map((topic) => [`docs/api/${topic.name}.md`, pageOf(topic)] as const),
+])
 
 const filtered: readonly (readonly [endpoints: string, fields: rows.Fields])[] = [
   ['/v1/catalog/nodes', rows.nodeFields],
@@ -56,8 +67,8 @@ const generated: Readonly<Record<string, string>> = {
   'settings refused': listForeign('refused'),
   'settings without effect': listForeign('no-effect'),
   'settings accepted': listForeign('moot'),
-  endpoints: listEndpoints((path) => !path.startsWith('/v1/internal/')),
-  'internal endpoints': listEndpoints((path) => path.startsWith('/v1/internal/')),
+  ...overviewParts,
+  'internal endpoints': listUndescribed(),
   errors: listErrors(),
   conditions: listConditions(),
   metrics: listMetrics(),
@@ -80,17 +91,6 @@ export function refreshed(page: string): string {
       throw new Error(`unknown part "${name}"; expected one of: ${Object.keys(generated).join(', ')}`)
     return `${begin}\n\n${text}\n\n<!-- end -->`
   })
-}
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const cell = (text: string): string => text.replaceAll('|', '\\|')
-  const line = (cells: readonly string[]): string =>
-    `| ${cells.map(cell).join(' | ').replaceAll(/ +/g, ' ')} |`
-  return [line(head), line(head.map(() => '---')), ...rows.map(line)].join('\n')
-}
-
-function code(text: string): string {
-  return `\`${text}\``
 }
 
 function flagName(name: string, value?: string): string {
@@ -200,11 +200,10 @@ function listConditions(): string {
 }
 
 /** One row for each path. Only routes that Consul lacks have `exposes`. */
-function listEndpoints(isListed: (path: string) => boolean): string {
-  const { all } = new RouteTable(features.flatMap(({ routes }) => routes ?? []))
+function listUndescribed(): string {
+  const all = routeTable.all.filter((route) => !endpoints.some((each) => each.route === route))
   const byPath = Map.groupBy(all, ({ pattern }) => pattern)
   const rows = [...byPath]
-    .filter(([path]) => isListed(path))
     .toSorted(compareKeys)
     .map(([path, routes]) => [
       code(path.replace(/\/$/, '/…')),
@@ -240,5 +239,6 @@ function listSelectors(): string {
 }
 
 if (import.meta.main) {
+  for (const [file, text] of generatedFiles) writeFileSync(join(import.meta.dirname, '..', file), text)
   for (const file of pages) writeFileSync(file, refreshed(readFileSync(file, 'utf8')))
 }

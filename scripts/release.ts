@@ -114,6 +114,7 @@ async function release(): Promise<void> {
   makeNpmPackage(output, fromNpm)
   pack(join(root, 'sdk'), output)
   packChart(output)
+  copyFileSync(join(root, 'docs/api/openapi.json'), join(output, `proconsul_${version}_openapi.json`))
   for (const [at, runtime] of chosen.entries()) {
     console.error(`Building ${runtime.platform.name} (${at + 1} of ${chosen.length}), which can take minutes`)
     await releaseArchive(runtime, runtimes)

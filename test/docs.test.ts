@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
-import { pages, refreshed } from '../scripts/docs.ts'
+import { generatedFiles, pages, refreshed } from '../scripts/docs.ts'
 import { asHcl, settingSections } from '../scripts/settings-table.ts'
 import { loadConfig } from '../src/config/load.ts'
 import { schema } from '../src/features/features.ts'
@@ -30,6 +30,11 @@ test.each(examples.map((row) => asHcl(row)))('the example %s is accepted', (text
 })
 
 const root = join(import.meta.dirname, '..')
+
+test.each([...generatedFiles.keys()])('%s is up to date', (file) => {
+  const isCurrent = readFileSync(join(root, file), 'utf8') === generatedFiles.get(file)
+  expect(isCurrent, 'to refresh it: node scripts/run.mjs scripts/docs.ts').toBe(true)
+})
 
 /** Headings as GitHub names them in addresses. */
 function anchorsOf(page: string): string[] {

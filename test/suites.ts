@@ -1,6 +1,13 @@
 /** Which test files there are, and how they share the machine. `scripts/test.ts` and `vitest.config.ts` read this. */
-import { globSync, readFileSync } from 'node:fs'
+import fs from 'node:fs'
 import { join } from 'node:path'
+
+// An editor may start Vitest with the system's Node.js, on which a named import would fail without a remedy.
+if (Number.parseInt(process.versions.node, 10) < 24)
+  throw new Error(
+    `the tests cannot run on Node.js ${process.version}; use node_modules/.bin/node, or npx vitest`,
+  )
+const { globSync, readFileSync } = fs
 
 const root = join(import.meta.dirname, '..')
 const filesOf = (pattern: string): string[] => globSync(`test/${pattern}.test.ts`, { cwd: root }).toSorted()
@@ -8,7 +15,7 @@ const without = (all: readonly string[], some: readonly string[]): string[] =>
   all.filter((file) => !some.includes(file))
 
 /** Most of their time goes to the compilers of Go and Java. */
-const languages = filesOf('interop/{examples,spring,cluster-services}')
+const languages = filesOf('interop/{examples,generated-client,spring,cluster-services}')
 const patroni = filesOf('interop/patroni')
 
 /** Suites that start agents or other programs. */

@@ -270,7 +270,10 @@ test('only one folder uses private or experimental parts of Node.js', () => {
 })
 
 test('files have at most 500 lines, and folders have a clear purpose', () => {
-  const files = execFileSync('git', ['ls-files', '*.ts', '*.mjs'], { cwd: root, encoding: 'utf8' })
+  const files = execFileSync('git', ['ls-files', '*.ts', '*.mjs', ':!ui/api.d.ts'], {
+    cwd: root,
+    encoding: 'utf8',
+  })
     .trim()
     .split('\n')
   expect(files.length).toBeGreaterThan(100)
@@ -301,6 +304,11 @@ test('the changelog has a heading for every release, and one for the version in 
   // A release may have its heading before its commit is known, and needs no empty block above it.
   const upcoming = released.includes(version) ? [[]] : [[version], ['Unreleased', version]]
   expect([['Unreleased'], ...upcoming]).toContainEqual(newest)
+})
+
+test('.node-version names the Node.js that packages contain', () => {
+  const { version } = JSON.parse(read('scripts/package/node-pins.json')) as { version: string }
+  expect(read('.node-version').trim()).toBe(version)
 })
 
 test('only the route table looks at the paths of API requests', () => {

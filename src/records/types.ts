@@ -17,6 +17,9 @@ import * as decode from './decode.ts'
 
 export interface Type<T> {
   readonly shape: Shape
+  /** For the API description: the type of the items of a list or dictionary, and the values of a choice. */
+  readonly item?: Type<unknown>
+  readonly choices?: readonly string[]
   /** From Consul's msgpack. Accepts any value, because a field may be missing or have changed between releases. */
   read(value: Value): T
   /** To Consul's msgpack. */
@@ -132,6 +135,7 @@ export const anything: Type<Readonly<Record<string, unknown>>> = {
 export function choice<T extends string>(...known: readonly [T, ...T[]]): Type<T> {
   return {
     ...text,
+    choices: known,
     read: (value) => known.find((each) => each === textOf(value)) ?? known[0],
     fromJson: decode.oneOf(known),
   }
@@ -140,6 +144,7 @@ export function choice<T extends string>(...known: readonly [T, ...T[]]): Type<T
 export function list<T>(item: Type<T>): Type<readonly T[]> {
   return {
     shape: { kind: 'list', item: item.shape },
+    item,
     read: (value) => listOf(value).map(item.read),
     write: (items) => items.map(item.write),
     unread: (value) => unreadInEach(item, listOf(value)),
@@ -153,6 +158,7 @@ export function dictionary<T>(item: Type<T>): Type<Readonly<Record<string, T>>> 
   const entriesOf = decode.dictionary(item.fromJson)
   return {
     shape: { kind: 'dictionary', item: item.shape },
+    item,
     read: (value) => mapFields(fieldsOf(value), item.read),
     write: (entries) => mapFields(entries, item.write),
     unread: (value) => unreadInEach(item, Object.values(fieldsOf(value))),

@@ -9,6 +9,7 @@ import { httpsSettings } from '../support/https-settings.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { Program } from '../interop/program.ts'
 import type { Case } from './case.ts'
+import { responseFault } from './described.ts'
 import { pictureOf, type Picture } from './picture.ts'
 
 export type Product = 'consul' | 'proconsul'
@@ -63,6 +64,8 @@ export class Agent {
   readonly #program: Program
   readonly #api: ApiClient | Http2Client
   readonly #manner: Manner
+  /** Responses that differ from the API description. Undefined for Consul. */
+  readonly #undescribed: Set<string> | undefined
   /** Of the certificate. */
   readonly #folder: string | undefined
   readonly #answers = new Map<string, ApiResponse>()
@@ -79,6 +82,7 @@ export class Agent {
     this.host = place.host
     const addresses = [`-bind=${place.host}`, `-client=${place.host}`]
     this.#manner = manner
+    this.#undescribed = product === 'proconsul' ? new Set() : undefined
     this.#folder = manner.usesTls ? mkdtempSync(join(tmpdir(), 'proconsul-compat-')) : undefined
     const https = this.#folder === undefined ? undefined : httpsSettings(this.host, this.#folder)
     const flags = [...addresses, ...place.flags, ...settings, ...(https ? [`-hcl=${https.hcl}`] : [])]
@@ -95,11 +99,11 @@ export class Agent {
   }
 
   /** Resolves with the release of Consul that it is, or claims to be, once the cluster knows of it and its health. */
-  async ready(): Promise<string> {
+  async ready(server = 'server-1'): Promise<string> {
     await this.#program.ready(async () => {
       const { body } = await this.#api.request('GET', '/v1/health/service/consul', { query: 'passing' })
       // Client agents of Consul 1.8 deny everything until they know that their servers have the new access control.
-      return body.includes('server-1') && (await this.#api.request('GET', '/v1/agent/self')).status === 200
+      return body.includes(server) && (await this.#api.request('GET', '/v1/agent/self')).status === 200
     })
     const { body } = await this.#api.request('GET', '/v1/agent/self')
     const { Version: release } = (JSON.parse(body.toString()) as Self).Config
@@ -127,10 +131,13 @@ export class Agent {
     return this.#program.output
   }
 
+  /** Rejects if any response differed from the API description. */
   async stop(): Promise<void> {
     if (this.#api instanceof Http2Client) this.#api.close()
     await this.#program.stop()
     if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
+    const faults = [...(this.#undescribed ?? [])].slice(0, 20).join('\n')
+    if (faults) throw new Error(`correct scripts/api/, and run scripts/docs.ts:\n${faults}`)
   }
 
   async send({ method, target, body, header, name }: Case): Promise<ApiResponse> {
@@ -138,6 +145,8 @@ export class Agent {
       ...((body !== '' || method === 'PUT' || method === 'POST') && { body: this.#filled(body) }),
       ...(header && { headers: { [header[0]]: this.#filled(header[1]) } }),
     })
+    const fault = this.#undescribed && responseFault(method, this.#filled(target), response)
+    if (fault) this.#undescribed?.add(`${method} ${target}: ${fault}`)
     if (name !== undefined) this.#answers.set(name, response)
     return response
   }

@@ -1,0 +1,111 @@
+import { key as record } from '../../../src/records/key.ts'
+import { returned } from '../from-record.ts'
+import { json, operation, plain, present, type Topic } from '../operation.ts'
+import {
+  about,
+  binary,
+  duration,
+  either,
+  flag,
+  integer,
+  list,
+  membersOf,
+  model,
+  optional,
+  orNull,
+  text,
+  texts,
+  time,
+  type Schema,
+} from '../schema.ts'
+
+export const keyFlags: Schema = {
+  ...integer('An unsigned 64-bit number of your own, stored with the value.'),
+  format: 'uint64',
+}
+
+export const keyValue = returned('KeyValue', 'A key with its value.', record, {
+  Key: 'The whole name.',
+  Value: 'Null if it is empty.',
+  Flags: keyFlags,
+  LockIndex: 'How often the lock was acquired.',
+  Session: 'The session that holds the lock.',
+  'Expire?': duration('The `expire` of the last write.'),
+})
+
+export const author = model('Author', 'The token that made a change.', {
+  AccessorID: 'Identifies the token.',
+  Description: 'Its description at that time.',
+})
+
+const version = model('KeyVersion', 'A [version](../reference/http-api.md#key-versions) of a key.', {
+  ...membersOf(keyValue, 'Key', 'LockIndex', 'Session', 'Expire', 'CreateIndex'),
+  Time: orNull(time('When it was written, if that is known.')),
+  Deleted: flag('The write deleted the key.'),
+  'LockedAt?': time('When the current lock was acquired.'),
+  'Author?': about(author, 'Needs `key:write` or `acl:read`.'),
+})
+
+export const ofKey = {
+  key: 'The key, or a prefix with `recurse`. It may contain slashes, plain or as `%2F`.',
+}
+
+export const keys: Topic = {
+  name: 'keys',
+  title: 'Keys',
+  introduction: 'The key/value store. To change several keys at once, use a [transaction](transactions.md).',
+  operations: [
+    operation('writeKey', 'PUT /v1/kv/{key}', 'Write a key', {
+      details: 'At most one of `cas`, `acquire` and `release` may be given.',
+      parameters: {
+        key: 'The key. It may contain slashes.',
+        ...optional({
+          flags: keyFlags,
+          cas: integer('Writes only if the key has this `ModifyIndex`. 0: only if it does not exist.'),
+          acquire: 'Writes only if this session holds or can take the [lock](../locks.md).',
+          release: 'Writes and unlocks, if this session holds the lock.',
+          expire: duration(
+            '[Deletes the key](../reference/http-api.md#key-expiry) unless it is written again within this time, from `1s` to `24h`.',
+          ),
+        }),
+      },
+      body: binary('The value itself, without any encoding.'),
+      returns: flag('`false` if a condition did not hold.'),
+      examples: [{ target: '/v1/kv/config/shop/colour', body: 'green' }],
+    }),
+    operation('readKey', 'GET /v1/kv/{key}', 'Read keys', {
+      needs: '`key:read`; lists leave out other keys, and need `key:list` with `acl.enable_key_list_policy`',
+      read: 'blocking',
+      parameters: {
+        ...ofKey,
+        ...optional({
+          raw: present('Returns only the value, without encoding.'),
+          recurse: present('Returns all keys with this prefix.'),
+          keys: present('Returns only the names with this prefix.'),
+          separator: 'With `keys`: cuts each name after the next such text, to list one folder.',
+          history: present("Returns the key's versions, newest first."),
+        }),
+      },
+      replies: {
+        200: {
+          description: 'A list, even for one key. It has names with `keys`, and versions with `history`.',
+          content: { [json]: either([list(keyValue), list(version), texts()]), [plain]: text() },
+        },
+        404: {
+          description: 'No key matches. `X-Consul-Index` is set, so you can wait for one.',
+          content: {},
+        },
+      },
+      examples: [{ target: '/v1/kv/config/shop/colour?raw' }, { target: '/v1/kv/config/?recurse' }],
+    }),
+    operation('deleteKey', 'DELETE /v1/kv/{key}', 'Delete keys', {
+      needs: '`key:write`, with `recurse` on everything below the prefix',
+      parameters: {
+        ...ofKey,
+        'recurse?': present('Deletes all keys with this prefix.'),
+        'cas?': integer('Deletes only if the key has this `ModifyIndex`.'),
+      },
+      returns: flag('`false` if `cas` did not match. A missing key is no error.'),
+    }),
+  ],
+}

@@ -1,0 +1,264 @@
+import { filter, operation, present, type Topic } from '../operation.ts'
+import {
+  about,
+  choice,
+  either,
+  flag,
+  freeForm,
+  integer,
+  list,
+  membersOf,
+  model,
+  object,
+  optional,
+  orNull,
+  texts,
+  time,
+} from '../schema.ts'
+import { check, node, ofNode, seesInstances, seesNodes, service } from '../schemas/catalog.ts'
+import { serviceStates } from './history.ts'
+import { author } from './keys.ts'
+
+const counts = {
+  passing: integer('All checks pass.'),
+  warning: integer('A check warns.'),
+  critical: integer('A check fails.'),
+}
+
+const summary = model('ServiceSummary', 'A service with the totals of its instances.', {
+  Name: 'Its name.',
+  'Kind?': 'For a proxy or gateway.',
+  Datacenter: 'Its datacenter.',
+  Tags: texts('The tags of all instances.'),
+  Nodes: texts('Where they run.'),
+  ExternalSources: orNull(texts('The values of their metadata `external-source`.')),
+  InstanceCount: integer('Their number.'),
+  ChecksPassing: integer('Passing checks.'),
+  ChecksWarning: integer('Checks that warn.'),
+  ChecksCritical: integer('Critical checks.'),
+  ...optional({
+    FirstID: 'With `search`: the first matching instance.',
+    InstanceHealth: object(counts, 'With `health`: the number of instances by status.'),
+    ProxyFor: "With `health`: a proxy's service.",
+    InstancesProtected: integer('Failing instances that protection keeps in use.'),
+  }),
+  GatewayConfig: freeForm('Facts about a gateway.'),
+  TransparentProxy: flag('Whether its proxies are transparent.'),
+  ConnectNative: flag('It speaks mutual TLS itself.'),
+  ConnectedWithProxy: flag('It has a sidecar.'),
+  ConnectedWithGateway: flag('A gateway serves it.'),
+})
+const nodeDetails = model('NodeDetails', 'A node with everything on it.', {
+  ...membersOf(node, 'Datacenter', 'CreateIndex', 'ModifyIndex'),
+  Services: list(service, 'Its instances.'),
+  Checks: list(check, 'Its checks and theirs.'),
+})
+
+const vertexHealth = model('VertexHealth', 'The number of instances by status.', {
+  ...counts,
+  starting: integer('New, and not yet healthy.'),
+  maintenance: integer('In maintenance.'),
+  'Reason?': 'The name and output of the worst check.',
+})
+const serviceVertex = model('ServiceVertex', 'A service in the graph.', {
+  ID: 'What edges refer to.',
+  Name: 'Its name.',
+  Kind: "A gateway's kind, or empty.",
+  ...optional({
+    Datacenter: 'Only for another datacenter.',
+    State: choice([...serviceStates, 'absent'], 'Missing if its instances are remote or hidden.'),
+    Instances: about(vertexHealth, 'Its instances.'),
+    Proxies: about(vertexHealth, 'Its sidecars.'),
+  }),
+})
+const hostsVertex = model('HostsVertex', 'Readers that cannot be attributed to one service.', {
+  ID: 'What edges refer to.',
+  Kind: choice(['hosts'], 'Tells it from a service.'),
+  Count: integer('Their number.'),
+  Hosts: texts('The first few nodes or addresses.'),
+  Candidates: texts('The first few services there.'),
+})
+const edge = model('Edge', 'One vertex calls another.', {
+  From: 'The caller.',
+  To: 'The called service.',
+  Evidence: list(
+    choice(['upstream', 'failover', 'gateway', 'xds', 'token', 'address', 'host', 'intention']),
+    'How the call is known.',
+  ),
+  'Through?': texts('The names that the caller asks for, if they are redirected.'),
+  'Verdict?': choice(['allow', 'deny', 'by-request', 'unknown'], 'For a call through the mesh.'),
+})
+const graph = model('Graph', 'Which service [calls which](../graph.md).', {
+  Vertices: list(either([serviceVertex, hostsVertex]), 'Services and hosts.'),
+  Edges: list(edge, 'Calls.'),
+  Truncated: flag('There are more edges than fit.'),
+})
+
+const condition = model(
+  'Condition',
+  'A [condition](../conditions.md) of one server, or of all client agents that have it.',
+  {
+    Node: 'The first agent.',
+    Code: 'Its code.',
+    Message: "That agent's message.",
+    Severity: choice(['action', 'notice'], 'Whether somebody must act.'),
+    Role: choice(['server', 'client'], 'The kind of agent.'),
+    Count: integer('The number of agents.'),
+    Nodes: texts('The first 100.'),
+    'Affected?': texts('Other nodes that it concerns.'),
+  },
+)
+const raftEvent = model('RaftEvent', 'Something that happened to a server.', {
+  At: time('When.'),
+  AgeMs: integer('How long ago.'),
+  Kind: choice(['leadership', 'vote', 'configuration', 'snapshot'], 'It decides which other fields are set.'),
+  ...optional({
+    Term: integer('The term.'),
+    Role: "The server's new role.",
+    Leader: "The leader's ID, or empty.",
+    Candidate: 'Whom it voted for.',
+    Servers: list(
+      object({ ID: 'Its ID.', Address: 'Its address.', Voter: flag('Whether it votes.') }),
+      'The new members.',
+    ),
+    Index: integer("The snapshot's index."),
+    Bytes: integer('Its size.'),
+  }),
+})
+const happened = { Index: integer('The index of the write.'), Time: time('When.') }
+const keyEdit = model('KeyEdit', 'A write to a key.', {
+  ...happened,
+  Key: 'The key.',
+  Kind: choice(['created', 'changed', 'deleted'], 'Its effect.'),
+  'Author?': about(author, 'Needs `key:write` or `acl:read`.'),
+})
+const folderEntry = model('FolderEntry', 'A key or subfolder.', {
+  Key: 'Its name.',
+  Keys: integer('The number of keys.'),
+  Bytes: integer('The size of their values.'),
+  Locks: integer('How many are locked.'),
+  'Time?': time('The last known write.'),
+})
+const loginChoice = model('LoginChoice', 'An auth method for people.', {
+  Name: 'Its name.',
+  DisplayName: 'Its label.',
+  Kind: 'Always `no-icon`.',
+  Datacenter: 'Where to log in.',
+  TokenLocality: '`local` or `global`.',
+})
+const asked = {
+  Resource: 'Such as `key`.',
+  Access: 'Such as `read`.',
+  'Segment?': 'The name that it applies to.',
+}
+
+const reading = { read: 'blocking', needs: seesInstances } as const
+const readingKeys = { read: 'blocking', needs: 'as for listing keys' } as const
+const incomplete = { 'X-Proconsul-Incomplete': '`true` if some agents are not covered.' }
+
+export const webUi: Topic = {
+  name: 'web-ui',
+  title: 'Internal endpoints for web UIs',
+  introduction:
+    'The [web UI](../web-ui.md) and similar tools use these endpoints. Applications should use the others.',
+  operations: [
+    operation('listServiceSummaries', 'GET /v1/internal/ui/services', 'Summarize all services', {
+      ...reading,
+      parameters: {
+        'health?': present('Counts instances by status.'),
+        'search?': 'Only instances whose names, addresses, tags or metadata contain all these words.',
+        ...filter,
+      },
+      returns: list(summary, 'One item for each service.'),
+    }),
+    operation('listNodeDetails', 'GET /v1/internal/ui/nodes', 'List nodes with their contents', {
+      ...reading,
+      parameters: filter,
+      returns: list(nodeDetails, 'The nodes.'),
+    }),
+    operation('readNodeDetails', 'GET /v1/internal/ui/node/{node}', 'Read a node with its contents', {
+      ...reading,
+      parameters: ofNode,
+      returns: nodeDetails,
+      replies: { 404: { description: 'There is no such node.', content: {} } },
+    }),
+    operation('readGraph', 'GET /v1/internal/ui/graph', 'Read the call graph', {
+      ...reading,
+      read: 'modes',
+      parameters: { 'service?': "Only this service's callers and dependencies." },
+      returns: graph,
+      headers: { ...incomplete, 'X-Proconsul-Poll-Ms': 'The least time to wait before asking again.' },
+    }),
+    operation('listElections', 'GET /v1/internal/ui/leaders', 'List elections', {
+      ...reading,
+      needs: seesNodes,
+      returns: list(
+        model('Election', 'A change of leader.', { ...happened, Node: 'The new leader.' }),
+        'Newest first.',
+      ),
+    }),
+    operation('listKeyEdits', 'GET /v1/internal/ui/key-changes', 'List recent writes to keys', {
+      ...readingKeys,
+      parameters: { 'limit?': integer('By default 100, and at most 10,000.') },
+      returns: list(keyEdit, 'Newest first.'),
+    }),
+    operation('readFolder', 'GET /v1/internal/ui/folder', 'Summarize a folder of keys', {
+      ...readingKeys,
+      parameters: { 'prefix?': 'The folder, with its final slash.' },
+      returns: list(folderEntry, 'Its direct children.'),
+    }),
+    operation('listLoginChoices', 'GET /v1/internal/ui/oidc-auth-methods', 'List the ways to log in', {
+      read: 'modes',
+      returns: list(loginChoice, 'The usable OIDC methods.'),
+    }),
+    operation('listConditions', 'GET /v1/internal/conditions', 'List the conditions of all agents', {
+      parameters: {
+        'node?': 'Only those that concern this node.',
+        'local?': present('Only those of the answering server.'),
+      },
+      returns: list(condition, 'Sorted by node.'),
+      headers: incomplete,
+    }),
+    operation('listRaftEvents', 'GET /v1/internal/raft/timeline', "List a server's Raft events", {
+      returns: list(raftEvent, 'As the answering server saw them.'),
+    }),
+    operation('listDenials', 'GET /v1/internal/acl/denials', 'List what trial mode would deny', {
+      returns: list(
+        model('Denial', 'A permission that a token lacked.', {
+          AccessorID: 'The token.',
+          ...asked,
+          Count: integer('How often.'),
+        }),
+        'The most frequent first.',
+      ),
+    }),
+    operation('checkPermissions', 'POST /v1/internal/acl/authorize', "Check the token's permissions", {
+      needs: 'none',
+      body: list(object(asked)),
+      returns: list(
+        object({ ...asked, Allow: flag('Whether the token has it.') }),
+        'In the order of the request.',
+      ),
+    }),
+    operation(
+      'listApiGatewayServices',
+      'GET /v1/internal/mesh/api-gateway/{gateway}',
+      'List the services of an API gateway',
+      {
+        read: 'blocking',
+        parameters: {
+          gateway: "The gateway's service name.",
+          links: present('Selects this form of the response; the others are for agents.'),
+        },
+        returns: list(
+          object({
+            Service: object({ Name: 'Its name.' }, 'The service.'),
+            Port: integer("The listener's port."),
+            Protocol: 'Its protocol.',
+          }),
+          'One item for each service and port.',
+        ),
+      },
+    ),
+  ],
+}
