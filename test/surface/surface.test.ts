@@ -1,0 +1,23 @@
+/** What a release has offered stays. Each list beside this file has the names that its release was the first to record. */
+import { expect, test } from 'vitest'
+import { lists, surface } from '../../scripts/surface/main.ts'
+
+test.each([...lists])('everything in the list of %s still exists', (_, names) => {
+  const remedy = 'bring these back; only a name that was never released may leave its list'
+  expect(
+    names.filter((name) => !surface.has(name)),
+    remedy,
+  ).toEqual([])
+})
+
+test.each([
+  'route PUT /v1/txn',
+  'parameter readKey recurse',
+  'field PreparedQuery.Service.Failover.NearestN',
+  'flag kv put -cas',
+  'setting limits.kv_versions',
+  'metric raft.apply',
+  'export proconsul startAgent',
+  'export @proconsul/client Client.kv.get',
+  'export @proconsul/client ReadOptions.waitMs',
+])('the lists protect names such as %s', (name) => expect([...lists.values()].flat()).toContain(name))
