@@ -70,6 +70,13 @@ export default defineConfig({
     // CommonJS packages look here as they look to Node.
     deps: { interopDefault: false },
     setupFiles: ['test/support/cpu-time.ts', 'test/support/save-compile-cache.ts'],
+    // Only code that runs in the test processes counts; agents that a test starts are not measured.
+    coverage: {
+      include: ['src/**/*.ts', 'sdk/src/**/*.ts'],
+      exclude: ['src/gen'],
+      reporter: ['text-summary', 'html', 'json'],
+      reportOnFailure: true,
+    },
     sequence: { sequencer: LongestFirst },
     projects: projects.map((test) => ({ extends: true, test })),
   },

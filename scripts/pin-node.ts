@@ -22,7 +22,8 @@ try {
     keys: releaseKeys,
   })
   writeFileSync(pinsFile, `${JSON.stringify(pins, undefined, 2)}\n`)
-  console.log(`Pinned Node.js ${version}, signed by ${pins.signedBy}. Commit ${pinsFile}.`)
+  writeFileSync(new URL('../.node-version', import.meta.url), `${version}\n`)
+  console.log(`Pinned Node.js ${version}, signed by ${pins.signedBy}. Commit ${pinsFile} and .node-version.`)
   const later = pins.securityReleases.filter((fix) => compareVersions(fix, version) > 0)
   if (later.length > 0) console.error(`Warning: it lacks the security releases ${later.join(', ')}.`)
 } catch (error) {

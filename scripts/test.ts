@@ -8,6 +8,7 @@
  *     npm test -- unit test/state   only files whose path contains this
  *     npm test -- unit -t "kv"      options go to vitest
  *     npm test -- --strict          a skipped test fails, unless test/allowed-skips.ts lists it
+ *     npm run coverage              unit and sim, or what you name, with a report in coverage/
  */
 import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -124,14 +125,15 @@ async function timed(name: string, run: () => Promise<Outcome>): Promise<Outcome
 }
 
 const isStrict = process.argv.includes('--strict')
-const args = process.argv.slice(2).filter((arg) => arg !== '--strict')
+const hasCoverage = process.argv.includes('--coverage')
+const args = process.argv.slice(2).filter((arg) => arg !== '--strict' && arg !== '--coverage')
 const firstOption = args.findIndex((arg) => arg.startsWith('-'))
 const words = firstOption === -1 ? args : args.slice(0, firstOption)
-const options = args.slice(words.length)
+const options = [...args.slice(words.length), ...(hasCoverage ? ['--coverage'] : [])]
 const named = words.filter((word) => checks.has(word) || filesOf.has(word))
 const paths = words.filter((word) => !named.includes(word))
 const usual = paths.length > 0 ? Object.keys(suites) : [...checks.keys(), ...quickSuites]
-const chosen = named.length > 0 ? named : usual
+const chosen = named.length > 0 ? named : hasCoverage ? ['unit', 'sim'] : usual
 
 const hasTests = chosen.some((name) => filesOf.has(name))
 // Beside tests, checks take the time that those leave over.
