@@ -2877,6 +2877,23 @@ export interface Endpoints {
       }
     }>
   }
+  /** List imported services */
+  'GET /v1/imported-services': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+      index?: number
+      wait?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+    }
+    body: undefined
+    /** Always empty, because there are no peers. */
+    response: Array<Record<string, unknown>>
+  }
   /** List peerings */
   'GET /v1/peerings': {
     path: Record<string, never>

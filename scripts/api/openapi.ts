@@ -60,7 +60,7 @@ function operationOf(endpoint: Endpoint): object {
     tags: [topic.name],
     summary,
     description: [details, `Permission: ${permission}.`].filter(Boolean).join('\n\n'),
-    'x-permission': route.permission,
+    'x-permission': permission,
     'x-blocking': shared.parameters.includes('index'),
     'x-consistency-modes': shared.parameters.includes('stale'),
     ...(route.exposes && { 'x-proconsul-only': true }),

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Ajv2020 } from 'ajv/dist/2020.js'
+import { isObject } from '../../src/records/types.ts'
 import { routes } from '../support/routes.ts'
 
 interface Message {
@@ -36,13 +37,16 @@ const json = 'application/json'
 /** Closes each object, and makes each reference the bare name of its target. */
 function strict(key: string, value: unknown): unknown {
   if (key === '$ref') return String(value).split('/').at(-1)
-  return value instanceof Object && 'properties' in value ? { ...value, additionalProperties: false } : value
+  return isObject(value) && 'properties' in value ? { ...value, additionalProperties: false } : value
 }
 
 const { paths, components } = JSON.parse(readFileSync(descriptionFile, 'utf8'), strict) as Description
 
 const ajv = new Ajv2020({
   schemas: components.schemas,
+  // Compiling takes longer than validating.
+  code: { optimize: false },
+  meta: false,
   inlineRefs: false,
   validateSchema: false,
   formats: {

@@ -15,7 +15,9 @@ test.runIf(hasPython)('a generated Python client registers, watches and discover
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-generated-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const agent = new AgentProcess(`${await claimNet()}.1`, 'generated', ['-dev'])
-  onTestFinished(async () => void (await agent.kill()))
+  onTestFinished(async () => {
+    await agent.kill()
+  })
   const bin = join(folder, 'venv/bin')
   const environment = {
     PATH: `${bin}:${process.env['PATH']}`,

@@ -138,6 +138,7 @@ export const agent: Topic = {
       needs: seesNodes,
       parameters: { ...wan, 'segment?': 'Empty or `_all`.', ...filter },
       returns: list(member, 'As this agent sees them.'),
+      headers: { 'X-Proconsul-Poll-Ms': 'In a large pool: the least time to wait before asking again.' },
     }),
     operation('join', 'PUT /v1/agent/join/{address}', 'Join a cluster', {
       parameters: {

@@ -367,6 +367,11 @@ export const mesh: Topic = {
         'What the `exported-services` entry selects.',
       ),
     }),
+    operation('listImportedServices', 'GET /v1/imported-services', 'List imported services', {
+      read,
+      needs: 'none',
+      returns: list(freeForm(), 'Always empty, because there are no peers.'),
+    }),
     operation('listPeerings', 'GET /v1/peerings', 'List peerings', {
       details:
         'Proconsul has no peering; [connect datacenters](../datacenters.md) instead. These endpoints exist for tools that expect them.',
