@@ -100,8 +100,8 @@ export const snapshotTag = 'snapshot'
 export const noDigest = { reading: 'reading', unusable: 'unusable' } as const
 
 /**
- * Proconsul-only tag: a server is about to stop. With `stays`, it remains in the Raft group. `leaves` asks the leader to remove it after
- * a signal, and `retires` to take its vote after an operator's `leave`.
+ * Proconsul-only tag: a server is about to stop. With `stays`, it remains in the Raft group. `leaves` asks the leader to take its vote after
+ * a signal, and `retires` after an operator's `leave`.
  */
 export const stoppingTag = 'stopping'
 

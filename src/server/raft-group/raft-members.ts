@@ -77,7 +77,7 @@ class Group {
     const others = this.#servers.filter(({ id }) => id !== this.#view.self)
     const left = others.find(({ id }) => this.#known.get(id)?.status === 'left')
     if (left) return this.#without(left, 'left')
-    const leaving = others.find(({ id }) => this.#mayLeave(id))
+    const leaving = others.find(({ id }) => this.#known.get(id)?.status === 'failed' && this.#mayLeave(id))
     if (leaving) return this.#without(leaving, 'asked to leave')
     const replaced = others.find((server) => this.#isReplaced(server) && this.#canSpare(server))
     if (replaced) return this.#without(replaced, 'was replaced by a new server')
@@ -87,13 +87,9 @@ class Group {
     return useless && this.#without(useless, 'failed and reduces the failure tolerance')
   }
 
-  /** A server that an operator retires keeps receiving the log, so it can serve its requests until it has left the gossip pool. */
+  /** A server that may leave keeps receiving the log, so it can serve its requests until it has left the gossip pool. */
   demote(): GroupChange | undefined {
-    const { self, configuration } = this.#view
-    const retiring = this.#voters.find(
-      ({ id }) =>
-        id !== self && this.#stoppingOf(id) === 'retires' && canDoWithout(id, configuration, this.#responds),
-    )
+    const retiring = this.#voters.find(({ id }) => id !== this.#view.self && this.#mayLeave(id))
     return retiring && this.#replace({ ...retiring, voter: false }, 'gives up its vote in order to leave')
   }
 
@@ -140,6 +136,7 @@ class Group {
   #mayLeave(id: ServerId): boolean {
     const { configuration } = this.#view
     const responds = this.#responds
+    if (this.#stoppingOf(id) === 'retires') return canDoWithout(id, configuration, responds)
     const isShutdown = this.#voters.every((voter) => !responds(voter.id) || this.#stoppingOf(voter.id))
     return (
       this.#known.get(id)?.stopping === 'leaves' &&
@@ -195,9 +192,10 @@ class Group {
   }
 
   #without(gone: Server, what: string): GroupChange {
-    const stays =
-      this.#known.get(gone.id)?.status === 'alive' && (this.#stoppingOf(gone.id) ?? 'stays') === 'stays'
-    invariant(!stays, 'autopilot removes a live server only at its request', { id: gone.id, what })
+    invariant(this.#known.get(gone.id)?.status !== 'alive', 'autopilot removes no live server', {
+      id: gone.id,
+      what,
+    })
     invariant(gone.id !== this.#view.self, 'the leader never removes itself', { what })
     const servers = this.#servers.filter(({ id }) => id !== gone.id)
     return { configuration: { servers }, reason: `removed ${this.#name(gone)}, which ${what}` }
