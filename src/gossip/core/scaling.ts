@@ -7,6 +7,9 @@ import type { PoolTiming } from '../ports.ts'
 /** Up to this size, work that grows with the pool needs no restraint. */
 export const smallPoolMax = 32
 
+/** Whether a view of the pool has so many more members than another that the other belongs to a newcomer. */
+export const dwarfs = (size: number, other: number): boolean => size > smallPoolMax + 4 * other
+
 /** How often each broadcast is sent. After that, it has almost certainly reached every member. */
 export function retransmitLimit(mult: number, members: number): number {
   return mult * Math.ceil(Math.log10(members + 1))

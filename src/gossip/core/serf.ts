@@ -23,7 +23,7 @@ import { NameConflict } from './name-conflict.ts'
 import { Coordinates } from './coordinates.ts'
 import { Queries } from './queries.ts'
 import type { Peer } from './roster.ts'
-import { retransmitLimit } from './scaling.ts'
+import { dwarfs, retransmitLimit } from './scaling.ts'
 import { restartTag } from './restart.ts'
 import { Swim, type SwimListener } from './swim.ts'
 import { UserEvents } from './user-events.ts'
@@ -217,8 +217,9 @@ export class Serf implements SwimListener {
   merge({ nodes, userState }: PushPull, joining: boolean): void {
     // The first members that we reach may be as new as we are, so their clocks reveal nothing about the pool that we join through them. A
     // member that lost contact with others was already part of the pool.
+    const isEntering = joining || dwarfs(nodes.length, this.#members.size)
     const isNew =
-      joining && this.events.clock.time === 1 && this.members().every(({ status }) => status !== 'failed')
+      isEntering && this.events.clock.time === 1 && this.members().every(({ status }) => status !== 'failed')
     this.swim.merge(nodes, joining)
     const state = decodeSharedState(userState)
     if (!state) return

@@ -22,16 +22,13 @@ import { Health } from './health.ts'
 import { Prober } from './prober.ts'
 import { isAlive, RemoteStates } from './remote-states.ts'
 import { isDown, peersMax, Roster, sameAddress, type Peer } from './roster.ts'
-import { pushPullIntervalMs, retransmitLimit, smallPoolMax, suspicionBounds } from './scaling.ts'
+import { dwarfs, pushPullIntervalMs, retransmitLimit, smallPoolMax, suspicionBounds } from './scaling.ts'
 import { isRestarting, restartGraceMs } from './restart.ts'
 import { Suspicion } from './suspicion.ts'
 
 const uint32Max = 0xffff_ffff
 /** The minimum time for which we suspect a member, in probe intervals, even if others report it dead. */
 const refutationProbes = 2
-
-/** Whether a view of the pool has so many more members than another that the other belongs to a newcomer. */
-const dwarfs = (size: number, other: number): boolean => size > smallPoolMax + 4 * other
 
 /** The layer above, which distinguishes members that left from those that failed. */
 export interface SwimListener {
@@ -205,11 +202,13 @@ export class Swim {
     // Gossip about a large pool would mostly go to that pool, which knows it. The few others are told directly.
     const isCatchingUp = dwarfs(nodes.length, this.#present)
     if (isCatchingUp) this.#exchangeWithOutsiders(nodes)
-    for (const node of nodes) {
+    // Our states end with the newest members, of which the pool may not know yet.
+    const oldNews = isCatchingUp ? nodes.length - smallPoolMax : 0
+    for (const [at, node] of nodes.entries()) {
       const { name, incarnation } = node
       const state = peerStates[node.state]
       if (joining && name === this.self.name) this.#claimName(node)
-      if (state === 'alive') this.#alive({ ...node, node: name }, node, isCatchingUp)
+      if (state === 'alive') this.#alive({ ...node, node: name }, node, at < oldNews)
       // If others consider a member dead, we only suspect it, so that it can still refute. One that left may have restarted since.
       else if (state !== undefined) this.#suspect({ incarnation, node: name, from: this.self.name })
       if (state === 'left') this.#confirmLeave({ incarnation, node: name, from: name })
@@ -272,7 +271,7 @@ export class Swim {
     if (peer) effects.exchanges.push({ to: peer.address, join: false })
   }
 
-  #alive(alive: Alive, listed?: NodeState, isCatchingUp = false): void {
+  #alive(alive: Alive, listed?: NodeState, isOldNews = false): void {
     if (alive.node === this.self.name) return this.#aliveSelf(alive)
     const known = this.#roster.get(alive.node)
     // Most alive messages repeat what is known. Skip them early.
@@ -293,7 +292,7 @@ export class Swim {
     if (known && moved && !this.#mayMove(known, alive)) return this.#resolveAddress(known, alive)
     if (!known && this.#roster.size >= peersMax) return
     const peer = known ?? this.#roster.add(newPeer(candidate, this.#context.timers.nowMs))
-    this.#accept(peer, { ...candidate, incarnation: alive.incarnation }, isCatchingUp && !known)
+    this.#accept(peer, { ...candidate, incarnation: alive.incarnation }, isOldNews && !known)
   }
 
   #accept(peer: Peer, update: Candidate & { readonly incarnation: number }, isOldNews = false): void {

@@ -50,7 +50,7 @@ test('events and queries share the packets with a backlog, and an expired query 
   expect([member.sentSerf('query', 1_000), serf.stats()['query_queue']]).toEqual([[], '0'])
 })
 
-test('a starting member gossips only about itself, and sends its refutation straight to its contact', () => {
+test('a starting member gossips only about itself and the newest members, and sends its refutation straight to its contact', () => {
   const member = new Member()
   const nodes = [...crowd, { ...node('me', 1), incarnation: 7, state: 2 }]
   member.core.merge({ join: true, nodes, userState: none }, true, peerAddress)
@@ -60,7 +60,9 @@ test('a starting member gossips only about itself, and sends its refutation stra
     kind: 'alive',
     body: { node: 'me', incarnation: 8 },
   })
-  expect(new Set(member.sent('alive', 1_000).map((alive) => alive.node))).toEqual(new Set(['me']))
+  expect(new Set(member.sent('alive', 5_000).map((alive) => alive.node))).toEqual(
+    new Set(nodes.slice(-32).map(({ name }) => name)),
+  )
 })
 
 test('a contact that knows far less than an earlier one is sent the whole state', () => {
@@ -107,4 +109,18 @@ test('the state of a large pool is current after each kind of change', () => {
       isDeepStrictEqual(new FrameReader().push(core.localState(false)), { kind: 'pushPull', body }),
     ).toBe(true)
   }
+})
+
+test('a member that learns of a large pool from a fellow newcomer gets no earlier events', () => {
+  const network = new Network(1)
+  const [contact] = network.settle(50)
+  contact!.core.serf.events.fire({ name: 'deploy', payload: none, coalesce: false })
+  network.run(5_000)
+  const [a, b] = [network.add('a'), network.add('b')]
+  network.join(b, a)
+  for (const host of [a, b]) {
+    network.join(host, contact!)
+    network.run(500)
+  }
+  expect([b.core.serf.members().length, a.userEvents, b.userEvents]).toEqual([52, [], []])
 })
