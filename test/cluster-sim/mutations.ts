@@ -119,7 +119,7 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'removal-leaves-no-receipt': {
     file: 'src/features/cluster-services/owner.ts',
-    find: 'write(command, undefined, this.#parts.stamping)',
+    find: 'write(command, undefined, isStamped ? stamping : undefined)',
     replace: 'write(command)',
     effect: 'The deregistration of a cluster service fails during a failover.',
   },
