@@ -141,7 +141,7 @@ function startSync(
   )
   local.start()
   return {
-    noteNewLeader: () => local.syncSoon(),
+    noteNewLeader: () => local.syncSoon({ isPrecaution: true }),
     syncOnRequest() {
       isRequested = true
       local.syncOnRequest()

@@ -70,10 +70,10 @@ function openLocal(parts: HostParts): Promise<LocalServices> {
 /** Compares the catalog entries of this node again when there is a new leader or server, or the leader requests it. */
 function syncWithNewServers(local: LocalServices, { pool, server }: HostParts): void {
   server?.onNewLeader(() => local.syncSoon())
-  onNewLeader(pool, () => local.syncSoon())
+  onNewLeader(pool, (hasNewState) => local.syncSoon({ isPrecaution: !hasNewState }))
   onSyncRequest(pool, () => local.syncOnRequest())
   pool.onEvent(({ kind, member }) => {
-    if (!server && kind === 'join' && member.tags['role'] === 'consul') local.syncSoon()
+    if (!server && kind === 'join' && member.tags['role'] === 'consul') local.syncSoon({ isPrecaution: true })
   })
 }
 

@@ -82,9 +82,9 @@ export class LocalServices implements LocalAgent {
   }
 
   /** Compares everything soon. Call when the catalog may differ from what it has acknowledged. */
-  syncSoon(): void {
+  syncSoon({ isPrecaution = false } = {}): void {
     this.tokens.recognizeDefault()
-    this.#sync.syncSoon()
+    this.#sync.syncSoon(isPrecaution)
   }
 
   /** The leader asks for a full sync. */

@@ -13,6 +13,8 @@ import type { EventFeed, ReceivedEvent, UserEvent } from '../../ports/events.ts'
 
 const prefix = 'consul:event:'
 const newLeader = 'consul:new-leader'
+/** Follows the leader's name in that event, which Consul only logs. */
+const newStateNote = ' (new state)'
 /** The only version of the event format. */
 const version = 1
 const retainedMax = 256
@@ -38,13 +40,14 @@ export function fireEvent(pool: GossipPool, event: UserEvent): void {
 }
 
 /** Makes all agents compare their catalog entries soon. */
-export function announceLeader(pool: GossipPool): void {
-  pool.fireEvent({ name: newLeader, payload: Buffer.from(pool.self().name), coalesce: false })
+export function announceLeader(pool: GossipPool, { hasNewState = false } = {}): void {
+  const payload = Buffer.from(pool.self().name + (hasNewState ? newStateNote : ''))
+  pool.fireEvent({ name: newLeader, payload, coalesce: false })
 }
 
-export function onNewLeader(pool: GossipPool, run: () => void): () => void {
-  return pool.onUserEvent(({ name }) => {
-    if (name === newLeader) run()
+export function onNewLeader(pool: GossipPool, run: (hasNewState: boolean) => void): () => void {
+  return pool.onUserEvent(({ name, payload }) => {
+    if (name === newLeader) run(payload.includes(newStateNote))
   })
 }
 

@@ -80,5 +80,5 @@ export function coreLeaderTasks(
 function announceLeadership(state: StateReader, pool: GossipPool): Stop {
   announceLeader(pool)
   // Each key of the metadata is written once, so later changes can only come from a restored snapshot.
-  return onChange(state, [metadataTopic], () => announceLeader(pool))
+  return onChange(state, [metadataTopic], () => announceLeader(pool, { hasNewState: true }))
 }

@@ -109,8 +109,8 @@ export class AntiEntropy implements CatalogSync {
     return this.settled()
   }
 
-  syncSoon(): void {
-    this.#step({ kind: 'sync-soon' })
+  syncSoon(isPrecaution: boolean): void {
+    this.#step({ kind: 'sync-soon', isPrecaution })
   }
 
   syncOnRequest(): void {

@@ -37,6 +37,8 @@ export class Schedule {
   readonly #inputs: SyncInputs
   /** After a failure, also the time of the next attempt, because it is unknown which changes took effect. */
   #readAtMs = 0
+  /** When the attempt after `readSoon` is due if something changes meanwhile. */
+  #urgentAtMs = Infinity
   #outputsAtMs = 0
   #denied: DeniedReads | undefined
 
@@ -60,7 +62,7 @@ export class Schedule {
   }
 
   nextPassAtMs(hasChanges: boolean): number {
-    if (this.unanswered > 0) return this.#readAtMs
+    if (this.unanswered > 0) return Math.min(this.#readAtMs, hasChanges ? this.#urgentAtMs : Infinity)
     if (hasChanges) return -Infinity
     // Without a delay for output, it is sent as a change.
     return Math.min(this.#readAtMs, this.#inputs.outputsEveryMs > 0 ? this.#outputsAtMs : Infinity)
@@ -70,16 +72,19 @@ export class Schedule {
     this.#readAtMs = Math.min(this.#readAtMs, atMs)
   }
 
-  readSoon(nowMs: number, hasChanges: boolean): void {
+  readSoon(nowMs: number, canWait: boolean): void {
     const agents = this.#inputs.clusterSize()
     const urgentMs = Math.min(agents, comebackMs * clusterScale(agents))
-    const spreadMs = hasChanges ? urgentMs : Math.max(urgentMs, comparisonMs * (agents - smallClusterMax))
-    this.readBy(nowMs + this.#inputs.random.next() * spreadMs)
+    const spreadMs = canWait ? Math.max(urgentMs, comparisonMs * (agents - smallClusterMax)) : urgentMs
+    const share = this.#inputs.random.next()
+    this.#urgentAtMs = Math.min(this.#urgentAtMs, nowMs + share * urgentMs)
+    this.readBy(nowMs + share * spreadMs)
   }
 
   /** Whether a read is due. If so, the next one is planned. */
   takeRead(nowMs: number): boolean {
     if (nowMs < this.#readAtMs) return false
+    this.#urgentAtMs = Infinity
     this.#readAtMs = nowMs + this.#jittered(readEveryMs * clusterScale(this.#inputs.clusterSize()))
     return true
   }

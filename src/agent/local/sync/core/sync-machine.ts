@@ -152,7 +152,10 @@ export class SyncMachine {
         return this.#removals.add(event.removal, this.#nowMs)
       case 'sync-soon':
         if (this.#schedule.readDenial) this.#forgetEntries()
-        return this.#schedule.readSoon(this.#nowMs, this.#version > this.#settledVersion)
+        return this.#schedule.readSoon(
+          this.#nowMs,
+          event.isPrecaution === true && this.#version === this.#settledVersion,
+        )
       case 'sync-requested':
         this.#ticket.isDue = true
         return this.#schedule.readBy(this.#nowMs)
@@ -192,7 +195,7 @@ export class SyncMachine {
   #beginPass(): void {
     this.#passVersion = this.#version
     const ticket = this.#ticket
-    if (ticket.isDue) this.#schedule.readBy(this.#nowMs)
+    if (ticket.isDue || this.isUnanswered) this.#schedule.readBy(this.#nowMs)
     const isReadDue = this.#schedule.takeRead(this.#nowMs)
     if (this.#known && !isReadDue) return this.#write(undefined)
     if (ticket.value !== undefined && !ticket.isDue) return this.#read()

@@ -40,8 +40,8 @@ export type SyncEvent =
   /** `urgentOutput`: the ID of a check whose output must not wait. */
   | { readonly kind: 'changed'; readonly urgentOutput?: string }
   | { readonly kind: 'removed'; readonly removal: Removal }
-  /** The catalog may differ from what it has acknowledged. Many agents may learn that simultaneously. */
-  | { readonly kind: 'sync-soon' }
+  /** The catalog may differ from what it has acknowledged. Many agents may learn that simultaneously. `isPrecaution`: it probably does not. */
+  | { readonly kind: 'sync-soon'; readonly isPrecaution?: boolean }
   | { readonly kind: 'sync-now' }
   /** The leader asks for a full pass, and may wait for its inventory. */
   | { readonly kind: 'sync-requested' }
