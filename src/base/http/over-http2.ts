@@ -38,13 +38,20 @@ export function sendOverHttp2(
   })
 }
 
+/** HTTP/1.1 servers ignore spaces around a value, but HTTP/2 servers may drop the header. */
+const trimmed = (value: unknown): string => String(value).replace(/^[ \t]+|(?<![ \t])[ \t]+$/g, '')
+
 function headersOf(request: ClientRequest): OutgoingHttpHeaders {
   const all = request.getHeaders()
-  const kept = Object.entries(all).filter(([name]) => !hopByHop.test(name))
+  const kept = Object.entries(all)
+    .filter(([name]) => !hopByHop.test(name))
+    .map(([name, value]) => [name, [value].flat().map(trimmed)] as const)
   return {
     ':method': request.method,
     ':path': request.path,
-    ':authority': all.host,
+    ':authority': trimmed(all.host),
+    // Some servers answer 411 without it.
+    ...(/^(?:POST|PUT|PATCH)$/.test(request.method) && { 'content-length': 0 }),
     ...Object.fromEntries(kept),
   }
 }

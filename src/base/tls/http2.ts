@@ -3,5 +3,6 @@ import { connect, type ClientHttp2Session } from 'node:http2'
 import type { Duplex } from 'node:stream'
 
 export function http2Over(socket: Duplex, authority: URL): ClientHttp2Session {
-  return connect(authority, { createConnection: () => socket })
+  // Otherwise a response header with a space at its end is dropped silently.
+  return connect(authority, { createConnection: () => socket, strictFieldWhitespaceValidation: false })
 }

@@ -22,6 +22,8 @@ async function answer(request: Http2ServerRequest, response: Http2ServerResponse
   const { url, method, headers, httpVersion } = request
   const body = await text(request)
   if (url === '/endless') response.write('x'.repeat(100_000))
+  else if (url === '/length') response.writeHead(headers['content-length'] ? 200 : 411).end()
+  else if (url === '/padded') response.writeHead(302, { location: '/ ' }).end()
   else if (url === '/cut') response.write('so far', () => request.stream.destroy(new Error('failed')))
   else if (url === '/old' && httpVersion === '2.0') request.stream.close(constants.NGHTTP2_HTTP_1_1_REQUIRED)
   else
@@ -41,6 +43,9 @@ test.each<[string, Partial<HttpAction>, string, string]>([
   ['/307', { method: 'POST', body: 'ping' }, 'passing', '2.0 POST ping'],
   ['/', { headers: { Host: ['shop'], Connection: ['close'] } }, 'passing', 'GET shop Basic YTpi'],
   ['/', { bodyContains: 'other' }, 'critical', 'the body does not contain'],
+  ['/length', { method: 'POST' }, 'passing', '200 OK'],
+  ['/', { headers: { Authorization: [' Bearer key '] } }, 'passing', 'Bearer key'],
+  ['/padded', {}, 'passing', '200 OK'],
   ['/endless', {}, 'passing', 'xxx'],
   ['/cut', {}, 'passing', '200 OK'],
   ['/', { tls: { ...tls, skipVerify: false } }, 'critical', 'self-signed'],
