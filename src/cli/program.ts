@@ -72,7 +72,9 @@ export async function passSignals(
 export function startProgram(program: Program): RunningProgram {
   try {
     const mark = program.withInput && hasTerminal() ? crypto.randomUUID() : undefined
-    return follow(spawnProgram(program, mark), program, mark)
+    const child = spawnProgram(program, mark)
+    if (program.withInput && !mark) killOnOurDeath(child)
+    return follow(child, program, mark)
   } catch (error) {
     return {
       pid: undefined,
@@ -99,6 +101,26 @@ function spawnProgram(
     // A process group can be terminated as a whole, but cannot read from the terminal.
     detached: !mark,
   })
+}
+
+/**
+ * A program that reads our input must die when our process group is killed, as by `timeout -s KILL`. Inside that group, it would also
+ * get the hangups that nohup holds off. So a shell outside of it waits for our end of a pipe to close.
+ */
+function killOnOurDeath(child: ChildProcess): void {
+  if (child.pid === undefined || process.platform === 'win32') return
+  try {
+    const guard = system.programs.spawn(['/bin/sh', '-c', `read _; kill -s KILL -- -${child.pid}`], {
+      stdio: ['pipe', 'ignore', 'ignore'],
+      detached: true,
+    })
+    guard.on('error', () => {}).unref()
+    if (guard.pid === undefined) return
+    // After a signal, its descendants may still be in their grace period.
+    child.once('exit', (_, signal) => signal ?? guard.kill('SIGKILL'))
+  } catch {
+    // The program is running, and must be supervised anyway.
+  }
 }
 
 function follow(

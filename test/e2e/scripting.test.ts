@@ -103,10 +103,24 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
     expect(notes()).toContain('saved')
   })
 
-  test('after a normal exit, a daemon that the program started keeps running', async () => {
-    const { exited, notes, isRunning } = await start('./consul lock $JOB "$WORKER &"')
-    expect([await exited, notes(), isRunning()]).toEqual([0, '', true])
+  test('with -pass-stdin, killing the process group of lock kills the program', async () => {
+    const { child, notes, isRunning } = await start('./consul lock -pass-stdin -shell=false $JOB $WORKER', {
+      detached: true,
+    })
+    child.kill('SIGUSR2')
+    await eventually('it is supervised', notes)
+    process.kill(-Number(child.pid), 'SIGKILL')
+    await eventually('it has ended', () => !isRunning())
+    expect(notes()).toBe('SIGUSR2')
   })
+
+  test.each(['lock', 'lock -pass-stdin'])(
+    'after a normal exit under %s, a daemon keeps running',
+    async (lock) => {
+      const { exited, notes, isRunning } = await start(`./consul ${lock} $JOB "$WORKER &"`)
+      expect([await exited, notes(), isRunning()]).toEqual([0, '', true])
+    },
+  )
 
   test.runIf(existsSync('/usr/bin/script'))(
     '-pass-stdin reads a terminal, and ends a program that has lost its parent',
