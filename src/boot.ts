@@ -14,6 +14,7 @@ import { ConditionReporter } from './agent/telemetry/condition-reporter.ts'
 import { watchResources } from './agent/telemetry/resources.ts'
 import { startTelemetry } from './agent/telemetry/start.ts'
 import { RouteTable } from './api/index.ts'
+import { logResolverFailures } from './base/dial/lookup.ts'
 import type { LogFeed, Logger } from './base/logger.ts'
 import { checkNodeInternals } from './base/node-internals/check.ts'
 import { seededRandom } from './base/random.ts'
@@ -117,6 +118,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
 function openTools(config: AgentConfig, log: Start['log'], shutdown: Shutdown) {
   const { telemetry: metrics, stop } = startTelemetry(clock, config.telemetry, metricTable)
   shutdown.push(stop)
+  shutdown.push(logResolverFailures(log))
   const random = seededRandom(crypto.getRandomValues(new Uint32Array(1))[0] as number)
   return { clock, random, log, metrics, followMonitor: new AgentFollowMonitor(clock) }
 }

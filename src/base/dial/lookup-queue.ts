@@ -7,6 +7,7 @@ interface Resolvers {
   readonly ask: ResolverProcess['ask']
   readonly capacity: number
   readonly start: (capacity: number) => Promise<ResolverProcess>
+  readonly onFailure: (error: unknown) => void
 }
 
 interface Job extends PromiseWithResolvers<readonly string[]> {
@@ -31,13 +32,15 @@ const namesMax = 16_384
 
 export class LookupQueue {
   readonly #start: Resolvers['start']
+  readonly #onFailure: Resolvers['onFailure']
   readonly #pools: Set<Pool>
   readonly #jobs = new Map<string, Job>()
   #queued = new Set<Job>()
   #isGrowing = false
   #retryAtMs = -Infinity
 
-  constructor({ ask, capacity, start }: Resolvers) {
+  constructor({ ask, capacity, start, onFailure }: Resolvers) {
+    this.#onFailure = onFailure
     this.#start = start
     this.#pools = new Set([{ ask, capacity, running: new Set() }])
   }
@@ -81,7 +84,8 @@ export class LookupQueue {
     const grow = async (): Promise<void> => {
       try {
         if (this.#queued.has(oldest)) this.#add(await this.#start(capacity), capacity)
-      } catch {
+      } catch (error) {
+        this.#onFailure(error)
         this.#retryAtMs = performance.now() + retryMs
       }
       this.#isGrowing = false
@@ -104,6 +108,7 @@ export class LookupQueue {
   #requeue(lost: Pool): void {
     clearTimeout(lost.idle)
     if (!this.#pools.delete(lost)) return
+    this.#onFailure(new Error('the resolver process exited'))
     this.#retryAtMs = performance.now() + restartMs
     this.#queued = new Set([...lost.running, ...this.#queued])
     lost.running.clear()

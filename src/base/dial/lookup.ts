@@ -3,6 +3,7 @@ import { ADDRCONFIG } from 'node:dns'
 import { lookup as getaddrinfo } from 'node:dns/promises'
 import { isIP, isIPv4 } from 'node:net'
 import { threadsOf } from '../files/thread-share.ts'
+import type { Logger } from '../logger.ts'
 import { processLocal } from '../system/process-local.ts'
 import { LookupQueue } from './lookup-queue.ts'
 import { startResolver } from './resolver-process.ts'
@@ -23,8 +24,26 @@ async function ask({ name, hints }: LookupQuestion): Promise<readonly string[]> 
   return found.map(({ address }) => address)
 }
 
+const reporting = processLocal(() => ({ logs: new Set<Logger>() }))
+
+/** Returns a function that stops the logging. */
+export function logResolverFailures(log: Logger): () => void {
+  const { logs } = reporting
+  logs.add(log)
+  return () => void logs.delete(log)
+}
+
+function onFailure(error: unknown): void {
+  for (const log of reporting.logs)
+    log.warn('slow name lookups may delay others; check the limits on threads and memory, such as TasksMax', {
+      error,
+    })
+}
+
 /** libuv would queue further lookups itself, and could not hand them to another process. */
-const queue = processLocal(() => new LookupQueue({ ask, capacity: threadsOf(1 / 2), start: startResolver }))
+const queue = processLocal(
+  () => new LookupQueue({ ask, capacity: threadsOf(1 / 2), start: startResolver, onFailure }),
+)
 
 /** Returns the addresses in order of preference. Rejects with the error of `getaddrinfo`, such as `ENOTFOUND`. */
 export const lookup: Lookup = async (host) =>

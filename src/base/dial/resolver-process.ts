@@ -15,17 +15,21 @@ const startMsMax = 30_000
 /** Resolves when the process can run `capacity` lookups concurrently. */
 export async function startResolver(capacity: number): Promise<ResolverProcess> {
   const inherited = Object.entries(process.env).filter(([name]) => !readAtStart.includes(name))
-  const child = childProcess().spawn(process.execPath, ['-e', `(${String(serveLookups)})()`], {
-    // libuv gives half of its threads to lookups.
-    env: {
-      ...Object.fromEntries(inherited),
-      [resolverVariable]: '1',
-      UV_THREADPOOL_SIZE: String(2 * capacity),
+  const child = childProcess().spawn(
+    process.execPath,
+    ['--disable-sigusr1', '-e', `(${String(serveLookups)})()`],
+    {
+      // libuv gives half of its threads to lookups.
+      env: {
+        ...Object.fromEntries(inherited),
+        [resolverVariable]: '1',
+        UV_THREADPOOL_SIZE: String(2 * capacity),
+      },
+      stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+      cwd: '/',
+      windowsHide: true,
     },
-    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
-    cwd: '/',
-    windowsHide: true,
-  })
+  )
   const stop = (): void => void child.kill('SIGKILL')
   const exited = new Promise<void>((resolve) =>
     child.on('error', () => resolve()).on('exit', () => resolve()),

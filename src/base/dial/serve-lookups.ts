@@ -17,6 +17,8 @@ export function serveLookups(): void {
   const { lookup } = process.getBuiltinModule('node:dns')
   const send = (message: LookupAnswer | 'ready'): void => void process.send?.(message, () => {})
   process.title = 'name-resolver'
+  // A signal for the agent may go to its whole unit. SIGUSR1 would open a debugger.
+  for (const name of ['SIGHUP', 'SIGUSR1']) process.on(name, () => {})
   // A normal exit would wait for the running lookups.
   process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'))
   process.on('message', ({ name, hints }: LookupQuestion) => {

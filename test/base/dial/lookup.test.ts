@@ -40,11 +40,12 @@ function aQueue({ canStart = true } = {}) {
     running.add(child)
     return child
   }
-  const queue = new LookupQueue({ ask: askIn('agent'), capacity: 2, start })
+  const onFailure = vi.fn<(error: unknown) => void>()
+  const queue = new LookupQueue({ ask: askIn('agent'), capacity: 2, start, onFailure })
   const find = (name: string) => queue.find({ name, hints: 0 })
   const findMany = (prefix: string, length: number) =>
     Promise.all(Array.from({ length }, (_, at) => find(prefix + at)))
-  return { find, findMany, asked, starts, running, answer: slow.resolve }
+  return { find, findMany, asked, starts, running, onFailure, answer: slow.resolve }
 }
 
 test('an answer is shared and not cached, and a burst of fast lookups starts no process', async () => {
@@ -58,7 +59,7 @@ test('an answer is shared and not cached, and a burst of fast lookups starts no 
 })
 
 test('hundreds of slow names hold up no other, and their processes end only when idle', async () => {
-  const { find, findMany, running, answer } = aQueue()
+  const { find, findMany, running, answer, onFailure } = aQueue()
   const [slow, fast] = [findMany('slow', 700), find('fast')]
   await vi.advanceTimersByTimeAsync(250)
   expect(await fast).toEqual(['child'])
@@ -68,6 +69,7 @@ test('hundreds of slow names hold up no other, and their processes end only when
   await slow
   await vi.advanceTimersByTimeAsync(60_000)
   expect(running.size).toBe(0)
+  expect(onFailure).not.toHaveBeenCalled()
 })
 
 test('processes and waiting names have a limit', async () => {
@@ -81,7 +83,7 @@ test('processes and waiting names have a limit', async () => {
 test.each([true, false])(
   'the agent takes the lookups of a process that fails (it started: %s)',
   async (canStart) => {
-    const { findMany, starts, running, answer } = aQueue({ canStart })
+    const { findMany, starts, running, answer, onFailure } = aQueue({ canStart })
     const slow = findMany('slow', 10)
     await vi.advanceTimersByTimeAsync(1_000)
     for (const child of running) child.stop()
@@ -89,6 +91,7 @@ test.each([true, false])(
     answer()
     expect(new Set((await slow).flat())).toEqual(new Set(['agent']))
     expect(starts).toHaveLength(1)
+    expect(onFailure).toHaveBeenCalledOnce()
   },
 )
 
