@@ -20,6 +20,23 @@ export const fileSecretsOf = memoized(
   },
 )
 
+/** Each secret takes an inotify instance. Linux gives a user 128 by default, and Envoy crashes when none is left. */
+const fileSecretsMax = 32
+
+/** The links whose files Envoy reloads. Those with a client certificate come first, because it expires sooner than a CA. */
+export function reloadedLinks(services: readonly { readonly link: GatewayService }[]): Set<GatewayService> {
+  const links = services.map(({ link }) => link)
+  const reloaded = new Set<GatewayService>()
+  const names = new Set<string>()
+  for (const link of links.toSorted((a, b) => fileSecretsOf(b).length - fileSecretsOf(a).length)) {
+    const added = fileSecretsOf(link).filter(({ name }) => !names.has(name))
+    if (names.size + added.length > fileSecretsMax) continue
+    for (const { name } of added) names.add(name)
+    reloaded.add(link)
+  }
+  return reloaded
+}
+
 /** Services with the same files share a secret. */
 export function fileSecrets(links: readonly GatewayService[]): Resource[] {
   const uses = links.flatMap((link) =>

@@ -8,7 +8,7 @@ import { serviceSni } from '../names.ts'
 import type { LinkedService, Registration, TerminatingState } from '../watch/proxy-state.ts'
 import type { EnvoyJson, Resource } from './resource.ts'
 import { balancerFields, connectionFields, outlierFields, withEndpoints, type Cluster } from './clusters.ts'
-import { fileSecrets, fileSecretsOf } from './file-secrets.ts'
+import { fileSecrets, fileSecretsOf, reloadedLinks } from './file-secrets.ts'
 import { inboundChain, inboundRules, intentionResources, revocationMetadata } from './inbound.ts'
 import { distinct, duration, rulesText, uint32, unlessZero, withdrawal } from './json.ts'
 import { gatewayAddresses, listener, upstreamStats } from './listeners.ts'
@@ -30,9 +30,11 @@ export function terminatingResources(state: TerminatingState): Resource[] {
   )
   // Envoy matches SNI case-insensitively, and treats `*` as a wildcard. Callers verify which service they reached.
   const reachable = distinct(subsets, ({ sni }) => sni.toLowerCase()).filter(({ sni }) => !sni.includes('*'))
+  const reloaded = reloadedLinks(services)
   const sniRoutes = reachable.map(({ service, subset, sni }) => {
     const { link, resolver, intentions } = service
-    const route = routeTo(link, resolver, registration, mesh, protocolOfService(service, state), sni)
+    const protocol = protocolOfService(service, state)
+    const route = routeTo(link, resolver, registration, mesh, protocol, sni, reloaded.has(link))
     const endpoints = service.endpoints.get(subset || (resolver?.defaultSubset ?? '')) ?? []
     const metadata = isHttpLike(route.protocol)
       ? undefined
@@ -47,7 +49,7 @@ export function terminatingResources(state: TerminatingState): Resource[] {
       leafSecret(leaf, name),
       ...intentionResources(intentions, roots, name),
     ]),
-    ...fileSecrets(services.map(({ link }) => link)),
+    ...fileSecrets([...reloaded]),
     ...sniRoutes.flatMap(({ resources }) => resources),
     ...listeners(
       registration,
@@ -101,6 +103,7 @@ const routeTo = memoized(
     mesh: MeshEntry | undefined,
     protocol: string,
     sni: string,
+    isReloaded: boolean,
   ): SniRoute => {
     const { service } = link
     const { config, accessLogs: logs } = proxy
@@ -130,7 +133,7 @@ const routeTo = memoized(
       ...balancerFields(loadBalancer),
       ...outlierFields({}),
       upstream_connection_options: keepalive(config),
-      transport_socket: outsideTls(link, protocol),
+      transport_socket: outsideTls(link, protocol, isReloaded),
     }
     return {
       service,
@@ -163,18 +166,24 @@ export function keepalive(config: Config): EnvoyJson | undefined {
 }
 
 /** `CAFile` enables TLS. */
-function outsideTls(link: GatewayService, protocol: string): EnvoyJson | undefined {
+function outsideTls(link: GatewayService, protocol: string, isReloaded: boolean): EnvoyJson | undefined {
   const [trust, ...own] = fileSecretsOf(link).map(({ name }) => secretReference(name))
   if (!trust) return undefined
-  const { sni } = link
+  const { caFile, certFile, keyFile, sni } = link
   const name = { san_type: isIP(sni) === 0 ? 'DNS' : 'IP_ADDRESS', matcher: { exact: sni } }
-  const context = {
-    alpn_protocols: usesHttp2(protocol) ? ['h2'] : [],
-    tls_certificate_sds_secret_configs: own,
-    combined_validation_context: {
-      default_validation_context: { match_typed_subject_alt_names: sni === '' ? [] : [name] },
-      validation_context_sds_secret_config: trust,
-    },
-  }
-  return clientTls(context, sni)
+  const names = { match_typed_subject_alt_names: sni === '' ? [] : [name] }
+  const certificate = { certificate_chain: { filename: certFile }, private_key: { filename: keyFile } }
+  const files = isReloaded
+    ? {
+        tls_certificate_sds_secret_configs: own,
+        combined_validation_context: {
+          default_validation_context: names,
+          validation_context_sds_secret_config: trust,
+        },
+      }
+    : {
+        tls_certificates: certFile === '' ? [] : [certificate],
+        validation_context: { trusted_ca: { filename: caFile }, ...names },
+      }
+  return clientTls({ alpn_protocols: usesHttp2(protocol) ? ['h2'] : [], ...files }, sni)
 }

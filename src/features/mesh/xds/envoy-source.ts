@@ -5,6 +5,7 @@ import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
 import type { CertificateFile } from '../ca/certificate-files.ts'
 import { entryLabel } from '../entries/entry.ts'
 import { loadingIn } from './loading.ts'
+import { reloadedLinks } from '../envoy/file-secrets.ts'
 import { envoyResources, loadGatewayResources } from '../envoy/resources.ts'
 import { WatchEnded, type MeshWatch, type ProxyState } from '../watch/proxy-state.ts'
 import {
@@ -81,12 +82,16 @@ function filesIn(state: ProxyState): CertificateFile[] {
       .map((each) => ({ path: each.certificate, subject: entryLabel(each).slice(0, 100), remedy }))
   }
   if (state.kind !== 'terminating-gateway') return []
-  const remedy = 'renew the file'
+  const reloaded = reloadedLinks(state.services)
   return state.services
-    .flatMap(({ link: { certFile, caFile } }) => [
-      { path: certFile, subject: 'the CertFile of a terminating gateway', remedy },
-      { path: caFile, subject: 'the CAFile of a terminating gateway', remedy, isBundle: true },
-    ])
+    .flatMap(({ link }) => {
+      const { certFile, caFile } = link
+      const remedy = reloaded.has(link) ? 'renew the file' : 'renew the file, and restart the gateway'
+      return [
+        { path: certFile, subject: 'the CertFile of a terminating gateway', remedy },
+        { path: caFile, subject: 'the CAFile of a terminating gateway', remedy, isBundle: true },
+      ]
+    })
     .filter(({ path }) => path !== '')
 }
 
