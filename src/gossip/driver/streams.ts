@@ -109,6 +109,7 @@ export class Streams {
       if (socket.destroyed) return
       frame ??= reader.push(Buffer.concat(chunks.splice(0)))
       if (frame) found(frame)
+      else if (socket.readableEnded) socket.destroy()
     }
     socket.on('data', (chunk: Buffer) => {
       if (frame) return
@@ -121,7 +122,11 @@ export class Streams {
       if (frame?.kind === 'pushPull') this.#pacer.run('short', proceed)
       else if (frame) found(frame)
     })
-    socket.on('end', () => socket.writableEnded || socket.destroy())
+    // A sender may close its side while its frame is waiting.
+    socket.allowHalfOpen = true
+    socket.on('end', () => {
+      if (!frame && chunks.length === 0) socket.destroy()
+    })
     socket.on('close', () => this.#pacer.cancel(proceed))
   }
 

@@ -114,3 +114,12 @@ test('endless states cannot fill the memory', async () => {
   )
   for (const socket of sockets) socket.destroy()
 })
+
+test('long states that wait for their turn are answered, even if their senders have closed their side', async () => {
+  const userState = Buffer.from(Array.from({ length: 200_000 }, (_, at) => at).join())
+  const state = encodePushPull({ join: false, nodes: [], userState })
+  const answers = await Promise.all(Array.from({ length: 16 }, () => buffer(connect(8301, host).end(state))))
+  expect(new Set(answers.map((answer) => new FrameReader().push(answer)?.kind))).toEqual(
+    new Set(['pushPull']),
+  )
+})
