@@ -4,6 +4,7 @@ import { readPolicy } from '../../src/access/read-policy.ts'
 import { suggestPolicy } from '../../src/access/suggest.ts'
 import { Usage } from '../../src/access/usage.ts'
 import type { Authorizer, Denial } from '../../src/ports/access.ts'
+import { seesNodeTotals } from '../../src/api/reading/visibility.ts'
 
 const authorizers = new Authorizers({ defaultPolicy: 'deny', hash: (text) => text })
 let told: Omit<Denial, 'count'>[]
@@ -18,6 +19,10 @@ const observed = (accessorId: string, policy = ''): Authorizer =>
   usage.observed({ accessorId, authorizer: authorizers.of([readPolicy(policy, 'request')]) }).authorizer
 
 describe('trial mode', () => {
+  test('shows the states of services, which sum up all nodes', () => {
+    expect([observed('shop'), authorizers.of([])].map(seesNodeTotals)).toEqual([true, false])
+  })
+
   test('allows everything but access to tokens, snapshots and encryption keys', () => {
     const shop = observed('shop', 'key "a" { policy = "read" }')
     expect(shop.allows('key', 'write', 'a')).toBe(true)

@@ -47,6 +47,9 @@ export const seesNode = (authorizer: Authorizer, node: string): boolean =>
 export const seesService = (authorizer: Authorizer, service: string): boolean =>
   service === '' || authorizer.allows('service', 'read', service)
 export const seesNodes = (authorizer: Authorizer): boolean => authorizer.allowsAllBelow('node', 'read', '')
+
+/** For data that sums up all nodes, and so cannot be checked node by node, which trial mode otherwise relies on. */
+export const seesNodeTotals = (authorizer: Authorizer): boolean => authorizer.isTrial ?? seesNodes(authorizer)
 /** Whether the caller may see the whole catalog, as every service identity may. */
 const seesCatalog = (authorizer: Authorizer): boolean =>
   seesNodes(authorizer) && authorizer.allowsAllBelow('service', 'read', '')

@@ -2,7 +2,7 @@
 import { noteInstances } from '../../access/read-scopes.ts'
 import type { AgentContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
-import { seesNode, seesNodes, seesService, visibleOnNodes } from '../../api/reading/visibility.ts'
+import { seesNode, seesNodeTotals, seesService, visibleOnNodes } from '../../api/reading/visibility.ts'
 import { agentRoutes } from '../../api/routing/agent-routes.ts'
 import * as metrics from '../../api/v1/agent-metrics.ts'
 import { failure } from '../../base/failure.ts'
@@ -59,7 +59,7 @@ async function readCatalog(
   if (steps) await runSteps(steps)
   const [nodes, members, viewer] = [query.run().value, membership.members(), rights.authorizer]
   // A service's state reveals information about every node that it runs on.
-  const isShown = (name: string): boolean => !viewer || (seesNodes(viewer) && seesService(viewer, name))
+  const isShown = (name: string): boolean => !viewer || (seesNodeTotals(viewer) && seesService(viewer, name))
   const services = serviceFamilies(state.store(historyTimelines).current(), isShown)
   if (!viewer) return [...services, ...catalogFamilies(nodes, members)]
   noteInstances(viewer)

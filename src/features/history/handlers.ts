@@ -6,7 +6,7 @@ import { readOptions } from '../../api/reading/read-options.ts'
 import { read, write, type RegistryContext } from '../../api/reading/registry-context.ts'
 import {
   seesNode,
-  seesNodes,
+  seesNodeTotals,
   seesService,
   visibleChecks,
   type Visibility,
@@ -202,7 +202,7 @@ function noteRights({ rights }: Call, { services }: Selection): void {
 
 /** A service's status reveals information about every node that it runs on. */
 function isShown({ node, serviceName }: Entry | Timeline, viewer: Authorizer): boolean {
-  return (node === '' ? seesNodes(viewer) : seesNode(viewer, node)) && seesService(viewer, serviceName)
+  return (node === '' ? seesNodeTotals(viewer) : seesNode(viewer, node)) && seesService(viewer, serviceName)
 }
 
 /** Only rows that the caller requested count as filtered out. */
