@@ -30,6 +30,7 @@ const processSuites = {
   containers: filesOf('containers/**/*'),
   install: filesOf('install/**/*'),
   chaos: filesOf('chaos/**/*'),
+  rehearsal: filesOf('rehearsal/**/*'),
   model: without(filesOf('model/**/*'), filesOf('model/deep')),
   'model-deep': filesOf('model/deep'),
 }
@@ -71,12 +72,17 @@ export const prereleaseSuites: readonly string[] = [
   'install',
   'languages',
   'patroni',
+  'rehearsal',
   'model-deep',
   'cluster-sim-deep',
 ]
 
 /** These keep the processors busy, which would cause elections and failed hosts in the tests beside them. */
-const heavy = [...filesOf('e2e/{sdk-traffic,far-apart}'), ...filesOf('interop/migrate')]
+const heavy = [
+  ...filesOf('e2e/{sdk-traffic,far-apart}'),
+  ...filesOf('interop/migrate'),
+  ...processSuites.rehearsal,
+]
 
 /**
  * Mocks, timers, the heap and the environment belong to the process, and the hooks of `loading.ts` to its first importer. Reading a
