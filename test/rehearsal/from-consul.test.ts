@@ -88,7 +88,11 @@ describe.skipIf(!consul).each([true, false])(
             mkdirSync(folder)
             for (const name of ['node-id', 'acl-tokens.json'])
               copyFileSync(join(server.folder, 'data', name), join(folder, name))
-            server.configure({ data_dir: folder, bootstrap_snapshot: snapshotOf(site) })
+            server.configure({
+              data_dir: folder,
+              accept_consul_agents: true,
+              bootstrap_snapshot: snapshotOf(site),
+            })
             server.program = proconsul
           }
           await Promise.all(site.servers.map((server) => server.start()))
