@@ -72,9 +72,9 @@ async function thirdReturns(datacenter: Datacenter): Promise<Rows> {
   const [leader, follower] = [await cluster.leader(), await cluster.follower()]
   const third = Array.from({ length: Math.ceil(size / 3) }, (_, at) => 3 * at)
   const untilGossipFails = (count: number): Promise<number> =>
-    until(async () => (await selfOf(leader)).Stats.serf_lan['failed'] === String(count), 250)
+    until(async () => (await selfOf(leader)).Stats.serf_lan['failed'] === String(count), 500)
   const untilCritical = (count: number): Promise<number> =>
-    until(async () => (await checksIn('critical', follower)) === count, 250)
+    until(async () => (await checksIn('critical', follower)) === count, 500)
   for (const number of third) datacenter.failHost(number)
   const failedMs = (await untilGossipFails(third.length)) + (await untilCritical(third.length))
   confirmed.clear()

@@ -92,7 +92,10 @@ export class SimulatedPool {
 
   /** The join of a member that knows only itself. Resolves with whether it was answered. */
   join(number: number, host: string): Promise<boolean> {
-    return this.#exchange(host, () => this.#state([this.members[number] as Peer], true))
+    const member = this.members[number] as Peer
+    // Each real join changes the state that the next one gets.
+    member.incarnation += 1
+    return this.#exchange(host, () => this.#state([member], true))
   }
 
   /** The join of a member that knows the whole pool. */

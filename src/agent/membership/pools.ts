@@ -200,7 +200,17 @@ function knows(pool: GossipPool, name: string): boolean {
 
 function membershipOf(pool: GossipPool): Membership {
   return {
-    members: () => pool.members().map(({ host, ...member }) => ({ ...member, address: host })),
+    members: () =>
+      pool
+        .members()
+        .map(({ name, host, port, tags, status, versions }) => ({
+          name,
+          address: host,
+          port,
+          tags,
+          status,
+          versions,
+        })),
     join: (addresses) => pool.join(addresses),
     forceLeave: (node, prune) => pool.forceLeave(node, prune),
   }

@@ -33,6 +33,7 @@ import { openKeyring, type Keyring } from './keyring.ts'
 import { KnownMembers } from './known-members.ts'
 import { NameCheck } from './name-check.ts'
 import { resolveAddress } from './resolve.ts'
+import { SharedAnswers } from './shared-answers.ts'
 import { openSockets, type Sockets } from './sockets.ts'
 import { Streams } from './streams.ts'
 import { rejoin } from './rejoin.ts'
@@ -80,6 +81,7 @@ class Pool implements GossipPool {
   readonly #address: Address
   readonly #nameCheck: NameCheck
   readonly #core: PoolCore
+  readonly #answers = new SharedAnswers((join) => this.#core.localState(join))
   readonly #listeners = new Set<(event: MemberEvent) => void>()
   readonly #eventListeners = new Set<(event: ReceivedEvent) => void>()
   /** Events not reported to a listener yet. */
@@ -275,8 +277,9 @@ class Pool implements GossipPool {
         socket.destroy()
         return this.#core.warnRefused(from, outside)
       }
+      const ourState = this.#answers.reserve()
       this.#streams.serve(socket, {
-        answer: (frame) => this.#answer(from, frame),
+        answer: (frame) => this.#answer(from, frame, ourState),
         timeoutMs: this.#streamTimeoutMs,
       })
     })
@@ -370,11 +373,11 @@ class Pool implements GossipPool {
     })
   }
 
-  #answer(from: Address, frame: Frame): Buffer | undefined {
+  #answer(from: Address, frame: Frame, ourState: (join: boolean) => Buffer): Buffer | undefined {
     switch (frame.kind) {
       case 'pushPull': {
         // Encode our state before theirs is merged into it.
-        const state = this.#core.localState(frame.body.join)
+        const state = ourState(frame.body.join)
         this.#input(() => this.#merge(from, frame))
         return state
       }
