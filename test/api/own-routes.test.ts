@@ -20,7 +20,7 @@ const consulPatterns = new Set(
   config config/ connect/ca/configuration connect/ca/roots connect/intentions connect/intentions/ connect/intentions/check
   connect/intentions/match coordinate/datacenters coordinate/node/ coordinate/nodes coordinate/update
   connect/intentions/exact discovery-chain/ internal/ui/gateway-intentions/
-  event/fire/ event/list exported-services health/checks/ health/connect/ health/ingress/ health/node/
+  event/fire/ event/list exported-services imported-services health/checks/ health/connect/ health/ingress/ health/node/
   health/service/ health/state/ internal/acl/authorize internal/ui/node/ internal/ui/nodes
   internal/ui/services kv/ operator/autopilot/configuration operator/autopilot/health
   operator/autopilot/state operator/keyring operator/raft/configuration operator/raft/peer

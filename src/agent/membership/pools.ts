@@ -201,16 +201,14 @@ function knows(pool: GossipPool, name: string): boolean {
 function membershipOf(pool: GossipPool): Membership {
   return {
     members: () =>
-      pool
-        .members()
-        .map(({ name, host, port, tags, status, versions }) => ({
-          name,
-          address: host,
-          port,
-          tags,
-          status,
-          versions,
-        })),
+      pool.members().map(({ name, host, port, tags, status, versions }) => ({
+        name,
+        address: host,
+        port,
+        tags,
+        status,
+        versions,
+      })),
     join: (addresses) => pool.join(addresses),
     forceLeave: (node, prune) => pool.forceLeave(node, prune),
   }
