@@ -91,12 +91,14 @@ async function blockedLeader(): Promise<AgentProcess> {
     return servers.find((server) => server.name === name)
   })
   await leader.put('/v1/kv/small', 'passes')
-  // Its client gives up, or the write would be forwarded to the next leader.
-  const abort = new AbortController()
-  const request = { method: 'PUT', body: tooLarge.repeat(120), signal: abort.signal }
-  fetch(`http://${leader.host}:8500/v1/kv/large`, request).catch(() => {})
+  // Its client gives up, or the write would be forwarded to the next leader. That takes a reset, because a client that only closes may still read.
+  const [client, body] = [connect(8500, leader.host), tooLarge.repeat(120)]
+  sockets.add(client.on('error', () => {}))
+  client.write(
+    `PUT /v1/kv/large HTTP/1.1\r\nHost: ${leader.host}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+  )
   await eventually('both streams are stuck', async () => stuck.size >= 2)
-  abort.abort()
+  client.resetAndDestroy()
   return leader
 }
 
