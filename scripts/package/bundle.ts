@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 import { join, sep } from 'node:path'
 import protobuf from 'protobufjs'
 import { rolldown, type Plugin } from 'rolldown'
-import { pageLibraries, readOwnPage } from '../../src/api/http/own-page.ts'
+import { bundleUi, type UiBundle } from './ui.ts'
 
 const root = join(import.meta.dirname, '../..')
 const withSlashes = (path: string): string => path.replaceAll(sep, '/')
@@ -25,10 +25,6 @@ const replacements: Readonly<Record<string, (code: string) => string>> = {
   'src/raft/transport/service.ts': withContract,
   'src/consul-rpc/subscribe/contract.ts': withContract,
   'src/consul-rpc/unary.ts': withContract,
-  'src/api/http/own-page.ts': () => {
-    const files = [...readOwnPage()].map(([name, content]) => [name, content.toString()])
-    return `export const readOwnPage = () => new Map(${JSON.stringify(files)}.map(([name, text]) => [name, Buffer.from(text)]))`
-  },
   // The file in the package is one level below its root.
   'src/cli/commands/completion.ts': (code) => code.replace('../../../bin', '../bin'),
   // Its optional native part is not faster with our records, and each text that it returns keeps those around it alive.
@@ -61,9 +57,11 @@ async function threadScript(): Promise<string> {
 }
 
 /** Throws an error at the end if the build has not found such a module. */
-function replace(thread: string): Plugin {
+function replace(thread: string, ui: UiBundle): Plugin {
   const all: typeof replacements = {
     ...replacements,
+    'src/api/http/own-page.ts': () =>
+      `export const readOwnPage = async () => new Map(${JSON.stringify(ui.files)}.map(([name, text]) => [name, Buffer.from(text)]))`,
     'src/api/http/threads/start-worker.ts': (code) =>
       code.replace(/new URL\(.+import\.meta\.url\), \{/, () => `${JSON.stringify(thread)}, { eval: true,`),
   }
@@ -114,15 +112,16 @@ export interface Bundle {
 }
 
 export async function bundle(): Promise<Bundle> {
+  const ui = await bundleUi()
   const build = await rolldown({
     input: { proconsul: join(root, 'src/cli/main.ts'), index: join(root, 'src/index.ts') },
     platform: 'node',
-    plugins: [replace(await threadScript())],
+    plugins: [replace(await threadScript(), ui)],
   })
   const { output } = await build.generate({ format: 'esm', chunkFileNames: '[name].js', minify })
   const chunks = output.filter((each) => each.type === 'chunk')
   const ofLibrary = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/
-  const ids = [...chunks.flatMap(({ moduleIds }) => moduleIds), ...Object.values(pageLibraries)]
+  const ids = [...chunks.flatMap(({ moduleIds }) => moduleIds), ...ui.moduleIds]
   const libraries = ids.flatMap((id) => ofLibrary.exec(withSlashes(id))?.[0] ?? [])
   return {
     files: new Map(chunks.map(({ fileName, code }) => [fileName, inLatin(withoutUnused(code))])),

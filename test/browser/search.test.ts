@@ -94,7 +94,7 @@ test('rows say since when a service fails, and what a folder contains', async ()
 })
 
 test('a view that cannot be loaded says so, and can be tried again', async () => {
-  await page.route('**/cluster-timeline.js', (route) => route.abort(), { times: 1 })
+  await page.route('**/cluster-timeline-*.js', (route) => route.abort(), { times: 1 })
   await open('timeline')
   await page.getByRole('heading', { name: 'This view could not be loaded' }).waitFor()
   await page.getByRole('button', { name: 'Try again' }).click()

@@ -48,7 +48,7 @@ test('a node can only be removed once its checks show that it has no agent', asy
 
 test('text typed while an earlier version of it is being tidied stays', async () => {
   await agent.put('/v1/kv/shop.yaml', 'port:   80\n')
-  const releaseParser = await hold(/yaml\/index\.js/)
+  const releaseParser = await hold(/\/yaml-.*\.js/)
   await open('kv/shop.yaml')
   await button('Edit').click()
   await button('Reformat').click()

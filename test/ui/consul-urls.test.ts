@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
-const module = join(import.meta.dirname, '../../ui/parts/consul-urls.js')
+const module = join(import.meta.dirname, '../../ui/parts/consul-urls.ts')
 const { fromConsul } = (await import(module)) as {
   fromConsul: (
     path: string,

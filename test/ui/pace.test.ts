@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
-const module = join(import.meta.dirname, '../../ui/parts/pace.js')
+const module = join(import.meta.dirname, '../../ui/parts/pace.ts')
 const { Pace } = (await import(module)) as {
   Pace: new () => { pause: (now: number, period: number) => number }
 }

@@ -8,11 +8,11 @@ type Texts = Readonly<Record<string, string | { readonly one?: string; readonly 
 const folder = join(import.meta.dirname, '../../ui')
 const languages = new Map<string, Texts>()
 const repeated: string[] = []
-for (const file of globSync('texts/**/*.js', { cwd: folder })) {
+for (const file of globSync('texts/*/*.ts', { cwd: folder })) {
   const { texts } = (await import(join(folder, file))) as { texts: Texts }
-  const known = languages.get(basename(file, '.js')) ?? {}
+  const known = languages.get(basename(file, '.ts')) ?? {}
   repeated.push(...Object.keys(texts).filter((id) => Object.hasOwn(known, id)))
-  languages.set(basename(file, '.js'), { ...known, ...texts })
+  languages.set(basename(file, '.ts'), { ...known, ...texts })
 }
 const english = languages.get('en') ?? {}
 
@@ -43,12 +43,14 @@ test('Chinese texts are Chinese, with Chinese punctuation', () => {
   expect(texts.filter((text) => /\p{Script=Han}[,.:;?!()]/u.test(bare(text)))).toEqual([])
 })
 
-test('texts that are loaded later replace no others', () => expect(repeated).toEqual([]))
+test('no two files have a text with the same ID', () => expect(repeated).toEqual([]))
 
 test('every text is used', () => {
-  const code = globSync('**/*.js', { cwd: folder })
-    .filter((file) => !file.startsWith('texts'))
+  const code = globSync('**/*.{js,ts,tsx}', { cwd: folder })
+    .filter((file) => !file.startsWith('texts') && file !== 'api.d.ts')
     .map((file) => readFileSync(join(folder, file), 'utf8'))
     .join('')
-  expect(Object.keys(english).filter((id) => !code.includes(`'${id}'`))).toEqual([])
+  expect(Object.keys(english).filter((id) => !code.includes(`'${id}'`) && !code.includes(`"${id}"`))).toEqual(
+    [],
+  )
 })

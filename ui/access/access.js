@@ -1,13 +1,12 @@
 /** Access control: the user's own token, and lists of all other ACL records. */
-import './resources.js'
-import { accessLink, parameter, viewLink } from '../parts/addresses.js'
+import { accessLink, parameter, viewLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { heading, wayUp } from '../parts/heading.js'
 import { dateOf, duration, list, say, sentence, verbatim, written } from '../parts/language.js'
 import { Listing } from '../parts/listing.js'
 import { Live, optional } from '../parts/live.js'
-import { hasAccessControl } from '../parts/self.js'
-import { secret } from '../parts/session.js'
+import { hasAccessControl } from '../parts/self.ts'
+import { secret } from '../parts/session.ts'
 import { Login, Logout } from './login.js'
 
 /**

@@ -1,10 +1,9 @@
 /** The page to which an identity provider redirects the user. */
-import './resources.js'
-import { root, withParameters } from '../parts/addresses.js'
+import { root, withParameters } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { heading } from '../parts/heading.js'
 import { say, verbatim } from '../parts/language.js'
-import { logInWith, replaceToken } from '../parts/session.js'
+import { logInWith, replaceToken } from '../parts/session.ts'
 import { askToLogIn, Providers, takePendingLogin } from './providers.js'
 
 /**

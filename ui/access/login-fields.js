@@ -1,5 +1,5 @@
 /** The fields of auth methods and binding rules. */
-import { accessLink, root, withParameters } from '../parts/addresses.js'
+import { accessLink, root, withParameters } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { recordRow } from './access.js'

@@ -1,12 +1,11 @@
 /** Login, through an identity provider or with a token's secret, and logout. */
-import './resources.js'
-import { parameter, root } from '../parts/addresses.js'
+import { parameter, root } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { codeOf, reasonOf } from '../parts/live.js'
-import { hasLoginEnded, meetReader, person } from '../parts/reader.js'
-import { hasAccessControl } from '../parts/self.js'
-import { ask, logInWith, replaceToken, secret } from '../parts/session.js'
+import { hasLoginEnded, meetReader, person } from '../parts/reader.ts'
+import { hasAccessControl } from '../parts/self.ts'
+import { ask, logInWith, replaceToken, secret } from '../parts/session.ts'
 import { Providers } from './providers.js'
 
 /** @import { Page } from '../parts/live.js' */

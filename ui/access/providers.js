@@ -1,10 +1,9 @@
 /** The buttons that send the user to an identity provider. */
-import './resources.js'
-import { root } from '../parts/addresses.js'
+import { root } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say, sentence } from '../parts/language.js'
 import { reasonOf } from '../parts/live.js'
-import { ask, secret } from '../parts/session.js'
+import { ask, secret } from '../parts/session.ts'
 
 /**
  * @import { LoginChoice } from '../answers.d.ts'

@@ -1,5 +1,5 @@
 /** Shows, edits, creates and deletes a token, policy, role, auth method or binding rule. */
-import { accessLink, parameter, viewLink } from '../parts/addresses.js'
+import { accessLink, parameter, viewLink } from '../parts/addresses.ts'
 import { identityList, kinds, titleOf } from './access.js'
 import { Actions } from '../parts/actions.js'
 import { h } from '../parts/dom.js'

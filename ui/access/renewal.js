@@ -1,5 +1,4 @@
 /** The banner shown after the token has expired or was deleted. The view below it stays open, with any unsaved changes. */
-import './resources.js'
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { loginLink } from '../parts/visibility.js'

@@ -1,4 +1,4 @@
-import { hasAccessControl, selfWhenKnown } from '../parts/self.js'
+import { hasAccessControl, selfWhenKnown } from '../parts/self.ts'
 import { accessHome, accessList, kinds } from './access.js'
 import { accessRecord } from './record.js'
 

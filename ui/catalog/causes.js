@@ -2,12 +2,12 @@
  * Why something fails: one cause for each node or service, however many services it affects. The overview and the lists
  * count the same way.
  */
-import { isFailure, isMaintenance, isOutage, rankOf, stateOfChecks } from '../parts/vocabulary.js'
+import { isFailure, isMaintenance, isOutage, rankOf, stateOfChecks } from '../parts/vocabulary.ts'
 import { shareDown } from './listed.js'
 
 /**
  * @import { Check, Timeline } from '../answers.d.ts'
- * @import { State } from '../parts/vocabulary.js'
+ * @import { State } from '../parts/vocabulary.ts'
  * @import { Listed } from './listed.js'
  *
  * @typedef {object} Resident a node, as known from the catalog and gossip

@@ -1,5 +1,5 @@
 /** Shows conditions in the overview, and on the pages of the nodes and services that they concern. */
-import { nodeLink } from '../parts/addresses.js'
+import { nodeLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { list, say, sentence, verbatim } from '../parts/language.js'
 import { optional } from '../parts/live.js'

@@ -1,11 +1,11 @@
 /** The consumers of a service or key, and the clients that query missing services. */
-import { inDatacenter, nodeLink, serviceLink } from '../parts/addresses.js'
-import { clusterNow } from '../parts/clock.js'
+import { inDatacenter, nodeLink, serviceLink } from '../parts/addresses.ts'
+import { clusterNow } from '../parts/clock.ts'
 import { h } from '../parts/dom.js'
 import { dateOf, lengthOf, say, sentence, verbatim, written } from '../parts/language.js'
 import { optional } from '../parts/live.js'
-import { hasAccessControl } from '../parts/self.js'
-import { ask } from '../parts/session.js'
+import { hasAccessControl } from '../parts/self.ts'
+import { ask } from '../parts/session.ts'
 
 /**
  * @import { Consumer } from '../answers.d.ts'

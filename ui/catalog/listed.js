@@ -1,10 +1,10 @@
 /** Services as shown in lists, with their state and proxies. Includes services that are gone. */
-import { countsOf, worst } from '../parts/counts.js'
-import { isFailure, isMaintenance, rankOf, stateOfCounts } from '../parts/vocabulary.js'
+import { countsOf, worst } from '../parts/counts.ts'
+import { isFailure, isMaintenance, rankOf, stateOfCounts } from '../parts/vocabulary.ts'
 
 /**
  * @import { Check, ServiceSummary, Timeline } from '../answers.d.ts'
- * @import { State } from '../parts/vocabulary.js'
+ * @import { State } from '../parts/vocabulary.ts'
  *
  * @typedef {Record<'critical' | 'warning' | 'starting' | 'maintenance' | 'passing', number>} InstanceCounts
  * @typedef {ServiceSummary & { state: State, instances: InstanceCounts, timeline: Timeline | undefined }} Rated

@@ -1,9 +1,9 @@
 /** Maintenance mode, and the removal of dead nodes and instances. */
-import { localCommand, otherDatacenter } from '../parts/addresses.js'
+import { localCommand, otherDatacenter } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say, sentence, verbatim } from '../parts/language.js'
 import { Outage, send } from '../parts/live.js'
-import { selfWhenKnown } from '../parts/self.js'
+import { selfWhenKnown } from '../parts/self.ts'
 import { originFields, removeOverride, setOverrides, targetOf } from './overrides.js'
 
 /**

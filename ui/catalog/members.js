@@ -1,5 +1,5 @@
 /** The nodes of the datacenter shown, and their status. */
-import { otherDatacenter } from '../parts/addresses.js'
+import { otherDatacenter } from '../parts/addresses.ts'
 import { Live } from '../parts/live.js'
 import { residents } from './residents.js'
 

@@ -1,8 +1,8 @@
 /** Estimated round-trip times between nodes, from their network coordinates. */
-import { inDatacenter, nodeLink } from '../parts/addresses.js'
+import { inDatacenter, nodeLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say, verbatim } from '../parts/language.js'
-import { ask } from '../parts/session.js'
+import { ask } from '../parts/session.ts'
 
 /** @import { Coordinate } from '../answers.d.ts' */
 

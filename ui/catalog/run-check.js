@@ -1,9 +1,9 @@
 /** Runs a check ahead of its interval. */
-import { otherDatacenter } from '../parts/addresses.js'
+import { otherDatacenter } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { send } from '../parts/live.js'
-import { self } from '../parts/self.js'
+import { self } from '../parts/self.ts'
 
 /**
  * @import { Check } from '../answers.d.ts'

@@ -1,5 +1,5 @@
 /** How clients that follow weights divide the traffic of a service. Pure. */
-import { countChecks, worst } from '../parts/counts.js'
+import { countChecks, worst } from '../parts/counts.ts'
 
 /** @import { Instance } from '../answers.d.ts' */
 

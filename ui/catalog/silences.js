@@ -1,5 +1,5 @@
 /** Silences, which suppress notifications about a service or a node. */
-import { nodeLink, serviceLink } from '../parts/addresses.js'
+import { nodeLink, serviceLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { dateOf, say, sentence, verbatim } from '../parts/language.js'
 import { optional, send } from '../parts/live.js'

@@ -1,11 +1,10 @@
 /** Who calls whom in the whole datacenter. The URL stores the search, the filter, the group, the selection and the focus. */
-import '../mesh/resources.js'
 import { freezesHealth } from '../catalog/condition-groups.js'
 import { conditionNotice, followConditions } from '../catalog/condition-notices.js'
 import { Rows } from '../mesh/calls.js'
 import { Explainer } from '../mesh/explain.js'
 import { arrow, verdictMark } from '../mesh/wording.js'
-import { parameter, withParameter } from '../parts/addresses.js'
+import { parameter, withParameter } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { heading } from '../parts/heading.js'
 import { list, say, sentence, verbatim } from '../parts/language.js'

@@ -48,7 +48,7 @@ export class Layouts {
   #start(key, task) {
     if (this.#pending !== '') this.#worker?.terminate()
     if (this.#pending !== '' || !this.#worker)
-      this.#worker = new Worker('/ui/graph/layout-worker.js', { type: 'module' })
+      this.#worker = new Worker(new URL('layout-worker.js', import.meta.url), { type: 'module' })
     this.#pending = key
     this.hasFailed = false
     const take = (/** @type {Layout | undefined} */ layout) => {

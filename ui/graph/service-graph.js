@@ -1,7 +1,6 @@
 /** The graph around one service, on its page. */
-import '../mesh/resources.js'
 import { Explainer } from '../mesh/explain.js'
-import { inDatacenter, root, serviceLink, viewLink, withParameters } from '../parts/addresses.js'
+import { inDatacenter, root, serviceLink, viewLink, withParameters } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { callsOf } from './calls.js'

@@ -2,7 +2,7 @@
 import { withoutColours } from '../parts/health.js'
 import { kindText } from '../catalog/proxies.js'
 import { linkTo } from '../mesh/wording.js'
-import { inDatacenter, root } from '../parts/addresses.js'
+import { inDatacenter, root } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say, sentence, verbatim } from '../parts/language.js'
 import { stateMark, stateWord } from '../parts/states.js'

@@ -1,6 +1,6 @@
 /** The timeline of the whole cluster. The URL stores the period, event kinds and search. */
-import { parameter, withParameter } from '../parts/addresses.js'
-import { clusterNow } from '../parts/clock.js'
+import { parameter, withParameter } from '../parts/addresses.ts'
+import { clusterNow } from '../parts/clock.ts'
 import { h } from '../parts/dom.js'
 import { heading } from '../parts/heading.js'
 import { dateOf, lengthOf, say, written } from '../parts/language.js'

@@ -1,6 +1,6 @@
 /** Renders events as rows, grouped by day. */
 import { endingDetail, endingTexts } from '../catalog/service-health.js'
-import { keyLink, nodeLink, serviceLink } from '../parts/addresses.js'
+import { keyLink, nodeLink, serviceLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { SteadyRows } from '../parts/focus.js'
 import { withoutColours } from '../parts/health.js'

@@ -3,7 +3,7 @@ import { hostOf } from '../catalog/listed.js'
 
 /**
  * @import { Election, HealthChange, KeyEdit, TrafficChange } from '../answers.d.ts'
- * @import { State } from '../parts/vocabulary.js'
+ * @import { State } from '../parts/vocabulary.ts'
  *
  * @typedef {{ id: string, at: number, index: number }} Moment
  * @typedef {Moment & { kind: 'health', change: HealthChange, affected: readonly string[] }} HealthEvent

@@ -1,5 +1,5 @@
 /** The latest changes of health and traffic of one service or node. */
-import { viewLink, withParameters } from '../parts/addresses.js'
+import { viewLink, withParameters } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { EventList } from './event-list.js'

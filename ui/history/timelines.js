@@ -1,10 +1,10 @@
 /** How long a service, instance or node has had its status, and its last 24 hours. */
-import { clusterNow } from '../parts/clock.js'
+import { clusterNow } from '../parts/clock.ts'
 import { h } from '../parts/dom.js'
 import { dateOf, lengthOf, minuteOf, say } from '../parts/language.js'
 import { optional } from '../parts/live.js'
 import { toneOf } from '../parts/states.js'
-import { isInDoubt, stateOfChecks } from '../parts/vocabulary.js'
+import { isInDoubt, stateOfChecks } from '../parts/vocabulary.ts'
 import { axis } from './axis.js'
 
 /**

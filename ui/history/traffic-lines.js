@@ -1,5 +1,5 @@
 /** Changes of intentions, entries and overrides, and restores, in words. */
-import { entryLink, nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.js'
+import { entryLink, nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say, sentence, verbatim } from '../parts/language.js'
 import { facts, link, links, tokenOf } from './names.js'

@@ -1,5 +1,5 @@
 /** Unsaved text of keys. It is kept until it is saved or discarded, even while other views are open. */
-import { encodeKey, inDatacenter } from '../parts/addresses.js'
+import { encodeKey, inDatacenter } from '../parts/addresses.ts'
 
 /**
  * @typedef {object} Draft

@@ -1,6 +1,6 @@
-import { encodeKey, keyLink, kvCommand, viewLink } from '../parts/addresses.js'
+import { encodeKey, keyLink, kvCommand, viewLink } from '../parts/addresses.ts'
 import { Actions } from '../parts/actions.js'
-import { clusterNow } from '../parts/clock.js'
+import { clusterNow } from '../parts/clock.ts'
 import { h } from '../parts/dom.js'
 import { heading, wayUp } from '../parts/heading.js'
 import { Listing } from '../parts/listing.js'

@@ -68,9 +68,7 @@ export async function tidied(format, text) {
 
 /** Loaded only for keys in this format. @returns {Promise<typeof import('yaml')>} */
 function yaml() {
-  // The agent serves it as `yaml/`; there is no such directory here.
-  const library = '../yaml/index.js'
-  return import(library)
+  return import('yaml')
 }
 
 /** Changes only the space between tokens, so numbers and the order of members stay as they are. @param {string} text */

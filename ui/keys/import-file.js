@@ -1,5 +1,5 @@
 /** Reads a file of exported keys, and decides which names they get. */
-import { parseWithFlags } from '../parts/exact-flags.js'
+import { parseWithFlags } from '../parts/exact-flags.ts'
 import { faultInJson } from './json-fault.js'
 
 /**

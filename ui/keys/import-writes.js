@@ -2,7 +2,7 @@
  * Writes the keys of an import. This may take several requests, so the agent first validates each in a dry run that cannot succeed. After
  * that, only an outage or a concurrent write can interrupt the import.
  */
-import { stringifyWithFlags } from '../parts/exact-flags.js'
+import { stringifyWithFlags } from '../parts/exact-flags.ts'
 import { say } from '../parts/language.js'
 import { Conflict, change, send } from '../parts/live.js'
 import { keyPath } from './drafts.js'

@@ -1,5 +1,5 @@
 import { Consumers } from '../catalog/consumers.js'
-import { encodeKey, inDatacenter, keyLink } from '../parts/addresses.js'
+import { encodeKey, inDatacenter, keyLink } from '../parts/addresses.ts'
 import { Actions } from '../parts/actions.js'
 import { h } from '../parts/dom.js'
 import { copyButton, saveFile } from '../parts/files.js'

@@ -1,10 +1,10 @@
 /** Who holds the lock on a key. */
-import { inDatacenter, nodeLink } from '../parts/addresses.js'
+import { inDatacenter, nodeLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { dateOf, say, sentence, verbatim } from '../parts/language.js'
 import { askToEnd } from '../catalog/sessions.js'
 import { Live } from '../parts/live.js'
-import { ask } from '../parts/session.js'
+import { ask } from '../parts/session.ts'
 import { keyPath } from './drafts.js'
 
 /**

@@ -1,11 +1,11 @@
 /** Exports or deletes whole folders. The file format is that of `proconsul kv export`. */
-import { inDatacenter, keyLink } from '../parts/addresses.js'
+import { inDatacenter, keyLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
-import { parseWithFlags, stringifyWithFlags } from '../parts/exact-flags.js'
+import { parseWithFlags, stringifyWithFlags } from '../parts/exact-flags.ts'
 import { saveFile } from '../parts/files.js'
 import { say, sentence, verbatim } from '../parts/language.js'
 import { isFiltered, isForeign, reasonOf, send } from '../parts/live.js'
-import { ask } from '../parts/session.js'
+import { ask } from '../parts/session.ts'
 import { mayOmit } from '../parts/visibility.js'
 import { keyPath } from './drafts.js'
 

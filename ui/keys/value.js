@@ -1,5 +1,5 @@
 /** The value of a key, in a form that a browser can show and edit. */
-import { kvCommand } from '../parts/addresses.js'
+import { kvCommand } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say, sentence } from '../parts/language.js'
 import { codeLines } from './code.js'

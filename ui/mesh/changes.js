@@ -1,9 +1,9 @@
 /** The dialogs that create, change and delete an intention. */
-import { command, inDatacenter, otherDatacenter } from '../parts/addresses.js'
+import { command, inDatacenter, otherDatacenter } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { Outage, reasonOf } from '../parts/live.js'
-import { ask } from '../parts/session.js'
+import { ask } from '../parts/session.ts'
 import { queryName } from './decision.js'
 import { root } from './reads.js'
 import { endsOf, rulesLink } from './wording.js'

@@ -1,5 +1,5 @@
 /** Unsaved work on the mesh. It is kept until it is saved or discarded, even while other views are open. */
-import { otherDatacenter } from '../parts/addresses.js'
+import { otherDatacenter } from '../parts/addresses.ts'
 
 /** @type {Drafts<any>[]} */
 const all = []

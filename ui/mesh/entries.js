@@ -1,5 +1,5 @@
 /** The list of all config entries. */
-import { entryLink, viewLink } from '../parts/addresses.js'
+import { entryLink, viewLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { heading } from '../parts/heading.js'
 import { say, verbatim, written } from '../parts/language.js'

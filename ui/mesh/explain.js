@@ -1,11 +1,11 @@
 /** The dialog that asks the agent whether a call works, as `connect explain` does. */
 import { callsOf } from '../graph/calls.js'
 import { Actions } from '../parts/actions.js'
-import { command, otherDatacenter } from '../parts/addresses.js'
+import { command, otherDatacenter } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say, sentence } from '../parts/language.js'
 import { reasonOf } from '../parts/live.js'
-import { ask } from '../parts/session.js'
+import { ask } from '../parts/session.ts'
 import { commandBlock } from './changes.js'
 import { endsOf } from './wording.js'
 

@@ -1,6 +1,6 @@
 /** The form for the HTTP permissions of one intention. */
 import { Actions } from '../parts/actions.js'
-import { entryLink, viewLink } from '../parts/addresses.js'
+import { entryLink, viewLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { focusIn } from '../parts/focus.js'
 import { heading, wayUp } from '../parts/heading.js'

@@ -1,8 +1,7 @@
 /** The traffic shares of a service's splitter, and the dialog that changes them. */
-import './resources.js'
 import { shareRow } from '../catalog/traffic.js'
-import { countChecks, worst } from '../parts/counts.js'
-import { entryLink } from '../parts/addresses.js'
+import { countChecks, worst } from '../parts/counts.ts'
+import { entryLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { percent, say, sentence, verbatim } from '../parts/language.js'
 import { optional } from '../parts/live.js'

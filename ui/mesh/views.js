@@ -1,6 +1,5 @@
 /** The views of the mesh, by their paths. */
-import './resources.js'
-import { parameter } from '../parts/addresses.js'
+import { parameter } from '../parts/addresses.ts'
 import { entryList } from './entries.js'
 import { entryView } from './entry.js'
 import { intentionList } from './intentions.js'

@@ -1,5 +1,5 @@
 /** Intentions and conditions on requests, in words. */
-import { serviceLink, viewLink, withParameters } from '../parts/addresses.js'
+import { serviceLink, viewLink, withParameters } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { list, say, sentence, verbatim } from '../parts/language.js'
 

@@ -1,5 +1,5 @@
 /** What the overview reports as changes: one for each cause, not for each of its consequences. */
-import { nodeLink, serviceLink, viewLink } from '../parts/addresses.js'
+import { nodeLink, serviceLink, viewLink } from '../parts/addresses.ts'
 import { say, sentence } from '../parts/language.js'
 import { reasonOf } from './troubles.js'
 

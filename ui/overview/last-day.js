@@ -1,6 +1,6 @@
 /** The services and nodes that failed in the last 24 hours, even if they have recovered. */
 import { past } from '../history/timelines.js'
-import { nodeLink, serviceLink } from '../parts/addresses.js'
+import { nodeLink, serviceLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say, verbatim } from '../parts/language.js'
 

@@ -2,7 +2,7 @@
 import { EventList } from '../history/event-list.js'
 import { essentials } from '../history/events.js'
 import { Feed } from '../history/feed.js'
-import { viewLink } from '../parts/addresses.js'
+import { viewLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { say } from '../parts/language.js'
 import { Chronicle } from './chronicle.js'

@@ -1,5 +1,5 @@
 /** The servers of the cluster, in words and as cards. */
-import { nodeLink } from '../parts/addresses.js'
+import { nodeLink } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { mark } from '../parts/health.js'
 import { say, verbatim } from '../parts/language.js'

@@ -1,12 +1,12 @@
 /** The causes of all failures, with what they affect. */
 import { dismissButton, healthyShare, lossOf } from '../catalog/service-health.js'
 import { since } from '../history/timelines.js'
-import { nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.js'
+import { nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { reason } from '../parts/health.js'
 import { list, say, sentence, verbatim } from '../parts/language.js'
 import { stateMark, stateWord, toneOf } from '../parts/states.js'
-import { isFailure } from '../parts/vocabulary.js'
+import { isFailure } from '../parts/vocabulary.ts'
 
 /**
  * @import { Cause } from '../catalog/causes.js'

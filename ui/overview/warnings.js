@@ -1,7 +1,7 @@
 /** The conditions of the datacenter, and those of the agent that serves the page. */
 import { groupConditions, withEarlierOfClients } from '../catalog/condition-groups.js'
 import { conditionNotice, conditionsPath } from '../catalog/condition-notices.js'
-import { otherDatacenter } from '../parts/addresses.js'
+import { otherDatacenter } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { sentence } from '../parts/language.js'
 import { Live } from '../parts/live.js'

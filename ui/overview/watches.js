@@ -1,5 +1,5 @@
 /** Whether notifications are being delivered. */
-import { clusterNow } from '../parts/clock.js'
+import { clusterNow } from '../parts/clock.ts'
 import { h } from '../parts/dom.js'
 import { lengthOf, say, sentence, verbatim } from '../parts/language.js'
 import { optional, send } from '../parts/live.js'

@@ -2,12 +2,12 @@
 import { h } from './dom.js'
 import { duration, say, sentence, verbatim } from './language.js'
 import { stateMark as mark, toneOf } from './states.js'
-import { isMaintenance, rankOf, states } from './vocabulary.js'
+import { isMaintenance, rankOf, states } from './vocabulary.ts'
 
 /**
  * @import { Check, Timeline } from '../answers.d.ts'
- * @import { State } from './vocabulary.js'
- * @import { Counts } from './counts.js'
+ * @import { State } from './vocabulary.ts'
+ * @import { Counts } from './counts.ts'
  */
 
 export { mark }

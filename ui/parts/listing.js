@@ -1,15 +1,15 @@
-import { parameter, withParameter } from './addresses.js'
+import { parameter, withParameter } from './addresses.ts'
 import { h } from './dom.js'
 import { SteadyRows, focusIn } from './focus.js'
 import { say, sentence, written } from './language.js'
-import { hasAccessControl } from './self.js'
+import { hasAccessControl } from './self.ts'
 import { stateMark, stateWord } from './states.js'
 import { loginLink } from './visibility.js'
-import { countStates, rankOf, states } from './vocabulary.js'
+import { countStates, rankOf, states } from './vocabulary.ts'
 
 /**
  * @import { Child } from './dom.js'
- * @import { State } from './vocabulary.js'
+ * @import { State } from './vocabulary.ts'
  */
 
 /** Rows shown initially. More appear on request, or after a better search. */

@@ -2,13 +2,14 @@
  * Data from the agent that stays up to date: with blocking queries where the agent supports them, otherwise by polling.
  * A browser has six connections to an agent, shared by all its tabs, so a hidden tab closes its own.
  */
-import { inDatacenter } from './addresses.js'
-import { setClock } from './clock.js'
-import { parseWithFlags } from './exact-flags.js'
+import * as connection from '../data/connection.ts'
+import { inDatacenter } from './addresses.ts'
+import { setClock } from './clock.ts'
+import { parseWithFlags } from './exact-flags.ts'
 import { say } from './language.js'
-import { Pace } from './pace.js'
-import { ask } from './session.js'
-import { ownTurn } from './turn.js'
+import { Pace } from './pace.ts'
+import { ask } from './session.ts'
+import { ownTurn } from './turn.ts'
 
 const waitSeconds = 8
 /** The polling interval that replaces blocking queries while another window holds the connections. */
@@ -25,7 +26,9 @@ const restMs = 100
 /** The connection to the agent that the page came from. */
 export const agent = {
   /** @type {Date | undefined} */
-  lostAt: undefined,
+  get lostAt() {
+    return connection.lostAt.value
+  },
   /** The response status while something other than the agent responds, such as a proxy. Otherwise 0. */
   foreignStatus: 0,
   /** Called whenever `lostAt` changes. */
@@ -247,9 +250,7 @@ document.addEventListener('visibilitychange', () => {
 
 /** @param {Date | undefined} lostAt */
 function setLost(lostAt) {
-  if (lostAt === agent.lostAt) return
-  agent.lostAt = lostAt
-  agent.changed()
+  connection.lostAt.value = lostAt
 }
 
 /** A change failed because the agent or the leader could not be reached. */

@@ -1,9 +1,9 @@
 /** The colour, shape and word of each state. */
 import { h } from './dom.js'
 import { say } from './language.js'
-import { isFailure, isOutage } from './vocabulary.js'
+import { isFailure, isOutage } from './vocabulary.ts'
 
-/** @import { State } from './vocabulary.js' */
+/** @import { State } from './vocabulary.ts' */
 
 const words = /** @type {const} */ ({
   gone: 'stateGone',

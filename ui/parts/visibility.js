@@ -1,9 +1,9 @@
 /** The agent omits what the user may not see, so an empty response does not prove that nothing is there. */
-import { root, viewLink, withParameters } from './addresses.js'
+import { root, viewLink, withParameters } from './addresses.ts'
 import { h } from './dom.js'
 import { say } from './language.js'
-import { hasAccessControl } from './self.js'
-import { secret } from './session.js'
+import { hasAccessControl } from './self.ts'
+import { secret } from './session.ts'
 
 /** @import { Child } from './dom.js' */
 

@@ -1,10 +1,10 @@
 /** The search over all services, nodes and keys. It loads their names once, and searches them in the page. The agent searches the instances. */
 import { listedServices } from '../catalog/listed.js'
 import { failingChecks } from '../catalog/members.js'
-import { inDatacenter, keyLink, nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.js'
+import { inDatacenter, keyLink, nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.ts'
 import { h } from '../parts/dom.js'
 import { list, say, sentence, verbatim, written } from '../parts/language.js'
-import { ask } from '../parts/session.js'
+import { ask } from '../parts/session.ts'
 import { stateMark } from '../parts/states.js'
 import { bestMatches } from './matches.js'
 

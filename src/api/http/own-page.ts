@@ -1,29 +1,15 @@
-/** Location of the web UI. Builds replace this module with one that contains its files. */
-import { globSync, readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
-import { dirname, join, sep } from 'node:path'
+/** The web UI of an agent that runs from the sources. Builds replace this module with one that contains its files. */
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
 
-const folder = join(import.meta.dirname, '../../../ui')
-const placeOf = (name: string): string =>
-  dirname(createRequire(import.meta.url).resolve(`${name}/package.json`))
-/** Libraries that the page loads when it needs them. */
-export const pageLibraries = {
-  yaml: placeOf('yaml'),
-  dagre: placeOf('@dagrejs/dagre'),
-  /** The dagre bundle includes this library, so releases need its licence. */
-  graphlib: placeOf('@dagrejs/graphlib'),
-}
+const bundler = join(import.meta.dirname, '../../../scripts/package/ui.ts')
 
-/** Returns the files by path, excluding developer files in the same directory. */
-export function readOwnPage(): ReadonlyMap<string, Buffer> {
-  return new Map([
-    ...filesIn(folder, '**/*.{html,css,js,svg,txt}'),
-    ...filesIn(join(pageLibraries.yaml, 'browser'), '**/*.js', 'yaml/'),
-    ...filesIn(join(pageLibraries.dagre, 'dist'), 'dagre.esm.js', 'dagre/'),
-  ])
-}
-
-function filesIn(place: string, pattern: string, prefix = ''): (readonly [string, Buffer])[] {
-  const names = globSync(pattern, { cwd: place }).toSorted()
-  return names.map((name) => [prefix + name.replaceAll(sep, '/'), readFileSync(join(place, name))] as const)
+/** Returns the files by name. The bundler runs in a child process, so that the agent does not keep its memory. */
+export async function readOwnPage(): Promise<ReadonlyMap<string, Buffer>> {
+  const { stdout } = await promisify(execFile)(process.execPath, [bundler], {
+    maxBuffer: 64 * 1024 * 1024,
+    env: { ...process.env, NODE_OPTIONS: '' },
+  })
+  return new Map((JSON.parse(stdout) as [string, string][]).map(([name, text]) => [name, Buffer.from(text)]))
 }

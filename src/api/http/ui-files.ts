@@ -44,12 +44,15 @@ export async function loadUiFiles({ path = defaultPath, folder }: UiSettings = {
     // Search engines only look for this file at the root.
     ['robots.txt', '/robots.txt'],
   ])
-  const files = folder === undefined ? (await import('./own-page.ts')).readOwnPage() : readFolder(folder)
+  const files =
+    folder === undefined ? await (await import('./own-page.ts')).readOwnPage() : readFolder(folder)
   return new Map(
     [...files].map(([name, content]) => {
       const type = types[extname(name)] ?? 'application/octet-stream'
       const file: UiFile =
-        folder === undefined ? { type, body: moved(content, path) } : { type, body: content, foreign: true }
+        folder === undefined
+          ? { type, body: name === 'index.html' ? moved(content, path) : content }
+          : { type, body: content, foreign: true }
       return [places.get(name) ?? path + name, file]
     }),
   )
@@ -62,7 +65,7 @@ function readFolder(folder: string): ReadonlyMap<string, Buffer> {
   return new Map(names.map((name) => [name, readFileSync(join(folder, name))]))
 }
 
-/** Rewrites URLs for a different base path. The built-in UI always uses quoted absolute URLs. */
+/** Rewrites URLs for a different base path. The modules find it in their own URL. */
 function moved(body: Buffer, path: string): Buffer {
   return path === defaultPath ? body : Buffer.from(body.toString().replaceAll(/(?<=["'`])\/ui\//g, path))
 }

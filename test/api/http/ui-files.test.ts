@@ -3,48 +3,27 @@ import { expect, test } from 'vitest'
 import { loadUiFiles } from '../../../src/api/index.ts'
 import { uiReply } from '../../../src/api/http/ui-files.ts'
 
-/** What the file at `path` refers to: modules by relative paths, everything else by absolute ones. */
-function referencesOf(path: string, text: string): string[] {
-  const modules = [...text.matchAll(/(?:from |import |import\()['"`](\.[^'"`]+)['"`]/g)].map(
-    ([, target = '']) => new URL(target, `http://agent${path}`).pathname,
-  )
-  const others = [...text.matchAll(/["'](\/ui\/[\w/-]+\.\w+)["']/g)].map(([, target = '']) => target)
-  return [...modules, ...others]
-}
+const files = await loadUiFiles()
+const textOf = (path: string): string => files.get(path)?.body.toString() ?? ''
+const referencesIn = (text: string): string[] =>
+  [...text.matchAll(/["`](?:\.|\/ui)\/([\w.-]+\.(?:js|css|svg))["`]/g)].map(([, name]) => `/ui/${name}`)
 
-test('every file that the page refers to is served', async () => {
-  const files = await loadUiFiles()
-  const own = [...files].filter(([path]) => !/^\/ui\/(yaml|dagre)\//.test(path))
-  const wanted = own
-    .flatMap(([path, { body }]) => referencesOf(path, body.toString()))
-    .flatMap((path) => ['en', 'zh'].map((language) => path.replace(/\$.*\.js$/, `${language}.js`)))
-    .filter((path) => !path.endsWith('.ts'))
-  expect(files.has('/ui/yaml/index.js')).toBe(true)
-  expect(files.has('/ui/dagre/dagre.esm.js')).toBe(true)
-  expect(new Set(wanted).size).toBeGreaterThan(10)
-  expect(wanted.filter((path) => !files.has(path))).toEqual([])
-  expect(
-    own.map(([path]) => path).filter((path) => !['/ui/', '/robots.txt', ...wanted].includes(path)),
-  ).toEqual([])
+test('every file that the page refers to is served', () => {
+  const wanted = new Set([...files.keys()].map(textOf).flatMap(referencesIn))
+  expect(new Set([...wanted, '/ui/', '/robots.txt', '/ui/layout-worker.js'])).toEqual(new Set(files.keys()))
 })
 
-test('what the page loads at first is small', async () => {
-  const files = await loadUiFiles()
-  const loaded = new Set(['/ui/texts/en.js', '/ui/texts/health/en.js'])
-  const visit = (path: string): void => {
-    const text = files.get(path)?.body.toString()
-    if (text === undefined || loaded.has(path)) return
-    loaded.add(path)
-    for (const next of referencesOf(path, text.replaceAll(/import\(|\/\*\*[^]*?\*\//g, ''))) visit(next)
-  }
-  visit('/ui/')
-  expect(loaded.size).toBeGreaterThan(10)
-  const sizes = [...loaded].map((path) => gzipSync(files.get(path)?.body ?? '').length)
-  expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(110_000)
+test.each(['en', 'zh'])('the first view needs few and small files: %s', (language) => {
+  const loaded = new Set(['/ui/', ...files.keys().filter((path) => path.startsWith(`/ui/${language}-`))])
+  expect(loaded.size).toBe(2)
+  for (const path of loaded)
+    for (const next of referencesIn(textOf(path).replaceAll(/import\(./g, ''))) loaded.add(next)
+  expect(loaded.size).toBeGreaterThan(5)
+  expect(loaded.size).toBeLessThanOrEqual(10)
+  expect(loaded.values().reduce((sum, path) => sum + gzipSync(textOf(path)).length, 0)).toBeLessThan(110_000)
 })
 
-test('every path below /ui/ is the page, which may load nothing from elsewhere', async () => {
-  const files = await loadUiFiles()
+test('every path below /ui/ is the page, which may load nothing from elsewhere', () => {
   for (const path of ['/ui/', '/ui/services/shop', '/ui/kv/app/config.js']) {
     const { status, headers, body } = uiReply(files, path)
     expect(status).toBe(200)
@@ -72,5 +51,5 @@ test('a custom page can replace everything except the API', async () => {
   for (const path of ['/', '/services/shop']) {
     expect(uiReply(files, path, '/')).toMatchObject({ status: 200, body: files.get('/')?.body })
   }
-  expect(uiReply(files, '/main.js', '/').body.toString()).toContain(`'/`)
+  expect(uiReply(files, '/', '/').body.toString()).toContain('src="/main.js"')
 })

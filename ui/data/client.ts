@@ -1,0 +1,84 @@
+/** Sends single requests to the agent, and interprets its responses. */
+import { inDatacenter } from '../parts/addresses.ts'
+import { parseWithFlags } from '../parts/exact-flags.ts'
+import { say } from '../parts/language.tsx'
+import { ask } from '../parts/session.ts'
+import { request, type ApiRequest } from './request.ts'
+
+export interface ApiResponse<T> extends Response {
+  json(): Promise<T>
+}
+
+interface FetchOptions {
+  readonly signal?: AbortSignal
+  /** Instead of the user's. */
+  readonly token?: string
+  /** Does not add the datacenter that the page shows. */
+  readonly isLocal?: boolean
+}
+
+export function fetchApi<T>(
+  { method, url, body }: ApiRequest<T>,
+  { signal, token, isLocal }: FetchOptions = {},
+): Promise<ApiResponse<T>> {
+  return ask(isLocal ? url : inDatacenter(url), { method, body: body ?? null, signal: signal ?? null }, token)
+}
+
+export const isFiltered = ({ headers }: Response): boolean => headers.has('X-Consul-Results-Filtered-By-ACLs')
+
+/** A proxy that does not forward `/v1/` returns its own 404 or its own page. Neither is a response from the cluster. */
+export function isForeign({ ok, status, headers }: Response): boolean {
+  if (ok) return headers.get('Content-Type')?.startsWith('text/html') ?? false
+  return status === 404 && ![...headers.keys()].some((name) => /^x-(?:pro)?consul-/.test(name))
+}
+
+/** Why the agent rejected a request. The agent gives no reason only for URLs with unprintable characters. */
+export function reasonOf({ status, statusText }: Response, body: string): string {
+  return body.trim() || (status === 400 ? say('unprintableName') : statusText || say('noReason'))
+}
+
+/** The error code, or an empty string. */
+export const codeOf = ({ headers }: Response): string => headers.get('X-Proconsul-Error') ?? ''
+
+export function parseBody<T>({ url }: ApiRequest<T>, body: string): T {
+  if (url.startsWith('/v1/kv/') && body.startsWith('[{')) return parseWithFlags(body) as T
+  return body === '' ? (undefined as T) : JSON.parse(body)
+}
+
+/** A change failed because the agent or the leader could not be reached. */
+export class Outage extends Error {}
+
+/** The agent rejected a transaction, and changed nothing. */
+export class Conflict extends Error {
+  /** The agent's JSON, with an error for each operation that failed. */
+  readonly answer: string
+
+  constructor(message: string, answer: string) {
+    super(message)
+    this.answer = answer
+  }
+}
+
+const outages = new Set(['raft.no-leader', 'raft.not-leader', 'agent.no-servers', 'agent.stopping'])
+/** Time between two attempts. Long enough to read a message that disappears after the first one. */
+const attemptMs = 3_000
+
+/** Resolves when the agent responds and knows a leader. */
+export async function whenAvailable(): Promise<void> {
+  do await new Promise((resume) => setTimeout(resume, attemptMs))
+  while (!(await send(request('GET /v1/status/leader')).catch(() => '')))
+}
+
+/** Resolves with the parsed response; rejects with an error message for the user. */
+export async function send<T>(sent: ApiRequest<T>, onHeaders?: (headers: Headers) => void): Promise<T> {
+  const response = await fetchApi(sent).catch(() => {
+    throw new Outage(say('noResponseToChange'))
+  })
+  const body = await response.text()
+  if (isForeign(response)) throw new Error(say('noResponseToChange'))
+  onHeaders?.(response.headers)
+  if (response.ok) return parseBody(sent, body)
+  const message = say('changeRejected', { reason: reasonOf(response, body) })
+  if (response.status === 409) throw new Conflict(message, body)
+  throw outages.has(codeOf(response)) ? new Outage(message) : new Error(message)
+}

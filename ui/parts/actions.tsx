@@ -1,0 +1,120 @@
+/** Actions with consequences: they ask for confirmation, and report errors. */
+import { signal } from '@preact/signals'
+import type { ComponentChildren } from 'preact'
+import { useMemo } from 'preact/hooks'
+import { Outage, whenAvailable } from '../data/client.ts'
+import { placeOf } from './focus.ts'
+import { say } from './language.tsx'
+import { useMounted } from './mount.ts'
+
+export interface Action {
+  /** The question. */
+  readonly title: string
+  /** Its consequences. */
+  readonly about: ComponentChildren
+  /** Inputs, for what the action needs to know. */
+  readonly fields?: ComponentChildren
+  /** Of the button. Without it, the user has to do something elsewhere. */
+  readonly name?: string | undefined
+  /** Enter confirms it at once; otherwise, the button to cancel has the focus first. */
+  readonly isHarmless?: boolean
+  /** Gets the value of each field; rejects with a message for the user. */
+  readonly run?: (valueOf: (field: string) => string) => Promise<unknown>
+}
+
+export class Actions {
+  readonly asked = signal<Action | (() => Action)>()
+  readonly error = signal<Error>()
+  /** Where the dialog was opened. */
+  #returnFocus = (): void => {}
+
+  /** A function runs again whenever a signal that it reads changes. */
+  ask(action: Action | (() => Action)): void {
+    if (!this.asked.value) this.#returnFocus = placeOf(document.activeElement)
+    this.asked.value = action
+  }
+
+  close(): void {
+    // The browser returns the focus only if the element is still there.
+    if (document.activeElement === document.body) this.#returnFocus()
+    this.asked.value = undefined
+  }
+
+  /** Clears the error, because the user is retrying. */
+  clear(): void {
+    this.error.value = undefined
+  }
+
+  /** Runs an action without asking for confirmation. */
+  async run(run: () => Promise<unknown>): Promise<void> {
+    this.clear()
+    try {
+      await run()
+    } catch (error) {
+      this.error.value = error instanceof Error ? error : new Error(String(error))
+      // The user can retry once the agent has a leader.
+      if (error instanceof Outage) void whenAvailable().then(() => this.error.value === error && this.clear())
+    }
+  }
+}
+
+/** Render `ActionOutlet` with the result. */
+export const useActions = (): Actions => useMemo(() => new Actions(), [])
+
+/** The error of the last action, and the dialog of the next one. */
+export function ActionOutlet({ actions }: { actions: Actions }): ComponentChildren {
+  // The button of a long form may be far from the error.
+  const reveal = useMounted((element) => element.scrollIntoView({ block: 'nearest' }))
+  const [asked, error] = [actions.asked.value, actions.error.value]
+  return (
+    <>
+      {error && (
+        <p class="notice critical" role="alert" ref={reveal}>
+          {error.message}
+        </p>
+      )}
+      {asked && <Dialog action={typeof asked === 'function' ? asked() : asked} actions={actions} />}
+    </>
+  )
+}
+
+/** Closing a dialog, instead of just removing it, restores the focus. */
+const closeAround = (element: Element): void => element.closest('dialog')?.close()
+
+function Dialog({ action, actions }: { action: Action; actions: Actions }): ComponentChildren {
+  const { title, about, name, isHarmless = false, fields, run } = action
+  const show = useMounted<HTMLDialogElement>((dialog) => dialog.showModal())
+  const submit = (form: HTMLFormElement): void => {
+    closeAround(form)
+    if (run)
+      void actions.run(() => run((field) => (form.elements.namedItem(field) as HTMLInputElement).value))
+  }
+  return (
+    <dialog ref={show} aria-labelledby="question" onClose={() => actions.close()}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault()
+          submit(event.currentTarget)
+        }}
+      >
+        <h2 id="question">{title}</h2>
+        <div>{about}</div>
+        {fields}
+        <span class="actions">
+          <button
+            type="button"
+            autofocus={!isHarmless && !fields}
+            onClick={(event) => closeAround(event.currentTarget)}
+          >
+            {say(name ? 'cancel' : 'close')}
+          </button>
+          {name && (
+            <button class={isHarmless ? 'main' : 'danger'} autofocus={isHarmless && !fields}>
+              {name}
+            </button>
+          )}
+        </span>
+      </form>
+    </dialog>
+  )
+}

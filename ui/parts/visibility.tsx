@@ -1,0 +1,48 @@
+/** The agent omits what the user may not see, so an empty response does not prove that nothing is there. */
+import type { ComponentChildren } from 'preact'
+import { root, urlVersion, viewLink, withParameters } from './addresses.ts'
+import { say } from './language.tsx'
+import { hasAccessControl } from './self.ts'
+import { secret } from './session.ts'
+
+type Responses = readonly { readonly isFiltered: boolean }[]
+
+/** The agent reports omissions only to users with a token. */
+export const mayOmit = (...responses: Responses): boolean =>
+  responses.some(({ isFiltered }) => isFiltered) || (secret() === '' && hasAccessControl() !== false)
+
+/** The login, which then returns to the open view. */
+export function loginAddress(): string {
+  void urlVersion.value
+  if (location.pathname === `${root}access`) return location.pathname + location.search
+  return withParameters(viewLink('access'), { next: location.pathname + location.search })
+}
+
+export function LoginLink(props: { class?: string }): ComponentChildren {
+  return (
+    <a class={props.class} href={loginAddress()}>
+      {say(secret() === '' ? 'logIn' : 'logInWithAnother')}
+    </a>
+  )
+}
+
+/** What a view shows instead of records: its children if there are none, and `hidden` if there may be some. */
+export function Absence({
+  responses,
+  hidden,
+  children,
+}: {
+  responses: Responses
+  hidden: ComponentChildren
+  children?: ComponentChildren
+}): ComponentChildren {
+  if (!mayOmit(...responses)) return children
+  return (
+    hasAccessControl() !== undefined && (
+      <div class="empty unseen">
+        <p>{hidden}</p>
+        <LoginLink class="button" />
+      </div>
+    )
+  )
+}

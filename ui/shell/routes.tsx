@@ -1,0 +1,58 @@
+/** The views, by their paths. */
+import type { ComponentChildren } from 'preact'
+import { NodeList } from '../catalog/nodes.tsx'
+import { ServiceList } from '../catalog/services.tsx'
+import { Overview } from '../overview/overview.tsx'
+import { viewLink } from '../parts/addresses.ts'
+import { say } from '../parts/language.tsx'
+import { lazy } from '../parts/lazy.tsx'
+import { useTitle } from '../parts/navigation.ts'
+
+const ClusterTimeline = lazy(async () => (await import('../history/cluster-timeline.tsx')).ClusterTimeline)
+const ServiceDetail = lazy(async () => (await import('../catalog/service.tsx')).ServiceDetail)
+const NodeDetail = lazy(async () => (await import('../catalog/node.tsx')).NodeDetail)
+const ClusterGraph = lazy(async () => (await import('../graph/cluster-graph.tsx')).ClusterGraph)
+const MeshView = lazy(async () => (await import('../mesh/views.tsx')).MeshView)
+const FolderView = lazy(async () => (await import('../keys/folder.tsx')).FolderView)
+const KeyView = lazy(async () => (await import('../keys/key.tsx')).KeyView)
+const AccessView = lazy(async () => (await import('../access/views.tsx')).AccessView)
+const CallbackView = lazy(async () => (await import('../access/callback.tsx')).CallbackView)
+
+export function View({ path }: { path: string }): ComponentChildren {
+  const [section = '', ...rest] = path.split('/')
+  const name = decodeURIComponent(rest[0] ?? '')
+  const key = decodeURIComponent(rest.join('/'))
+  switch (section) {
+    case '':
+      return <Overview />
+    case 'timeline':
+      return <ClusterTimeline />
+    case 'services':
+      return name === '' ? <ServiceList /> : <ServiceDetail name={name} />
+    case 'nodes':
+      return name === '' ? <NodeList /> : <NodeDetail name={name} />
+    case 'graph':
+      return <ClusterGraph />
+    case 'intentions':
+    case 'entries':
+      return <MeshView section={section} rest={rest} />
+    case 'kv':
+      return key === '' || key.endsWith('/') ? <FolderView folder={key} /> : <KeyView name={key} />
+    case 'access':
+      return <AccessView rest={rest} />
+    case 'oidc':
+      return <CallbackView />
+    default:
+      return <NotFound />
+  }
+}
+
+function NotFound(): ComponentChildren {
+  useTitle(say('pageNotFound'))
+  return (
+    <>
+      <h1 tabIndex={-1}>{say('pageNotFound')}</h1>
+      <a href={viewLink()}>{say('overview')}</a>
+    </>
+  )
+}

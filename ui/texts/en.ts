@@ -1,0 +1,8 @@
+import { texts as access } from './access/en.ts'
+import { texts as alerts } from './alerts/en.ts'
+import { texts as general } from './general/en.ts'
+import { texts as health } from './health/en.ts'
+import { texts as incidents } from './incidents/en.ts'
+import { texts as mesh } from './mesh/en.ts'
+
+export const texts = { ...general, ...health, ...mesh, ...access, ...incidents, ...alerts }
