@@ -3020,6 +3020,8 @@ export interface Endpoints {
     query: {
       /** Only this service's callers and dependencies. */
       service?: string
+      /** Only denied calls, and those from and to services that are not passing. Consumers may be up to five minutes old. */
+      failing?: true
       dc?: string
       stale?: true
       max_stale?: string
@@ -6834,6 +6836,8 @@ export interface ServiceVertex {
   Instances?: VertexHealth
   /** Its sidecars. */
   Proxies?: VertexHealth
+  /** The metadata that most of its instances share, with values of up to 64 characters. Only in the whole graph. */
+  Meta?: Record<string, string>
 }
 
 /** Readers that cannot be attributed to one service. */
@@ -6862,6 +6866,13 @@ export interface Edge {
   Through?: string[]
   /** For a call through the mesh. */
   Verdict?: 'allow' | 'deny' | 'by-request' | 'unknown'
+  /** The intention that denies the call. Missing if the default policy does. */
+  Intention?: {
+    /** A service, or `*`. */
+    Source: string
+    /** A service, or `*`. */
+    Destination: string
+  }
 }
 
 /** Which service calls which. */

@@ -22,7 +22,7 @@ interface Calls {
 }
 
 const load = (file: string): Promise<unknown> => import(join(import.meta.dirname, '../../ui', file))
-const { callsOf } = (await load('graph/calls.js')) as { callsOf: (graph: object) => Calls }
+const { callsOf } = (await load('graph/calls.ts')) as { callsOf: (graph: object) => Calls }
 const { around, grouped, opened, overview } = (await load('graph/selection.js')) as {
   around: (calls: Calls, id: string) => Part
   grouped: (calls: Calls) => Part

@@ -232,7 +232,7 @@ class ClusterGraph {
   #causes(calls) {
     const { causes } = calls
     const card = (/** @type {Cause} */ { vertex, denied, affected }) => {
-      const subject = denied ? calls.vertex(denied.From) : vertex
+      const subject = denied ? calls.vertex(denied[0].From) : vertex
       const id = subject.ID.replace(/^\//, '')
       const names = [
         list(affected.slice(0, affectedShownMax).map((each) => verbatim(nameOf(each)))),
@@ -240,7 +240,7 @@ class ClusterGraph {
       ]
       return h(
         'li',
-        { key: `${denied?.From} ${vertex.ID}` },
+        { key: `${denied?.[0].From} ${vertex.ID}` },
         h(
           'button',
           { onclick: () => this.#set({ service: id, focus: id }) },

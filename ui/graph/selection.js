@@ -1,10 +1,10 @@
 /** Which part of the graph is drawn. Pure. */
-import { certaintyOf } from './calls.js'
+import { certaintyOf } from './calls.ts'
 import { groupsOf } from './groups.js'
 
 /**
  * @import { Edge, Vertex } from '../mesh/answers.d.ts'
- * @import { Calls } from './calls.js'
+ * @import { Calls } from './calls.ts'
  * @import { Group } from './groups.js'
  * @typedef {'From' | 'To'} End
  * @typedef {{ vertices: readonly Vertex[], edges: readonly Edge[], isRing?: boolean }} Part

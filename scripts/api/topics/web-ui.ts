@@ -6,6 +6,7 @@ import {
   flag,
   freeForm,
   integer,
+  labels,
   list,
   membersOf,
   model,
@@ -69,6 +70,9 @@ const serviceVertex = model('ServiceVertex', 'A service in the graph.', {
     State: choice([...serviceStates, 'absent'], 'Missing if its instances are remote or hidden.'),
     Instances: about(vertexHealth, 'Its instances.'),
     Proxies: about(vertexHealth, 'Its sidecars.'),
+    Meta: labels(
+      'The metadata that most of its instances share, with values of up to 64 characters. Only in the whole graph.',
+    ),
   }),
 })
 const hostsVertex = model('HostsVertex', 'Readers that cannot be attributed to one service.', {
@@ -87,6 +91,10 @@ const edge = model('Edge', 'One vertex calls another.', {
   ),
   'Through?': texts('The names that the caller asks for, if they are redirected.'),
   'Verdict?': choice(['allow', 'deny', 'by-request', 'unknown'], 'For a call through the mesh.'),
+  'Intention?': about(
+    object({ Source: 'A service, or `*`.', Destination: 'A service, or `*`.' }),
+    'The intention that denies the call. Missing if the default policy does.',
+  ),
 })
 const graph = model('Graph', 'Which service [calls which](../graph.md).', {
   Vertices: list(either([serviceVertex, hostsVertex]), 'Services and hosts.'),
@@ -185,7 +193,12 @@ export const webUi: Topic = {
     operation('readGraph', 'GET /v1/internal/ui/graph', 'Read the call graph', {
       ...reading,
       read: 'modes',
-      parameters: { 'service?': "Only this service's callers and dependencies." },
+      parameters: {
+        'service?': "Only this service's callers and dependencies.",
+        'failing?': present(
+          'Only denied calls, and those from and to services that are not passing. Consumers may be up to five minutes old.',
+        ),
+      },
       returns: graph,
       headers: { ...incomplete, 'X-Proconsul-Poll-Ms': 'The least time to wait before asking again.' },
     }),

@@ -17,7 +17,7 @@ import type { DefaultPolicy } from '../mesh/intentions/intention.ts'
 import type { Inbox } from './inbox.ts'
 import { absentDetails, consumerFields, describer, merge, type Consumer, type View } from './listing.ts'
 import { decodeReport, isTopic, nameLengthMax, type Row, type Subject } from './protocol.ts'
-import type { Collection, RecentReaders } from './recent-readers.ts'
+import { backgroundAgeMs, type Collection, type RecentReaders } from './recent-readers.ts'
 import type { Recorder } from './recorder.ts'
 import { recordsReaders, type Rounds } from './rounds.ts'
 import { reportsPath } from './routes.ts'
@@ -93,6 +93,7 @@ async function graphReply(context: ConsumersContext, call: Call, readers: Collec
       intentionPolicy: context.intentionPolicy?.() ?? context.defaultPolicy,
       readers: readers.consumers,
       around: query.first('service'),
+      onlyFailing: query.has('failing'),
     }),
   )
   return jsonReply(graph, 200, {
@@ -107,9 +108,12 @@ async function readersOfAll(context: ConsumersContext, call: Call): Promise<Coll
   if (call.query.has('filter'))
     throw failure('api.bad-request', { reason: 'the graph does not support a filter; use ?service=NAME' })
   const rights = call.rights.authorizer?.id ?? ''
-  const known = context.recent.get(rights)
-  if (known) return known
   try {
+    const ageMsMax = call.query.has('failing')
+      ? backgroundAgeMs(context.cluster().pool.members().length)
+      : undefined
+    const known = context.recent.get(rights, ageMsMax)
+    if (known) return known
     const collection = await collect(context, call, { topic: 'services', name: '' })
     if (rights === (call.rights.authorizer?.id ?? '')) context.recent.set(rights, collection)
     return collection

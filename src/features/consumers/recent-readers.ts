@@ -1,4 +1,4 @@
-/** Caches the readers of all services briefly, so that open graphs do not query all agents on every update. */
+/** Caches the readers of all services, so that open graphs do not query all agents on every update. */
 import type { Clock } from '../../base/clock.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { ApiReply } from '../../ports/request.ts'
@@ -10,20 +10,29 @@ export interface Collection {
   readonly hasHidden: boolean
 }
 
-const retentionMs = 15_000
+const freshMs = 15_000
+const retentionMs = 300_000
+const msPerAgent = 200
 const listsMax = 16
+
+/** The age of readers that suffices for pages that stay open all day. It grows with the cost of querying all agents. */
+export const backgroundAgeMs = (agents: number): number => Math.max(freshMs, agents * msPerAgent)
 
 export class RecentReaders {
   readonly #clock: Clock
   /** Keyed by the ID of the permissions with which they were collected. */
-  readonly #cache = new Map<string, { readonly collection: Collection; readonly cancelTimer: Stop }>()
+  readonly #cache = new Map<
+    string,
+    { readonly collection: Collection; readonly atMs: number; readonly cancelTimer: Stop }
+  >()
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  get(rights: string): Collection | undefined {
-    return this.#cache.get(rights)?.collection
+  get(rights: string, ageMsMax = freshMs): Collection | undefined {
+    const cached = this.#cache.get(rights)
+    return cached && this.#clock.nowMs() - cached.atMs < ageMsMax ? cached.collection : undefined
   }
 
   set(rights: string, collection: Collection): void {
@@ -32,6 +41,7 @@ export class RecentReaders {
     if (this.#cache.size >= listsMax) this.#drop(oldest)
     this.#cache.set(rights, {
       collection,
+      atMs: this.#clock.nowMs(),
       cancelTimer: this.#clock.after(retentionMs, () => this.#drop(rights)),
     })
   }

@@ -22,6 +22,8 @@ export interface ServiceVertex {
   readonly Instances?: Health
   /** The health of its sidecars, if it has any. */
   readonly Proxies?: Health
+  /** The metadata that most of its instances share. Only in the whole graph. */
+  readonly Meta?: Readonly<Record<string, string>>
 }
 
 /** `absent`: the service has no instances, and did not lose them through a failure. */
@@ -73,7 +75,11 @@ export interface Edge {
   readonly Through?: readonly string[]
   /** Only set for calls that go through the mesh. */
   readonly Verdict?: Verdict
+  /** The intention that denies the call. Absent if the default policy does. */
+  readonly Intention?: { readonly Source: string; readonly Destination: string }
 }
+
+export type Decision = Pick<Edge, 'Verdict' | 'Intention'>
 
 /** One piece of evidence for an edge. */
 export interface Call {

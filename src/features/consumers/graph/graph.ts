@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto'
 import type { Steps } from '../../../base/steps.ts'
 import { foldCase } from '../../../state/topics.ts'
 import type { Consumer } from '../listing.ts'
-import type { Call, Edge, Evidence, Graph, HostsVertex, Verdict, Vertex } from './answer.ts'
+import type { Call, Decision, Edge, Evidence, Graph, HostsVertex, Vertex } from './answer.ts'
 import { InstanceLocations, type Attribution } from './attribution.ts'
-import { addMeshCalls, verdictOn, type MeshView } from './mesh-calls.ts'
+import { addMeshCalls, decisionOn, type MeshView } from './mesh-calls.ts'
 import { healthOf, servicesIn, type Services } from './services.ts'
 
 export interface GraphView extends MeshView {
@@ -13,6 +13,8 @@ export interface GraphView extends MeshView {
   readonly readers: readonly Consumer[]
   /** Limits the graph to this service's callers and all of its dependencies. */
   readonly around: string | undefined
+  /** Limits the graph to denied calls, and to the calls from and to services that are not passing. */
+  readonly onlyFailing?: boolean
 }
 
 export const edgesMax = 10_000
@@ -25,7 +27,7 @@ interface Collected {
   readonly to: string
   readonly evidence: Set<Evidence>
   readonly through: Set<string>
-  verdict: Verdict | undefined
+  decision: Decision | undefined
 }
 
 interface Built {
@@ -36,7 +38,7 @@ interface Built {
 }
 
 export function* graphOf(view: GraphView): Steps<Built> {
-  const services = yield* servicesIn(view.state, view.rights)
+  const services = yield* servicesIn(view.state, view.rights, !view.around && !view.onlyFailing)
   const builder = new Builder(view, services)
   yield* addMeshCalls(view, services.byName.values(), (call) => builder.add(call))
   if (view.readers.length > 0) yield* addReaders(view, services, builder)
@@ -100,7 +102,7 @@ class Builder {
     if (!edge) return false
     edge.evidence.add(evidence)
     if (through !== undefined && edge.through.size < namesMax) edge.through.add(through)
-    if (isGuarded) edge.verdict ??= verdictOn({ from, to }, this.#view)
+    if (isGuarded) edge.decision ??= decisionOn({ from, to }, this.#view)
     return true
   }
 
@@ -125,13 +127,14 @@ class Builder {
   }
 
   *graph(): Steps<Graph> {
-    const { around } = this.#view
+    const { around, onlyFailing } = this.#view
     const all: Collected[] = []
     for (const edges of this.#into.values()) {
       for (const edge of edges.values()) all.push(edge)
       yield
     }
-    const wanted = around ? yield* edgesAround(idOf(around), all) : all
+    const near = around ? yield* edgesAround(idOf(around), all) : all
+    const wanted = onlyFailing ? near.filter((edge) => this.#mayFail(edge)) : near
     const Edges = wanted.slice(0, edgesMax).map(edgeJson)
     const ids = new Set(Edges.flatMap(({ From, To }) => [From, To]))
     return {
@@ -139,6 +142,14 @@ class Builder {
       Edges,
       Truncated: wanted.length > edgesMax || this.#count >= edgesKnownMax,
     }
+  }
+
+  #mayFail({ from, to, decision }: Collected): boolean {
+    return (
+      decision?.Verdict === 'deny' ||
+      isImpaired(this.#vertices.get(from)) ||
+      isImpaired(this.#vertices.get(to))
+    )
   }
 
   #spelling(name: string): string {
@@ -169,11 +180,17 @@ class Builder {
       this.#count++
       this.#into.set(
         to,
-        edges.set(from, { from, to, evidence: new Set(), through: new Set(), verdict: undefined }),
+        edges.set(from, { from, to, evidence: new Set(), through: new Set(), decision: undefined }),
       )
     }
     return edges.get(from)
   }
+}
+
+function isImpaired(vertex: Vertex | undefined): boolean {
+  if (!vertex || !('State' in vertex)) return false
+  const { State, Proxies } = vertex
+  return State !== 'passing' || (Proxies !== undefined && Proxies.warning + Proxies.critical > 0)
 }
 
 /** Yields the nearest edges first. Edges that are merely allowed by an intention are not followed further. */
@@ -192,12 +209,12 @@ function* edgesAround(id: string, all: readonly Collected[]): Steps<readonly Col
   return [...found]
 }
 
-function edgeJson({ from, to, evidence, through, verdict }: Collected): Edge {
+function edgeJson({ from, to, evidence, through, decision }: Collected): Edge {
   return {
     From: from,
     To: to,
     Evidence: [...evidence],
     ...(through.size > 0 && { Through: [...through] }),
-    ...(verdict && { Verdict: verdict }),
+    ...decision,
   }
 }

@@ -19,7 +19,7 @@ import { wildcard, type DefaultPolicy } from '../../mesh/intentions/intention.ts
 import { findByNames } from '../../mesh/intentions/sources.ts'
 import { preparedQueryFor } from '../../queries/table.ts'
 import { rendered } from '../../queries/template.ts'
-import type { Call, Evidence, Verdict } from './answer.ts'
+import type { Call, Decision, Evidence } from './answer.ts'
 import type { Service } from './services.ts'
 
 export interface MeshView {
@@ -169,16 +169,20 @@ function meshGatewaysOf({ nodes, targets }: Chain, { state, datacenter }: MeshVi
 const seesIntentions = (rights: Rights, source: string, destination: string): boolean =>
   rights.allows('intention', 'read', destination) || rights.allows('intention', 'read', source)
 
-export function verdictOn({ from, to }: Pick<Call, 'from' | 'to'>, view: MeshView): Verdict {
-  if (!seesIntentions(view.rights, from, to)) return 'unknown'
-  const source = decidingSource(entriesOf(view.state), from, to)
-  if (!source) return view.intentionPolicy
-  return source.permissions.length > 0 ? 'by-request' : source.action === 'allow' ? 'allow' : 'deny'
+/** `/v1/connect/intentions/match` shows the deciding intention to the same readers. */
+export function decisionOn({ from, to }: Pick<Call, 'from' | 'to'>, view: MeshView): Decision {
+  if (!seesIntentions(view.rights, from, to)) return { Verdict: 'unknown' }
+  const deciding = decidingIntention(entriesOf(view.state), from, to)
+  if (!deciding) return { Verdict: view.intentionPolicy }
+  const { entry, source } = deciding
+  if (source.permissions.length > 0) return { Verdict: 'by-request' }
+  if (source.action === 'allow') return { Verdict: 'allow' }
+  return { Verdict: 'deny', Intention: { Source: source.name, Destination: entry.name } }
 }
 
-function decidingSource(entries: Entries, from: string, to: string) {
+function decidingIntention(entries: Entries, from: string, to: string) {
   const byPrecedence = [to, wildcard].flatMap((destination) =>
     [from, wildcard].map((source) => ({ source, destination })),
   )
-  return byPrecedence.map((names) => findByNames(entries, names)).find(Boolean)?.source
+  return byPrecedence.map((names) => findByNames(entries, names)).find(Boolean)
 }

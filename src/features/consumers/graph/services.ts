@@ -11,6 +11,7 @@ import { serviceState, serviceStatus, stateOfStatus } from '../../history/states
 import { historyTimelines } from '../../history/tables.ts'
 import type { Timelines } from '../../history/timelines.ts'
 import type { Health, ServiceVertex, State } from './answer.ts'
+import { SharedMeta } from './shared-meta.ts'
 
 const reasonLengthMax = 200
 
@@ -53,6 +54,7 @@ export interface Service {
   kind: string
   readonly instances: Tally
   proxies: Tally | undefined
+  readonly meta: SharedMeta | undefined
   /** The upstreams of its proxies, without duplicates. */
   readonly upstreams: Map<string, Upstream>
 }
@@ -75,14 +77,15 @@ export interface Placed {
   readonly ownAddress: string
 }
 
-export function* servicesIn(state: StateReader, rights: Rights): Steps<Services> {
+export function* servicesIn(state: StateReader, rights: Rights, withMeta: boolean): Steps<Services> {
   const byName = new Map<string, Service>()
   const placed: Placed[] = []
   const hidden = new Set<string>()
   const named = (name: string): Service => {
     const known = byName.get(foldCase(name))
     if (known) return known
-    const service = { name, kind: '', instances: new Tally(), proxies: undefined, upstreams: new Map() }
+    const meta = withMeta ? new SharedMeta() : undefined
+    const service = { name, meta, kind: '', instances: new Tally(), proxies: undefined, upstreams: new Map() }
     byName.set(foldCase(name), service)
     return service
   }
@@ -117,9 +120,15 @@ export function healthOf(
   name: string,
   { byName, hidden }: Services,
   { state, rights }: { readonly state: StateReader; readonly rights: Rights },
-): Pick<ServiceVertex, 'Kind' | 'State' | 'Instances' | 'Proxies'> {
-  const { kind: Kind = '', instances = new Tally(), proxies } = byName.get(foldCase(name)) ?? {}
-  const counted = { Kind, Instances: instances.json, ...(proxies && { Proxies: proxies.json }) }
+): Pick<ServiceVertex, 'Kind' | 'State' | 'Instances' | 'Proxies' | 'Meta'> {
+  const { kind: Kind = '', instances = new Tally(), proxies, meta } = byName.get(foldCase(name)) ?? {}
+  const Meta = meta?.json
+  const counted = {
+    Kind,
+    Instances: instances.json,
+    ...(proxies && { Proxies: proxies.json }),
+    ...(Meta && { Meta }),
+  }
   if (hidden.has(foldCase(name)))
     return instances.state === 'passing' || instances.state === 'degraded'
       ? { ...counted, State: instances.state }
@@ -138,6 +147,7 @@ export function healthOf(
 
 function addInstance(service: Service, instance: ServiceInstance, timelines: Timelines): void {
   service.kind ||= instance.service.kind
+  service.meta?.add(instance.service.meta ?? {})
   service.instances.add(instance, timelines)
 }
 

@@ -1,0 +1,206 @@
+/** The graph of calls, and what follows from it: which calls fail, and why. Pure. */
+import type { Edge as ApiEdge, HostsVertex, ServiceVertex, VertexHealth as Health } from '../api.d.ts'
+
+/** The kinds `more` and `group` exist only in the page, and stand for their `Members`. */
+export interface Vertex extends Partial<ServiceVertex>, Partial<Omit<HostsVertex, 'Kind'>> {
+  ID: string
+  Kind: string
+  Members?: readonly string[]
+  Group?: { key: string; label: string }
+  /** Only for `more`: it represents all callers, so none is drawn beside it. */
+  IsAll?: boolean
+}
+
+export interface Edge extends ApiEdge {
+  /** Only in the page: the worst of the calls that this line stands for. */
+  For?: Edge
+}
+
+interface Graph {
+  readonly Vertices: readonly Vertex[]
+  readonly Edges: readonly Edge[]
+}
+
+export type Look = 'critical' | 'warning' | 'passing' | 'unknown'
+
+export interface Cause {
+  /** Unique among the causes. */
+  readonly key: string
+  /** The unavailable service, or the destination of the first denied call. */
+  readonly vertex: Vertex
+  /** The needed calls that one intention denies. Without `intention`, they have the same destination. */
+  readonly denied?: readonly Edge[]
+  /** Undefined if the default policy denies the calls, and with servers before 0.7.0. */
+  readonly intention?: Edge['Intention']
+  /** All whose calls fail because of it, nearest first. */
+  readonly affected: readonly Vertex[]
+}
+
+export const healthyOf = ({ passing, warning }: Health) => passing + warning
+
+export const totalOf = (health: Health) =>
+  healthyOf(health) + health.critical + health.starting + health.maintenance
+
+/** Sidecars fail with their instances, including in maintenance. Returns whether more sidecars fail than that explains. */
+export const hasFailingProxies = ({ Proxies, Instances }: Vertex) =>
+  Proxies !== undefined &&
+  Instances !== undefined &&
+  Proxies.critical > totalOf(Instances) - healthyOf(Instances)
+
+/** Whether the mesh cannot reach the service although it has healthy instances. */
+export const lacksProxies = (vertex: Vertex) =>
+  hasFailingProxies(vertex) && vertex.Proxies !== undefined && healthyOf(vertex.Proxies) === 0
+
+/** `allowed`: an intention allows the call, but nothing shows that it happens. */
+export function certaintyOf({ Evidence: evidence }: Edge) {
+  if (evidence.some((each) => !['address', 'host', 'intention'].includes(each))) return 'known'
+  return evidence.some((each) => each !== 'intention') ? 'inferred' : 'allowed'
+}
+
+/** Whether the caller depends on it now. */
+export const isUsed = ({ Evidence }: Edge) =>
+  Evidence.some((each) => each !== 'intention' && each !== 'failover')
+
+const unavailable = new Set(['down', 'gone', 'absent', 'maintenance'])
+const looks: readonly Look[] = ['critical', 'warning', 'unknown', 'passing']
+
+const known: WeakMap<Graph, Calls> = new WeakMap()
+
+export function callsOf(graph: Graph) {
+  const calls = known.get(graph) ?? new Calls(graph)
+  known.set(graph, calls)
+  return calls
+}
+
+export class Calls {
+  readonly vertices: readonly Vertex[]
+  readonly edges: readonly Edge[]
+  readonly #byId
+  readonly #into
+  readonly #outOf
+  #causes: readonly Cause[] | undefined
+
+  constructor({ Vertices, Edges }: Graph) {
+    this.vertices = Vertices
+    this.edges = Edges
+    this.#byId = new Map(Vertices.map((vertex) => [vertex.ID, vertex]))
+    this.#into = Map.groupBy(Edges, ({ To }) => To)
+    this.#outOf = Map.groupBy(Edges, ({ From }) => From)
+  }
+
+  vertex = (id: string): Vertex => this.#byId.get(id) ?? { ID: id, Kind: '' }
+  /** A service of this datacenter. */
+  named = (name: string) => this.#byId.get(`/${name.toLowerCase()}`)
+  has = (id: string) => this.#byId.has(id)
+  into = (id: string) => this.#into.get(id) ?? []
+  outOf = (id: string) => this.#outOf.get(id) ?? []
+
+  /** A name without instances is only a problem if somebody needs it. */
+  lookOf(vertex: Vertex): Look {
+    const { ID, State: state, Members: members } = vertex
+    if (members) return this.#lookOfAll(members)
+    if (state === 'down' || state === 'gone' || lacksProxies(vertex)) return 'critical'
+    if (state === 'absent') return this.into(ID).some(isUsed) ? 'critical' : 'unknown'
+    if (state === 'degraded' || state === 'flapping' || hasFailingProxies(vertex)) return 'warning'
+    return state === 'passing' ? 'passing' : 'unknown'
+  }
+
+  /** The worst look among these vertices. */
+  #lookOfAll(ids: readonly string[]): Look {
+    const found = new Set(ids.map((id) => this.lookOf(this.vertex(id))))
+    return looks.find((look) => look !== 'unknown' && found.has(look)) ?? 'unknown'
+  }
+
+  /** Whether no instance takes the call. */
+  #isDead(edge: Edge) {
+    const to = this.vertex(edge.To)
+    const hasNone = to.State === 'flapping' && to.Instances !== undefined && healthyOf(to.Instances) === 0
+    return (
+      isUsed(edge) &&
+      (unavailable.has(to.State ?? '') || hasNone || (edge.Verdict !== undefined && lacksProxies(to)))
+    )
+  }
+
+  isDenied = (edge: Edge) => isUsed(edge) && edge.Verdict === 'deny'
+  fails = (edge: Edge) => this.isDenied(edge) || this.#isDead(edge)
+
+  lookOfEdge(edge: Edge): Look {
+    if (edge.For) return this.lookOfEdge(edge.For)
+    if (this.fails(edge)) return 'critical'
+    return isUsed(edge) && this.lookOf(this.vertex(edge.To)) === 'warning' ? 'warning' : 'passing'
+  }
+
+  isUnhealthy = (vertex: Vertex) => looks.indexOf(this.lookOf(vertex)) < 2
+
+  /** Failures first, then by the name of this end. */
+  sorted(edges: readonly Edge[], end: 'From' | 'To') {
+    const rank = (edge: Edge) =>
+      100 * Number(!this.fails(edge)) +
+      10 * looks.indexOf(this.lookOf(this.vertex(edge[end]))) +
+      Number(!isUsed(edge))
+    return edges.toSorted((a, b) => rank(a) - rank(b) || a[end].localeCompare(b[end]))
+  }
+
+  /**
+   * The paths from a service to the causes of its failing calls, shortest first. Each path ends where no further call fails. Checks
+   * often pass while an upstream is down, so for a failing service without such a path, the search continues through healthy services.
+   */
+  waysToCauses(id: string) {
+    const direct = this.#ways(id, this.fails)
+    return direct.length > 0 || this.lookOf(this.vertex(id)) !== 'critical' ? direct : this.#ways(id, isUsed)
+  }
+
+  #ways(id: string, isFollowed: (edge: Edge) => boolean) {
+    const reached: Map<string, readonly Edge[]> = new Map([[id, []]])
+    const ways: (readonly Edge[])[] = []
+    for (const [at, way] of reached) {
+      const next = this.outOf(at).filter(
+        (edge) => isFollowed(edge) && edge.To !== id && !way.some(({ To }) => To === edge.To),
+      )
+      const last = way.at(-1)
+      if (last && this.fails(last) && !next.some(this.fails)) ways.push(way)
+      for (const edge of next) {
+        if (this.isDenied(edge)) ways.push([...way, edge])
+        else if (!reached.has(edge.To)) reached.set(edge.To, [...way, edge])
+      }
+    }
+    return ways
+  }
+
+  /** The causes of failing calls in the whole graph, ordered by the number of affected services. */
+  get causes() {
+    if (this.#causes) return this.#causes
+    const dead = this.vertices.filter(({ ID }) => this.into(ID).some((edge) => this.#isDead(edge)))
+    const isLast = ({ ID }: Vertex) => !this.outOf(ID).some(this.fails)
+    const causes: Cause[] = this.#denials()
+    const explained = new Set(causes.flatMap(({ affected }) => affected))
+    // In a dependency cycle, the first service represents all of them.
+    for (const vertex of [...dead.filter(isLast), ...dead.filter((each) => !isLast(each))]) {
+      if (explained.has(vertex)) continue
+      const affected = this.#dependents([vertex.ID]).slice(1)
+      for (const each of affected) explained.add(each)
+      causes.push({ key: vertex.ID, vertex, affected })
+    }
+    return (this.#causes = causes.toSorted((a, b) => b.affected.length - a.affected.length))
+  }
+
+  #denials(): Cause[] {
+    const byRule = Map.groupBy(this.edges.filter(this.isDenied), ({ To, Intention }) =>
+      Intention ? `${Intention.Source} => ${Intention.Destination}` : `=> ${To}`,
+    )
+    return [...byRule].map(([key, denied]) => ({
+      key,
+      vertex: this.vertex(denied[0]?.To ?? ''),
+      denied,
+      intention: denied[0]?.Intention,
+      affected: this.#dependents(denied.map(({ From }) => From)),
+    }))
+  }
+
+  /** These vertices, and all whose calls fail because of them. */
+  #dependents(ids: readonly string[]) {
+    const found = new Set(ids)
+    for (const id of found) for (const edge of this.into(id)) if (this.#isDead(edge)) found.add(edge.From)
+    return [...found].map(this.vertex)
+  }
+}
