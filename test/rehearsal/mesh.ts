@@ -35,6 +35,19 @@ async function callAt(host: string | undefined, path: Path): Promise<string> {
   return body
 }
 
+/** Waits until `web` has replaced its connections to the other datacenter, which may lead through a drained gateway. */
+async function replacedTunnels({ site, envoys: [web] }: Deployment): Promise<void> {
+  const count = async (name: string): Promise<number> => {
+    const line = new RegExp(
+      `^cluster\\.db\\.default\\.(?!${site.name})\\S+\\.upstream_cx_${name}: (\\d+)`,
+      'm',
+    )
+    return Number((await web?.admin(`/stats?filter=upstream_cx_${name}`))?.match(line)?.[1])
+  }
+  const opened = await count('total')
+  await eventually('the connections are replaced', async () => (await count('destroy')) >= opened)
+}
+
 export class Mesh {
   readonly bankAuthority: OpensslAuthority
   readonly gatewayFiles: Pair
@@ -101,6 +114,7 @@ export class Mesh {
         const lines = (await this.#pages('/clusters')).split('\n')
         return !lines.some((line) => line.includes(`::${address}:`) && line.endsWith('health_flags::healthy'))
       })
+    if (old.length > 0) await Promise.all(fresh.map(replacedTunnels))
     await probes.nextRound()
     for (const { site, ids, envoys } of old) {
       await Promise.all(envoys.map((envoy) => envoy.kill()))
