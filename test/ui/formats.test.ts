@@ -1,18 +1,8 @@
 /** Validation and layout of configuration in the web page. */
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../src/base/random.ts'
-
-const module = join(import.meta.dirname, '../../ui/keys/formats.js')
-const { faultIn, tidied } = (await import(module)) as {
-  faultIn: (format: string, text: string) => Promise<{ line: number } | undefined>
-  tidied: (format: string, text: string) => Promise<string>
-}
-type Piece = { kind: string; text: string }
-const differenceModule = join(import.meta.dirname, '../../ui/keys/difference.js')
-const { difference } = (await import(differenceModule)) as {
-  difference: (before: string, after: string) => (Piece & { pieces?: Piece[] })[]
-}
+import { difference } from '../../ui/keys/difference.ts'
+import { faultIn, tidied } from '../../ui/keys/formats.ts'
 
 const hcl = `service {
     name = "web" # {
@@ -86,4 +76,11 @@ test('a difference without gaps contains both texts', () => {
       lines.flatMap(({ kind, text }) => (kind === other ? [] : text)).join('\n')
     expect([without('added'), without('removed')]).toEqual([before, after])
   }
+})
+
+test('a difference with too many changes replaces everything between the first and the last', () => {
+  const textOf = (word: string) =>
+    ['start', ...Array.from({ length: 50_001 }, (_, at) => (at % 2 ? 'shared' : word)), 'end'].join('\n')
+  const kinds = difference(textOf('old'), textOf('new')).map(({ kind }) => kind[0])
+  expect(kinds.join('')).toBe(`s${'r'.repeat(50_001)}${'a'.repeat(50_001)}s`)
 })

@@ -1,17 +1,9 @@
 /** The web page changes nothing that the reader did not ask it to change. */
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import * as yaml from 'yaml'
-
-const load = (name: string): Promise<unknown> => import(join(import.meta.dirname, '../../ui/keys', name))
-const { tidyYaml } = (await load('yaml-layout.js')) as {
-  tidyYaml: (library: unknown, text: string) => string | undefined
-}
-const { tidied, formatOf } = (await load('formats.js')) as {
-  tidied: (format: string, text: string) => Promise<string | undefined>
-  formatOf: (key: string, text: string) => string | undefined
-}
-const { readEntries } = (await load('import-file.js')) as { readEntries: (text: string) => unknown }
+import { formatOf, tidied } from '../../ui/keys/formats.ts'
+import { readEntries } from '../../ui/keys/import-file.ts'
+import { tidyYaml } from '../../ui/keys/yaml-layout.ts'
 
 test.each(
   [

@@ -14,9 +14,12 @@ export interface ApiRequest<Response> {
   readonly response?: Response
 }
 
-/** Parameters that are undefined or false are omitted. */
+/** Parameters that are undefined or false are omitted. The flags of keys are digit strings, which stay exact. */
 export type QueryOf<R extends Route> = {
-  readonly [Name in keyof Endpoints[R]['query']]: Readonly<Endpoints[R]['query'][Name]> | undefined | false
+  readonly [Name in keyof Endpoints[R]['query']]:
+    | (Name extends 'flags' ? string : Readonly<Endpoints[R]['query'][Name]>)
+    | undefined
+    | false
 }
 
 interface Parts<R extends Route> {

@@ -1,25 +1,22 @@
 /** Formats YAML without changing any value. */
 
-/** @typedef {typeof import('yaml')} Library */
+type Library = typeof import('yaml')
 
 /** Parsers disagree on what `0755` or `no` mean, so every scalar is read as text. */
 const asText = { schema: 'failsafe', resolveKnownTags: false, uniqueKeys: false }
 
 /**
  * Undefined if the result would have other content.
- *
- * @param {Library} yaml
- * @param {string} text a valid one
+ * @param text a valid one
  */
-export function tidyYaml(yaml, text) {
+export function tidyYaml(yaml: Library, text: string): string | undefined {
   const documents = [yaml.parseAllDocuments(text, asText)].flat()
   // Only comments.
   if (documents.length === 0) return text
   // The library would choose its own quotes and escapes, so it only sees placeholders.
   let marker = 'scalar'
   while (text.includes(marker)) marker += Math.floor(Math.random() * 10)
-  /** @type {string[]} */
-  const sources = []
+  const sources: string[] = []
   for (const document of documents)
     yaml.visit(document, {
       Scalar(_, node) {
@@ -36,10 +33,9 @@ export function tidyYaml(yaml, text) {
   return contentOf(yaml, tidy) === contentOf(yaml, text) ? tidy : undefined
 }
 
-/** Everything that a parser can read from the text. @param {Library} yaml @param {string} text */
-function contentOf(yaml, text) {
-  /** @type {unknown[]} */
-  const content = []
+/** Everything that a parser can read from the text. */
+function contentOf(yaml: Library, text: string): string {
+  const content: unknown[] = []
   for (const document of [yaml.parseAllDocuments(text, asText)].flat()) {
     content.push(document.errors.length)
     yaml.visit(document, {

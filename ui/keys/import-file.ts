@@ -1,36 +1,40 @@
 /** Reads a file of exported keys, and decides which names they get. */
 import { parseWithFlags } from '../parts/exact-flags.ts'
-import { faultInJson } from './json-fault.js'
+import type { TextWith } from '../texts/types.ts'
+import { faultInJson } from './json-fault.ts'
+import type { Fault } from './formats.ts'
 
-/**
- * @import { Texts } from '../parts/language.js'
- * @import { Fault } from './formats.js'
- *
- * @typedef {{ key: string, flags: string | undefined, value: string, expire?: string }} Entry with its value in Base64
- * @typedef {{ problem: keyof Texts, entry: number, key: string, found: string }} BadEntry
- */
+export interface Entry {
+  readonly key: string
+  readonly flags: string | undefined
+  /** In Base64. */
+  readonly value: string
+  readonly expire?: string
+}
+
+interface BadEntry {
+  readonly problem: TextWith<'key' | 'found'>
+  readonly entry: number
+  readonly key: string
+  readonly found: string
+}
 
 const members = new Set(['key', 'flags', 'value', 'expire'])
 
-/**
- * All entries, or the first thing that is wrong. Undefined if the file is not a list of keys.
- *
- * @param {string} text
- * @returns {{ entries: Entry[] } | { fault: Fault } | { bad: BadEntry } | undefined}
- */
-export function readEntries(text) {
+/** All entries, or the first thing that is wrong. Undefined if the file is not a list of keys. */
+export function readEntries(
+  text: string,
+): { entries: Entry[] } | { fault: Fault } | { bad: BadEntry } | undefined {
   const fault = faultInJson(text)
   if (fault) return { fault }
-  /** @type {unknown} */
   const rows = parseWithFlags(text)
   if (!Array.isArray(rows) || rows.length === 0) return undefined
-  /** @type {Map<string, Entry>} */
-  const entries = new Map()
+  const entries: Map<string, Entry> = new Map()
   for (const [place, row] of rows.entries()) {
     // Like the command, which ignores the case of members.
     const given = new Map(Object.entries(row ?? {}).map(([name, value]) => [name.toLowerCase(), value]))
     const key = given.get('key')
-    const bad = (/** @type {keyof Texts} */ problem, found = '') => ({
+    const bad = (problem: BadEntry['problem'], found = '') => ({
       bad: { problem, entry: place + 1, key: typeof key === 'string' ? key : '', found },
     })
     if (typeof key !== 'string' || key === '' || !key.isWellFormed()) return bad('entryWithoutKey')
@@ -48,37 +52,31 @@ export function readEntries(text) {
   return { entries: [...entries.values()] }
 }
 
-/** @param {unknown} flags @returns {flags is string} */
-const areFlags = (flags) =>
+const areFlags = (flags: unknown): flags is string =>
   typeof flags === 'string' && /^(?:0|[1-9]\d*)$/.test(flags) && BigInt(flags) < 2n ** 64n
 
-/** Returns the canonical form that the agent uses; undefined if the value is not Base64. @param {unknown} value */
-function base64Of(value) {
+/** Returns the canonical form that the agent uses; undefined if the value is not Base64. */
+function base64Of(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined
   const text = value.replaceAll(/[\r\n]/g, '')
   return text.length % 4 === 0 && /^[a-z\d+/]*={0,2}$/i.test(text) ? btoa(atob(text)) : undefined
 }
 
-/** The folders that contain all these keys, from the root downwards. @param {readonly { key: string }[]} entries */
-export function sharedFolders(entries) {
+/** The folders that contain all these keys, from the root downwards. */
+export function sharedFolders(entries: readonly { key: string }[]): string[] {
   const first = entries[0]?.key ?? ''
   const folders = [...first.matchAll(/\//g)].map(({ index }) => first.slice(0, index + 1))
   return ['', ...folders.filter((folder) => entries.every(({ key }) => key.startsWith(folder)))]
 }
 
-/**
- * The folder in the file that most likely corresponds to the open one: the same folder, or one at the same depth.
- *
- * @param {readonly Entry[]} entries
- * @param {string} folder
- */
-export function likelySource(entries, folder) {
+/** The folder in the file that most likely corresponds to the open one: the same folder, or one at the same depth. */
+export function likelySource(entries: readonly Entry[], folder: string): string {
   const shared = sharedFolders(entries)
   return shared[folder.split('/').length - 1] ?? shared.at(-1) ?? ''
 }
 
-/** @param {readonly Entry[]} entries all below `source` @param {string} source @param {string} folder */
-export const moved = (entries, source, folder) =>
+/** @param entries all below `source` */
+export const moved = (entries: readonly Entry[], source: string, folder: string): Entry[] =>
   entries
     .map((entry) => ({ ...entry, key: folder + entry.key.slice(source.length) }))
     .filter(({ key }) => key !== '')

@@ -1,16 +1,13 @@
 /** Finds the first syntax error in JSON. Browsers do not always say where it is, and say it only in English. */
-
-/** @import { Fault } from './formats.js' */
+import type { Fault } from './formats.ts'
 
 const tokens = /"[^"\\\n]*(?:\\.[^"\\\n]*)*"|[{}[\],:]|[^ \t\r\n{}[\],:]+/g
 const shownMax = 40
 
-/** @param {string} text @returns {Fault | undefined} */
-export function faultInJson(text) {
+export function faultInJson(text: string): Fault | undefined {
   if (isJson(text)) return undefined
-  const lineAt = (/** @type {number} */ place) => text.slice(0, place).split('\n').length
-  /** @type {string[]} */
-  const closers = []
+  const lineAt = (place: number) => text.slice(0, place).split('\n').length
+  const closers: string[] = []
   let expected = 'value'
   let previous = ''
   for (const { 0: token, index } of text.matchAll(tokens)) {
@@ -32,8 +29,7 @@ export function faultInJson(text) {
   return { line: lineAt(text.trimEnd().length), problem: 'endsEarly', found: '' }
 }
 
-/** @param {string} text */
-function isJson(text) {
+function isJson(text: string): boolean {
   try {
     JSON.parse(text)
     return true

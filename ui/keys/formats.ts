@@ -1,22 +1,30 @@
 /** Detects, validates and formats the configuration formats of key values. */
-import { faultInJson } from './json-fault.js'
-import { tidyYaml } from './yaml-layout.js'
+import type { TextWith } from '../texts/types.ts'
+import { faultInJson } from './json-fault.ts'
+import { tidyYaml } from './yaml-layout.ts'
 
-/**
- * @import { Texts } from '../parts/language.js'
- *
- * @typedef {'json' | 'yaml' | 'hcl'} Format
- * @typedef {{ line: number, problem: keyof Texts, found: string }} Fault with the text at that place
- */
+export type Format = 'json' | 'yaml' | 'hcl'
 
-/** @type {Readonly<Record<Format, string>>} */
-export const formats = { json: 'JSON', yaml: 'YAML', hcl: 'HCL' }
+export interface Fault {
+  readonly line: number
+  readonly problem: TextWith<'found'>
+  /** The text at that place. */
+  readonly found: string
+}
 
-/** @type {Readonly<Record<string, Format>>} */
-const endings = { json: 'json', yaml: 'yaml', yml: 'yaml', hcl: 'hcl', nomad: 'hcl', tf: 'hcl' }
+export const formats: Readonly<Record<Format, string>> = { json: 'JSON', yaml: 'YAML', hcl: 'HCL' }
 
-/** Detects the format from the key name, or else from the start of the text. @param {string} key @param {string} text */
-export function formatOf(key, text) {
+const endings: Readonly<Record<string, Format>> = {
+  json: 'json',
+  yaml: 'yaml',
+  yml: 'yaml',
+  hcl: 'hcl',
+  nomad: 'hcl',
+  tf: 'hcl',
+}
+
+/** Detects the format from the key name, or else from the start of the text. */
+export function formatOf(key: string, text: string): Format | undefined {
   const ending = /\.(\w+)$/.exec(key)?.[1]?.toLowerCase() ?? ''
   if (Object.hasOwn(endings, ending)) return endings[ending]
   if (ending === 'ini' || ending === 'toml' || section.test(text)) return undefined
@@ -29,8 +37,8 @@ export function formatOf(key, text) {
 /** The first line of INI or TOML. */
 const section = /^\s*\[\[?(?!(?:true|false|null)\])[a-z_][^\n,[\]]*\]\]?[ \t]*(?:[#;\r\n]|$)/i
 
-/** Keyed by the library's error codes. @type {Readonly<Record<string, keyof Texts>>} */
-const yamlProblems = {
+/** Keyed by the library's error codes. */
+const yamlProblems: Readonly<Record<string, Fault['problem']>> = {
   BAD_INDENT: 'badIndentation',
   TAB_AS_INDENT: 'tabAsIndentation',
   DUPLICATE_KEY: 'repeatedName',
@@ -39,8 +47,8 @@ const yamlProblems = {
   MULTILINE_IMPLICIT_KEY: 'badNesting',
 }
 
-/** Resolves with the first fault. @param {Format} format @param {string} text @returns {Promise<Fault | undefined>} */
-export async function faultIn(format, text) {
+/** Resolves with the first fault. */
+export async function faultIn(format: Format, text: string): Promise<Fault | undefined> {
   if (text.trim() === '') return undefined
   if (format === 'json') return faultInJson(text)
   if (format === 'hcl') return faultInHcl(text)
@@ -54,25 +62,20 @@ export async function faultIn(format, text) {
   }
 }
 
-/**
- * The same content with regular indentation; undefined if the text is invalid, or its content would change.
- *
- * @param {Format} format
- * @param {string} text
- */
-export async function tidied(format, text) {
+/** The same content with regular indentation; undefined if the text is invalid, or its content would change. */
+export async function tidied(format: Format, text: string): Promise<string | undefined> {
   if (await faultIn(format, text)) return undefined
   if (format === 'json') return tidyJson(text)
   return format === 'hcl' ? tidyHcl(text) : tidyYaml(await yaml(), text)
 }
 
-/** Loaded only for keys in this format. @returns {Promise<typeof import('yaml')>} */
-function yaml() {
+/** Loaded only for keys in this format. */
+function yaml(): Promise<typeof import('yaml')> {
   return import('yaml')
 }
 
-/** Changes only the space between tokens, so numbers and the order of members stay as they are. @param {string} text */
-function tidyJson(text) {
+/** Changes only the space between tokens, so numbers and the order of members stay as they are. */
+function tidyJson(text: string): string {
   let depth = 0
   let tidy = ''
   const tokens = text.match(/"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g) ?? []
@@ -91,15 +94,14 @@ function tidyJson(text) {
   return `${tidy}\n`
 }
 
-const closing = /** @type {Readonly<Record<string, string>>} */ ({ '{': '}', '[': ']', '(': ')' })
-const isClosing = (/** @type {string} */ token) => /^[}\])]$/.test(token)
+const closing: Readonly<Record<string, string>> = { '{': '}', '[': ']', '(': ')' }
+const isClosing = (token: string): boolean => /^[}\])]$/.test(token)
 const hclTokens =
   /#.*|\/\/.*|\/\*[^]*?\*\/|<<-?([\p{L}\d_-]+)\n(?:[^]*?\n)??[ \t]*\1(?=[ \t]*(?:\n|$))|<<|"(?:[^"\\\n]|\\.)*"|["{}[\]()]|\n/gu
 
-/** Checks only the structure, because applications accept different dialects. @param {string} text @returns {Fault | undefined} */
-function faultInHcl(text) {
-  /** @type {{ open: string, line: number }[]} */
-  const open = []
+/** Checks only the structure, because applications accept different dialects. */
+function faultInHcl(text: string): Fault | undefined {
+  const open: { open: string; line: number }[] = []
   let line = 1
   for (const [token] of text.matchAll(hclTokens)) {
     if (token === '"' || token === '<<') return unmatched(line, token)
@@ -111,15 +113,14 @@ function faultInHcl(text) {
   return last && unmatched(last.line, last.open)
 }
 
-/** @param {number} line @param {string} found @returns {Fault} */
-const unmatched = (line, found) => ({ line, problem: 'unmatched', found })
+const unmatched = (line: number, found: string): Fault => ({ line, problem: 'unmatched', found })
 
-/** Indents lines by the brackets around them. @param {string} text */
-function tidyHcl(text) {
+/** Indents lines by the brackets around them. */
+function tidyHcl(text: string): string {
   const lines = text.split('\n')
   const deeper = lines.map(() => 0)
-  /** Lines that begin within a token, such as a heredoc. @type {Set<number>} */
-  const fixed = new Set()
+  /** Lines that begin within a token, such as a heredoc. */
+  const fixed: Set<number> = new Set()
   let line = 0
   for (const [token] of text.matchAll(hclTokens)) {
     const lineEnds = token.split('\n').length - 1
