@@ -1,7 +1,7 @@
 /** The nodes of the datacenter shown, and their status. */
 import { otherDatacenter } from '../parts/addresses.ts'
 import { Live } from '../parts/live.js'
-import { residents } from './residents.js'
+import { clusterNodes as residents } from './cluster-nodes.ts'
 
 /**
  * @import { Check, Member, Node } from '../answers.d.ts'

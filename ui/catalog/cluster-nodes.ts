@@ -1,18 +1,26 @@
 /** Joins the nodes of the catalog with their status in gossip. Pure. */
-import { alive, failed, left } from './causes.js'
+import { alive, failed, left } from './causes.ts'
+import type { Check, Member, Node } from '../api.d.ts'
 
-/**
- * @import { Check, Member, Node } from '../answers.d.ts'
- * @import { Resident } from './causes.js'
- */
+export interface ClusterNode {
+  /** Of its agent; empty if it has no agent. */
+  readonly id: string
+  readonly name: string
+  readonly address: string
+  readonly meta: Readonly<Record<string, string>>
+  /** Of its agent in gossip. */
+  readonly tags: Readonly<Record<string, string>>
+  /** The status number of serf. */
+  readonly state: number
+  /** Failing checks of the node itself, except that of gossip. */
+  readonly checks: readonly Check[]
+}
 
-/**
- * @param {readonly Node[]} nodes
- * @param {readonly Check[]} failing
- * @param {readonly Member[]} members
- * @returns {readonly Resident[]}
- */
-export function residents(nodes, failing, members) {
+export function clusterNodes(
+  nodes: readonly Node[],
+  failing: readonly Check[],
+  members: readonly Member[],
+): readonly ClusterNode[] {
   const gossiped = new Map(members.map((member) => [member.Name, member]))
   const own = Map.groupBy(
     failing.filter(({ ServiceID }) => ServiceID === ''),
@@ -45,5 +53,5 @@ export function residents(nodes, failing, members) {
   return [...registered, ...newcomers].filter(({ state }) => state !== left)
 }
 
-/** Whether this is the gossip check, which `state` already reflects. @param {Check} check */
-const isGossip = ({ CheckID }) => CheckID === 'serfHealth'
+/** Whether this is the gossip check, which `state` already reflects. */
+const isGossip = ({ CheckID }: Check): boolean => CheckID === 'serfHealth'

@@ -3,55 +3,48 @@
  * count the same way.
  */
 import { isFailure, isMaintenance, isOutage, rankOf, stateOfChecks } from '../parts/vocabulary.ts'
-import { shareDown } from './listed.js'
+import type { ClusterNode } from './cluster-nodes.ts'
+import { shareDown, type Listed } from './listed.ts'
+import type { Check, Timeline } from '../api.d.ts'
+import type { State } from '../parts/vocabulary.ts'
 
-/**
- * @import { Check, Timeline } from '../answers.d.ts'
- * @import { State } from '../parts/vocabulary.ts'
- * @import { Listed } from './listed.js'
- *
- * @typedef {object} Resident a node, as known from the catalog and gossip
- * @property {string} id of its agent; empty if it has no agent
- * @property {string} name
- * @property {string} address
- * @property {Readonly<Record<string, string>>} meta
- * @property {Readonly<Record<string, string>>} tags of its agent in gossip
- * @property {number} state status number of serf
- * @property {readonly Check[]} checks failing checks of the node itself, except that of gossip
- *
- * @typedef {object} Cause
- * @property {'node' | 'service'} kind
- * @property {string} name
- * @property {State} state
- * @property {Timeline | undefined} timeline
- * @property {readonly Check[]} checks those that fail, worst first
- * @property {boolean} [isSilent] the node does not respond
- * @property {readonly Listed[]} [affected] the services on the node
- * @property {readonly Listed[]} [down] those that are down only because of nodes
- * @property {Listed} [service]
- */
+export interface Cause {
+  readonly kind: 'node' | 'service'
+  readonly name: string
+  readonly state: State
+  readonly timeline: Timeline | undefined
+  /** Those that fail, worst first. */
+  readonly checks: readonly Check[]
+  /** The node does not respond. */
+  readonly isSilent?: boolean
+  /** The services on the node. */
+  readonly affected?: readonly Listed[]
+  /** Those that are down only because of nodes. */
+  readonly down?: readonly Listed[]
+  readonly service?: Listed
+}
 
 export const alive = 1
 export const left = 3
 export const failed = 4
 
-/** Without the checks of its services. @param {Resident} node @param {Timeline} [timeline] @returns {State} */
-export function stateOfNode({ state, checks }, timeline) {
+/** Without the checks of its services. */
+export function stateOfNode({ state, checks }: ClusterNode, timeline?: Timeline): State {
   const own = stateOfChecks(checks, timeline)
   return state === alive || own === 'maintenance' ? own : 'critical'
 }
 
-/** Includes a flapping service while it is down or has no instances. @param {Cause} cause */
-export const takesNoTraffic = ({ kind, state, timeline }) =>
+/** Includes a flapping service while it is down or has no instances. */
+export const takesNoTraffic = ({ kind, state, timeline }: Cause): boolean =>
   isOutage(state) ||
   (kind === 'service' && state === 'flapping' && (timeline?.Status === 'critical' || timeline?.Status === ''))
 
-/** A check that has not run yet explains less than one with output. @param {readonly Check[]} checks */
-export const worstChecksFirst = (checks) =>
+/** A check that has not run yet explains less than one with output. */
+export const worstChecksFirst = (checks: readonly Check[]): Check[] =>
   checks.toSorted((a, b) => rankOf(a.Status) - rankOf(b.Status) || Number(!a.Output) - Number(!b.Output))
 
-/** Omits maintenance checks, and checks that fail during maintenance. @param {readonly Check[]} failing */
-export function unexpected(failing) {
+/** Omits maintenance checks, and checks that fail during maintenance. */
+export function unexpected(failing: readonly Check[]): Check[] {
   const paused = new Set(failing.filter(isMaintenance).map(({ Node, ServiceID }) => `${Node} ${ServiceID}`))
   return failing.filter(
     ({ Node, ServiceID }) => !paused.has(`${Node} `) && !paused.has(`${Node} ${ServiceID}`),
@@ -59,13 +52,15 @@ export function unexpected(failing) {
 }
 
 /**
- * @param {readonly Resident[]} nodes
- * @param {readonly Listed[]} services
- * @param {readonly Check[]} failing all checks that do not pass
- * @param {(node: string) => Timeline | undefined} timelineOf
- * @returns {readonly Cause[]} worst first
+ * @param failing all checks that do not pass
+ * @returns worst first
  */
-export function causesOf(nodes, services, failing, timelineOf) {
+export function causesOf(
+  nodes: readonly ClusterNode[],
+  services: readonly Listed[],
+  failing: readonly Check[],
+  timelineOf: (node: string) => Timeline | undefined,
+): readonly Cause[] {
   const sick = nodes.filter((node) => isFailure(stateOfNode(node, timelineOf(node.name))))
   const ofServices = ownFailures(services, sick, failing)
   const explained = new Set(ofServices.map(({ name }) => name))
@@ -75,10 +70,10 @@ export function causesOf(nodes, services, failing, timelineOf) {
       : services.flatMap((service) => (service.Nodes ?? []).map((node) => ({ node, service }))),
     ({ node }) => node,
   )
-  const ofNodes = sick.map((node) => {
+  const ofNodes = sick.map((node): Cause => {
     const timeline = timelineOf(node.name)
     const affected = (byNode.get(node.name) ?? []).map(({ service }) => service)
-    return /** @type {Cause} */ ({
+    return {
       kind: 'node',
       name: node.name,
       state: stateOfNode(node, timeline),
@@ -87,24 +82,21 @@ export function causesOf(nodes, services, failing, timelineOf) {
       isSilent: node.state !== alive,
       affected,
       down: affected.filter(({ Name, state }) => isOutage(state) && !explained.has(Name)),
-    })
+    }
   })
-  const sizeOf = (/** @type {Cause} */ { service, affected = [], down = [] }) =>
+  const sizeOf = ({ service, affected = [], down = [] }: Cause) =>
     service ? shareDown(service.decisive) : down.length * services.length + affected.length
   return [...ofNodes, ...ofServices].toSorted(
     (a, b) => rankOf(a.state) - rankOf(b.state) || sizeOf(b) - sizeOf(a),
   )
 }
 
-/**
- * The services that fail for a reason other than their nodes.
- *
- * @param {readonly Listed[]} services
- * @param {readonly Resident[]} sick
- * @param {readonly Check[]} failing
- * @returns {readonly Cause[]}
- */
-function ownFailures(services, sick, failing) {
+/** The services that fail for a reason other than their nodes. */
+function ownFailures(
+  services: readonly Listed[],
+  sick: readonly ClusterNode[],
+  failing: readonly Check[],
+): readonly Cause[] {
   const sickNames = new Set(sick.map(({ name }) => name))
   const silent = new Set(sick.filter(({ state }) => state !== alive).map(({ name }) => name))
   // Nobody runs the checks on a node that does not respond.
