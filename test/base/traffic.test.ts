@@ -1,5 +1,4 @@
 /** All readers, and the copies of the rule in the SDK and the page, agree on who gets traffic. */
-import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { Choice } from '../../sdk/src/discovery/choice.ts'
 import { instanceOf, isUsable } from '../../sdk/src/discovery/instance.ts'
@@ -12,12 +11,10 @@ import { sharesOf as explained } from '../../src/features/mesh/explain/health.ts
 import { endpointsOf } from '../../src/features/mesh/watch/endpoints.ts'
 import { emptyProxy } from '../../src/records/proxy.ts'
 import type { CheckStatus, ServiceInstance } from '../../src/state/index.ts'
+import type { Instance } from '../../ui/api.d.ts'
+import { sharesOf as shownShares } from '../../ui/catalog/shares.ts'
 import { usualConfig } from '../dns/dns-world.ts'
 import { aCheck, aNode, aService } from '../state/builders.ts'
-
-const { sharesOf: shownShares } = (await import(join(import.meta.dirname, '../../ui/catalog/shares.js'))) as {
-  sharesOf: (rows: readonly HealthEntry[]) => ReadonlyMap<HealthEntry, number>
-}
 
 /** Each instance is its status, `!` if it is protected, and its weights for passing and warning. */
 const cases: readonly (readonly [name: string, instances: string, percent: readonly number[]])[] = [
@@ -87,7 +84,7 @@ describe.each(cases)('%s', (_, instances, percent) => {
   })
 
   test('in the page', () => {
-    const rows = rowsOf(instances, 'critical')
+    const rows = rowsOf(instances, 'critical') as unknown as Instance[]
     const shares = shownShares(rows)
     expect(rows.map((row) => Math.round(100 * (shares.get(row) ?? 0)))).toEqual(percent)
   })

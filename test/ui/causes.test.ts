@@ -1,51 +1,40 @@
 /** Which state the web page gives a service, and how it attributes failures to their causes. */
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import type { Check, Timeline } from '../../ui/api.d.ts'
+import { causesOf, takesNoTraffic } from '../../ui/catalog/causes.ts'
+import type { ClusterNode } from '../../ui/catalog/cluster-nodes.ts'
+import { listedServices, type Summary } from '../../ui/catalog/listed.ts'
 
-interface Listed {
-  readonly Name: string
-  readonly state: string
-}
-interface Cause {
-  readonly kind: string
-  readonly name: string
-  readonly state: string
-  readonly affected?: readonly Listed[]
-  readonly down?: readonly Listed[]
-}
-type Rows = readonly object[]
-
-const folder = join(import.meta.dirname, '../../ui/catalog')
-const { causesOf, takesNoTraffic } = (await import(join(folder, 'causes.js'))) as {
-  causesOf: (nodes: Rows, services: Rows, failing: Rows, timelineOf: () => undefined) => Cause[]
-  takesNoTraffic: (cause: object) => boolean
-}
-const { listedServices } = (await import(join(folder, 'listed.js'))) as {
-  listedServices: (summaries: Rows, timelines: Rows, failing: Rows) => Listed[]
-}
-
-const check = (Node: string, Status: string, ServiceName = '', CheckID = `${ServiceName} ${Status}`) => ({
-  CheckID,
-  Node,
-  Status,
-  ServiceName,
-  ServiceID: ServiceName,
-})
-const node = (name: string, state = 1, checks: Rows = []) => ({ name, state, checks })
-const service = (Name: string, Nodes: readonly string[], critical = 0, warning = 0) => ({
-  Name,
-  Nodes,
-  InstanceCount: Nodes.length,
-  InstanceHealth: { critical, warning, passing: Nodes.length - critical - warning },
-})
+const check = (Node: string, Status: string, ServiceName = '', CheckID = `${ServiceName} ${Status}`) =>
+  ({
+    CheckID,
+    Node,
+    Status,
+    ServiceName,
+    ServiceID: ServiceName,
+  }) as Check
+const node = (name: string, state = 1, checks: readonly Check[] = []) =>
+  ({ name, state, checks }) as ClusterNode
+const service = (Name: string, Nodes: readonly string[], critical = 0, warning = 0) =>
+  ({
+    Name,
+    Nodes,
+    InstanceCount: Nodes.length,
+    InstanceHealth: { critical, warning, passing: Nodes.length - critical - warning },
+  }) as Summary
 const sidecar = (ProxyFor: string, Nodes: readonly string[], critical = 0) => ({
   ...service(`${ProxyFor}-sidecar-proxy`, Nodes, critical),
   Kind: 'connect-proxy',
   ProxyFor,
 })
-const timeline = (ServiceName: string, more: object) => ({ Node: '', ServiceName, ...more })
+const timeline = (ServiceName: string, more: object) => ({ Node: '', ServiceName, ...more }) as Timeline
 
-function causes(nodes: Rows, services: Rows, failing: Rows, timelines: Rows = []): string[] {
+function causes(
+  nodes: ClusterNode[],
+  services: Summary[],
+  failing: Check[],
+  timelines: Timeline[] = [],
+): string[] {
   const listed = listedServices(services, timelines, failing)
   return causesOf(nodes, listed, failing, () => undefined).map(({ kind, name, state, affected, down }) =>
     [`${state} ${kind} ${name}`, affected?.length, ...(down ?? []).map(({ Name }) => Name)].join(' ').trim(),
@@ -125,6 +114,12 @@ test.each([
   ['critical', true],
   ['passing', false],
 ])('a flapping service with the status "%s" is an outage: %s', (Status, expected) => {
-  const cause = { kind: 'service', name: 'web', state: 'flapping', timeline: { Status }, checks: [] }
+  const cause = {
+    kind: 'service',
+    name: 'web',
+    state: 'flapping',
+    timeline: timeline('web', { Status }),
+    checks: [],
+  } as const
   expect(takesNoTraffic(cause)).toBe(expected)
 })

@@ -1,34 +1,24 @@
 /** How the timeline merges and groups events. */
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
-
-interface Event {
-  readonly kind: string
-  readonly index: number
-  readonly affected?: readonly string[]
-}
-const { eventsOf, grouped, essentials } = (await import(
-  join(import.meta.dirname, '../../ui/history/events.js')
-)) as {
-  eventsOf: (sources: object, limit: number) => { events: Event[]; completeFrom: number }
-  essentials: (events: readonly Event[]) => Event[]
-  grouped: (events: readonly Event[]) => Event[][]
-}
+import type { HealthChange, KeyEdit } from '../../ui/api.d.ts'
+import { essentials, eventsOf, grouped } from '../../ui/history/events.ts'
 
 /** The index is also the time in seconds. */
 const at = (Index: number) => ({ Index, Time: new Date(Index * 1_000).toISOString() })
-const edit = (index: number) => ({ ...at(index), Key: `key-${index}`, Kind: 'changed' })
-const change = (index: number, ServiceName: string, more = {}) => ({
-  ...at(index),
-  ID: `${index} ${ServiceName}`,
-  Kind: 'check',
-  Node: 'n1',
-  ServiceID: ServiceName,
-  ServiceName,
-  From: 'passing',
-  To: 'critical',
-  ...more,
-})
+const edit = (index: number): KeyEdit => ({ ...at(index), Key: `key-${index}`, Kind: 'changed' })
+let lastId = 0
+const change = (index: number, ServiceName: string, more = {}) =>
+  ({
+    ...at(index),
+    ID: ++lastId,
+    Kind: 'check',
+    Node: 'n1',
+    ServiceID: ServiceName,
+    ServiceName,
+    From: 'passing',
+    To: 'critical',
+    ...more,
+  }) as HealthChange
 const rowsOf = (sources: object) =>
   grouped(eventsOf(sources, 100).events).map((row) => row.map(({ index }) => index))
 
@@ -57,7 +47,7 @@ test('maintenance by an override is told once, and a shift of traffic is one row
 
 test('all lists end where a full one ends, so that no period looks quiet by mistake', () => {
   const { events, completeFrom } = eventsOf(
-    { keys: [edit(9), edit(7)], health: [change(3, 'web')], leaders: [at(8)] },
+    { keys: [edit(9), edit(7)], health: [change(3, 'web')], leaders: [{ ...at(8), Node: 'n1' }] },
     2,
   )
   expect([events.map(({ kind }) => kind), completeFrom]).toEqual([['keys', 'leaders', 'keys'], 7_000])

@@ -1,17 +1,8 @@
 /** How the web page turns a share of traffic into weights. */
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import type { Instance, Status } from '../../ui/answers.d.ts'
-
-type Shares = ReadonlyMap<Instance, number>
-
-const module = join(import.meta.dirname, '../../ui/catalog/shares.js')
-const { sharesOf, sumOf, weightsFor, withWeight } = (await import(module)) as {
-  sharesOf: (instances: Instance[]) => Shares
-  sumOf: (some: Instance[], shares: Shares) => number
-  weightsFor: (percent: number, chosen: Instance[], others: Instance[]) => { chosen: number; others: number }
-  withWeight: (instance: Instance, weight: number) => Instance
-}
+import type { Instance } from '../../ui/api.d.ts'
+import { sharesOf, sumOf, weightsFor, withWeight } from '../../ui/catalog/shares.ts'
+import type { Status } from '../../ui/parts/counts.ts'
 
 const some = (count: number, Status: Status = 'passing'): Instance[] =>
   Array.from(

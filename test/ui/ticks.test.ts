@@ -1,9 +1,5 @@
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
-
-const { ticksOf } = (await import(join(import.meta.dirname, '../../ui/history/ticks.js'))) as {
-  ticksOf: (period: { from: number; to: number }) => number[]
-}
+import { ticksOf } from '../../ui/history/ticks.ts'
 
 const to = new Date(2026, 0, 15, 22, 6, 31).getTime()
 const timesIn = (hours: number) =>

@@ -71,8 +71,36 @@ export function listedServices(
   return withProxies(rated, failing, context)
 }
 
+interface ServiceRecords {
+  readonly name: string
+  readonly instances: readonly Instance[]
+  readonly sidecars: readonly Instance[]
+  readonly timelines: readonly Timeline[]
+}
+
+/** The row that the list has for one service, from the records on its own page. */
+export function listedService(
+  { name, instances, sidecars, timelines }: ServiceRecords,
+  context?: Context,
+): Listed | undefined {
+  const proxies = [...Map.groupBy(sidecars, ({ Service }) => Service.Service)].map(([proxy, some]) => ({
+    ...summaryOf(proxy, some),
+    Kind: 'connect-proxy',
+    ProxyFor: name,
+  }))
+  const failing = [...instances, ...sidecars].flatMap(({ Checks }) =>
+    Checks.filter(({ Status }) => Status !== 'passing'),
+  )
+  // Proxies that share their name with those of other services have a row of their own.
+  const own = proxies.filter(({ Name, InstanceCount }) => {
+    const total = timelines.find(({ ServiceName }) => ServiceName === Name)?.Instances?.Total ?? 0
+    return hostOf(Name) !== Name || total <= InstanceCount
+  })
+  return listedServices([summaryOf(name, instances), ...own], timelines, failing, context)[0]
+}
+
 /** Summarizes the instances of one service, as the servers do for the list. */
-export function summaryOf(Name: string, instances: readonly Instance[]): Summary {
+function summaryOf(Name: string, instances: readonly Instance[]): Summary {
   const { passing, warning, critical } = countChecks(instances.flatMap(({ Checks }) => Checks))
   return {
     Name,

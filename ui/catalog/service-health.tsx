@@ -18,7 +18,7 @@ import { failingChecks } from './members.ts'
 import { failingCallsByService } from './needed-calls.ts'
 import type { FailingCall, ServiceVerdict } from './service-verdict.ts'
 
-export const serviceSummaries = request('GET /v1/internal/ui/services', { query: { health: true } })
+const serviceSummaries = request('GET /v1/internal/ui/services', { query: { health: true } })
 
 export interface ServiceHealth {
   /** The same array until a response changes. */

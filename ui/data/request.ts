@@ -63,7 +63,7 @@ export function request(
   const search = Object.entries(query).flatMap(([name, values]) =>
     [values]
       .flat()
-      .filter((value) => value !== undefined && value !== false)
+      .filter((value) => value !== undefined && (value !== false || name === 'enable'))
       // Other flags only have to be present.
       .map((value) => (value === true && name !== 'enable' ? name : `${name}=${encodeURIComponent(value)}`)),
   )

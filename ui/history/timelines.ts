@@ -18,8 +18,11 @@ const keyOf = (node: string, name: string): string =>
   `${node.toLowerCase()}\n${node === '' ? name.toLowerCase() : name}`
 
 /** @param intervalMs polls instead of keeping a connection */
-export function useTimelines(query: QueryOf<'GET /v1/health/timelines'>, intervalMs?: number): Timelines {
-  const source = useOptional(request('GET /v1/health/timelines', { query }), intervalMs)
+export function useTimelines(
+  query: QueryOf<'GET /v1/health/timelines'> | false,
+  intervalMs?: number,
+): Timelines {
+  const source = useOptional(query && request('GET /v1/health/timelines', { query }), intervalMs)
   return useMemo(() => {
     const all = source.value
     let byKey: ReadonlyMap<string, Timeline> | undefined

@@ -1,0 +1,134 @@
+/** Maintenance mode, and the removal of dead nodes and instances. */
+import type { ComponentChildren } from 'preact'
+import type { Check, Override } from '../api.d.ts'
+import { Outage, send } from '../data/client.ts'
+import { request } from '../data/request.ts'
+import type { Action, Actions } from '../parts/actions.tsx'
+import { localCommand, otherDatacenter } from '../parts/addresses.ts'
+import { say, sentence, verbatim } from '../parts/language.tsx'
+import { selfWhenKnown } from '../parts/self.ts'
+import { useLatest } from './latest.ts'
+import { OriginFields } from './origin.tsx'
+import { removeOverride, setOverrides, type Target } from './overrides.tsx'
+
+interface MaintenanceProps {
+  readonly target: Target
+  readonly checks: readonly Check[]
+  readonly override: Override | undefined
+  readonly actions: Actions
+}
+
+export function MaintenanceButtons({
+  target,
+  checks,
+  override,
+  actions,
+}: MaintenanceProps): ComponentChildren {
+  const isOverride = useLatest(override?.Maintenance !== undefined)
+  const checkId = target.ServiceID ? `_service_maintenance:${target.ServiceID}` : '_node_maintenance'
+  const isOn = checks.some(({ CheckID }) => CheckID === checkId)
+  // Only nodes with an agent have this check.
+  const gossip = checks.find(({ CheckID }) => CheckID === 'serfHealth')
+  const isAbandoned = !gossip || gossip.Status === 'critical'
+  const toggle = async (): Promise<void> => {
+    if (!isOn) return actions.ask(start(target))
+    const isHere = await isOwn(target)
+    actions.ask(() => end(target, { isHere, isOverride: isOverride.value }))
+  }
+  return (
+    <>
+      <button onClick={() => void toggle()}>{say(isOn ? 'endMaintenance' : 'startMaintenance')}</button>
+      {isAbandoned && (
+        <button onClick={() => actions.ask(removal(target, gossip !== undefined))}>
+          {say(target.ServiceID ? 'deregister' : 'removeNode')}
+        </button>
+      )}
+    </>
+  )
+}
+
+/** Only the agent that serves the page can be reached from here. */
+const isOwn = async ({ Node }: Target): Promise<boolean> =>
+  !otherDatacenter() && (await selfWhenKnown())?.Config.NodeName === Node
+
+/** Toggles the agent's own maintenance mode. */
+async function switchAtAgent(
+  { ServiceID: id }: Target,
+  query: { enable: boolean; reason?: string },
+): Promise<void> {
+  await send(
+    id
+      ? request('PUT /v1/agent/service/maintenance/{id}', { path: { id }, query })
+      : request('PUT /v1/agent/maintenance', { query }),
+  )
+}
+
+function start(target: Target): Action {
+  const { Node, ServiceID } = target
+  return {
+    title: say('startMaintenance'),
+    about: sentence('maintenanceStarts', { name: ServiceID || Node }),
+    fields: <OriginFields isFirst />,
+    name: say('startMaintenance'),
+    async run(valueOf) {
+      const [reason, TTL] = [valueOf('reason'), valueOf('ttl')]
+      try {
+        await setOverrides([{ Node, ServiceID, Maintenance: reason || say('noMaintenanceReason'), TTL }])
+      } catch (error) {
+        // Older servers do not support overrides, and the maintenance mode of an agent cannot expire.
+        if (error instanceof Outage || TTL !== '0s' || !(await isOwn(target))) throw error
+        await switchAtAgent(target, { enable: true, reason })
+      }
+    },
+  }
+}
+
+/** Ends an override first, then the agent's own maintenance. */
+function end(target: Target, { isHere, isOverride }: { isHere: boolean; isOverride: boolean }): Action {
+  const { Node: node, ServiceID: id } = target
+  const title = say('endMaintenance')
+  const about = sentence('maintenanceEnds', { name: id || node })
+  if (!isOverride && !isHere)
+    return {
+      title,
+      about: (
+        <>
+          {about}
+          {say('space')}
+          {sentence('onItsHost', { node })}
+          <pre translate={false} tabIndex={0}>
+            {localCommand('maint', '-disable', ...(id ? [`-service=${id}`] : []))}
+          </pre>
+        </>
+      ),
+    }
+  return {
+    title,
+    about,
+    name: title,
+    isHarmless: true,
+    async run() {
+      if (isOverride) return removeOverride(target, 'Maintenance')
+      await switchAtAgent(target, { enable: false })
+      // The list may lack an override that was just set. Older servers reject this request.
+      return removeOverride(target, 'Maintenance').catch(() => {})
+    },
+  }
+}
+
+function removal({ Node, ServiceID }: Target, hasAgent: boolean): Action {
+  const title = say(ServiceID ? 'deregister' : 'removeNode')
+  return {
+    title,
+    about: sentence('willBeRemoved', { name: <b>{verbatim(ServiceID || Node)}</b> }),
+    name: title,
+    async run() {
+      // Otherwise gossip would bring the node back.
+      if (!ServiceID && hasAgent)
+        await send(
+          request('PUT /v1/agent/force-leave/{node}', { path: { node: Node }, query: { prune: true } }),
+        )
+      await send(request('PUT /v1/catalog/deregister', { body: { Node, ...(ServiceID && { ServiceID }) } }))
+    },
+  }
+}

@@ -1,0 +1,148 @@
+/** The overrides of a service or a node: what they change, who set them and why. */
+import type { ComponentChildren } from 'preact'
+import { useMemo } from 'preact/hooks'
+import type { Override, OverrideChange, Service } from '../api.d.ts'
+import { send } from '../data/client.ts'
+import { useLive } from '../data/live.ts'
+import { request } from '../data/request.ts'
+import type { Subject } from '../history/feed.ts'
+import type { Actions } from '../parts/actions.tsx'
+import { classes } from '../parts/classes.ts'
+import { list, say, sentence, verbatim } from '../parts/language.tsx'
+import { OriginLine } from './origin.tsx'
+
+export type Target = Pick<Override, 'Node' | 'ServiceID' | 'ServiceName'>
+
+const parts = ['Maintenance', 'Weights', 'Tags', 'Meta'] as const
+type Part = (typeof parts)[number]
+
+/** The maximum number of changes that the agent accepts in one request. */
+const changesMax = 1_000
+
+const keyOf = ({ Node, ServiceID, ServiceName }: Target): string =>
+  JSON.stringify([Node.toLowerCase(), ServiceID, ServiceName.toLowerCase()])
+
+export const targetOf = (node: string, service?: Service): Target => ({
+  Node: node,
+  ServiceID: service?.ID ?? '',
+  ServiceName: service?.Service ?? '',
+})
+
+export interface Overrides {
+  readonly all: readonly Override[]
+  readonly of: (target: Target) => Override | undefined
+}
+
+/** The view works without overrides. The node view polls, because it has no connection left for a blocking query. */
+export function useOverrides(query: Subject): Overrides {
+  const { value } = useLive(request('GET /v1/catalog/overrides', { query }), {
+    isQuiet: true,
+    isPolled: 'node' in query,
+  })
+  return useMemo(() => {
+    const byKey = new Map(value?.map((each) => [keyOf(each), each]))
+    return { all: value ?? [], of: (target) => byKey.get(keyOf(target)) }
+  }, [value])
+}
+
+/** A line for each part. */
+export function OverrideList({
+  override,
+  actions,
+  isCard,
+}: {
+  override: Override | undefined
+  actions: Actions
+  isCard?: boolean
+}): ComponentChildren {
+  if (!override) return null
+  const confirm = (part: Part): void =>
+    actions.ask({
+      title: say('removeOverride'),
+      about: sentence('overrideEnds', {
+        what: partText(override, part),
+        name: override.ServiceID || override.Node,
+      }),
+      name: say('removeOverride'),
+      run: () => removeOverride(override, part),
+    })
+  return (
+    <ul class={classes('overrides', isCard && 'card')}>
+      {parts.map(
+        (part) =>
+          override.Origins[part] && (
+            <li key={part}>
+              <div>
+                <b>{partText(override, part)}</b>
+                <OriginLine origin={override.Origins[part]} />
+              </div>
+              <button onClick={() => confirm(part)}>{say('removeOverride')}</button>
+            </li>
+          ),
+      )}
+    </ul>
+  )
+}
+
+/** The overrides that are waiting for an instance to return. */
+export function AbsentOverrides({
+  overrides,
+  present,
+  actions,
+}: {
+  overrides: Overrides
+  present: readonly Target[]
+  actions: Actions
+}): ComponentChildren {
+  const keys = new Set(present.map(keyOf))
+  const absent = overrides.all.filter((override) => !keys.has(keyOf(override)))
+  if (absent.length === 0) return null
+  return (
+    <>
+      <h2>{say('absentOverrides')}</h2>
+      <div class="cards">
+        {absent.map((override) => (
+          <div key={keyOf(override)} class="card">
+            <p>
+              {override.ServiceID
+                ? sentence('instanceOnNode', { id: override.ServiceID, node: override.Node })
+                : verbatim(override.Node)}
+            </p>
+            <OverrideList override={override} actions={actions} />
+          </div>
+        ))}
+      </div>
+    </>
+  )
+}
+
+function partText(
+  { Maintenance = '', Weights, Tags = [], Meta = {} }: Override,
+  part: Part,
+): ComponentChildren {
+  if (part === 'Maintenance') return sentence('overriddenMaintenance', { reason: Maintenance })
+  if (part === 'Weights') return say('weightIs', { weight: Weights?.Passing ?? 0 })
+  if (part === 'Tags') return sentence('overriddenTags', { values: list(Tags.map(verbatim)) })
+  return sentence('overriddenMeta', {
+    values: list(Object.entries(Meta).map((pair) => verbatim(pair.join('=')))),
+  })
+}
+
+export async function setOverrides(changes: readonly OverrideChange[]): Promise<void> {
+  for (let at = 0; at < changes.length; at += changesMax)
+    await send(request('PUT /v1/catalog/override', { body: changes.slice(at, at + changesMax) }))
+}
+
+/** Without a node, removes the override for all instances of the service. */
+export async function removeOverride(
+  { Node, ServiceID, ServiceName }: Partial<Target>,
+  part: Part,
+): Promise<void> {
+  const query = {
+    node: Node,
+    'service-id': ServiceID || undefined,
+    service: ServiceName || undefined,
+    part: [part.toLowerCase() as Lowercase<Part>],
+  }
+  await send(request('DELETE /v1/catalog/override', { query }))
+}
