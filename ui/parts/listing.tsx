@@ -29,6 +29,8 @@ export interface ListingProps<T> extends Searchable<T> {
   readonly statusOf?: (item: T) => State
   /** Among items with the same status, the highest comes first. */
   readonly severityOf?: (item: T) => number
+  /** Identifies an item across updates; by default, its name or its text does. */
+  readonly idOf?: (item: T) => string
   /** To sort by name; without it, the order stays. */
   readonly nameOf?: (item: T) => string
 }
@@ -98,6 +100,7 @@ function useSorted<T>({
   statusOf,
   nameOf,
   textOf,
+  idOf = nameOf ?? textOf,
   severityOf = () => 0,
 }: ListingProps<T>): readonly T[] {
   const isByName = parameter('sort') === 'name' || !statusOf
@@ -108,7 +111,7 @@ function useSorted<T>({
       ? byName
       : byName.sort((a, b) => rankOf(statusOf(a)) - rankOf(statusOf(b)) || severityOf(b) - severityOf(a))
   }, [items, isByName || items.map(statusOf).join()])
-  return inPlaces(sorted, useSteadyRows(sorted, isByName), nameOf ?? textOf)
+  return inPlaces(sorted, useSteadyRows(sorted, isByName), idOf)
 }
 
 /** The newest items, in their previous positions. New items follow. */
