@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
+import { companyGraph } from '../screenshots/large-graph.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually, timeoutMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
@@ -80,16 +81,19 @@ test('the page of a service leads from the symptom to the cause, and explains th
 
 test('the keyboard follows calls, and reaches the same facts', async () => {
   const libraries: string[] = []
-  page.context().on('request', (request) => request.url().includes('dagre') && libraries.push(request.url()))
+  page
+    .context()
+    .on('request', (request) => request.url().includes('layout-worker') && libraries.push(request.url()))
   await open('graph?as=list')
   await shows('.root-causes li', [/^orders down · 0\/1 Health: <b>refused<\/b> Affects 3 callers/])
-  await shows('.stage .link b', ['checkout', 'orders', odd, 'cart', 'web'])
+  await shows('.stage .link b', ['checkout', 'orders', 'web', odd, 'cart'])
   expect(libraries).toEqual([])
   await button('As a list').press('Enter')
   await page.locator('.vertex').first().waitFor()
+  expect(libraries).toHaveLength(1)
   await page.keyboard.press('Tab')
   await shows(':focus b', ['orders'])
-  await page.getByRole('button', { name: /^web passing/ }).focus()
+  await page.getByRole('button', { name: /^web calls fail/i }).focus()
   await page.keyboard.press('ArrowRight')
   expect(await page.locator(':focus').getAttribute('aria-label')).toBe(
     'checkout down · 0/1, callers: 1, upstreams: 2, calls to orders fail',
@@ -98,7 +102,7 @@ test('the keyboard follows calls, and reaches the same facts', async () => {
   await shows('.panel .link', [
     /^orders down · 0\/1 upstream Allowed Explain/,
     /^cart passing/,
-    /^web passing/,
+    /^web calls fail/i,
   ])
   await button('Only its calls').press('Enter')
   await shows('.vertex b', ['cart', 'checkout', 'orders', 'web'])
@@ -248,4 +252,59 @@ test('300 services open with what is in trouble, and can be grouped, searched, z
   await expect.poll(scrolled, { timeout: timeoutMs }).toBeLessThan(400)
   await page.getByRole('searchbox').fill('s100')
   await shows('.vertex b', ['s100', 's24'])
+})
+
+test('the graph takes the filters of the list, and groups by metadata', async () => {
+  await register('cart', { Tags: ['blue'], Meta: { team: 'shop' } })
+  await register('web', { Meta: { team: 'shop' } })
+  for (const [filter, names] of [
+    ['search=team%3Dshop', ['web', 'cart']],
+    ['search=blue+team%3Dshop', ['cart']],
+    ['status=down', ['checkout', 'orders']],
+    ['search=team%3Dshop&status=passing', ['cart']],
+  ] as const) {
+    await open(`services?${filter}`)
+    await shows('.listing .name > b', names)
+    await open(`graph?as=list&${filter}`)
+    await shows('.stage .link b', names)
+  }
+  await open('graph?as=list&search=CAR+orders')
+  await shows('.stage .link b', ['orders', 'cart'])
+  await page.getByRole('searchbox').fill('')
+  await page.getByLabel('Groups').selectOption('Group by team')
+  await page.reload()
+  await shows('.vertex b', ['No team', 'shop'])
+})
+
+test('among 150 services, calls that work are drawn only on request', async () => {
+  await page.route('**/v1/internal/ui/graph?*', (route) => route.fulfill({ json: companyGraph('database') }))
+  await open('graph?show=all')
+  const [team, working] = [
+    page.getByRole('button', { name: /^Group payments:/ }),
+    page.locator('.edge:not(.critical-call)'),
+  ]
+  await team.waitFor()
+  expect([await page.locator('.vertex').count(), await working.count()]).toEqual([15, 0])
+  expect(await page.locator('.edge.critical-call').count()).toBeGreaterThan(0)
+  await team.focus()
+  await working.first().waitFor({ state: 'attached' })
+  await team.press('Enter')
+  await page.locator('.vertex[data-id="/billing-api"]').click()
+  await page.locator('.vertex[data-id="/auth-api"]').waitFor()
+})
+
+test.each([
+  ['database', 1_280, /^payment-db down/],
+  ['database', 360, /^payment-db down/],
+  ['intention', 1_280, /^All services.*→ auth-api Denied This intention denies 49 needed calls/i],
+] as const)('a failed %s is one cause, and opens uncropped at %i px', async (incident, width, cause) => {
+  await page.route('**/v1/internal/ui/graph?*', (route) => route.fulfill({ json: companyGraph(incident) }))
+  await page.setViewportSize({ width, height: 720 })
+  await open('graph')
+  await shows('.root-causes li', [cause])
+  await shows('[aria-pressed=true]', [/^Problems only [1-9]\d$/])
+  const cropped = await page
+    .locator('.viewport')
+    .evaluate((view) => [view.scrollWidth - view.clientWidth, view.scrollHeight - view.clientHeight])
+  expect(cropped).toEqual([0, 0])
 })

@@ -1,14 +1,10 @@
 /** The page decides about calls as the proxies do. */
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { precedenceOf } from '../../src/features/mesh/entries/kinds/service-intentions.ts'
 import { decideConnection } from '../../src/features/mesh/intentions/decision.ts'
 import { intention, queryName } from '../../src/features/mesh/intentions/intention.ts'
-
-const page = (await import(join(import.meta.dirname, '../../ui/mesh/decision.js'))) as {
-  decider: (all: unknown, policy: string) => (source: string, destination: string) => { verdict: string }
-  queryName: typeof queryName
-}
+import type { Intention } from '../../ui/api.d.ts'
+import * as page from '../../ui/mesh/decision.ts'
 
 test('for every combination of matching and other intentions', () => {
   const ends = [
@@ -28,7 +24,7 @@ test('for every combination of matching and other intentions', () => {
     const records = all.map((json) => intention.fromJson(json))
     for (const policy of ['allow', 'deny'] as const) {
       const { isAllowed } = decideConnection({ source: 'web', destination: 'db' }, records, policy)
-      expect(page.decider(all, policy)('web', 'db').verdict).toBe(isAllowed ? 'allow' : 'deny')
+      expect(page.decider(all as Intention[], policy)('web', 'db').verdict).toBe(isAllowed ? 'allow' : 'deny')
     }
   }
 })

@@ -1,12 +1,19 @@
 /** The graph of calls, and what follows from it: which calls fail, and why. Pure. */
 import type { Edge as ApiEdge, HostsVertex, ServiceVertex, VertexHealth as Health } from '../api.d.ts'
+import {
+  serviceVerdict,
+  type FailingCall,
+  type ServiceFacts,
+  type ServiceVerdict,
+} from '../catalog/service-verdict.ts'
+import { isFailure, isOutage, stateOfCounts, type State } from '../parts/vocabulary.ts'
 
-/** The kinds `more` and `group` exist only in the page, and stand for their `Members`. */
+/** The kinds `more` (callers), `rest` (other problems) and `group` exist only in the page, and stand for their `Members`. */
 export interface Vertex extends Partial<ServiceVertex>, Partial<Omit<HostsVertex, 'Kind'>> {
   ID: string
   Kind: string
   Members?: readonly string[]
-  Group?: { key: string; label: string }
+  Group?: { key: string; label: string; lacks?: string; members: readonly Vertex[] }
   /** Only for `more`: it represents all callers, so none is drawn beside it. */
   IsAll?: boolean
 }
@@ -19,6 +26,11 @@ export interface Edge extends ApiEdge {
 interface Graph {
   readonly Vertices: readonly Vertex[]
   readonly Edges: readonly Edge[]
+}
+
+/** What the list of services knows beyond the graph. */
+export interface ListFacts extends Pick<ServiceFacts, 'sidecars' | 'isOutdated'> {
+  readonly name: string
 }
 
 export type Look = 'critical' | 'warning' | 'passing' | 'unknown'
@@ -41,15 +53,15 @@ export const healthyOf = ({ passing, warning }: Health) => passing + warning
 export const totalOf = (health: Health) =>
   healthyOf(health) + health.critical + health.starting + health.maintenance
 
-/** Sidecars fail with their instances, including in maintenance. Returns whether more sidecars fail than that explains. */
-export const hasFailingProxies = ({ Proxies, Instances }: Vertex) =>
-  Proxies !== undefined &&
-  Instances !== undefined &&
-  Proxies.critical > totalOf(Instances) - healthyOf(Instances)
-
-/** Whether the mesh cannot reach the service although it has healthy instances. */
-export const lacksProxies = (vertex: Vertex) =>
-  hasFailingProxies(vertex) && vertex.Proxies !== undefined && healthyOf(vertex.Proxies) === 0
+/** Sidecars also fail while their instances start or are in maintenance, which does not count. */
+function sidecarState({ Proxies, Instances }: Vertex): State | undefined {
+  if (!Proxies || !Instances) return undefined
+  const excused = Math.max(
+    0,
+    Instances.starting + Instances.maintenance - Proxies.starting - Proxies.maintenance,
+  )
+  return stateOfCounts({ ...Proxies, critical: Math.max(0, Proxies.critical - excused) })
+}
 
 /** `allowed`: an intention allows the call, but nothing shows that it happens. */
 export function certaintyOf({ Evidence: evidence }: Edge) {
@@ -78,14 +90,17 @@ export class Calls {
   readonly #byId
   readonly #into
   readonly #outOf
+  readonly #facts
+  readonly #verdicts = new Map<Vertex, ServiceVerdict>()
   #causes: readonly Cause[] | undefined
 
-  constructor({ Vertices, Edges }: Graph) {
+  constructor({ Vertices, Edges }: Graph, facts: readonly ListFacts[] = []) {
     this.vertices = Vertices
     this.edges = Edges
     this.#byId = new Map(Vertices.map((vertex) => [vertex.ID, vertex]))
     this.#into = Map.groupBy(Edges, ({ To }) => To)
     this.#outOf = Map.groupBy(Edges, ({ From }) => From)
+    this.#facts = new Map(facts.map((each) => [this.named(each.name), each]))
   }
 
   vertex = (id: string): Vertex => this.#byId.get(id) ?? { ID: id, Kind: '' }
@@ -95,14 +110,36 @@ export class Calls {
   into = (id: string) => this.#into.get(id) ?? []
   outOf = (id: string) => this.#outOf.get(id) ?? []
 
+  /** The state that the lists show too. Undefined if it is not a visible service of this datacenter. */
+  verdictOf(vertex: Vertex): ServiceVerdict | undefined {
+    const { ID, State: state } = vertex
+    if (state === undefined || state === 'absent') return undefined
+    const { sidecars = sidecarState(vertex), isOutdated } = this.#facts.get(vertex) ?? {}
+    const verdict =
+      this.#verdicts.get(vertex) ??
+      serviceVerdict({ state, sidecars, isOutdated, failingCalls: this.failingCallsOf(ID) })
+    this.#verdicts.set(vertex, verdict)
+    return verdict
+  }
+
+  /** An inferred call does not count, because it may be a mistyped lookup by anybody on the host. */
+  failingCallsOf(id: string): readonly FailingCall[] {
+    return this.outOf(id)
+      .filter((edge) => this.fails(edge) && certaintyOf(edge) === 'known')
+      .map((edge) => ({
+        to: this.vertex(edge.To).Name ?? '',
+        reason: this.isDenied(edge) ? 'denied' : 'no-instance',
+      }))
+  }
+
   /** A name without instances is only a problem if somebody needs it. */
   lookOf(vertex: Vertex): Look {
     const { ID, State: state, Members: members } = vertex
     if (members) return this.#lookOfAll(members)
-    if (state === 'down' || state === 'gone' || lacksProxies(vertex)) return 'critical'
     if (state === 'absent') return this.into(ID).some(isUsed) ? 'critical' : 'unknown'
-    if (state === 'degraded' || state === 'flapping' || hasFailingProxies(vertex)) return 'warning'
-    return state === 'passing' ? 'passing' : 'unknown'
+    const shown = this.verdictOf(vertex)?.state
+    if (shown && isFailure(shown)) return isOutage(shown) ? 'critical' : 'warning'
+    return shown === 'passing' ? 'passing' : 'unknown'
   }
 
   /** The worst look among these vertices. */
@@ -117,7 +154,9 @@ export class Calls {
     const hasNone = to.State === 'flapping' && to.Instances !== undefined && healthyOf(to.Instances) === 0
     return (
       isUsed(edge) &&
-      (unavailable.has(to.State ?? '') || hasNone || (edge.Verdict !== undefined && lacksProxies(to)))
+      (unavailable.has(to.State ?? '') ||
+        hasNone ||
+        (edge.Verdict !== undefined && sidecarState(to) === 'down'))
     )
   }
 
@@ -127,16 +166,34 @@ export class Calls {
   lookOfEdge(edge: Edge): Look {
     if (edge.For) return this.lookOfEdge(edge.For)
     if (this.fails(edge)) return 'critical'
-    return isUsed(edge) && this.lookOf(this.vertex(edge.To)) === 'warning' ? 'warning' : 'passing'
+    return isUsed(edge) && this.isUnhealthy(this.vertex(edge.To)) ? 'warning' : 'passing'
   }
 
-  isUnhealthy = (vertex: Vertex) => looks.indexOf(this.lookOf(vertex)) < 2
+  hasProblem = (vertex: Vertex) => looks.indexOf(this.lookOf(vertex)) < 2
+  /** Its own instances or sidecars fail, and not just its calls. */
+  isUnhealthy = (vertex: Vertex) => this.hasProblem(vertex) && this.verdictOf(vertex)?.state !== 'warning'
+  /** It has a problem, or is at either end of a failing call. */
+  isInvolved = (vertex: Vertex) =>
+    this.hasProblem(vertex) || this.into(vertex.ID).some(this.fails) || this.outOf(vertex.ID).some(this.fails)
+
+  /** Each cause is followed by those that it affects. The others come last, by their looks. */
+  worstFirst(boxes: readonly Vertex[]): readonly Vertex[] {
+    const involved = new Set(this.causes.flatMap(({ vertex, affected }) => [vertex, ...affected]))
+    const places = new Map([...involved].flatMap(({ ID }) => [ID, `more ${ID}`]).map((id, at) => [id, at]))
+    const rank = (box: Vertex) =>
+      Math.min(
+        places.size + looks.indexOf(this.lookOf(box)),
+        ...(box.Members ?? [box.ID]).map((id) => places.get(id) ?? Infinity),
+      )
+    return boxes.toSorted((a, b) => rank(a) - rank(b))
+  }
 
   /** Failures first, then by the name of this end. */
   sorted(edges: readonly Edge[], end: 'From' | 'To') {
     const rank = (edge: Edge) =>
       100 * Number(!this.fails(edge)) +
       10 * looks.indexOf(this.lookOf(this.vertex(edge[end]))) +
+      2 * Number(!this.isUnhealthy(this.vertex(edge[end]))) +
       Number(!isUsed(edge))
     return edges.toSorted((a, b) => rank(a) - rank(b) || a[end].localeCompare(b[end]))
   }

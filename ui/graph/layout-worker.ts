@@ -1,16 +1,11 @@
 /** Lays a graph out with dagre, which can take seconds, in a thread of its own. */
 import { Graph, layout } from '@dagrejs/dagre'
-import type { Layout, Task } from './layout.ts'
+import type { Layout, Task } from './geometry.ts'
 
-addEventListener('message', ({ data }: MessageEvent<Task>) => {
-  layOut(data).then(
-    (layout) => postMessage(layout),
-    () => postMessage(undefined),
-  )
-})
+addEventListener('message', ({ data }: MessageEvent<Task>) => postMessage(layOut(data)))
 
 /** Vertices are passed to dagre as numbers, because it stores names as keys of plain objects. */
-async function layOut({ ids, pairs, size }: Task): Promise<Layout> {
+function layOut({ ids, pairs, size }: Task): Layout {
   const graph = new Graph()
   graph.setGraph({ rankdir: 'LR', nodesep: 14, edgesep: 8, ranksep: size.gap, marginx: 20, marginy: 20 })
   const numbers = new Map(ids.map((id, at) => [id, String(at)]))

@@ -6,6 +6,7 @@ import { runSteps } from '../../../src/base/steps.ts'
 import type { Graph } from '../../../src/features/consumers/graph/answer.ts'
 import { edgesMax, graphOf, type GraphView } from '../../../src/features/consumers/graph/graph.ts'
 import type { Consumer } from '../../../src/features/consumers/listing.ts'
+import { backgroundAgeMs, RecentReaders } from '../../../src/features/consumers/recent-readers.ts'
 import type { Authorizer } from '../../../src/ports/access.ts'
 import { ask, registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 
@@ -262,5 +263,71 @@ test('a caller depends on the mesh gateways of its datacenter, about which no in
   expect(graph.Edges.map(({ To, Evidence, Verdict }) => [To, Evidence, Verdict])).toEqual([
     ['dc2/db', ['upstream'], 'deny'],
     ['/edge', ['gateway'], undefined],
+  ])
+})
+
+test('a denied call names its intention, but only to those who may read it', async () => {
+  await inMesh('web', 'db', 'cache')
+  await inMesh('cron', 'cache')
+  await put('/v1/config', {
+    Kind: 'service-intentions',
+    Name: 'db',
+    Sources: [{ Name: '*', Action: 'deny' }],
+  })
+  await put('/v1/config', {
+    Kind: 'service-intentions',
+    Name: '*',
+    Sources: [{ Name: 'web', Action: 'deny' }],
+  })
+  const { graph } = await build()
+  expect(
+    Object.fromEntries(graph.Edges.map(({ From, To, Intention }) => [From + To, Intention])),
+  ).toStrictEqual({
+    '/web/db': { Source: '*', Destination: 'db' },
+    '/web/cache': { Source: 'web', Destination: '*' },
+    '/cron/cache': undefined,
+  })
+  const limited = await build({ rights: rightsWithout((resource) => resource === 'intention') })
+  expect(JSON.stringify(limited)).not.toContain('Intention')
+})
+
+test('the failing calls are served alone, and with the callers of a service', async () => {
+  await inMesh('web', 'cache', 'queue', 'db', 'mail')
+  for (const name of ['cache', 'queue', 'mail']) await inMesh(name)
+  await register('db', 'a', {}, 'critical')
+  await put('/v1/config', {
+    Kind: 'service-intentions',
+    Name: 'mail',
+    Sources: [{ Name: '*', Action: 'deny' }],
+  })
+  const failing = ['web db upstream allow', 'web mail upstream deny']
+  expect(await edges({ intentionPolicy: 'allow', onlyFailing: true })).toEqual(failing)
+  expect(await edges({ intentionPolicy: 'allow', around: 'cache' })).toEqual([
+    'web cache upstream allow',
+    ...failing,
+  ])
+})
+
+test('a service has the metadata that most of its visible instances share', async () => {
+  await inMesh('web', 'db')
+  for (const [pod, team] of Object.entries({ a: 'old', b: 'data', c: 'data' }))
+    await register('db', pod, {
+      Meta: { team, pod, notes: 'x'.repeat(65), ...(pod === 'a' && { canary: 'yes' }) },
+    })
+  expect((await build()).graph.Vertices[1]).toHaveProperty('Meta', { team: 'data', canary: 'yes' })
+  const { graph } = await build({ rights: rightsWithout((_, name) => name === 'b' || name === 'c') })
+  expect(graph.Vertices[1]).toHaveProperty('Meta', { team: 'old', pod: 'a', canary: 'yes' })
+})
+
+test('pages that stay open query many agents less often than the graph does', () => {
+  let nowMs = 0
+  const recent = new RecentReaders({ nowMs: () => nowMs, after: () => () => {}, soon() {} })
+  const collection = { consumers: [], headers: {}, hasHidden: false }
+  recent.set('', collection)
+  nowMs = 60_000
+  expect([undefined, backgroundAgeMs(3), backgroundAgeMs(1_000)].map((age) => recent.get('', age))).toEqual([
+    undefined,
+    undefined,
+    collection,
   ])
 })

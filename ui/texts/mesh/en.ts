@@ -90,6 +90,18 @@ export const texts = {
   searchGraph: 'Search services',
   allWithCalls: 'All with known calls',
   onlyUnhealthy: 'Problems only',
+  graphView: 'View',
+  grouping: 'Groups',
+  noGroups: 'No groups',
+  groupByName: 'Group by name',
+  groupByKey: 'Group by {key}',
+  withoutKey: 'No {key}',
+  withOtherProblems: 'with other problems',
+  problemsElsewhere: 'None of these services has a problem, but others do.',
+  onlyFailingDrawn:
+    'Only failing calls are drawn. Point at a group to see its other calls, or select it to see its services.',
+  outerCallsOmitted:
+    'Calls to and from other services are drawn only if they fail. Select a service to see all of its calls.',
   aroundService: 'Around {name}',
   asList: 'As a list',
   focusOnIt: 'Only its calls',
@@ -134,6 +146,10 @@ export const texts = {
   whereCallsFail: 'Likely causes',
   moreCauses: 'and {count} more',
   affectsCallers: { one: 'Affects {count} caller: {names}', other: 'Affects {count} callers: {names}' },
+  deniesNeededCalls: {
+    one: 'This intention denies a needed call.',
+    other: 'This intention denies {count} needed calls.',
+  },
   deniedByIntention: 'The upstream is configured, but not allowed.',
   noCalls:
     'No calls are known yet. They appear when a service has upstreams in the mesh, or when a client looks up a service by DNS, HTTP or xDS.',

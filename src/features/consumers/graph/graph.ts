@@ -133,8 +133,12 @@ class Builder {
       for (const edge of edges.values()) all.push(edge)
       yield
     }
-    const near = around ? yield* edgesAround(idOf(around), all) : all
-    const wanted = onlyFailing ? near.filter((edge) => this.#mayFail(edge)) : near
+    const mayFail = ({ to, decision }: Collected): boolean =>
+      decision?.Verdict === 'deny' || isImpaired(this.#vertices.get(to))
+    const near = around ? yield* edgesAround(idOf(around), all, mayFail) : all
+    const wanted = onlyFailing
+      ? near.filter((edge) => mayFail(edge) || isImpaired(this.#vertices.get(edge.from)))
+      : near
     const Edges = wanted.slice(0, edgesMax).map(edgeJson)
     const ids = new Set(Edges.flatMap(({ From, To }) => [From, To]))
     return {
@@ -142,14 +146,6 @@ class Builder {
       Edges,
       Truncated: wanted.length > edgesMax || this.#count >= edgesKnownMax,
     }
-  }
-
-  #mayFail({ from, to, decision }: Collected): boolean {
-    return (
-      decision?.Verdict === 'deny' ||
-      isImpaired(this.#vertices.get(from)) ||
-      isImpaired(this.#vertices.get(to))
-    )
   }
 
   #spelling(name: string): string {
@@ -194,7 +190,11 @@ function isImpaired(vertex: Vertex | undefined): boolean {
 }
 
 /** Yields the nearest edges first. Edges that are merely allowed by an intention are not followed further. */
-function* edgesAround(id: string, all: readonly Collected[]): Steps<readonly Collected[]> {
+function* edgesAround(
+  id: string,
+  all: readonly Collected[],
+  mayFail: (edge: Collected) => boolean,
+): Steps<readonly Collected[]> {
   const out = Map.groupBy(all, ({ from }) => from)
   const found = new Set([...(out.get(id) ?? []), ...all.filter(({ to }) => to === id)])
   const reached = new Set([id])
@@ -206,7 +206,9 @@ function* edgesAround(id: string, all: readonly Collected[]): Steps<readonly Col
     }
     yield
   }
-  return [...found]
+  // The state of a caller depends on its other calls too.
+  const ofCallers = all.flatMap(({ from, to }) => (to === id ? (out.get(from) ?? []) : []))
+  return [...new Set([...found, ...ofCallers.filter(mayFail)])]
 }
 
 function edgeJson({ from, to, evidence, through, decision }: Collected): Edge {
