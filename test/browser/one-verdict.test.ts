@@ -117,5 +117,5 @@ test('the overview counts the same states, and names the failures', async () => 
     /2 passing/,
   ])
     await shows('.tile:first-child .legend', count)
-  for (const name of [/cart/, /shop/, /ledger/]) await shows('.troubles', name)
+  for (const name of [/cart/, /shop/, /ledger/]) await shows('.incidents', name)
 })

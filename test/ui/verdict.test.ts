@@ -5,17 +5,17 @@ import { expect, test } from 'vitest'
 type Rows = readonly object[]
 
 const load = (file: string): Promise<unknown> => import(join(import.meta.dirname, '../../ui', file))
-const { verdictOf } = (await load('overview/verdict.js')) as {
+const { verdictOf } = (await load('overview/verdict.ts')) as {
   verdictOf: (facts: object) => { kind: string; state: string; count: number }
 }
-const { residents } = (await load('catalog/residents.js')) as {
-  residents: (nodes: Rows, failing: Rows, members: Rows) => Rows
+const { clusterNodes } = (await load('catalog/cluster-nodes.ts')) as {
+  clusterNodes: (nodes: Rows, failing: Rows, members: Rows) => Rows
 }
-const { listedServices } = (await load('catalog/listed.js')) as {
+const { listedServices } = (await load('catalog/listed.ts')) as {
   listedServices: (summaries: Rows, timelines: Rows, failing: Rows) => Rows
 }
 const { concerning, groupConditions, outdatedNodes, withEarlierOfClients } = (await load(
-  'catalog/condition-groups.js',
+  'catalog/condition-groups.ts',
 )) as {
   groupConditions: (rows: Rows) => Rows
   withEarlierOfClients: (rows: Rows, earlier: Rows) => Rows
@@ -29,7 +29,7 @@ const gone = listedServices([], [{ ServiceName: 'shop', State: 'gone' }], [])
 function verdict(facts: object, conditions: Rows = []): string {
   const { kind, state, count } = verdictOf({
     cluster: { Servers: [server] },
-    nodes: residents([{ ID: 's', Node: 's' }], [], []),
+    nodes: clusterNodes([{ ID: 's', Node: 's' }], [], []),
     services: [],
     failing: [],
     conditions: groupConditions(conditions),

@@ -42,7 +42,7 @@ const momentOf = ({ Time, Index }: { Time: string; Index: number }, id: string):
 export function eventsOf(
   { health = [], traffic = [], keys = [], leaders = [] }: Sources,
   limit: number,
-): { events: readonly Event[]; completeFrom: number } {
+): { events: readonly Event[]; uncut: readonly Event[]; completeFrom: number } {
   const ends = [health, traffic, keys].map((rows) =>
     rows.length < limit ? 0 : Date.parse(rows.at(-1)?.Time ?? ''),
   )
@@ -61,8 +61,8 @@ export function eventsOf(
       node: row.Node,
     })),
   ]
-  const events = all.filter(({ at }) => at >= completeFrom).sort((a, b) => b.at - a.at || b.index - a.index)
-  return { events, completeFrom }
+  const uncut = all.sort((a, b) => b.at - a.at || b.index - a.index)
+  return { events: uncut.filter(({ at }) => at >= completeFrom), uncut, completeFrom }
 }
 
 function trafficEvent(change: TrafficChange): TrafficEvent {

@@ -12,6 +12,8 @@ export type Subject = { readonly service: string } | { readonly node: string }
 export interface Feed {
   /** Newest first. The same array until a response changes. */
   readonly events: readonly Event[]
+  /** Also those before `completeFrom`. */
+  readonly uncut: readonly Event[]
   /** 0 if nothing is missing. */
   readonly completeFrom: number
   readonly leaders: readonly Election[]

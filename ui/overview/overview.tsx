@@ -1,9 +1,94 @@
-// @ts-nocheck
-import type { FunctionComponent } from 'preact'
-import { legacy } from '../parts/legacy.js'
-import { Live } from '../parts/live.js'
-import { overview } from './overview.js'
+import type { ComponentChildren } from 'preact'
+import { useMemo } from 'preact/hooks'
+import { MissingServices } from '../catalog/consumers.tsx'
+import { SilenceList } from '../catalog/silences.tsx'
+import { useFeed } from '../history/feed.ts'
+import { useTimelines } from '../history/timelines.ts'
+import { IncidentList } from '../incidents/incident-list.tsx'
+import { ActionOutlet, useActions } from '../parts/actions.tsx'
+import { otherDatacenter } from '../parts/addresses.ts'
+import { say, sentence } from '../parts/language.tsx'
+import { useTitle } from '../parts/navigation.ts'
+import { StateMark } from '../parts/states.tsx'
+import { loginAddress } from '../parts/visibility.tsx'
+import { useFacts } from './facts.ts'
+import { Headline } from './headline.tsx'
+import { LastDayFailures } from './last-day.tsx'
+import { Leaders } from './leaders.tsx'
+import { RecentChanges } from './recent-changes.tsx'
+import { Servers } from './servers.tsx'
+import { Tiles } from './tiles.tsx'
+import { verdictOf } from './verdict.ts'
+import { Warnings, useAllConditions } from './warnings.tsx'
+import { Watches } from './watches.tsx'
 
-export const Overview: FunctionComponent = legacy((page) =>
-  overview(page, new Live('/v1/operator/raft/configuration', { ...page, questions: [] }, 500)),
-)
+const notAlwaysWell = 'Strip matches "[cws]" or Status != passing'
+
+export function Overview(): ComponentChildren {
+  useTitle(say('overview'))
+  const actions = useActions()
+  const conditions = useAllConditions()
+  const ofNodes = useTimelines({ of: 'nodes', filter: notAlwaysWell }, 2_000)
+  const feed = useFeed(200)
+  const facts = useFacts(conditions, ofNodes, feed.uncut)
+  const verdict = useMemo(() => typeof facts === 'object' && verdictOf(facts), [facts])
+  if (facts === 'denied') return <NothingToSee />
+  // The warnings may explain why the rest is missing.
+  if (typeof facts === 'string' || !verdict)
+    return (
+      <>
+        {facts === 'unknown' && <UnknownState />}
+        <Warnings conditions={conditions} />
+        {facts === 'loading' && <p class="empty">{say('loading')}</p>}
+      </>
+    )
+  const calm = facts.isOutdated ? 'noTroubleKnown' : facts.isPartial ? 'noTroubleVisible' : 'noTrouble'
+  return (
+    <>
+      <Headline verdict={verdict} />
+      <Warnings conditions={conditions} />
+      <ActionOutlet actions={actions} />
+      <Tiles facts={facts} />
+      <div class="columns">
+        <section>
+          <h2>{say('needsAttention')}</h2>
+          <IncidentList incidents={verdict.incidents} actions={actions}>
+            <p class="empty">{say(calm)}</p>
+          </IncidentList>
+          <LastDayFailures services={facts.services} nodes={ofNodes.all} />
+        </section>
+        <div>
+          <RecentChanges feed={feed} verdict={verdict} nodes={facts.nodes} />
+          <Watches />
+          <SilenceList actions={actions} />
+        </div>
+      </div>
+      <MissingServices />
+      <Servers
+        servers={verdict.servers}
+        term={otherDatacenter() ? undefined : conditions.self?.Stats['raft']?.['term']}
+      />
+      <Leaders />
+    </>
+  )
+}
+
+function UnknownState(): ComponentChildren {
+  return (
+    <header class="headline">
+      <h1 tabIndex={-1}>
+        <StateMark state="warning" />
+        <span>{say('stateUnknown')}</span>
+      </h1>
+    </header>
+  )
+}
+
+function NothingToSee(): ComponentChildren {
+  return (
+    <>
+      <h1 tabIndex={-1}>{say('cannotSeeCluster')}</h1>
+      <p class="empty">{sentence('logInToSee', { link: <a href={loginAddress()}>{say('logIn')}</a> })}</p>
+    </>
+  )
+}

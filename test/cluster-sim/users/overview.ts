@@ -1,21 +1,20 @@
 /** The headline of the web UI, computed by its own code from the answers that the page asks for. */
-import { join } from 'node:path'
+import type {
+  Check,
+  Condition,
+  Member,
+  Node,
+  RaftConfiguration,
+  ServiceSummary,
+  Timeline,
+} from '../../../ui/api.d.ts'
+import { clusterNodes } from '../../../ui/catalog/cluster-nodes.ts'
+import { groupConditions } from '../../../ui/catalog/condition-groups.ts'
+import { listedServices } from '../../../ui/catalog/listed.ts'
+import { verdictOf } from '../../../ui/overview/verdict.ts'
 import type { Host } from '../cluster/host.ts'
 
-type Rows = readonly object[]
-
-interface Page {
-  verdictOf(facts: object): { readonly kind: string }
-  residents(nodes: Rows, failing: Rows, members: Rows): Rows
-  listedServices(summaries: Rows, timelines: Rows, failing: Rows): Rows
-  groupConditions(rows: Rows): Rows
-}
-
-const files = ['overview/verdict', 'catalog/residents', 'catalog/listed', 'catalog/condition-groups']
-const modules = await Promise.all(
-  files.map((file) => import(join(import.meta.dirname, `../../../ui/${file}.js`))),
-)
-const page = Object.assign({}, ...modules) as Page
+type Answers = [RaftConfiguration, Node[], Check[], Member[], ServiceSummary[], Timeline[], Condition[]]
 
 const questions = [
   '/v1/operator/raft/configuration?consistent',
@@ -29,16 +28,15 @@ const questions = [
 
 /** False also if a request fails, because the page then says that the state is unknown. */
 export async function saysAllIsWell(host: Host): Promise<boolean> {
-  const answers = await Promise.all(questions.map((target) => host.get<Rows>(target)))
+  const answers = await Promise.all(questions.map((target) => host.get<unknown>(target)))
   if (answers.includes(undefined)) return false
-  const [cluster, nodes = [], failing = [], members = [], summaries = [], timelines = [], conditions = []] =
-    answers
-  const { kind } = page.verdictOf({
+  const [cluster, nodes, failing, members, summaries, timelines, conditions] = answers as Answers
+  const { kind } = verdictOf({
     cluster,
     failing,
-    nodes: page.residents(nodes, failing, members),
-    services: page.listedServices(summaries, timelines, failing),
-    conditions: page.groupConditions(conditions),
+    nodes: clusterNodes(nodes, failing, members),
+    services: listedServices(summaries, timelines, failing),
+    conditions: groupConditions(conditions),
   })
   return kind === 'all-is-well'
 }

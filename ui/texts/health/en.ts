@@ -25,8 +25,6 @@ export const texts = {
   noTrouble: 'No node or service is failing.',
 
   affectsServices: { one: 'runs {count} service', other: 'runs {count} services' },
-  moreNodes: { one: '{count} more node', other: '{count} more nodes' },
-  moreServices: { one: '{count} more service', other: '{count} more services' },
   hasJoined: '{name} has joined',
   recovered: '{name}: no more failing checks',
   node: 'Node',

@@ -27,8 +27,6 @@ export const texts: Translation<typeof english> = {
   noTrouble: '没有节点或服务发生故障。',
 
   affectsServices: '影响 {count} 个服务',
-  moreNodes: '还有 {count} 个节点',
-  moreServices: '还有 {count} 个服务',
   hasJoined: '{name} 已加入集群',
   recovered: '{name}：不再有未通过的检查',
   node: '节点',

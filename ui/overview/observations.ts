@@ -1,21 +1,27 @@
 /** What the overview reports as changes: one for each cause, not for each of its consequences. */
+import type { ComponentChildren } from 'preact'
+import type { Cause } from '../catalog/causes.ts'
+import type { ClusterNode } from '../catalog/cluster-nodes.ts'
+import { reasonOf } from '../incidents/wording.tsx'
 import { nodeLink, serviceLink, viewLink } from '../parts/addresses.ts'
-import { say, sentence } from '../parts/language.js'
-import { reasonOf } from './troubles.js'
+import { say, sentence } from '../parts/language.tsx'
+import type { Server } from './verdict.ts'
 
-/**
- * @import { Cause, Resident } from '../catalog/causes.js'
- * @import { Condition } from './chronicle.js'
- * @import { Server } from './verdict.js'
- */
+/** The state of something, while it lasts. */
+export interface Observation {
+  readonly state: string
+  readonly href: string
+  readonly isGood: boolean
+  /** What to report when it begins or changes. */
+  readonly begins: () => ComponentChildren
+  readonly ends: (() => ComponentChildren) | undefined
+}
 
-/**
- * @param {readonly Server[]} servers
- * @param {readonly Resident[]} nodes
- * @param {readonly Cause[]} causes
- * @returns {ReadonlyMap<string, Condition>}
- */
-export function conditionsOf(servers, nodes, causes) {
+export function observationsOf(
+  servers: readonly Server[],
+  nodes: readonly ClusterNode[],
+  causes: readonly Cause[],
+): ReadonlyMap<string, Observation> {
   return new Map([
     ...(servers.length > 0 ? [leadership(servers)] : []),
     ...nodes.map(({ name }) => membership(name)),
@@ -23,8 +29,7 @@ export function conditionsOf(servers, nodes, causes) {
   ])
 }
 
-/** @param {readonly Server[]} servers @returns {[string, Condition]} */
-function leadership(servers) {
+function leadership(servers: readonly Server[]): [string, Observation] {
   const leader = servers.find(({ leads }) => leads)
   return [
     'leader',
@@ -38,8 +43,7 @@ function leadership(servers) {
   ]
 }
 
-/** @param {string} name @returns {[string, Condition]} */
-function membership(name) {
+function membership(name: string): [string, Observation] {
   return [
     `member ${name}`,
     {
@@ -52,8 +56,7 @@ function membership(name) {
   ]
 }
 
-/** @param {Cause} cause @returns {[string, Condition]} */
-function failure(cause) {
+function failure(cause: Cause): [string, Observation] {
   const { kind, name, isSilent, state, checks } = cause
   return [
     `${kind} ${name}`,

@@ -1,0 +1,196 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import type { Check, Graph, KeyEdit, Node, ServiceSummary, Timeline, TrafficChange } from '../../ui/api.d.ts'
+import { causesOf } from '../../ui/catalog/causes.ts'
+import { clusterNodes } from '../../ui/catalog/cluster-nodes.ts'
+import { listedServices } from '../../ui/catalog/listed.ts'
+import { failingCallsByService } from '../../ui/catalog/needed-calls.ts'
+import { callsOf } from '../../ui/graph/calls.ts'
+import { eventsOf, textOf } from '../../ui/history/events.ts'
+import { incidentsOf } from '../../ui/incidents/incidents.ts'
+import { failureOf } from '../../ui/incidents/suspect.ts'
+
+interface Scene {
+  /** The minute at which a service or node began to fail. */
+  failed?: Record<string, number>
+  /** `web>db` is a call, and `web!db` one that `* => db` denies. */
+  calls?: string[]
+  /** Moves services to other hosts. The letter of a host is its zone. */
+  hosts?: Record<string, string>
+  keys?: Record<string, number>
+  intentions?: [minute: number, source: string, name: string, from: string, to: string][]
+}
+
+const homes = { api: 'a1', cart: 'b1', db: 'c1', mail: 'a2', web: 'b2' }
+const hostNames = ['a1', 'a2', 'a3', 'b1', 'b2', 'c1']
+const timeAt = (minute = 0) => new Date(minute * 60_000).toISOString()
+
+function analyse({ failed = {}, calls = [], hosts, keys = {}, intentions = [] }: Scene) {
+  const placed: Record<string, string> = { ...homes, ...hosts }
+  const since = (name: string) => failed[name] ?? failed[placed[name] ?? '']
+  const timelineOf = (ServiceName: string) =>
+    ({
+      ServiceName,
+      State: since(ServiceName) === undefined ? 'passing' : 'down',
+      StateSince: timeAt(since(ServiceName)),
+    }) as Timeline
+  const failing = Object.keys(failed).map((name) => {
+    const ServiceID = placed[name] ? name : ''
+    return {
+      Node: placed[name] ?? name,
+      CheckID: name,
+      ServiceID,
+      ServiceName: ServiceID,
+      Status: 'critical',
+    } as Check
+  })
+  const graph = {
+    Vertices: [...Object.keys(placed), 'typo'].map((Name) => ({
+      ID: `/${Name}`,
+      Name,
+      Kind: '',
+      State: placed[Name] ? timelineOf(Name).State : 'absent',
+    })),
+    Edges: calls.map((call) => {
+      const [from, to] = call.split(/[>!]/)
+      const denial = call.includes('!') && { Verdict: 'deny', Intention: { Source: '*', Destination: to } }
+      return { From: `/${from}`, To: `/${to}`, Evidence: ['upstream'], ...denial }
+    }),
+  } as Graph
+  const nodes = clusterNodes(
+    hostNames.map((Node) => ({ Node, Meta: { zone: Node[0] } }) as unknown as Node),
+    failing,
+    [],
+  )
+  const summaries = Object.entries(placed).map(
+    ([Name, host]) => ({ Name, Nodes: [host], InstanceCount: 1 }) as ServiceSummary,
+  )
+  const services = listedServices(summaries, Object.keys(placed).map(timelineOf), failing, {
+    failingCalls: failingCallsByService(graph),
+  })
+  const { events } = eventsOf(
+    {
+      keys: Object.entries(keys).map(([Key, minute]) => ({ Key, Time: timeAt(minute) }) as KeyEdit),
+      traffic: intentions.map(
+        ([minute, Source, Name, From, To]) =>
+          ({
+            Kind: 'intention',
+            Time: timeAt(minute),
+            Source,
+            Name,
+            From,
+            To,
+            Fields: [''],
+          }) as TrafficChange,
+      ),
+    },
+    100,
+  )
+  const failures = causesOf(nodes, services, failing, timelineOf)
+  return { failures, incidents: incidentsOf(failures, { nodes, services, calls: callsOf(graph), events }) }
+}
+
+test.each<[string, Scene, string[]]>([
+  [
+    'callers fold under what they call',
+    { failed: { api: 1, db: 2, mail: 1, web: 3 }, calls: ['web>api', 'api>db', 'cart>db'] },
+    ['failure db: api web / api web cart', 'failure mail:  / '],
+  ],
+  [
+    'an older failure is no victim',
+    { failed: { api: 1, db: 20 }, calls: ['api>db'] },
+    ['failure db:  / api', 'failure api:  / '],
+  ],
+  [
+    'nor is a much later one',
+    { failed: { api: 90, db: 20 }, calls: ['api>db'] },
+    ['failure db:  / api', 'failure api:  / '],
+  ],
+  [
+    'in a cycle, the first to fail is the cause',
+    { failed: { api: 2, db: 1 }, calls: ['api>db', 'db>api'] },
+    ['failure db: api / api'],
+  ],
+  [
+    'an upstream that never existed explains no failure',
+    { failed: { db: 1 }, calls: ['db>typo'] },
+    ['failure db:  / ', 'upstream typo:  / db'],
+  ],
+  [
+    'a host explains the callers of its service',
+    { failed: { c1: 1, api: 2 }, calls: ['api>db'] },
+    ['failure c1: api / api db'],
+  ],
+  ['a zone explains its nodes', { failed: { a1: 1, a2: 1, mail: 1 } }, ['zone a: mail a1 a2 / mail api']],
+  [
+    'but not those that failed hours apart',
+    { failed: { b1: 1, b2: 300 } },
+    ['failure b1:  / cart', 'failure b2:  / web'],
+  ],
+  [
+    'without calls, a shared host is blamed',
+    { failed: { api: 1, cart: 1, db: 1 }, hosts: { cart: 'a1', db: 'a1' } },
+    ['host a1: api cart db / api cart db'],
+  ],
+  [
+    'or a shared zone',
+    { failed: { api: 1, db: 1, mail: 1 }, hosts: { db: 'a3' } },
+    ['zone a: api db mail / api db mail'],
+  ],
+  [
+    'one intention is one incident',
+    { failed: { api: 6 }, calls: ['api!db', 'cart!db', 'web>api'], intentions: [[5, '*', 'db', '', 'deny']] },
+    ['intention db: api / api web cart'],
+  ],
+])('%s', (_, scene, expected) => {
+  const lines = analyse(scene).incidents.map(
+    ({ subject, name, victims, affected }) =>
+      `${subject.kind} ${name}: ${victims.map((each) => each.name).join(' ')} / ${affected.join(' ')}`,
+  )
+  expect(lines).toEqual(expected)
+})
+
+test.each([
+  [{ 'config/db/pool': 20, 'config/api.yaml': 25, motd: 29, 'db/later': 31 }, 'config/db/pool'],
+  [{ 'config/api.yaml': 25, motd: 29 }, 'config/api.yaml'],
+  [{ 'db/long-ago': 1, motd: 29 }, 'motd'],
+  [{ 'db/long-ago': 1 }, undefined],
+])('of %j, the change before is %s', (keys, expected) => {
+  const change = analyse({ failed: { db: 30 }, calls: ['api>db'], keys }).incidents[0]?.change
+  expect(change && textOf(change)).toBe(expected)
+})
+
+test('a denial begins when the intention that allowed the call is deleted', () => {
+  const { incidents } = analyse({
+    calls: ['api!db'],
+    intentions: [
+      [1, '*', 'db', '', 'deny'],
+      [7, 'api', 'db', 'allow', ''],
+      [9, 'web', 'db', 'allow', ''],
+    ],
+  })
+  expect(incidents[0]?.since).toBe(7 * 60_000)
+})
+
+test('every failure is in exactly one incident, and every failing call in at least one', () => {
+  const service = fc.constantFrom(...Object.keys(homes))
+  const host = fc.constantFrom(...hostNames)
+  const scenes = fc.record({
+    failed: fc.dictionary(fc.oneof(service, host), fc.nat(40)),
+    hosts: fc.dictionary(service, host),
+    calls: fc.array(fc.tuple(service, fc.constantFrom('>', '!'), service).map((parts) => parts.join(''))),
+  })
+  fc.assert(
+    fc.property(scenes, (scene) => {
+      const { failures, incidents } = analyse(scene)
+      const shown = incidents.flatMap((each) => [failureOf(each) ?? [], each.victims].flat())
+      expect(shown.map(({ name }) => name).sort()).toEqual(failures.map(({ name }) => name).sort())
+      const named = incidents.flatMap(({ name, affected }) => [name, ...affected])
+      for (const call of scene.calls) {
+        const [from, to = ''] = call.split(/[>!]/)
+        if (call.includes('!') || to in scene.failed) expect(named).toContain(from)
+      }
+    }),
+    { seed: 93, numRuns: 300 },
+  )
+})

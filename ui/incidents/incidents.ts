@@ -1,0 +1,88 @@
+/** Groups failures by their likely cause. Every failure is in exactly one incident. Pure. */
+import { takesNoTraffic, type Cause } from '../catalog/causes.ts'
+import type { ClusterNode } from '../catalog/cluster-nodes.ts'
+import type { Listed } from '../catalog/listed.ts'
+import type { Calls } from '../graph/calls.ts'
+import type { Event } from '../history/events.ts'
+import { isOutage } from '../parts/vocabulary.ts'
+import { explainByCalls } from './by-calls.ts'
+import { explainByLostNodes, explainBySharedPlace } from './by-place.ts'
+import { changeBefore } from './changes.ts'
+import { failureOf, rootOf, suspectOf, type Suspect } from './suspect.ts'
+
+export interface Incident extends Pick<Suspect, 'key' | 'name' | 'subject' | 'state' | 'since'> {
+  /** The other failures that the cause likely explains, worst first. */
+  readonly victims: readonly Cause[]
+  /** The services that fail, lose instances or have failing calls, except the cause. */
+  readonly affected: readonly string[]
+  /** Those of them that take no traffic. */
+  readonly down: readonly string[]
+  /** It is more than the failure of one service, or of one node with its instances. */
+  readonly hasSpread: boolean
+  readonly isOutage: boolean
+  /** What changed just before. */
+  readonly change: Event | undefined
+}
+
+export interface IncidentFacts {
+  readonly nodes: readonly ClusterNode[]
+  readonly services: readonly Listed[]
+  readonly calls?: Calls | undefined
+  /** Newest first. */
+  readonly events?: readonly Event[]
+}
+
+/** Outages come first, and among them those that have spread furthest. Otherwise the failures keep their order. */
+export function incidentsOf(
+  failures: readonly Cause[],
+  { nodes, services, calls, events = [] }: IncidentFacts,
+): Incident[] {
+  const own = failures.map(suspectOf)
+  // From the strongest evidence to the weakest.
+  const suspects = [
+    ...own,
+    ...explainByLostNodes(own, nodes),
+    ...(calls ? explainByCalls(own, calls, services, events) : []),
+    ...(own.length > 0 ? explainBySharedPlace(own, nodes, services) : []),
+  ]
+  const reach = ({ hasSpread, affected, victims, down }: Incident): number =>
+    hasSpread ? affected.length + victims.length : down.length
+  const hurts = ({ subject, victims }: Incident): boolean => subject.kind !== 'upstream' || victims.length > 0
+  return [...Map.groupBy(suspects, rootOf)]
+    .map(([root, tree]) => incidentOf(root, tree, events))
+    .sort(
+      (a, b) =>
+        Number(b.isOutage) - Number(a.isOutage) || Number(hurts(b)) - Number(hurts(a)) || reach(b) - reach(a),
+    )
+}
+
+function incidentOf(root: Suspect, tree: readonly Suspect[], events: readonly Event[]): Incident {
+  const { key, name, subject, state, since } = root
+  const failures = tree.flatMap((each) => failureOf(each) ?? [])
+  const victims = failures.filter((each) => each !== failureOf(root))
+  const callers = tree.flatMap((each) => [...each.callers])
+  const namesOf = (some: readonly Cause[], part: 'affected' | 'down'): string[] =>
+    [...some.flatMap(({ service }) => service ?? []), ...failures.flatMap((each) => each[part] ?? [])].map(
+      ({ Name }) => Name,
+    )
+  const down = new Set(namesOf(victims.filter(takesNoTraffic), 'down'))
+  const affected = new Set([...down, ...namesOf(victims, 'affected'), ...callers])
+  if (failureOf(root)?.service) affected.delete(name)
+  return {
+    key,
+    name,
+    subject,
+    state,
+    since,
+    victims,
+    affected: [...affected],
+    down: [...down],
+    hasSpread: victims.length > 0 || callers.length > 0,
+    isOutage: isOutage(state) || failures.some(takesNoTraffic),
+    // Only the incidents that are shown need it.
+    get change() {
+      if (subject.kind === 'intention') return subject.change
+      return since === undefined ? undefined : changeBefore(since, name, affected, events)
+    },
+  }
+}

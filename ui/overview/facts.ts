@@ -1,0 +1,57 @@
+/** Loads what the overview's verdict is based on. */
+import { useMemo } from 'preact/hooks'
+import { useNodes } from '../catalog/members.ts'
+import { useServiceHealth } from '../catalog/service-health.tsx'
+import { useCluster } from '../data/cluster.ts'
+import { lostAt } from '../data/connection.ts'
+import { useLive, type Live } from '../data/live.ts'
+import { request } from '../data/request.ts'
+import { callsOf } from '../graph/calls.ts'
+import { useFailingCalls } from '../graph/failing-calls.ts'
+import type { Event } from '../history/events.ts'
+import type { Timelines } from '../history/timelines.ts'
+import { mayOmit } from '../parts/visibility.tsx'
+import type { Facts } from './verdict.ts'
+import type { AllConditions } from './warnings.tsx'
+
+const hasFailed = ({ status, isUnanswered }: Live<unknown>): boolean => isUnanswered || status === 'failed'
+
+function gapOf(sources: readonly Live<unknown>[]): Facts['gap'] {
+  if (sources.some(hasFailed)) return 'failed'
+  return sources.some(({ status }) => status === 'pending') ? 'pending' : undefined
+}
+
+/** Returns the same object until a response changes, or the reason why there are no facts. */
+export function useFacts(
+  conditions: AllConditions,
+  ofNodes: Timelines,
+  events: readonly Event[],
+): Facts | 'loading' | 'unknown' | 'denied' {
+  const cluster = useCluster()
+  const leadersView = useLive(request('GET /v1/operator/raft/configuration', { query: { consistent: true } }))
+  const members = useNodes(true)
+  const health = useServiceHealth(members.failing, conditions.ofDatacenter)
+  const graph = useFailingCalls()
+  const sources = [cluster, ...health.sources, ...members.sources]
+  const current: Facts = {
+    cluster: cluster.value,
+    leadersView: leadersView.value,
+    nodes: members.nodes,
+    services: health.services,
+    failing: members.failing,
+    timelineOf: ofNodes.on,
+    conditions: conditions.ofDatacenter,
+    calls: graph.value && callsOf(graph.value),
+    events,
+    isOutdated: lostAt.value !== undefined || sources.some(hasFailed),
+    gap: gapOf([...sources, leadersView, conditions.source, ofNodes.source, graph]),
+    isPartial:
+      mayOmit(health.summaries, ...members.sources, conditions.source, graph) ||
+      conditions.source.status === 'denied',
+  }
+  const facts = useMemo(() => current, Object.values(current))
+  if (health.summaries.status === 'denied') return 'denied'
+  if (!(cluster.isLoaded || cluster.status === 'denied') || !members.isLoaded || !health.isLoaded)
+    return facts.isOutdated ? 'unknown' : 'loading'
+  return members.nodes.length === 0 && mayOmit(...members.sources) ? 'denied' : facts
+}

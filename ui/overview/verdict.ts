@@ -1,0 +1,124 @@
+/** Chooses the overview's headline. Pure, so the cluster simulator can check it. */
+import type { Check, RaftConfiguration, Timeline } from '../api.d.ts'
+import { alive, causesOf, type Cause } from '../catalog/causes.ts'
+import { isOfNotifications, needsAction, type ConditionGroup } from '../catalog/condition-groups.ts'
+import { incidentsOf, type Incident, type IncidentFacts } from '../incidents/incidents.ts'
+import { failureOf } from '../incidents/suspect.ts'
+
+export interface Server {
+  readonly name: string
+  readonly address: string
+  readonly leads: boolean
+  readonly voter: boolean
+  readonly up: boolean
+  /** The newest entry of its log; 0 or undefined if unknown. */
+  readonly index: number | undefined
+}
+
+export interface Facts extends IncidentFacts {
+  /** Undefined if the user may not see the servers. */
+  readonly cluster: RaftConfiguration | undefined
+  /** As reported by the leader, which knows the logs of the others. */
+  readonly leadersView?: RaftConfiguration | undefined
+  /** All checks that do not pass. */
+  readonly failing: readonly Check[]
+  readonly conditions: readonly ConditionGroup[]
+  readonly timelineOf?: (node: string) => Timeline | undefined
+  /** A request for nodes, services or servers has failed. */
+  readonly isOutdated?: boolean
+  /** A request that could reveal more trouble has no response. */
+  readonly gap?: 'pending' | 'failed' | undefined
+  /** The user may not see everything. */
+  readonly isPartial?: boolean
+}
+
+type Kind =
+  | 'unknown'
+  | 'no-leader'
+  | 'servers-down'
+  | 'failures'
+  | 'servers-in-trouble'
+  | 'health-outdated'
+  | 'agents-in-trouble'
+  | 'notifications'
+  | 'pending'
+  | 'visible-is-well'
+  | 'all-is-well'
+
+export interface Verdict {
+  readonly kind: Kind
+  readonly count: number
+  readonly state: 'passing' | 'starting' | 'warning' | 'critical'
+  readonly servers: readonly Server[]
+  readonly causes: readonly Cause[]
+  readonly incidents: readonly Incident[]
+}
+
+export function verdictOf(facts: Facts): Verdict {
+  const { nodes, services, failing, timelineOf = () => undefined } = facts
+  const servers = serversOf(facts)
+  const causes = causesOf(nodes, services, failing, timelineOf)
+  const incidents = incidentsOf(causes, facts)
+  const urgent = facts.conditions.filter(needsAction)
+  const { kind, count = 0 } = kindOf(facts, servers, incidents) ?? kindOfConditions(urgent) ?? calm(facts)
+  const isRed = kind === 'no-leader' || servers.some(isLost) || incidents.some(({ isOutage }) => isOutage)
+  const state =
+    kind === 'pending'
+      ? 'starting'
+      : kind.endsWith('is-well')
+        ? 'passing'
+        : isRed && kind !== 'unknown'
+          ? 'critical'
+          : 'warning'
+  return { kind, count, state, servers, causes, incidents }
+}
+
+const isLost = ({ voter, up }: Server) => voter && !up
+
+/** Only the loss of the leader takes priority over failing services. */
+function kindOf(
+  { cluster, isOutdated }: Facts,
+  servers: readonly Server[],
+  incidents: readonly Incident[],
+): { kind: Kind; count?: number } | undefined {
+  if (isOutdated) return { kind: 'unknown' }
+  if (cluster && !servers.some(({ leads }) => leads)) return { kind: 'no-leader' }
+  const count = servers.filter(isLost).length
+  const onlyServers = incidents.every(
+    (each) =>
+      !each.hasSpread && failureOf(each)?.kind === 'node' && servers.some(({ name }) => name === each.name),
+  )
+  if (count > 0 && onlyServers) return { kind: 'servers-down', count }
+  return incidents.length > 0 ? { kind: 'failures' } : undefined
+}
+
+function kindOfConditions(urgent: readonly ConditionGroup[]): { kind: Kind; count?: number } | undefined {
+  const ofAgents = urgent.filter((each) => !isOfNotifications(each))
+  const count = new Set(ofAgents.flatMap(({ servers }) => servers)).size
+  if (count > 0) return { kind: 'servers-in-trouble', count }
+  if (ofAgents.some(({ code }) => code === 'health-outdated')) return { kind: 'health-outdated' }
+  if (ofAgents.length === 0) return urgent.length > 0 ? { kind: 'notifications' } : undefined
+  // A row counts more nodes than it names.
+  const named = new Set(ofAgents.flatMap(({ nodes }) => nodes)).size
+  return { kind: 'agents-in-trouble', count: Math.max(named, ...ofAgents.map((each) => each.count)) }
+}
+
+function calm({ gap, isPartial }: Facts): { kind: Kind; count?: number } {
+  if (gap) return { kind: gap === 'failed' ? 'unknown' : 'pending' }
+  return { kind: isPartial ? 'visible-is-well' : 'all-is-well' }
+}
+
+/** Combines Raft and gossip. */
+function serversOf({ cluster, leadersView, nodes }: Facts): readonly Server[] {
+  const indexes = new Map(leadersView?.Servers.map(({ ID, LastIndex }) => [ID, LastIndex]))
+  const up = new Set(nodes.filter(({ state }) => state === alive).map(({ id }) => id))
+  const servers = (cluster?.Servers ?? []).map(({ ID, Node, Address, Leader, Voter }) => ({
+    name: Node,
+    address: Address,
+    leads: Leader,
+    voter: Voter,
+    up: up.has(ID),
+    index: indexes.get(ID),
+  }))
+  return servers.toSorted((a, b) => a.name.localeCompare(b.name, undefined, { numeric: true }))
+}
