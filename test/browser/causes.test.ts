@@ -3,9 +3,8 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
-import { incidents, registerCompany } from '../screenshots/incidents.ts'
+import { incidents, startCompany } from '../screenshots/incidents.ts'
 import { AgentProcess } from '../support/agent-process.ts'
-import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { pageForEachTest, served } from './browser-page.ts'
 
@@ -14,12 +13,7 @@ const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.mi
 const phone = { width: 360, height: 740 }
 let page: Page
 
-async function start() {
-  await agent.start()
-  await eventually('the history has begun', () => agent.get('/v1/health/history'))
-  await registerCompany(agent)
-}
-pageForEachTest({ ...served(agent), start }, (opened) => (page = opened))
+pageForEachTest({ ...served(agent), start: () => startCompany(agent) }, (opened) => (page = opened))
 
 test.each([
   ['zone', 'Zone eu-west-1b is down', '10 of its 10 nodes are critical', 'worker-29'],

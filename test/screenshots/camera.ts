@@ -2,6 +2,7 @@
 import type { Browser, BrowserContext, Page } from 'playwright-core'
 import { loadUiFiles, uiReply } from '../../src/api/http/ui-files.ts'
 import { managementToken } from './day.ts'
+import type { incidents } from './incidents.ts'
 
 export interface Shot {
   readonly file: string
@@ -13,6 +14,8 @@ export interface Shot {
   readonly steps?: readonly string[]
   /** By path, changes what the agent answers. */
   readonly answers?: Readonly<Record<string, (json: object) => object>>
+  /** Taken on an agent of its own, during this incident. */
+  readonly incident?: keyof typeof incidents
   readonly isAnonymous?: boolean
   readonly width?: number | undefined
   /** Without it, the whole page. */
@@ -20,6 +23,7 @@ export interface Shot {
 }
 
 export const lookWords = ['light', 'dark', 'en', 'zh', 'desktop', 'phone']
+const files = await loadUiFiles()
 const quietMs = 1_200
 const loadMsMax = 20_000
 
@@ -31,7 +35,6 @@ async function contextFor(browser: Browser, shot: Shot): Promise<BrowserContext>
     viewport: { width, height },
     reducedMotion: 'reduce',
   })
-  const files = await loadUiFiles()
   await context.route(
     ({ pathname }) => pathname.startsWith('/ui/'),
     (route) => {

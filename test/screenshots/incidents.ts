@@ -1,5 +1,6 @@
 /** 150 services with sidecars on 30 nodes in three zones, and three incidents that can happen to them. */
 import type { AgentProcess } from '../support/agent-process.ts'
+import { eventually } from '../support/eventually.ts'
 
 const teams =
   'account billing cart catalog checkout delivery fraud identity inventory orders payment pricing reviews search support'.split(
@@ -57,7 +58,9 @@ async function apply(agent: AgentProcess, operations: readonly object[]): Promis
   for (let at = 0; at < operations.length; at += 64) await agent.put('/v1/txn', operations.slice(at, at + 64))
 }
 
-export async function registerCompany(agent: AgentProcess): Promise<void> {
+export async function startCompany(agent: AgentProcess): Promise<void> {
+  await agent.start()
+  await eventually('the history has begun', () => agent.get('/v1/health/history'))
   await apply(agent, [
     ...nodes.flatMap((Node) => [{ Node: { Verb: 'set', Node } }, checkOf(Node.Node, '')]),
     ...instances.flatMap(({ Node, name, team, upstreams }) => {

@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { startBrowser } from '../browser/chromium.ts'
+import { AgentProcess } from '../support/agent-process.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { lookWords, take, type Shot } from './camera.ts'
 import { managementToken } from './day.ts'
+import { incidents, startCompany } from './incidents.ts'
 import { largeGraph } from './large-graph.ts'
 import { Servers } from './servers.ts'
 
@@ -27,6 +29,9 @@ const conditions = [
 
 const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   overview: { path: '' },
+  'lost-zone': { path: '', incident: 'zone', height: 800 },
+  'failed-database': { path: '', incident: 'database', height: 800 },
+  'wrong-intention': { path: '', incident: 'intention', height: 800 },
   condition: { path: '', answers: { '/v1/internal/conditions': () => conditions }, height: 600 },
   timeline: { path: 'timeline' },
   services: { path: 'services' },
@@ -54,6 +59,7 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
 /** The files of docs/pictures/. */
 const pictures: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   'web-ui': { path: '', height: 900 },
+  incident: { path: '', incident: 'database', height: 680 },
   graph: { path: 'graph?show=trouble', height: 800 },
   'graph-groups': { path: 'graph?show=all', answers: { [graphPath]: () => largeGraph(true) }, height: 800 },
   timeline: { path: 'timeline?range=1', height: 872 },
@@ -149,8 +155,29 @@ function serve(host: string): Promise<never> {
   return new Promise(() => {})
 }
 
-const shots = chosenShots()
+async function takeIncidents(shots: readonly Shot[]): Promise<void> {
+  for (const [name, begin] of Object.entries(incidents)) {
+    const own = shots.filter(({ incident }) => incident === name)
+    if (own.length === 0) continue
+    const agent = new AgentProcess(`${await claimNet()}.1`, 'server-1', ['-dev'])
+    try {
+      await startCompany(agent)
+      await begin(agent)
+      await takeAll(agent.host, own)
+    } finally {
+      await agent.kill()
+    }
+  }
+}
+
+async function takeChosen(): Promise<void> {
+  const shots = chosenShots()
+  const usual = shots.filter(({ incident }) => !incident)
+  if (options.agent) await takeAll(options.agent, usual)
+  else if (usual.length > 0) await withServers((host) => takeAll(host, usual))
+  await takeIncidents(shots)
+}
+
 if (options.help) console.log(usage)
-else if (options.agent) await takeAll(options.agent, shots)
-else await withServers(options.serve ? serve : (host) => takeAll(host, shots))
+else await (options.serve ? withServers(serve) : takeChosen())
 process.exit()
