@@ -64,8 +64,9 @@ function groupOf(code: string, rows: readonly Condition[]): ConditionGroup {
     const messages = [{ node: undefined, text: fullest?.Message ?? '' }]
     return { code, severity, nodes, count: nodes.length, servers: [], messages }
   }
-  const nodes = [...new Set(rows.flatMap(({ Node, Nodes = [Node] }) => Nodes))]
-  const unnamed = rows.reduce((sum, { Node, Nodes = [Node], Count = 1 }) => sum + Count - Nodes.length, 0)
+  // Older servers send a row for each node.
+  const nodes = [...new Set(rows.flatMap(({ Node, Nodes }) => Nodes ?? [Node]))]
+  const unnamed = rows.reduce((sum, { Nodes, Count }) => sum + (Count ?? 1) - (Nodes?.length ?? 1), 0)
   const servers = rows.filter(({ Role }) => Role !== 'client').map(({ Node }) => Node)
   const messages = rows.map(({ Node, Message }) => ({ node: Node, text: Message }))
   return { code, severity, nodes, count: nodes.length + unnamed, servers, messages }

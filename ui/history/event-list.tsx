@@ -161,8 +161,8 @@ const kindTexts = {
   steady: 'stoppedFlapping',
 } as const
 
-function textOfChange({ Kind, From, To, Status, Cause = '' }: HealthChange) {
-  if (Kind === 'deregistration') return endingTexts[Cause]
+function textOfChange({ Kind, From, To, Status, Cause }: HealthChange) {
+  if (Kind === 'deregistration') return endingTexts[Cause ?? '']
   if (Kind === 'maintenance') return To === 'maintenance' ? 'maintenanceBegan' : 'maintenanceEnded'
   if (Kind !== 'check' && Kind !== 'node') return kindTexts[Kind]
   if (To === '') return 'checkRemoved'

@@ -113,9 +113,9 @@ const isNewCheck = ({ Kind, From, To }: HealthChange): boolean =>
   Kind === 'check' && From === '' && To === 'starting'
 
 /** The state that a change is marked with. Undefined if it is neither good nor bad. */
-export function stateOfChange({ Kind, To, Cause = '' }: HealthChange): State | undefined {
+export function stateOfChange({ Kind, To, Cause }: HealthChange): State | undefined {
   if (Kind === 'gone' || Kind === 'flapping') return Kind
-  if (Kind === 'deregistration') return Cause === '' || Cause === 'stopped' ? undefined : 'critical'
+  if (Kind === 'deregistration') return !Cause || Cause === 'stopped' ? undefined : 'critical'
   if (Kind === 'maintenance') return To === 'maintenance' ? To : undefined
   return ((Kind === 'check' || Kind === 'node') && To) || undefined
 }
@@ -160,7 +160,7 @@ function likenessOf(event: Event): string {
     return isAlone ? event.id : [Kind, Action, Name, Fields, From, To, Reason, Author?.AccessorID].join('\n')
   }
   if (event.kind === 'keys') return `key ${event.edit.Kind} ${event.edit.Author?.AccessorID}`
-  const { Kind, ServiceName, ServiceID, To, From, Cause = '' } = event.change
+  const { Kind, ServiceName, ServiceID, To, From, Cause } = event.change
   if (Kind.endsWith('registration') && !stateOfChange(event.change))
     return `${Kind} ${Cause} ${ServiceID === ''}`
   const isFirst = From === '' || From === 'starting'
