@@ -93,7 +93,7 @@ test('the keyboard follows calls, and reaches the same facts', async () => {
   expect(libraries).toHaveLength(1)
   await page.keyboard.press('Tab')
   await shows(':focus b', ['orders'])
-  await page.getByRole('button', { name: /^web calls fail/i }).focus()
+  await page.getByRole('button', { name: /^web Its calls fail/ }).focus()
   await page.keyboard.press('ArrowRight')
   expect(await page.locator(':focus').getAttribute('aria-label')).toBe(
     'checkout down · 0/1, callers: 1, upstreams: 2, calls to orders fail',
@@ -102,7 +102,7 @@ test('the keyboard follows calls, and reaches the same facts', async () => {
   await shows('.panel .link', [
     /^orders down · 0\/1 upstream Allowed Explain/,
     /^cart passing/,
-    /^web calls fail/i,
+    /^web Its calls fail/,
   ])
   await button('Only its calls').press('Enter')
   await shows('.vertex b', ['cart', 'checkout', 'orders', 'web'])
