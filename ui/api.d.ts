@@ -3020,6 +3020,8 @@ export interface Endpoints {
     query: {
       /** Only this service's callers and dependencies. */
       service?: string
+      /** With `service`, also the calls of its callers that are denied or lead to a service that is not passing. */
+      'caller-failures'?: true
       /** Only denied calls, and those from and to services that are not passing. Consumers may be up to five minutes old. */
       failing?: true
       dc?: string

@@ -33,7 +33,10 @@ export function useServiceData(name: string): ServiceData {
   const selection = { path: { service: name }, query: { 'protect-status': 'critical' } } as const
   const instances = useLive(request('GET /v1/health/service/{service}', selection))
   const proxies = useOptional(request('GET /v1/health/connect/{service}', selection), 3_000)
-  const graph = useOptional(request('GET /v1/internal/ui/graph', { query: { service: name } }), 3_000)
+  const graph = useOptional(
+    request('GET /v1/internal/ui/graph', { query: { service: name, 'caller-failures': true } }),
+    3_000,
+  )
   const found = instances.value ?? []
   const sidecars = proxies.value?.filter(isSidecar) ?? []
   const names = [...new Set(sidecars.map(({ Service }) => Service.Service))].slice(0, proxyNamesMax)

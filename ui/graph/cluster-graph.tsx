@@ -190,7 +190,12 @@ function whyEmpty(calls: Calls, { matches, onlyProblems }: SceneOptions): Compon
 
 /** The open group stays when one of its services is selected. */
 function openBox({ ID, Kind, Group, Members }: Vertex, { group, part }: Scene): void {
-  if (!Members) return setView({ group: group?.key ?? '', service: inUrl(ID) })
+  if (!Members) {
+    setView({ group: group?.key ?? '', service: inUrl(ID) })
+    // On a phone, the panel is below the picture.
+    requestAnimationFrame(() => document.getElementById('selected')?.scrollIntoView({ block: 'nearest' }))
+    return
+  }
   // The box that has the focus goes away.
   document.querySelector('h1')?.focus()
   if (Kind === 'rest') return setView({ as: 'list' })

@@ -24,6 +24,7 @@ export interface Task {
 }
 
 export interface Layout extends Size {
+  readonly boxWidth: number
   /** The centres of the boxes. */
   readonly places: Map<string, Point>
   readonly bends: Map<string, Point[]>

@@ -26,6 +26,7 @@ function layOut({ ids, pairs, size }: Task): Layout {
   return {
     width: graph.graph().width,
     height: graph.graph().height,
+    boxWidth: size.width,
     places: new Map(ids.map((id) => [id, pointOf(graph.node(numberOf(id)))])),
     bends: new Map(
       pairs.map(([from, to]) => [

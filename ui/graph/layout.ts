@@ -12,7 +12,7 @@ export const size: Task['size'] =
     ? { width: 156, height: 52, gap: 44, isNarrow: true }
     : { width: 184, height: 52, gap: 84, isNarrow: false }
 /** Between the columns of a picture that must fit the window. */
-const tightGap = 48
+const fittingGap = { deep: 48, flat: 160 }
 /** Columns that need more room would be unreadable once they fit the window. A ring takes their place. */
 const fittingMax: Size = { width: 1_400, height: 860 }
 const cachedMax = 8
@@ -29,13 +29,17 @@ export function useLayout(
   const task: Task = {
     ids: ordered.map(({ ID }) => ID),
     pairs: edges.map(({ From, To }) => [From, To]),
-    size: mustFit ? { ...size, gap: tightGap } : size,
+    size: mustFit ? { ...size, gap: hasChain(edges) ? fittingGap.deep : fittingGap.flat } : size,
   }
   const columns = useColumns(isRing ? undefined : task)
   const isTooLarge =
     typeof columns === 'object' && (columns.width > fittingMax.width || columns.height > fittingMax.height)
   return isRing || (mustFit && isTooLarge) ? ringLayout(task) : columns
 }
+
+/** Whether more than two columns are needed. */
+const hasChain = (edges: readonly Edge[]): boolean =>
+  edges.some(({ To }) => edges.some(({ From }) => From === To))
 
 function useColumns(task: Task | undefined): Layout | 'failed' | undefined {
   const key = task ? JSON.stringify(task) : ''
@@ -71,7 +75,7 @@ function useColumns(task: Task | undefined): Layout | 'failed' | undefined {
 /** Lines run straight through columns and curve between them. `middle` is the midpoint of the last curve. */
 export function lineOf({ places, bends, ports }: Layout, { From, To }: Edge) {
   const [start, finish] = [ports?.get(From), ports?.get(To)]
-  if (start && finish) return chord(start, finish, size.isNarrow ? 160 : 240)
+  if (start && finish) return chord(start, finish, size.isNarrow ? 120 : 240)
   const [from, to, between] = [places.get(From), places.get(To), bends.get(`${From}\n${To}`)]
   if (!from || !to || !between) return undefined
   const way = Math.sign(to.x - from.x) || 1

@@ -47,7 +47,7 @@ function Frame(props: PictureProps): ComponentChildren {
     <div
       class="graph"
       role="group"
-      style={{ '--vertex': `${size.width}px` }}
+      style={{ '--vertex': `${shown.current?.layout.boxWidth ?? size.width}px` }}
       aria-label={say('graphOfCalls')}
       aria-describedby="graph-keys"
       aria-busy={!layout}
@@ -93,7 +93,7 @@ function Drawing(props: PictureProps & { layout: Layout }): ComponentChildren {
         calls={calls}
         vertex={vertex}
         label={labels.get(nameOf(vertex))}
-        place={layout.places.get(vertex.ID)}
+        layout={layout}
         target={props.targetOf(vertex)}
         isSelected={vertex.ID === selected}
         isNear={near.has(vertex.ID)}
@@ -129,7 +129,7 @@ interface BoxProps {
   readonly calls: Calls
   readonly vertex: Vertex
   readonly label: string | undefined
-  readonly place: Point | undefined
+  readonly layout: Layout
   readonly target: string | (() => void)
   readonly isSelected: boolean
   readonly isNear: boolean
@@ -139,10 +139,11 @@ interface BoxProps {
 }
 
 function Box(props: BoxProps): ComponentChildren {
-  const { calls, vertex, label = nameOf(vertex), place = { x: 0, y: 0 }, target, onPoint } = props
+  const { calls, vertex, label = nameOf(vertex), layout, target, onPoint } = props
+  const place = layout.places.get(vertex.ID) ?? { x: 0, y: 0 }
   const attributes = {
     class: classes('vertex', `${calls.lookOf(vertex)}-vertex`, vertex.Kind, props.isNear && 'near'),
-    style: { '--x': `${place.x - size.width / 2}px`, '--y': `${place.y - size.height / 2}px` },
+    style: { '--x': `${place.x - layout.boxWidth / 2}px`, '--y': `${place.y - size.height / 2}px` },
     'data-id': vertex.ID,
     'aria-label': descriptionOf(calls, vertex),
     'aria-current': props.isSelected || undefined,

@@ -10,7 +10,8 @@ const spacePx = 14
 /** Between a column and the first line of a row. */
 const clearancePx = 36
 const rowGapPx = 8
-const arcsPx = 148
+const columnPx = 196
+const arcsPx = 108
 const sizeMin = { width: 1_000, height: 520 }
 
 /** Groups that mostly make calls are on the left, and groups that mostly receive calls are on the right. */
@@ -26,7 +27,14 @@ export function ringLayout({ ids, pairs, size }: Task): Layout {
   const inset = { x: marginPx + size.width + clearancePx, y: corner.y + (perRow && size.height + spacePx) }
   const width = Math.max(sizeMin.width, 2 * inset.x + (perRow - 1) * (size.width + spacePx))
   const height = Math.max(sizeMin.height, 2 * inset.y + (perColumn - 1) * (size.height + spacePx))
-  const layout: Layout = { width, height, places: new Map(), bends: new Map(), ports: new Map() }
+  const layout: Layout = {
+    width,
+    height,
+    boxWidth: size.width,
+    places: new Map(),
+    bends: new Map(),
+    ports: new Map(),
+  }
   const fill = (side: readonly string[], inward: Point, placeAt: (share: number) => Point) =>
     side.toSorted().forEach((id, at) => {
       const { x, y } = placeAt(side.length === 1 ? 0.5 : at / (side.length - 1))
@@ -34,7 +42,8 @@ export function ringLayout({ ids, pairs, size }: Task): Layout {
       const edge = { x: x + (inward.x * size.width) / 2, y: y + (inward.y * size.height) / 2 }
       layout.ports?.set(id, { at: edge, inward })
     })
-  const across = (share: number) => Math.round(inset.x + share * (width - 2 * inset.x))
+  const rowPx = (perRow - 1) * (size.width + spacePx)
+  const across = (share: number) => Math.round(width / 2 + (share - 0.5) * rowPx)
   const down = (share: number) => Math.round(inset.y + share * (height - 2 * inset.y))
   fill(left, { x: 1, y: 0 }, (share) => ({ x: corner.x, y: down(share) }))
   fill(rest, { x: -1, y: 0 }, (share) => ({ x: width - corner.x, y: down(share) }))
@@ -44,10 +53,12 @@ export function ringLayout({ ids, pairs, size }: Task): Layout {
 }
 
 /** On a phone, the boxes stand in one column, and the lines are arcs beside it. */
-function columnLayout(ids: readonly string[], { width, height }: Size): Layout {
+function columnLayout(ids: readonly string[], { height }: Size): Layout {
+  const width = columnPx
   const yOf = (at: number) => marginPx + at * (height + rowGapPx) + height / 2
   return {
     width: width + arcsPx,
+    boxWidth: width,
     height: yOf(ids.length - 1) + height / 2 + marginPx,
     places: new Map(ids.map((id, at) => [id, { x: rowGapPx + width / 2, y: yOf(at) }])),
     bends: new Map(),

@@ -160,7 +160,10 @@ function merged(calls: Calls, edges: readonly Edge[], boxAt: (edge: Edge, end: E
 function foldedToFit(calls: Calls, edges: readonly Edge[]) {
   const callers = new Set(edges.map(({ From }) => From))
   const isTroubled = ({ From }: Edge) => calls.isUnhealthy(calls.vertex(From))
-  const share = Math.floor(rowsMax / new Set(edges.map(({ To }) => To)).size) - 1
+  const share = Math.min(
+    callersMax.overview,
+    Math.floor(rowsMax / new Set(edges.map(({ To }) => To)).size) - 1,
+  )
   return folded(calls, edges, (into) =>
     callers.size <= rowsMax ? Infinity : Math.max(share, into.filter(isTroubled).length),
   )

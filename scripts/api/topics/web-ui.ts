@@ -195,6 +195,9 @@ export const webUi: Topic = {
       read: 'modes',
       parameters: {
         'service?': "Only this service's callers and dependencies.",
+        'caller-failures?': present(
+          'With `service`, also the calls of its callers that are denied or lead to a service that is not passing.',
+        ),
         'failing?': present(
           'Only denied calls, and those from and to services that are not passing. Consumers may be up to five minutes old.',
         ),

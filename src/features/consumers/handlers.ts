@@ -93,6 +93,7 @@ async function graphReply(context: ConsumersContext, call: Call, readers: Collec
       intentionPolicy: context.intentionPolicy?.() ?? context.defaultPolicy,
       readers: readers.consumers,
       around: query.first('service'),
+      withCallerFailures: query.has('caller-failures'),
       onlyFailing: query.has('failing'),
     }),
   )

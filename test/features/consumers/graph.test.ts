@@ -302,7 +302,7 @@ test('the failing calls are served alone, and with the callers of a service', as
   })
   const failing = ['web db upstream allow', 'web mail upstream deny']
   expect(await edges({ intentionPolicy: 'allow', onlyFailing: true })).toEqual(failing)
-  expect(await edges({ intentionPolicy: 'allow', around: 'cache' })).toEqual([
+  expect(await edges({ intentionPolicy: 'allow', around: 'cache', withCallerFailures: true })).toEqual([
     'web cache upstream allow',
     ...failing,
   ])

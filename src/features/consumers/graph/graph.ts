@@ -13,6 +13,8 @@ export interface GraphView extends MeshView {
   readonly readers: readonly Consumer[]
   /** Limits the graph to this service's callers and all of its dependencies. */
   readonly around: string | undefined
+  /** With `around`, adds the other calls of its callers that may fail, on which the state of those callers depends. */
+  readonly withCallerFailures?: boolean
   /** Limits the graph to denied calls, and to the calls from and to services that are not passing. */
   readonly onlyFailing?: boolean
 }
@@ -127,7 +129,7 @@ class Builder {
   }
 
   *graph(): Steps<Graph> {
-    const { around, onlyFailing } = this.#view
+    const { around, onlyFailing, withCallerFailures } = this.#view
     const all: Collected[] = []
     for (const edges of this.#into.values()) {
       for (const edge of edges.values()) all.push(edge)
@@ -135,7 +137,9 @@ class Builder {
     }
     const mayFail = ({ to, decision }: Collected): boolean =>
       decision?.Verdict === 'deny' || isImpaired(this.#vertices.get(to))
-    const near = around ? yield* edgesAround(idOf(around), all, mayFail) : all
+    const near = around
+      ? yield* edgesAround(idOf(around), all, withCallerFailures ? mayFail : () => false)
+      : all
     const wanted = onlyFailing
       ? near.filter((edge) => mayFail(edge) || isImpaired(this.#vertices.get(edge.from)))
       : near
@@ -193,7 +197,7 @@ function isImpaired(vertex: Vertex | undefined): boolean {
 function* edgesAround(
   id: string,
   all: readonly Collected[],
-  mayFail: (edge: Collected) => boolean,
+  isAddedForCaller: (edge: Collected) => boolean,
 ): Steps<readonly Collected[]> {
   const out = Map.groupBy(all, ({ from }) => from)
   const found = new Set([...(out.get(id) ?? []), ...all.filter(({ to }) => to === id)])
@@ -206,9 +210,8 @@ function* edgesAround(
     }
     yield
   }
-  // The state of a caller depends on its other calls too.
   const ofCallers = all.flatMap(({ from, to }) => (to === id ? (out.get(from) ?? []) : []))
-  return [...new Set([...found, ...ofCallers.filter(mayFail)])]
+  return [...new Set([...found, ...ofCallers.filter(isAddedForCaller)])]
 }
 
 function edgeJson({ from, to, evidence, through, decision }: Collected): Edge {
