@@ -30,7 +30,9 @@ export function Headline({ verdict }: { verdict: Verdict }): ComponentChildren {
         <StateMark state={state} />
         <span>{kind === 'failures' ? inNeed(verdict) : say(titles[kind], { count })}</span>
       </h1>
-      {kind === 'failures' && first?.hasSpread && <p class="reach">{reachOf(first, incidents.length - 1)}</p>}
+      {kind === 'failures' && first?.hasSpread && (
+        <p class="impact">{reachOf(first, incidents.length - 1)}</p>
+      )}
       <p>{kind !== 'unknown' && outlook(servers)}</p>
     </header>
   )

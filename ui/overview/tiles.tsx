@@ -23,7 +23,10 @@ export function Tiles({
 }): ComponentChildren {
   const count = services.reduce((sum, { InstanceCount }) => sum + InstanceCount, 0)
   const outdated = outdatedNodes(conditions)
-  const ofServices = services.map(({ verdict }) => ({ state: verdict.state, caveat: caveatOf(verdict) }))
+  const ofServices = services.map(({ verdict }) => ({
+    state: verdict.state,
+    caveat: verdict.basis === 'calls' ? say('withFailingCalls') : caveatOf(verdict),
+  }))
   const ofNodes = nodes.map((node): Counted => {
     const state = stateOfNode(node, timelineOf?.(node.name))
     return isInDoubt(state, outdated.has(node.name))

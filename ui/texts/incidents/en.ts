@@ -6,6 +6,7 @@ export const texts = {
   callsToAreDenied: 'Calls to {name} are denied',
   intentionDeniesTo: 'An intention denies calls to {name}',
   intentionDeniesFromTo: 'An intention denies calls from {source} to {name}',
+  withFailingCalls: 'with failing calls',
   kindZone: 'Zone',
   kindIntention: 'Intention',
   likelyCause: 'Likely cause',

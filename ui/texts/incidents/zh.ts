@@ -9,6 +9,7 @@ export const texts: Translation<typeof english> = {
   callsToAreDenied: '对 {name} 的调用被拒绝',
   intentionDeniesTo: '调用规则拒绝了对 {name} 的调用',
   intentionDeniesFromTo: '调用规则拒绝了 {source} 对 {name} 的调用',
+  withFailingCalls: '调用失败',
   kindZone: '可用区',
   kindIntention: '调用规则',
   likelyCause: '可能的根因',
