@@ -1,8 +1,18 @@
-// @ts-nocheck
-import type { FunctionComponent } from 'preact'
-import { legacy } from '../parts/legacy.js'
-import { accessView } from './views.js'
+import type { ComponentChildren } from 'preact'
+import { useLayoutEffect, useState } from 'preact/hooks'
+import { hasAccessControl, selfWhenKnown } from '../parts/self.ts'
+import { AccessHome } from './home.tsx'
+import { isKindName } from './kinds.ts'
+import { RecordList } from './list.tsx'
+import { RecordView } from './record.tsx'
 
-export const AccessView: FunctionComponent<{ rest: readonly string[] }> = legacy((page, props) =>
-  accessView(page, props.rest),
-)
+/** `rest` is the path below `access`. */
+export function AccessView({ rest: [kind = '', id = ''] }: { rest: readonly string[] }): ComponentChildren {
+  // The lists wait for the agent, because it would return 401 if ACLs are disabled.
+  const [isReady, setIsReady] = useState(false)
+  useLayoutEffect(() => void selfWhenKnown().then(() => setIsReady(true)), [])
+  if (!isKindName(kind) || hasAccessControl() === false) return <AccessHome />
+  if (!isReady) return undefined
+  if (id === '') return <RecordList kind={kind} />
+  return <RecordView kind={kind} id={id === 'new' ? '' : decodeURIComponent(id)} />
+}
