@@ -2,13 +2,20 @@
  * Writes the keys of an import. This may take several requests, so the agent first validates each in a dry run that cannot succeed. After
  * that, only an outage or a concurrent write can interrupt the import.
  */
+import { Conflict, send } from '../data/client.ts'
+import { request } from '../data/request.ts'
 import { stringifyWithFlags } from '../parts/exact-flags.ts'
-import { say } from '../parts/language.js'
-import { Conflict, change, send } from '../parts/live.js'
-import { keyPath } from './drafts.js'
-import { bytesOf } from './value.js'
+import { say } from '../parts/language.tsx'
+import { bytesOf } from './value.tsx'
 
-/** @typedef {{ Key: string, Flags: string, Value: string, Index: number, Expire?: string }} Write replaces only the version with this index */
+export interface Write {
+  readonly Key: string
+  readonly Flags: string
+  readonly Value: string
+  /** It replaces only the version with this index. */
+  readonly Index: number
+  readonly Expire?: string
+}
 
 /** What one transaction may contain. */
 const operationsMax = 127
@@ -16,8 +23,7 @@ const bytesMax = 400_000
 /** No key has this version. */
 const impossibleIndex = Number.MAX_SAFE_INTEGER
 
-/** @param {readonly Write[]} writes */
-export async function writeAll(writes) {
+export async function writeAll(writes: readonly Write[]): Promise<void> {
   const batches = batchesOf(writes)
   let count = 0
   try {
@@ -33,13 +39,12 @@ export async function writeAll(writes) {
   }
 }
 
-/** A transaction cannot set an expiry, so such a write fits into none. @param {Write} write */
-const sizeOf = (write) => (write.Expire === undefined ? new Blob([JSON.stringify(write)]).size : Infinity)
+/** A transaction cannot set an expiry, so such a write fits into none. */
+const sizeOf = (write: Write): number =>
+  write.Expire === undefined ? new Blob([JSON.stringify(write)]).size : Infinity
 
-/** @param {readonly Write[]} writes */
-function batchesOf(writes) {
-  /** @type {Write[][]} */
-  const batches = []
+function batchesOf(writes: readonly Write[]): Write[][] {
+  const batches: Write[][] = []
   let bytes = Infinity
   for (const each of writes) {
     const size = sizeOf(each)
@@ -53,34 +58,32 @@ function batchesOf(writes) {
   return batches
 }
 
-/** @param {readonly Write[]} batch @param {{ isTrial: boolean }} mode */
-async function write(batch, { isTrial }) {
+async function write(batch: readonly Write[], { isTrial }: { isTrial: boolean }): Promise<void> {
   const [first] = batch
   if (!first) return
   if (sizeOf(first) > bytesMax) return writeAlone(first, isTrial)
   const guard = isTrial ? [{ Verb: 'check-index', Key: first.Key, Index: impossibleIndex }] : []
   const operations = [...batch.map((each) => ({ Verb: 'cas', ...each })), ...guard]
   try {
-    await send('PUT', '/v1/txn', stringifyWithFlags(operations.map((KV) => ({ KV }))))
+    await send(request('PUT /v1/txn', { rawBody: stringifyWithFlags(operations.map((KV) => ({ KV }))) }))
   } catch (error) {
     if (!(error instanceof Conflict)) throw error
-    /** @type {{ Errors: { OpIndex: number, What: string }[] }} */
-    const { Errors: errors } = JSON.parse(error.answer)
+    const { Errors: errors }: { Errors: { OpIndex: number; What: string }[] } = JSON.parse(error.answer)
     for (const { OpIndex, What } of errors) if (batch[OpIndex]) throw refusal(batch[OpIndex], What)
     if (!isTrial) throw error
   }
 }
 
-/** In Base64, the largest values do not fit into a transaction. @param {Write} large @param {boolean} isTrial */
-async function writeAlone(large, isTrial) {
-  const expiry = large.Expire === undefined ? '' : `&expire=${encodeURIComponent(large.Expire)}`
-  const path = `${keyPath(large.Key)}?flags=${large.Flags}&cas=${isTrial ? impossibleIndex : large.Index}${expiry}`
-  const isWritten = await change('PUT', path, bytesOf(large)).catch((/** @type {Error} */ error) => {
+/** In Base64, the largest values do not fit into a transaction. */
+async function writeAlone(large: Write, isTrial: boolean): Promise<void> {
+  const query = { flags: large.Flags, cas: isTrial ? impossibleIndex : large.Index, expire: large.Expire }
+  const put = request('PUT /v1/kv/{key}', { path: { key: large.Key }, query, rawBody: bytesOf(large) })
+  const isWritten = await send(put).catch((error: Error) => {
     error.message = say('isNow', { name: large.Key, state: error.message })
     throw error
   })
   if (!isWritten && !isTrial) throw new Error(say('importOvertaken', { key: large.Key }))
 }
 
-/** @param {Write} write @param {string} reason */
-const refusal = ({ Key: key }, reason) => new Error(say('importRefused', { key, reason }))
+const refusal = ({ Key: key }: Write, reason: string): Error =>
+  new Error(say('importRefused', { key, reason }))

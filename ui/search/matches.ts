@@ -3,17 +3,16 @@
 /**
  * All words must occur in the text. Equal names come first, then those whose last part begins with the search, then those
  * that contain it. Otherwise the order stays.
- *
- * @template {{ name: string, text: string }} Item `name` and `text` are in lower case
- * @param {readonly Item[]} items
- * @param {string} search
- * @param {number} most
+ * @param items with `name` and `text` in lower case
  */
-export function bestMatches(items, search, most) {
+export function bestMatches<Item extends { name: string; text: string }>(
+  items: readonly Item[],
+  search: string,
+  most: number,
+): { best: Item[]; count: number } {
   const phrase = search.trim().toLowerCase()
   const words = phrase.split(/\s+/)
-  /** @type {Item[][]} */
-  const ranks = [[], [], [], []]
+  const ranks: Item[][] = [[], [], [], []]
   let count = 0
   for (const item of items) {
     const { name, text } = item

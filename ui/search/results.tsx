@@ -1,0 +1,186 @@
+/** What the global search finds. It loads the names of services, nodes and keys once, and searches them in the page. The agent searches the instances. */
+import type { ComponentChildren } from 'preact'
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
+import type { ServiceSummary } from '../api.d.ts'
+import { listedServices } from '../catalog/listed.ts'
+import { fetchApi } from '../data/client.ts'
+import { request, type ApiRequest } from '../data/request.ts'
+import { keyLink, nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.ts'
+import { say, sentence, verbatim } from '../parts/language.tsx'
+import { StateMark } from '../parts/states.tsx'
+import { bestMatches } from './matches.ts'
+
+interface Option {
+  readonly href: string
+  readonly content: ComponentChildren
+}
+
+export interface ResultGroup {
+  readonly title: keyof typeof views
+  readonly status: 'pending' | 'ok' | 'failed'
+  readonly count: number
+  readonly options: readonly Option[]
+}
+
+/** The lists with all matches. */
+const views = { services: 'services', nodes: 'nodes', keys: 'kv', instances: 'services' }
+const optionsMax = 6
+/** Time without typing before the agent searches. */
+const typingMs = 200
+const instanceLettersMin = 3
+
+/** Instances come last, because they arrive last and must not move the user's selection. */
+export const useResults = (search: string): readonly ResultGroup[] => [
+  useNames('services', loadServices, search),
+  useNames('nodes', loadNodes, search),
+  useNames('keys', loadKeys, search),
+  useInstances(search),
+]
+
+async function read<T>(sent: ApiRequest<T>, signal: AbortSignal): Promise<T> {
+  const response = await fetchApi(sent, { signal })
+  if (!response.ok) throw new Error(`${sent.url}: ${response.status}`)
+  return response.json()
+}
+
+interface Item {
+  readonly name: string
+  readonly text: string
+  readonly option: () => Option
+}
+
+/** @param others what else finds it */
+const itemOf = (name: string, others: readonly string[], option: Item['option']): Item => ({
+  name: name.toLowerCase(),
+  text: [name, ...others].join(' ').toLowerCase(),
+  option,
+})
+
+const optionOf = (
+  href: string,
+  icon: ComponentChildren,
+  name: string,
+  detail?: ComponentChildren,
+): Option => ({
+  href,
+  content: (
+    <>
+      {icon}
+      <b>{verbatim(name)}</b>
+      {detail && <small>{detail}</small>}
+    </>
+  ),
+})
+
+async function loadServices(signal: AbortSignal): Promise<Item[]> {
+  const stale = true
+  const [summaries, timelines, failing] = await Promise.all([
+    read(request('GET /v1/internal/ui/services', { query: { health: true, stale } }), signal),
+    read(request('GET /v1/health/timelines', { query: { of: 'services', gone: true, stale } }), signal).catch(
+      () => [],
+    ),
+    read(
+      request('GET /v1/health/state/{state}', {
+        path: { state: 'any' },
+        query: { filter: 'Status != passing', stale },
+      }),
+      signal,
+    ).catch(() => []),
+  ])
+  return listedServices(summaries, timelines, failing)
+    .flatMap((service) => [service, ...service.proxies])
+    .map(({ Name, Tags, InstanceCount: count, state }) =>
+      itemOf(Name, Tags ?? [], () =>
+        optionOf(serviceLink(Name), <StateMark state={state} />, Name, say('countInstances', { count })),
+      ),
+    )
+}
+
+async function loadNodes(signal: AbortSignal): Promise<Item[]> {
+  const nodes = await read(request('GET /v1/catalog/nodes', { query: { stale: true } }), signal)
+  return nodes.map(({ Node, Address }) =>
+    itemOf(Node, [Address], () => optionOf(nodeLink(Node), <i class="noted" />, Node, Address)),
+  )
+}
+
+async function loadKeys(signal: AbortSignal): Promise<Item[]> {
+  const keys = await read(
+    request('GET /v1/kv/{key}', { path: { key: '' }, query: { keys: true, stale: true } }),
+    signal,
+  )
+  return keys.map((key) => itemOf(key, [], () => optionOf(keyLink(key), <i class="key" />, key)))
+}
+
+/** Adds a link to the whole list if there are more matches than options. */
+function withLinkToAll(group: ResultGroup, search: string): ResultGroup {
+  const { title, count, options } = group
+  if (count === options.length) return group
+  const href = withParameters(viewLink(views[title]), { search })
+  return {
+    ...group,
+    options: [...options, { href, content: <span class="all">{say('allMatches', { count })}</span> }],
+  }
+}
+
+function useNames(
+  title: ResultGroup['title'],
+  load: (signal: AbortSignal) => Promise<Item[]>,
+  search: string,
+): ResultGroup {
+  const [items, setItems] = useState<readonly Item[] | 'pending' | 'failed'>('pending')
+  useLayoutEffect(() => {
+    const closing = new AbortController()
+    load(closing.signal).then(setItems, () => setItems('failed'))
+    return () => closing.abort()
+  }, [])
+  return useMemo(() => {
+    if (typeof items === 'string') return { title, status: items, count: 0, options: [] }
+    const { best, count } = bestMatches(search === '' ? [] : items, search, optionsMax)
+    return withLinkToAll({ title, status: 'ok', count, options: best.map(({ option }) => option()) }, search)
+  }, [items, search])
+}
+
+/** Error messages and stack traces contain instance IDs and addresses, so users search for those. */
+function useInstances(search: string): ResultGroup {
+  const [found, setFound] = useState<{ search: string; services: readonly ServiceSummary[] }>()
+  const isSearched = search.length >= instanceLettersMin
+  useLayoutEffect(() => {
+    if (!isSearched) return undefined
+    const typing = new AbortController()
+    const timer = setTimeout(async () => {
+      const sent = request('GET /v1/internal/ui/services', { query: { stale: true, search } })
+      const services = await read(sent, typing.signal).catch(() => [])
+      if (!typing.signal.aborted) setFound({ search, services })
+    }, typingMs)
+    return () => {
+      clearTimeout(timer)
+      typing.abort()
+    }
+  }, [search])
+  if (found?.search === search) return instanceGroup(found.services, search)
+  return { title: 'instances', status: isSearched ? 'pending' : 'ok', count: 0, options: [] }
+}
+
+/** Omits services that already match by name or tag. */
+function instanceGroup(services: readonly ServiceSummary[], search: string): ResultGroup {
+  const words = search.toLowerCase().split(/\s+/)
+  const found = services.filter(
+    ({ Name, Tags }) =>
+      !words.every((word) => [Name, ...(Tags ?? [])].join(' ').toLowerCase().includes(word)),
+  )
+  // IDs mostly begin with the name of their service.
+  const options = found
+    .sort((a, b) => Number(search.startsWith(b.Name)) - Number(search.startsWith(a.Name)))
+    .slice(0, optionsMax)
+    .map(({ Name, Nodes, FirstID, InstanceCount: count }) =>
+      optionOf(
+        withParameters(serviceLink(Name), { search }),
+        <i class="noted" />,
+        (count === 1 && FirstID) || Name,
+        count === 1
+          ? sentence('serviceOnNode', { name: Name, node: Nodes?.[0] })
+          : say('countInstances', { count }),
+      ),
+    )
+  return withLinkToAll({ title: 'instances', status: 'ok', count: found.length, options }, search)
+}
