@@ -3,7 +3,7 @@ import type { AuthMethod, BindingRule, Policy, Role, Token } from '../api.d.ts'
 import { request, type ApiRequest } from '../data/request.ts'
 import type { TextWith } from '../texts/types.ts'
 
-export type AccessRecord = Partial<Token & Policy & Role & AuthMethod & BindingRule>
+export type AccessRecord = Partial<Token & Omit<Policy, 'Datacenters'> & Role & AuthMethod & BindingRule>
 export type KindName = 'tokens' | 'policies' | 'roles' | 'auth-methods' | 'binding-rules'
 
 interface Kind {

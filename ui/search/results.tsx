@@ -1,8 +1,9 @@
-/** What the global search finds. It loads the names of services, nodes and keys once, and searches them in the page. The agent searches the instances. */
+/** What the global search finds. It loads the names of services, nodes and keys, and searches them in the page. The agent searches the instances. */
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import type { ServiceSummary } from '../api.d.ts'
-import { listedServices } from '../catalog/listed.ts'
+import type { Summary } from '../catalog/listed.ts'
+import { VerdictMark, useServiceHealth } from '../catalog/service-health.tsx'
 import { fetchApi } from '../data/client.ts'
 import { request, type ApiRequest } from '../data/request.ts'
 import { keyLink, nodeLink, serviceLink, viewLink, withParameters } from '../parts/addresses.ts'
@@ -31,9 +32,9 @@ const instanceLettersMin = 3
 
 /** Instances come last, because they arrive last and must not move the user's selection. */
 export const useResults = (search: string): readonly ResultGroup[] => [
-  useNames('services', loadServices, search),
-  useNames('nodes', loadNodes, search),
-  useNames('keys', loadKeys, search),
+  useMatches('services', useServices(), search),
+  useMatches('nodes', useLoaded(loadNodes), search),
+  useMatches('keys', useLoaded(loadKeys), search),
   useInstances(search),
 ]
 
@@ -48,6 +49,8 @@ interface Item {
   readonly text: string
   readonly option: () => Option
 }
+
+type Items = readonly Item[] | 'pending' | 'failed'
 
 /** @param others what else finds it */
 const itemOf = (name: string, others: readonly string[], option: Item['option']): Item => ({
@@ -72,29 +75,23 @@ const optionOf = (
   ),
 })
 
-async function loadServices(signal: AbortSignal): Promise<Item[]> {
-  const stale = true
-  const [summaries, timelines, failing] = await Promise.all([
-    read(request('GET /v1/internal/ui/services', { query: { health: true, stale } }), signal),
-    read(request('GET /v1/health/timelines', { query: { of: 'services', gone: true, stale } }), signal).catch(
-      () => [],
-    ),
-    read(
-      request('GET /v1/health/state/{state}', {
-        path: { state: 'any' },
-        query: { filter: 'Status != passing', stale },
-      }),
-      signal,
-    ).catch(() => []),
-  ])
-  return listedServices(summaries, timelines, failing)
-    .flatMap((service) => [service, ...service.proxies])
-    .map(({ Name, Tags, InstanceCount: count, state }) =>
-      itemOf(Name, Tags ?? [], () =>
-        optionOf(serviceLink(Name), <StateMark state={state} />, Name, say('countInstances', { count })),
-      ),
-    )
+/** Polls, because the view behind the dialog keeps its connections. */
+function useServices(): Items {
+  const { services, summaries } = useServiceHealth(undefined, undefined, true)
+  const items = useMemo(
+    () =>
+      services.flatMap((service) => [
+        serviceItem(service, <VerdictMark verdict={service.verdict} />),
+        ...service.proxies.map((proxy) => serviceItem(proxy, <StateMark state={proxy.state} />)),
+      ]),
+    [services],
+  )
+  if (summaries.error !== '' || summaries.isUnanswered) return 'failed'
+  return summaries.isLoaded ? items : 'pending'
 }
+
+const serviceItem = ({ Name, Tags, InstanceCount: count }: Summary, mark: ComponentChildren): Item =>
+  itemOf(Name, Tags ?? [], () => optionOf(serviceLink(Name), mark, Name, say('countInstances', { count })))
 
 async function loadNodes(signal: AbortSignal): Promise<Item[]> {
   const nodes = await read(request('GET /v1/catalog/nodes', { query: { stale: true } }), signal)
@@ -122,17 +119,17 @@ function withLinkToAll(group: ResultGroup, search: string): ResultGroup {
   }
 }
 
-function useNames(
-  title: ResultGroup['title'],
-  load: (signal: AbortSignal) => Promise<Item[]>,
-  search: string,
-): ResultGroup {
-  const [items, setItems] = useState<readonly Item[] | 'pending' | 'failed'>('pending')
+function useLoaded(load: (signal: AbortSignal) => Promise<Item[]>): Items {
+  const [items, setItems] = useState<Items>('pending')
   useLayoutEffect(() => {
     const closing = new AbortController()
     load(closing.signal).then(setItems, () => setItems('failed'))
     return () => closing.abort()
   }, [])
+  return items
+}
+
+function useMatches(title: ResultGroup['title'], items: Items, search: string): ResultGroup {
   return useMemo(() => {
     if (typeof items === 'string') return { title, status: items, count: 0, options: [] }
     const { best, count } = bestMatches(search === '' ? [] : items, search, optionsMax)
