@@ -3089,6 +3089,24 @@ export interface Endpoints {
     /** Its direct children. */
     response: FolderEntry[]
   }
+  /** List open alerts */
+  'GET /v1/internal/ui/alerts': {
+    path: Record<string, never>
+    query: {
+      /** Leaves `Alerts` empty. */
+      count?: true
+      dc?: string
+      index?: number
+      wait?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+    }
+    body: undefined
+    response: OpenAlerts
+  }
   /** List the ways to log in */
   'GET /v1/internal/ui/oidc-auth-methods': {
     path: Record<string, never>
@@ -6966,6 +6984,32 @@ export interface FolderEntry {
   Time?: string
 }
 
+/** What one watch has reported, in the default wording. */
+export interface AlertMessage {
+  /** Its name. */
+  Watch: string
+  /** One line. */
+  Title: string
+  /** The details, in at most 2,000 bytes. */
+  Text: string
+  /** A message about it is still queued. */
+  Pending: boolean
+}
+
+/** A reported failure that has not recovered. */
+export interface OpenAlert {
+  /** What has failed. */
+  Kind: 'service' | 'node' | 'condition'
+  /** Its name, or the condition's code. */
+  Name: string
+  /** The worst that was reported. */
+  Status: 'warning' | 'critical'
+  /** When the oldest of its open failures began. */
+  Since: string
+  /** One for each watch. */
+  Messages: AlertMessage[]
+}
+
 /** An auth method for people. */
 export interface LoginChoice {
   /** Its name. */
@@ -6988,6 +7032,14 @@ export interface Election {
   Time: string
   /** The new leader. */
   Node: string
+}
+
+/** The open alerts of all watches, without those of services and nodes that the token may not read. */
+export interface OpenAlerts {
+  /** How many the token may see. */
+  Total: number
+  /** The first 1,000: critical ones first, and then the newest. */
+  Alerts: OpenAlert[]
 }
 
 /** A permission that a token lacked. */

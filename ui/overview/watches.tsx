@@ -6,29 +6,44 @@ import { send } from '../data/client.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { ActionOutlet, useActions, type Actions } from '../parts/actions.tsx'
+import { viewLink } from '../parts/addresses.ts'
 import { clusterNow } from '../parts/clock.ts'
 import { lengthOf, say, sentence, verbatim } from '../parts/language.tsx'
 import { StateMark, toneOf } from '../parts/states.tsx'
 import type { State } from '../parts/vocabulary.ts'
 
+/** Undefined without a leader or the permission. */
+export const useWatches = (): readonly NotificationStatus[] | undefined =>
+  useOptional(request('GET /v1/operator/notifications'), 5_000).value
+
 export function Watches(): ComponentChildren {
-  const watches = useOptional(request('GET /v1/operator/notifications'), 5_000).value
-  const actions = useActions()
-  if (!watches) return undefined
+  const watches = useWatches()
+  const count = useOptional(request('GET /v1/internal/ui/alerts', { query: { count: true } }), 5_000).value
+    ?.Total
+  if (!watches && !count) return undefined
   return (
     <section>
-      <h2>{say('notifications')}</h2>
-      <ActionOutlet actions={actions} />
-      {watches.length === 0 ? (
-        <p class="empty">{say('noWatches')}</p>
-      ) : (
-        <ul class="rows troubles">
-          {watches.map((watch) => (
-            <WatchRow key={watch.Name} watch={watch} actions={actions} />
-          ))}
-        </ul>
-      )}
+      <header class="heading minor">
+        <h2>{say('notifications')}</h2>
+        {count !== undefined && <a href={viewLink('alerts')}>{say('countOpenAlerts', { count })}</a>}
+      </header>
+      {watches && <WatchList watches={watches} />}
     </section>
+  )
+}
+
+export function WatchList({ watches }: { watches: readonly NotificationStatus[] }): ComponentChildren {
+  const actions = useActions()
+  if (watches.length === 0) return <p class="empty">{say('noWatches')}</p>
+  return (
+    <>
+      <ActionOutlet actions={actions} />
+      <ul class="rows troubles">
+        {watches.map((watch) => (
+          <WatchRow key={watch.Name} watch={watch} actions={actions} />
+        ))}
+      </ul>
+    </>
   )
 }
 

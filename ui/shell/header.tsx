@@ -9,6 +9,7 @@ import { Leadership } from './problems.tsx'
 
 const tabs = [
   { section: '', name: say('overview') },
+  { section: 'alerts', name: say('alerts') },
   { section: 'timeline', name: say('timeline') },
   { section: 'services', name: say('services') },
   { section: 'nodes', name: say('nodes') },

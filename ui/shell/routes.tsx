@@ -8,6 +8,7 @@ import { say } from '../parts/language.tsx'
 import { lazy } from '../parts/lazy.tsx'
 import { useTitle } from '../parts/navigation.ts'
 
+const AlertsView = lazy(async () => (await import('../alerts/alerts.tsx')).AlertsView)
 const ClusterTimeline = lazy(async () => (await import('../history/cluster-timeline.tsx')).ClusterTimeline)
 const ServiceDetail = lazy(async () => (await import('../catalog/service.tsx')).ServiceDetail)
 const NodeDetail = lazy(async () => (await import('../catalog/node.tsx')).NodeDetail)
@@ -25,6 +26,8 @@ export function View({ path }: { path: string }): ComponentChildren {
   switch (section) {
     case '':
       return <Overview />
+    case 'alerts':
+      return <AlertsView />
     case 'timeline':
       return <ClusterTimeline />
     case 'services':

@@ -147,6 +147,19 @@ const folderEntry = model('FolderEntry', 'A key or subfolder.', {
   Locks: integer('How many are locked.'),
   'Time?': time('The last known write.'),
 })
+const alertMessage = model('AlertMessage', 'What one watch has reported, in the default wording.', {
+  Watch: 'Its name.',
+  Title: 'One line.',
+  Text: 'The details, in at most 2,000 bytes.',
+  Pending: flag('A message about it is still queued.'),
+})
+const openAlert = model('OpenAlert', 'A reported failure that has not recovered.', {
+  Kind: choice(['service', 'node', 'condition'], 'What has failed.'),
+  Name: "Its name, or the condition's code.",
+  Status: choice(['warning', 'critical'], 'The worst that was reported.'),
+  Since: time('When the oldest of its open failures began.'),
+  Messages: list(alertMessage, 'One for each watch.'),
+})
 const loginChoice = model('LoginChoice', 'An auth method for people.', {
   Name: 'Its name.',
   DisplayName: 'Its label.',
@@ -222,6 +235,14 @@ export const webUi: Topic = {
       ...readingKeys,
       parameters: { 'prefix?': 'The folder, with its final slash.' },
       returns: list(folderEntry, 'Its direct children.'),
+    }),
+    operation('listOpenAlerts', 'GET /v1/internal/ui/alerts', 'List open alerts', {
+      ...reading,
+      parameters: { 'count?': present('Leaves `Alerts` empty.') },
+      returns: model('OpenAlerts', 'The open alerts of all watches, without those of services and nodes that the token may not read.', {
+        Total: integer('How many the token may see.'),
+        Alerts: list(openAlert, 'The first 1,000: critical ones first, and then the newest.'),
+      }),
     }),
     operation('listLoginChoices', 'GET /v1/internal/ui/oidc-auth-methods', 'List the ways to log in', {
       read: 'modes',

@@ -2,7 +2,8 @@ import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { featureRoutes, sharing, type FeatureRoute, type Run } from '../../api/routing/route.ts'
 import type * as silences from './silences/handlers.ts'
 
-type NotificationApi = typeof silences & Readonly<Record<'readStatus' | 'test', Run<RegistryContext>>>
+type NotificationApi = typeof silences &
+  Readonly<Record<'readStatus' | 'listAlerts' | 'test', Run<RegistryContext>>>
 
 const { get, put, post, del } = featureRoutes<NotificationApi, RegistryContext>()
 
@@ -16,6 +17,10 @@ export const notificationRoutes: readonly FeatureRoute<NotificationApi, Registry
     retry: 'never',
     permission: { resource: 'operator', access: 'write' },
     exposes: ['/v1/operator/autopilot/configuration'],
+  }),
+  get('/v1/internal/ui/alerts', (api) => api.listAlerts, {
+    permission: { resource: 'operator', access: 'read' },
+    exposes: ['/v1/health/state/', '/v1/operator/autopilot/state'],
   }),
   get('/v1/health/silences', (api) => api.listSilences, {
     permission: 'by-record',

@@ -34,7 +34,9 @@ export function notificationHandlers(
           : 'the leader has no watch of type health_changes; add one on all servers, and reload each of them',
     })
   }
-  const api = { ...silences, readStatus: (): ApiReply => jsonReply(status()), test }
+  const listAlerts = async (context: RegistryContext, call: Call): Promise<ApiReply> =>
+    (await import('./list-alerts.ts')).listAlerts(context, call)
+  const api = { ...silences, listAlerts, readStatus: (): ApiReply => jsonReply(status()), test }
   return (core) => bindFeatureRoutes(notificationRoutes, api, core)
 }
 

@@ -1,0 +1,82 @@
+/** The endpoint for open alerts. It reads only replicated records, so it works on any server, and without a leader. */
+import type { Call } from '../../api/call.ts'
+import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
+import { seesNode, seesNodes, seesService, type Visibility } from '../../api/reading/visibility.ts'
+import { forEachInSteps, runSteps } from '../../base/steps.ts'
+import { enclosed, encodeRows } from '../../consul-json/encode.ts'
+import type { Authorizer } from '../../ports/access.ts'
+import type { ApiReply } from '../../ports/request.ts'
+import type { Query, StateReader } from '../../state/reader.ts'
+import { openAlerts, type AlertRecords } from './open-alerts.ts'
+import { isCondition, type Announced } from './records.ts'
+import { announcedTable, queueTable } from './tables.ts'
+
+const alertsMax = 1_000
+
+export function listAlerts(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const { state, datacenter } = context.registry
+  const limit = call.query.has('count') ? 0 : alertsMax
+  return read(context, call, {
+    query: alertRecords(state),
+    form: String(limit),
+    // The token may lose the route's permission while the query waits.
+    permission: () => ({ resource: 'operator', access: 'read', name: '' }),
+    visible: visibleRecords,
+    async encode(records) {
+      const { total, alerts } = await runSteps(openAlerts(records, datacenter, limit))
+      return enclosed(
+        `{"Total":${total},"Alerts":`,
+        await encodeRows(alerts, (alert) => JSON.stringify(alert)),
+        '}',
+      )
+    },
+  })
+}
+
+function alertRecords(state: StateReader): Query<AlertRecords> {
+  const [rows, messages] = [state.table(announcedTable).all(), state.table(queueTable).all()]
+  return {
+    key: 'open-alerts',
+    topics: [...rows.topics, ...messages.topics],
+    run() {
+      const [announced, queue] = [rows.run(), messages.run()]
+      return {
+        index: Math.max(announced.index, queue.index),
+        value: { announced: announced.value, queue: queue.value },
+      }
+    },
+  }
+}
+
+const seesAgents = (viewer: Authorizer): boolean => viewer.allowsAllBelow('agent', 'read', '')
+
+const visibleRecords: Visibility<AlertRecords> = {
+  isOpenTo: (viewer) =>
+    seesNodes(viewer) && seesAgents(viewer) && viewer.allowsAllBelow('service', 'read', ''),
+  lacksRows: (all, part) => part.announced.length < all.announced.length,
+  async partFor(all, viewer) {
+    const announced: Announced[] = []
+    await forEachInSteps(all.announced, (row) => {
+      const part = visiblePart(row, viewer)
+      if (part) announced.push(part)
+    })
+    return { ...all, announced }
+  },
+}
+
+/** Rows were written with the watch's token. Those of conditions and whole services may quote any node. */
+function visiblePart(row: Announced, viewer: Authorizer): Announced | undefined {
+  if (isCondition(row)) {
+    if (!seesNodes(viewer)) return undefined
+    return seesAgents(viewer) ? row : withoutDetails(row)
+  }
+  if (!seesService(viewer, row.serviceName)) return undefined
+  if (row.node === '') return seesNodes(viewer) ? row : withoutDetails(row)
+  return seesNode(viewer, row.node) ? row : undefined
+}
+
+const withoutDetails = (row: Announced): Announced => ({
+  ...row,
+  output: '',
+  ...(row.facts && { facts: { ...row.facts, notes: '' } }),
+})
