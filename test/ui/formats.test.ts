@@ -23,7 +23,7 @@ test('layout of JSON keeps numbers, their precision and the order of members', a
 
 test('HCL is indented by its brackets, except for heredocs', async () => {
   expect(await faultIn('hcl', hcl)).toBeUndefined()
-  const lines = (await tidied('hcl', hcl)).split('\n')
+  const lines = ((await tidied('hcl', hcl)) ?? '').split('\n')
   expect(lines.slice(0, 7)).toEqual([
     'service {',
     '  name = "web" # {',

@@ -1,4 +1,5 @@
 /** Detects, validates and formats the configuration formats of key values. */
+import type * as Yaml from 'yaml'
 import type { TextWith } from '../texts/types.ts'
 import { faultInJson } from './json-fault.ts'
 import { tidyYaml } from './yaml-layout.ts'
@@ -70,7 +71,7 @@ export async function tidied(format: Format, text: string): Promise<string | und
 }
 
 /** Loaded only for keys in this format. */
-function yaml(): Promise<typeof import('yaml')> {
+function yaml(): Promise<typeof Yaml> {
   return import('yaml')
 }
 

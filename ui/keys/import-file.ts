@@ -47,7 +47,12 @@ export function readEntries(
     if (value === undefined) return bad('entryWithBadValue')
     // The agent validates the duration.
     const expire = given.get('expire') ?? undefined
-    entries.set(key, { key, flags, value, ...(expire !== undefined && { expire: String(expire) }) })
+    entries.set(key, {
+      key,
+      flags,
+      value,
+      ...(expire !== undefined && { expire: typeof expire === 'string' ? expire : JSON.stringify(expire) }),
+    })
   }
   return { entries: [...entries.values()] }
 }

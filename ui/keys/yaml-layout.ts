@@ -1,6 +1,7 @@
 /** Formats YAML without changing any value. */
+import type * as Yaml from 'yaml'
 
-type Library = typeof import('yaml')
+type Library = typeof Yaml
 
 /** Parsers disagree on what `0755` or `no` mean, so every scalar is read as text. */
 const asText = { schema: 'failsafe', resolveKnownTags: false, uniqueKeys: false }
