@@ -38,7 +38,7 @@ export function WatchList({ watches }: { watches: readonly NotificationStatus[] 
   return (
     <>
       <ActionOutlet actions={actions} />
-      <ul class="rows troubles">
+      <ul class="rows watches">
         {watches.map((watch) => (
           <WatchRow key={watch.Name} watch={watch} actions={actions} />
         ))}
