@@ -3,6 +3,8 @@
  * page and the server work for it; also how soon the first services appear, and how long typing takes. Needs Chromium on PATH.
  *
  *     node scripts/run.mjs bench/page.ts [--changes=10]
+ *
+ * `PROCONSUL=PATH` measures another release, with its own page.
  */
 import { spawn } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -94,10 +96,11 @@ async function disturb({ signal }: AbortController): Promise<void> {
 /** Milliseconds from the response to the change until the view shows it. */
 async function delay(page: Page, view: string, round: number): Promise<number> {
   const text = `change-${round}-${Date.now()}`
-  const drawn = page.evaluate<number>(shown(text))
+  // The observer must be in place before the change, or it would wait forever.
+  await page.evaluate(`void (window.drawn = ${shown(text)})`)
   await views[view]?.(text, round)
   const answeredMs = performance.timeOrigin + performance.now()
-  return (await drawn) - answeredMs
+  return (await page.evaluate<number>('drawn')) - answeredMs
 }
 
 const inWords = (delays: readonly number[]): string =>
