@@ -111,7 +111,7 @@ test('the overview counts the same states, and names the failures', async () => 
   // The servers are the other passing service.
   for (const count of [
     /1 down/,
-    /2 Its calls fail/,
+    /2 with failing calls/,
     /1 Unknown, was passing/,
     /1 in maintenance/,
     /2 passing/,

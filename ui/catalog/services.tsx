@@ -70,12 +70,26 @@ function ServiceRows({ services }: { services: readonly Listed[] }): ComponentCh
       nameOf={({ Name }) => Name}
       statusOf={({ verdict }) => verdict.state}
       severityOf={({ decisive }) => shareDown(decisive)}
-      row={(service) => <ServiceRow key={service.Name} service={service} failing={checks} />}
+      row={(service) => <CachedRow key={service.Name} service={service} failing={checks} />}
     />
   )
 }
 
-function ServiceRow({ service, failing }: { service: Listed; failing: readonly Check[] }): ComponentChildren {
+interface RowProps {
+  readonly service: Listed
+  readonly failing: readonly Check[]
+}
+
+/** Each response replaces all services, but changes few of them. */
+function CachedRow({ service, failing }: RowProps): ComponentChildren {
+  const content = useMemo(() => JSON.stringify(service), [service])
+  return useMemo(
+    () => <ServiceRow service={service} failing={failing} />,
+    [content, isFailure(service.state) && failing],
+  )
+}
+
+function ServiceRow({ service, failing }: RowProps): ComponentChildren {
   const { Name: name, state, decisive, verdict } = service
   return (
     <li class={classes(verdict.basis === 'outdated' && 'outdated')}>
