@@ -21,7 +21,7 @@ test('it is valid OpenAPI 3.1', async () => {
 })
 
 test('it has every public route, and every route that the web UI calls', () => {
-  const called = matchesIn('ui/**/*.{js,ts,tsx}', /\/v1\/internal\/[a-z/-]+/g).map((path) =>
+  const called = matchesIn('ui/**/*.{ts,tsx}', /\/v1\/internal\/[a-z/-]+/g).map((path) =>
     routes.find({ method: 'GET', path }),
   )
   expect(called.length).toBeGreaterThan(5)

@@ -1,4 +1,4 @@
-/** The SDK and the web UI import nothing from `src`, so they have their own types. `tsc` compares those with the records. */
+/** The SDK imports nothing from `src`, so it has its own types. `tsc` compares those with the records. */
 import { expectTypeOf, test } from 'vitest'
 import type * as Sdk from '../../sdk/src/records/catalog.ts'
 import type { Session as SdkSession } from '../../sdk/src/records/keys.ts'
@@ -13,7 +13,6 @@ import type { node } from '../../src/records/node.ts'
 import type { BodyOf } from '../../src/records/record.ts'
 import type { locality, service, serviceAddress, weights } from '../../src/records/service.ts'
 import type { session } from '../../src/records/session.ts'
-import type * as Ui from '../../ui/answers.d.ts'
 
 type Kind<T> = T extends string
   ? 'text'
@@ -63,12 +62,4 @@ test('the SDK names only fields that the records of the mesh have', () => {
   expectTypeOf<Unknown<Mesh.DiscoveryChain, BodyOf<typeof chain.fields>>>().toBeNever()
   expectTypeOf<Unknown<Mesh.LeafCertificate, BodyOf<typeof leaf.fields>>>().toBeNever()
   expectTypeOf<Unknown<Mesh.GatewayService, BodyOf<typeof gatewayService.fields>>>().toBeNever()
-})
-
-test('the web UI uses only fields of the records', () => {
-  expectTypeOf<Wrong<Ui.Node, Node>>().toBeNever()
-  expectTypeOf<Wrong<Ui.Service, Service>>().toBeNever()
-  expectTypeOf<Wrong<Ui.Check, Check>>().toBeNever()
-  expectTypeOf<Unknown<Ui.Intention, BodyOf<typeof intention.fields>>>().toBeNever()
-  expectTypeOf<Unknown<Ui.Chain, BodyOf<typeof chain.fields>>>().toBeNever()
 })

@@ -46,7 +46,7 @@ test('Chinese texts are Chinese, with Chinese punctuation', () => {
 test('no two files have a text with the same ID', () => expect(repeated).toEqual([]))
 
 test('every text is used', () => {
-  const code = globSync('**/*.{js,ts,tsx}', { cwd: folder })
+  const code = globSync('**/*.{ts,tsx}', { cwd: folder })
     .filter((file) => !file.startsWith('texts') && file !== 'api.d.ts')
     .map((file) => readFileSync(join(folder, file), 'utf8'))
     .join('')

@@ -63,7 +63,7 @@ export function sentence(
     })
 }
 
-export function patternOf(id: TextId, count: unknown) {
+function patternOf(id: TextId, count: unknown) {
   const found = texts[id] ?? id
   if (typeof found === 'string') return found
   return (plural.select(Number(count)) === 'one' && found.one) || found.other

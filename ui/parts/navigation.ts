@@ -54,7 +54,7 @@ export function followLink(event: MouseEvent): void {
 
 const product = 'Proconsul'
 
-export function setTitle(title: string): void {
+function setTitle(title: string): void {
   document.title = title === '' ? product : `${title} · ${product}`
 }
 
