@@ -34,6 +34,7 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   'wrong-intention': { path: '', incident: 'intention', height: 800 },
   condition: { path: '', answers: { '/v1/internal/conditions': () => conditions }, height: 600 },
   timeline: { path: 'timeline' },
+  alerts: { path: 'alerts' },
   services: { path: 'services' },
   service: { path: 'services/checkout' },
   gone: { path: 'services/invoice-renderer' },

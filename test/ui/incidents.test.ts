@@ -154,7 +154,7 @@ test.each([
   [{ 'config/db/pool': 20, 'config/api.yaml': 25, motd: 29, 'db/later': 31 }, 'config/db/pool'],
   [{ 'config/api.yaml': 25, motd: 29 }, 'config/api.yaml'],
   [{ 'db/long-ago': 1, motd: 29 }, 'motd'],
-  [{ 'db/long-ago': 1 }, undefined],
+  [{ 'db/long-ago': 1, motd: 25 }, undefined],
 ])('of %j, the change before is %s', (keys, expected) => {
   const change = analyse({ failed: { db: 30 }, calls: ['api>db'], keys }).incidents[0]?.change
   expect(change && textOf(change)).toBe(expected)

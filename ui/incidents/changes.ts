@@ -3,6 +3,8 @@ import type { Calls, Edge } from '../graph/calls.ts'
 import type { Event, TrafficEvent } from '../history/events.ts'
 
 const lookBackMs = 15 * 60_000
+/** For a change that names nobody involved. */
+const unrelatedLookBackMs = 2 * 60_000
 
 /** The last write of the intention that denies these calls, or the deletion of one that allowed them. */
 export function denyingChange(
@@ -45,6 +47,6 @@ export function changeBefore(
   return (
     recent.find((event) => namesIn(event)?.includes(cause)) ??
     edits.find((event) => namesIn(event)?.some((name) => victims.has(name))) ??
-    edits[0]
+    edits.find(({ at }) => at >= since - unrelatedLookBackMs)
   )
 }
