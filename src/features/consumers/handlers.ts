@@ -21,10 +21,12 @@ import { backgroundAgeMs, type Collection, type RecentReaders } from './recent-r
 import type { Recorder } from './recorder.ts'
 import { recordsReaders, type Rounds } from './rounds.ts'
 import { reportsPath } from './routes.ts'
+import { pollMsOf, type SharedGraphs } from './shared-graphs.ts'
 
 export interface ConsumersContext extends RegistryContext {
   readonly inbox: Inbox
   readonly recent: RecentReaders
+  readonly failingGraphs: SharedGraphs
   readonly authorizerOf: View['authorizerOf']
   /** Records the reads of agents that cannot report their readers. Undefined if this server records nothing. */
   readonly recorder: Recorder | undefined
@@ -49,8 +51,6 @@ interface ConsumersQuery {
 }
 
 const consumersMax = 10_000
-/** Scales the polling interval with the graph's size: the UI polls a graph of 200,000 instances only every 20 s. */
-const instancesPerPollMs = 10
 /** How long a list waits for the other servers. */
 const serversMs = 2_000
 
@@ -85,22 +85,26 @@ async function graphReply(context: ConsumersContext, call: Call, readers: Collec
   if (request.cancellation.cancelled) throw failure('api.cancelled')
   if (rights.areOutdated) await rights.renew()
   const { state, datacenter } = registry
-  const { graph, hasHidden, instances } = await runSteps(
-    graphOf({
-      state,
-      datacenter,
-      rights,
-      intentionPolicy: context.intentionPolicy?.() ?? context.defaultPolicy,
-      readers: readers.consumers,
-      around: query.first('service'),
-      withCallerFailures: query.has('caller-failures'),
-      onlyFailing: query.has('failing'),
-    }),
-  )
-  return jsonReply(graph, 200, {
+  const build = () =>
+    runSteps(
+      graphOf({
+        state,
+        datacenter,
+        rights,
+        intentionPolicy: context.intentionPolicy?.() ?? context.defaultPolicy,
+        readers: readers.consumers,
+        around: query.first('service'),
+        withCallerFailures: query.has('caller-failures'),
+        onlyFailing: query.has('failing'),
+      }),
+    )
+  const isShared =
+    query.has('failing') && !query.has('service') && readOptions(call, context).mode === 'stale'
+  const built = await (isShared ? context.failingGraphs.get(rights.authorizer?.id ?? '', build) : build())
+  return jsonReply(built.graph, 200, {
     ...readers.headers,
-    'X-Proconsul-Poll-Ms': String(Math.ceil(instances / instancesPerPollMs)),
-    ...((hasHidden || readers.hasHidden) && rights.omissionHeader),
+    'X-Proconsul-Poll-Ms': String(pollMsOf(built)),
+    ...((built.hasHidden || readers.hasHidden) && rights.omissionHeader),
   })
 }
 

@@ -14,6 +14,7 @@ import { Recorder } from './recorder.ts'
 import { Rounds } from './rounds.ts'
 import { consumerRoutes } from './routes.ts'
 import { consumerSettings } from './settings.ts'
+import { SharedGraphs } from './shared-graphs.ts'
 
 export interface ServerConsumers extends FeatureOnServer {
   /** Sees the requests that other agents send to this server, before all other layers. */
@@ -43,6 +44,7 @@ export function openServerConsumers(
         ...core,
         inbox,
         recent,
+        failingGraphs: new SharedGraphs(clock),
         recorder,
         cluster,
         authorizerOf,

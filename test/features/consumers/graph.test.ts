@@ -7,6 +7,7 @@ import type { Graph } from '../../../src/features/consumers/graph/answer.ts'
 import { edgesMax, graphOf, type GraphView } from '../../../src/features/consumers/graph/graph.ts'
 import type { Consumer } from '../../../src/features/consumers/listing.ts'
 import { backgroundAgeMs, RecentReaders } from '../../../src/features/consumers/recent-readers.ts'
+import { SharedGraphs } from '../../../src/features/consumers/shared-graphs.ts'
 import type { Authorizer } from '../../../src/ports/access.ts'
 import { ask, registryWorld, type RegistryWorld } from '../../support/api-world.ts'
 
@@ -330,4 +331,16 @@ test('pages that stay open query many agents less often than the graph does', ()
     undefined,
     collection,
   ])
+})
+
+test('pages with the same permissions share a graph for as long as its size asks them to wait', async () => {
+  let nowMs = 0
+  const shared = new SharedGraphs({ nowMs: () => nowMs })
+  const large = async () => ({ ...(await build()), instances: 10_000 })
+  const first = await shared.get('a', large)
+  nowMs = 999
+  expect(await shared.get('a', large)).toBe(first)
+  expect(await shared.get('b', large)).not.toBe(first)
+  nowMs = 1_000
+  expect(await shared.get('a', large)).not.toBe(first)
 })

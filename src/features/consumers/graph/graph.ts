@@ -32,7 +32,7 @@ interface Collected {
   decision: Decision | undefined
 }
 
-interface Built {
+export interface Built {
   readonly graph: Graph
   readonly hasHidden: boolean
   /** The number of instances, which determines the cost of building the graph. */
