@@ -197,14 +197,14 @@ test('a service shows its callers, its upstreams through their routing, and its 
   await page.locator(part('Proxies')).getByRole('link', { name: 'edge' }).click()
   await shows('.call', [
     'web port 8080, http',
-    /^web passing · 1\/1 upstream Denied by default Explain This/,
+    /^web Its calls fail upstream Denied by default Explain This/,
     /^db .*Denied by \* → db Explain$/,
     'All other services Denied by default',
   ])
   await open('services/db')
   await shows(`${part('Inbound calls')} .call`, [
     `${odd} no instances Allowed by ${odd} → db Explain`,
-    'web passing · 1/1 Denied by * → db Explain',
+    'web Its calls fail Denied by * → db Explain',
     'All other services Denied by * → db',
   ])
   await open('services/shop')
@@ -218,16 +218,16 @@ test('the list has proxies with their services, and loads nothing of the mesh', 
   const requests: string[] = []
   page.on('request', (request) => requests.push(request.url()))
   await open('services')
-  await shows('.row b', ['db', 'consul', 'edge', 'plain', 'shop', 'web'])
+  await shows('.row b', ['db', 'edge', 'web', 'consul', 'plain', 'shop'])
   await shows('.kind', ['proxies: 0 of 1 healthy', 'ingress gateway', 'in the mesh', 'in the mesh'])
-  await shows('.why:not(:empty)', ['Listening: connection refused'])
+  await shows('.why:not(:empty)', ['Listening: connection refused', /web.* denied/, /db.* denied/])
   expect(requests.filter((url) => /mesh|connect/.test(url))).toEqual([])
   await Promise.all([
     page.waitForResponse(/health\/connect/),
     page.getByRole('link', { name: 'plain' }).click(),
   ])
   await page.getByText('Who uses it').waitFor()
-  expect(requests.filter((url) => /\/mesh\/|intentions|chain/.test(url))).toEqual([])
+  expect(requests.filter((url) => /mesh|intentions|chain/.test(url))).toEqual([])
 })
 
 test('what the token cannot read is unknown, and a refusal is shown', async () => {

@@ -64,7 +64,7 @@ function sidecarState({ Proxies, Instances }: Vertex): State | undefined {
 }
 
 /** `allowed`: an intention allows the call, but nothing shows that it happens. */
-export function certaintyOf({ Evidence: evidence }: Edge) {
+export function certaintyOf({ Evidence: evidence }: Edge): 'known' | 'inferred' | 'allowed' {
   if (evidence.some((each) => !['address', 'host', 'intention'].includes(each))) return 'known'
   return evidence.some((each) => each !== 'intention') ? 'inferred' : 'allowed'
 }
@@ -78,7 +78,7 @@ const looks: readonly Look[] = ['critical', 'warning', 'unknown', 'passing']
 
 const known: WeakMap<Graph, Calls> = new WeakMap()
 
-export function callsOf(graph: Graph) {
+export function callsOf(graph: Graph): Calls {
   const calls = known.get(graph) ?? new Calls(graph)
   known.set(graph, calls)
   return calls

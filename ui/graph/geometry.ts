@@ -31,3 +31,11 @@ export interface Layout extends Size {
   /** Only in a ring. */
   readonly ports?: Map<string, Port>
 }
+
+/** As SVG paths. */
+export interface Line {
+  readonly path: string
+  readonly head: string
+  /** Where its badge goes. */
+  readonly middle: Point
+}

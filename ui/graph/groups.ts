@@ -1,5 +1,6 @@
 /** Folds the services of a graph into groups, by their metadata or their names. Health does not affect the groups. Pure. */
-import { Calls, type Vertex } from './calls.ts'
+import type { Calls } from './calls.ts'
+import { type Vertex } from './calls.ts'
 
 export interface Group {
   readonly key: string
@@ -89,7 +90,7 @@ function nameGroups(calls: Calls, services: readonly Vertex[]): Group[] {
 
 /** A first word that most services share, such as the company name, distinguishes nothing, so the next word is used too. */
 function byPrefix(services: readonly Vertex[], words: number, sizeMax: number): Group[] {
-  const prefixOf = (/** @type {Vertex} */ { Name = '' }) =>
+  const prefixOf = ({ Name = '' }: Vertex) =>
     Name.toLowerCase()
       .split(/(?=[-_.])/, words)
       .join('')

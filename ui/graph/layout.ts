@@ -1,9 +1,10 @@
 /** Positions vertices and lines. Only a change in the drawn calls causes new columns. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { root } from '../parts/addresses.ts'
-import { Calls, type Edge } from './calls.ts'
-import type { Layout, Size, Task } from './geometry.ts'
-import { chord, ringLayout } from './ring.ts'
+import type { Calls } from './calls.ts'
+import { type Edge } from './calls.ts'
+import type { Layout, Line, Size, Task } from './geometry.ts'
+import { chord, ringLayout, trackLine } from './ring.ts'
 import type { Part } from './selection.ts'
 
 /** A phone has room for two narrow columns. */
@@ -73,9 +74,13 @@ function useColumns(task: Task | undefined): Layout | 'failed' | undefined {
 }
 
 /** Lines run straight through columns and curve between them. `middle` is the midpoint of the last curve. */
-export function lineOf({ places, bends, ports }: Layout, { From, To }: Edge) {
+export function lineOf(
+  { places, bends, ports }: Layout,
+  { From, To }: Edge,
+  track: number,
+): Line | undefined {
   const [start, finish] = [ports?.get(From), ports?.get(To)]
-  if (start && finish) return chord(start, finish, size.isNarrow ? 120 : 240)
+  if (start && finish) return size.isNarrow ? trackLine(start, finish, track) : chord(start, finish)
   const [from, to, between] = [places.get(From), places.get(To), bends.get(`${From}\n${To}`)]
   if (!from || !to || !between) return undefined
   const way = Math.sign(to.x - from.x) || 1

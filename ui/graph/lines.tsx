@@ -2,7 +2,8 @@
 import type { ComponentChildren } from 'preact'
 import { classes } from '../parts/classes.ts'
 import { say } from '../parts/language.tsx'
-import { Calls, certaintyOf, type Edge } from './calls.ts'
+import type { Calls } from './calls.ts'
+import { certaintyOf, type Edge } from './calls.ts'
 import type { Layout } from './geometry.ts'
 import { lineOf } from './layout.ts'
 import type { Part } from './selection.ts'
@@ -22,10 +23,15 @@ interface LinesProps {
 }
 
 export function Lines({ calls, part, layout, lit, onEdge }: LinesProps): ComponentChildren {
-  const lines = part.edges
+  const drawn = part.edges.filter(
+    (edge) => !part.isGrouped || calls.lookOfEdge(edge) === 'critical' || lit.has(edge),
+  )
+  const called = new Set(drawn.map(({ To }) => To))
+  const tracks = [...layout.places.keys()].filter((id) => called.has(id))
+  const lines = drawn
     .flatMap((edge) => {
       const look = calls.lookOfEdge(edge)
-      const line = (!part.isGrouped || look === 'critical' || lit.has(edge)) && lineOf(layout, edge)
+      const line = lineOf(layout, edge, 1 - tracks.indexOf(edge.To) / tracks.length)
       return line ? { ...line, edge, look, key: `${edge.From}\n${edge.To}` } : []
     })
     .toSorted((a, b) => order.indexOf(a.look) - order.indexOf(b.look))

@@ -1,9 +1,5 @@
 /** Places groups around the edge of the picture, with their calls across the middle. Groups call each other in cycles, which columns cannot show. Pure. */
-import type { Layout, Point, Port, Size, Task } from './geometry.ts'
-
-/**
- * @typedef {{ at: Point, inward: Point }} Port where lines meet a box
- */
+import type { Layout, Line, Point, Port, Size, Task } from './geometry.ts'
 
 const marginPx = 16
 const spacePx = 14
@@ -11,7 +7,8 @@ const spacePx = 14
 const clearancePx = 36
 const rowGapPx = 8
 const columnPx = 196
-const arcsPx = 108
+const tracksPx = 108
+const reachMax = 240
 const sizeMin = { width: 1_000, height: 520 }
 
 /** Groups that mostly make calls are on the left, and groups that mostly receive calls are on the right. */
@@ -52,12 +49,12 @@ export function ringLayout({ ids, pairs, size }: Task): Layout {
   return layout
 }
 
-/** On a phone, the boxes stand in one column, and the lines are arcs beside it. */
+/** On a phone, the boxes stand in one column, and the lines run beside it. */
 function columnLayout(ids: readonly string[], { height }: Size): Layout {
   const width = columnPx
   const yOf = (at: number) => marginPx + at * (height + rowGapPx) + height / 2
   return {
-    width: width + arcsPx,
+    width: width + tracksPx,
     boxWidth: width,
     height: yOf(ids.length - 1) + height / 2 + marginPx,
     places: new Map(ids.map((id, at) => [id, { x: rowGapPx + width / 2, y: yOf(at) }])),
@@ -69,20 +66,35 @@ function columnLayout(ids: readonly string[], { height }: Size): Layout {
 }
 
 /** Outgoing lines are offset from the point where incoming lines arrive. */
-export function chord(from: Port, to: Port, reachMax: number) {
+export function chord(from: Port, to: Port): Line {
   const reach = Math.min(reachMax, 24 + Math.hypot(to.at.x - from.at.x, to.at.y - from.at.y) / 3)
   const [start, leaving] = [beside(from, 0, 9), beside(from, reach, 9)]
-  const [arriving, neck, tip] = [beside(to, reach, -9), beside(to, 8, -9), beside(to, 1, -9)]
+  const [arriving, neck] = [beside(to, reach, -9), beside(to, 8, -9)]
   const middle = {
     x: (start.x + 3 * (leaving.x + arriving.x) + neck.x) / 8,
     y: (start.y + 3 * (leaving.y + arriving.y) + neck.y) / 8,
   }
   return {
     path: `M${text(start)}C${[leaving, arriving, neck].map(text).join(' ')}`,
-    head: `M${[beside(to, 9, -14), tip, beside(to, 9, -4)].map(text).join('L')}Z`,
+    head: headAt(to),
     middle,
   }
 }
+
+/** Beside a column, all calls to one box share a vertical track. `track` is its place, above 0 and up to 1. */
+export function trackLine(from: Port, to: Port, track: number): Line {
+  const [start, end] = [beside(from, 0, 9), beside(to, 8, -9)]
+  const x = start.x + 24 + track * (tracksPx - 44)
+  const bend = 10 * Math.sign(end.y - start.y)
+  return {
+    path: `M${text(start)}H${x - 10}q10 0 10 ${bend}V${end.y - bend}q0 ${bend} -10 ${bend}H${end.x}`,
+    head: headAt(to),
+    middle: beside(from, 18, 9),
+  }
+}
+
+const headAt = (to: Port): string =>
+  `M${[beside(to, 9, -14), beside(to, 1, -9), beside(to, 9, -4)].map(text).join('L')}Z`
 
 const beside = ({ at, inward: { x, y } }: Port, ahead: number, aside: number): Point => ({
   x: at.x + x * ahead + Math.abs(y) * aside,

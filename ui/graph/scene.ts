@@ -1,5 +1,6 @@
 /** Turns the user's filters and selection into a picture. Pure. */
-import { Calls, type Vertex } from './calls.ts'
+import type { Calls } from './calls.ts'
+import { type Vertex } from './calls.ts'
 import type { Group } from './groups.ts'
 import { among, around, boxesMax, grouped, problems, withNeighbours, type Part } from './selection.ts'
 

@@ -1,5 +1,6 @@
 /** Which part of the graph is drawn. Pure. */
-import { Calls, certaintyOf, type Edge, type Vertex } from './calls.ts'
+import type { Calls } from './calls.ts'
+import { certaintyOf, type Edge, type Vertex } from './calls.ts'
 import type { Group } from './groups.ts'
 
 export type End = 'From' | 'To'
@@ -13,6 +14,12 @@ export interface Part {
   readonly mustFit?: boolean
   /** Calls to and from other services are left out, unless they fail or belong to the selected service. */
   readonly omitsOuterCalls?: boolean
+}
+
+interface Folded {
+  readonly edges: readonly Edge[]
+  /** The boxes that stand for several callers. */
+  readonly more: readonly Vertex[]
 }
 
 /** The number of boxes that can be read in one window. */
@@ -97,7 +104,11 @@ export function among(
     edge.To === selected
   const kept = all.length > edgesUnfoldedMax && members.length > 1 ? all.filter(isKept) : all
   const boxesAt = (end: End) => {
-    const outside = new Set(kept.map((edge) => edge[end]).filter((id) => !inside.has(id) && id !== selected))
+    const ofSelected = kept
+      .filter(({ From, To }) => From === selected || To === selected)
+      .map((edge) => edge[end])
+    const named = new Set([selected, ...(new Set(ofSelected).size <= callersMax.around ? ofSelected : [])])
+    const outside = new Set(kept.map((edge) => edge[end]).filter((id) => !inside.has(id) && !named.has(id)))
     return neighbourBoxes(calls, groups, end, [...outside])
   }
   const boxes = { From: boxesAt('From'), To: boxesAt('To') }
@@ -144,7 +155,7 @@ function boxesOf(
 }
 
 /** One line for all calls between two boxes. */
-function merged(calls: Calls, edges: readonly Edge[], boxAt: (edge: Edge, end: End) => string) {
+function merged(calls: Calls, edges: readonly Edge[], boxAt: (edge: Edge, end: End) => string): Edge[] {
   const rank = (edge: Edge) =>
     2 * looks.indexOf(calls.lookOfEdge(edge)) + Number(certaintyOf(edge) !== 'known')
   const lines: Map<string, Edge> = new Map()
@@ -157,7 +168,7 @@ function merged(calls: Calls, edges: readonly Edge[], boxAt: (edge: Edge, end: E
 }
 
 /** Unhealthy callers are always shown, and the others share the remaining rows. */
-function foldedToFit(calls: Calls, edges: readonly Edge[]) {
+function foldedToFit(calls: Calls, edges: readonly Edge[]): Folded {
   const callers = new Set(edges.map(({ From }) => From))
   const isTroubled = ({ From }: Edge) => calls.isUnhealthy(calls.vertex(From))
   const share = Math.min(
@@ -170,7 +181,7 @@ function foldedToFit(calls: Calls, edges: readonly Edge[]) {
 }
 
 /** Folds the callers beyond the limit into one vertex. Callers with problems are kept first. */
-function folded(calls: Calls, all: readonly Edge[], maxOf: (into: readonly Edge[]) => number) {
+function folded(calls: Calls, all: readonly Edge[], maxOf: (into: readonly Edge[]) => number): Folded {
   const more: Vertex[] = []
   const edges = [...Map.groupBy(all, ({ To }) => To)].flatMap(([to, into]) => {
     const max = maxOf(into)
@@ -183,7 +194,7 @@ function folded(calls: Calls, all: readonly Edge[], maxOf: (into: readonly Edge[
   return { edges, more }
 }
 
-function partOf(calls: Calls, { edges, more }: ReturnType<typeof folded>, kept: readonly Vertex[]): Part {
+function partOf(calls: Calls, { edges, more }: Folded, kept: readonly Vertex[]): Part {
   const ends = edges.flatMap(({ From, To }) => [From, To]).filter(calls.has)
   const vertices = [...new Set([...kept, ...ends.map(calls.vertex)]), ...more]
   // Sort, so that the layout does not depend on the order of the calls.

@@ -7,7 +7,8 @@ import { withoutColours } from '../parts/health.tsx'
 import { list, say, sentence, verbatim } from '../parts/language.tsx'
 import { StateMark } from '../parts/states.tsx'
 import { isOutage } from '../parts/vocabulary.ts'
-import { Calls, healthyOf, totalOf, type Edge, type Vertex } from './calls.ts'
+import type { Calls } from './calls.ts'
+import { healthyOf, totalOf, type Edge, type Vertex } from './calls.ts'
 import type { Group } from './groups.ts'
 
 const evidences = {
@@ -140,7 +141,7 @@ export function EvidenceTags({ edge: { Evidence: all, Through = [] } }: { edge: 
 }
 
 /** For screen readers. */
-export function descriptionOf(calls: Calls, vertex: Vertex) {
+export function descriptionOf(calls: Calls, vertex: Vertex): string {
   const { ID, Kind, Name } = vertex
   if (Kind === 'more' || Kind === 'rest') return `${nameOf(vertex)} ${wordOf(calls, vertex)}`.trim()
   if (Kind === 'group')

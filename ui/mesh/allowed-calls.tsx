@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import type { Upstream } from '../api.d.ts'
 import { useLiveAll } from '../data/live.ts'
-import { Calls } from '../graph/calls.ts'
+import type { Calls } from '../graph/calls.ts'
 import { HealthMark } from '../graph/wording.tsx'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { decider, servicesOf, type Decision, type Verdict } from './decision.ts'

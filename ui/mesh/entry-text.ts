@@ -77,7 +77,7 @@ export const idOf = ({ Kind, Name }: ConfigEntry): EntryId => ({ Kind, Name: Nam
 export const fullName = ({ Kind, Name }: EntryId): string => `${Kind}/${Name}`
 
 /** Which entry a text describes. Field names are case-insensitive. Undefined unless it is a JSON object. */
-export function idIn(text: string) {
+export function idIn(text: string): EntryId | undefined {
   try {
     const fields = new Map(
       Object.entries(JSON.parse(text)).map(([name, value]) => [name.toLowerCase(), String(value)]),

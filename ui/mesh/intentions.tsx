@@ -1,7 +1,8 @@
 /** The list of all intentions. */
 import type { ComponentChildren } from 'preact'
 import type { Intention } from '../api.d.ts'
-import { ActionOutlet, Actions, useActions } from '../parts/actions.tsx'
+import type { Actions } from '../parts/actions.tsx'
+import { ActionOutlet, useActions } from '../parts/actions.tsx'
 import { SearchField } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
 import { say, verbatim, written } from '../parts/language.tsx'

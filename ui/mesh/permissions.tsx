@@ -46,7 +46,7 @@ export function PermissionsView({ ends }: { ends: Ends }): ComponentChildren {
     if (source.status === 'ok' && !handle.get()) handle.set(draftOf(source.value))
   }, [source.status])
   // Without changes, the next visit starts from the stored intention.
-  useLayoutEffect(() => () => void (handle.isUnsaved() || handle.drop()), [])
+  useLayoutEffect(() => () => (handle.isUnsaved() ? undefined : handle.drop()), [])
   const draft = handle.get()
   const entry = (
     <u>

@@ -42,7 +42,7 @@ function Routes({ chain }: { chain: DiscoveryChain }): ComponentChildren {
 }
 
 /** What a route does besides choosing a service. */
-function treatment(route: ServiceRoute['Destination'] = {}) {
+function treatment(route: ServiceRoute['Destination'] = {}): ComponentChildren {
   const { PrefixRewrite: prefix, RequestTimeout: request, IdleTimeout: idle, NumRetries: count = 0 } = route
   const reasons = [
     ...new Set([
@@ -88,7 +88,7 @@ function destination(chain: DiscoveryChain, node: string): ComponentChildren {
   ])
 }
 
-function target(chain: DiscoveryChain, id: string) {
+function target(chain: DiscoveryChain, id: string): ComponentChildren {
   const { Service = id, ServiceSubset: subset, Datacenter: datacenter } = chain.Targets[id] ?? {}
   const isHere = datacenter === chain.Datacenter
   const service = isHere ? linkTo(Service) : Service

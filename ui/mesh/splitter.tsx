@@ -5,7 +5,7 @@ import type { DiscoveryChain, Instance, ServiceSplitterEntry, Split } from '../a
 import { ShareRow } from '../catalog/share-row.tsx'
 import { useLiveAll, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
-import { Actions } from '../parts/actions.tsx'
+import type { Actions } from '../parts/actions.tsx'
 import { entryLink } from '../parts/addresses.ts'
 import { countChecks, worst } from '../parts/counts.ts'
 import { percent, say, sentence, verbatim } from '../parts/language.tsx'

@@ -116,7 +116,7 @@ export function PermissionList({
 }
 
 /** All conditions must match. Undefined if there are none. */
-export function conditionsOf(match: HttpMatch = {}) {
+export function conditionsOf(match: HttpMatch = {}): ComponentChildren {
   const { PathExact: Exact, PathPrefix: Prefix, PathRegex: Regex, CaseInsensitive: IgnoreCase } = match
   const conditions = list([
     match.Methods?.length && code(match.Methods.join(' | ')),
@@ -142,7 +142,7 @@ const comparisons = [
 ] as const
 
 /** @param part of the request */
-function condition(part: readonly ComponentChildren[], match: ValueMatch) {
+function condition(part: readonly ComponentChildren[], match: ValueMatch): ComponentChildren {
   const [field, text] = comparisons.find(([name]) => match[name]) ?? []
   const plain =
     field && text ? sentence(text, { part, value: code(match[field]) }) : sentence('partPresent', { part })
