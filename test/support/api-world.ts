@@ -1,3 +1,4 @@
+import { SharedGraphs } from '../../src/features/consumers/shared-graphs.ts'
 import type { ApiHandler, ApiReply, ApiRequest } from '../../src/ports/request.ts'
 import { type ClassifiedHandler, needsLeader } from '../../src/ports/route.ts'
 import type { RegistryContext } from '../../src/api/reading/registry-context.ts'
@@ -79,6 +80,7 @@ function consumersWithoutPool(clock: ManualClock): Handlers<RegistryContext> {
   const parts = {
     inbox: new Inbox(clock),
     recent: new RecentReaders(clock),
+    failingGraphs: new SharedGraphs(clock),
     recorder: undefined,
     cluster,
     authorizerOf: () => undefined,

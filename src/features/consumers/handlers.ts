@@ -85,7 +85,7 @@ async function graphReply(context: ConsumersContext, call: Call, readers: Collec
   if (request.cancellation.cancelled) throw failure('api.cancelled')
   if (rights.areOutdated) await rights.renew()
   const { state, datacenter } = registry
-  const build = () =>
+  const build = async () =>
     runSteps(
       graphOf({
         state,
