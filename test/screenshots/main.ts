@@ -42,7 +42,7 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   node: { path: 'nodes/app-07' },
   graph: { path: 'graph' },
   'large-graph': { path: 'graph?show=all', answers: { [graphPath]: () => largeGraph(true) } },
-  'open-group': { path: 'graph?show=all&group=orders', answers: { [graphPath]: () => largeGraph(true) } },
+  'open-group': { path: 'graph?show=all&group=payments', answers: { [graphPath]: () => largeGraph(true) } },
   'calm-graph': { path: 'graph', answers: { [graphPath]: () => largeGraph(false) } },
   intentions: { path: 'intentions' },
   rules: { path: 'intentions/rules?source=checkout&destination=payments' },
