@@ -11,7 +11,7 @@ if (isForAll && isFromGit) {
   process.exit(1)
 }
 // A clone that was installed with `npm ci` or --omit=dev, or linked for everybody, runs its sources.
-if (command !== 'ci' && !isForAll && existsSync('node_modules/rolldown')) {
+if (command !== 'ci' && !isForAll && existsSync('node_modules/typescript')) {
   process.argv[2] = 'scripts/build.ts'
   await import('./run.mjs')
 }

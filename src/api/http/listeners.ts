@@ -32,7 +32,7 @@ type Settings = Pick<
 export async function startListeners(parts: Parts, config: Settings, shutdown: Shutdown): Promise<void> {
   const { handler, routes, audit, log } = parts
   const { clientHosts, httpsHosts, ports, http, limits } = config
-  const ui = config.ui ? await loadUiFiles({ path: http.uiPath, folder: http.uiFolder }) : undefined
+  const ui = config.ui ? await loadUiFiles({ path: http.uiPath, folder: http.uiFolder, log }) : undefined
   const bodyBytesMax = Math.max(limits.kvValueBytesMax, defaultBodyBytesMax)
   const clients = new ClientConnections(parts.connectionsPerClient)
   const tls = { source: parts.tls, handshakeMs: limits.httpsHandshakeMs, log: log.child({ area: 'tls' }) }

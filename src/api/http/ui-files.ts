@@ -2,6 +2,7 @@
 import { globSync, readFileSync, statSync } from 'node:fs'
 import { extname, join } from 'node:path'
 import type { ApiReply } from '../../ports/request.ts'
+import type { Tools } from '../../ports/tools.ts'
 import { failure } from '../../base/failure.ts'
 import { errorReply, movedReply, textReply } from '../replies.ts'
 
@@ -35,17 +36,18 @@ interface UiSettings {
   readonly path?: string
   /** Directory with the operator's own page; undefined: the built-in one. */
   readonly folder?: string | undefined
+  /** With it, a failure to build the built-in page is logged instead of thrown, because the agent works without it. */
+  readonly log?: Pick<Tools['log'], 'error'>
 }
 
 /** Reads all files once. */
-export async function loadUiFiles({ path = defaultPath, folder }: UiSettings = {}): Promise<UiFiles> {
+export async function loadUiFiles({ path = defaultPath, folder, log }: UiSettings = {}): Promise<UiFiles> {
   const places = new Map([
     ['index.html', path],
     // Search engines only look for this file at the root.
     ['robots.txt', '/robots.txt'],
   ])
-  const files =
-    folder === undefined ? await (await import('./own-page.ts')).readOwnPage() : readFolder(folder)
+  const files = folder === undefined ? await readBuiltIn(log) : readFolder(folder)
   return new Map(
     [...files].map(([name, content]) => {
       const type = types[extname(name)] ?? 'application/octet-stream'
@@ -56,6 +58,23 @@ export async function loadUiFiles({ path = defaultPath, folder }: UiSettings = {
       return [places.get(name) ?? path + name, file]
     }),
   )
+}
+
+/** Only an agent that runs from the sources builds the page. The bundler's native part is an optional package. */
+async function readBuiltIn(log: UiSettings['log']): Promise<ReadonlyMap<string, Buffer>> {
+  try {
+    return await (await import('./own-page.ts')).readOwnPage()
+  } catch (error) {
+    if (!log) throw error
+    const remedy = 'run "npm ci" without --omit=optional in the source directory, and restart the agent'
+    log.error(`could not build the web UI; ${remedy}`, { reason: (error as Error).message.slice(0, 1_000) })
+    return new Map([
+      [
+        'index.html',
+        Buffer.from('The agent could not build the web UI. Its log has the reason and the remedy.'),
+      ],
+    ])
+  }
 }
 
 function readFolder(folder: string): ReadonlyMap<string, Buffer> {

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { loadUiFiles } from '../../../src/api/index.ts'
 import { uiReply } from '../../../src/api/http/ui-files.ts'
 
@@ -52,4 +52,13 @@ test('a custom page can replace everything except the API', async () => {
     expect(uiReply(files, path, '/')).toMatchObject({ status: 200, body: files.get('/')?.body })
   }
   expect(uiReply(files, '/', '/').body.toString()).toContain('src="/main.js"')
+})
+
+test('a bundler that cannot start does not stop the agent', async () => {
+  vi.stubEnv('NAPI_RS_NATIVE_LIBRARY_PATH', '/missing.node')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const errors: string[] = []
+  const files = await loadUiFiles({ log: { error: (message) => void errors.push(message) } })
+  expect(errors).toEqual([expect.stringContaining('--omit=optional')])
+  expect(uiReply(files, '/ui/services').body.toString()).toContain('could not build the web UI')
 })
