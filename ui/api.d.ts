@@ -6893,6 +6893,8 @@ export interface Edge {
     /** A service, or `*`. */
     Destination: string
   }
+  /** The caller may work without it. */
+  Optional?: boolean
 }
 
 /** Which service calls which. */

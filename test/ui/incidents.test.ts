@@ -13,7 +13,7 @@ import { failureOf } from '../../ui/incidents/suspect.ts'
 interface Scene {
   /** The minute at which a service or node began to fail. */
   failed?: Record<string, number>
-  /** `web>db` is a call, and `web!db` one that `* => db` denies. */
+  /** `web>db` is a call, `web?db` an inferred one, and `web!db` one that `* => db` denies. */
   calls?: string[]
   /** Moves services to other hosts. The letter of a host is its zone. */
   hosts?: Record<string, string>
@@ -52,9 +52,14 @@ function analyse({ failed = {}, calls = [], hosts, keys = {}, intentions = [] }:
       State: placed[Name] ? timelineOf(Name).State : 'absent',
     })),
     Edges: calls.map((call) => {
-      const [from, to] = call.split(/[>!]/)
+      const [from, to] = call.split(/[>!?]/)
       const denial = call.includes('!') && { Verdict: 'deny', Intention: { Source: '*', Destination: to } }
-      return { From: `/${from}`, To: `/${to}`, Evidence: ['upstream'], ...denial }
+      return {
+        From: `/${from}`,
+        To: `/${to}`,
+        Evidence: [call.includes('?') ? 'host' : 'upstream'],
+        ...denial,
+      }
     }),
   } as Graph
   const nodes = clusterNodes(
@@ -115,6 +120,11 @@ test.each<[string, Scene, string[]]>([
     'an upstream that never existed explains no failure',
     { failed: { db: 1 }, calls: ['db>typo'] },
     ['failure db:  / ', 'upstream typo:  / db'],
+  ],
+  [
+    'a mistyped lookup is no incident',
+    { failed: { api: 1, db: 1 }, calls: ['db?typo', 'api?db'] },
+    ['failure db: api / api'],
   ],
   [
     'a host explains the callers of its service',

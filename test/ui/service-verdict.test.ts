@@ -97,7 +97,10 @@ test('only calls that are known and needed count against their caller', () => {
       call('db', 'upstream', 'deny'),
       call('mail', 'upstream'),
       call('typo', 'host'),
+      call('typo', 'token'),
+      call('typo', 'xds'),
       call('spare', 'failover'),
+      { ...call('spare', 'gateway', 'deny'), Optional: true },
     ],
   } as Graph
   expect([...failingCallsByService(graph)]).toEqual([

@@ -122,10 +122,20 @@ export class Calls {
     return verdict
   }
 
-  /** An inferred call does not count, because it may be a mistyped lookup by anybody on the host. */
+  /**
+   * Whether its failure counts against the caller. An inferred call may be a lookup by anybody on the host. A known
+   * lookup is remembered for a day, so it does not show that a service which was retired or paused is still needed.
+   */
+  isNeeded = (edge: Edge): boolean => {
+    if (edge.Optional || certaintyOf(edge) !== 'known') return false
+    const { State: state } = this.vertex(edge.To)
+    const isConfigured = edge.Evidence.some((each) => each === 'upstream' || each === 'gateway')
+    return isConfigured || (state !== 'absent' && state !== 'maintenance')
+  }
+
   failingCallsOf(id: string): readonly FailingCall[] {
     return this.outOf(id)
-      .filter((edge) => this.fails(edge) && certaintyOf(edge) === 'known')
+      .filter((edge) => this.fails(edge) && this.isNeeded(edge))
       .map((edge) => ({
         to: this.vertex(edge.To).Name ?? '',
         reason: this.isDenied(edge) ? 'denied' : 'no-instance',

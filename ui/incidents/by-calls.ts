@@ -4,7 +4,7 @@ import type { Calls, Edge } from '../graph/calls.ts'
 import type { Event } from '../history/events.ts'
 import { isFailure } from '../parts/vocabulary.ts'
 import { denyingChange } from './changes.ts'
-import { explain, failureOf, type Suspect } from './suspect.ts'
+import { explain, failureOf, isTimely, type Suspect } from './suspect.ts'
 
 /** Returns the suspects that only calls reveal: intentions, and upstreams without instances. */
 export function explainByCalls(
@@ -41,8 +41,17 @@ export function explainByCalls(
     edges,
   }))
 
+  // Calls that may not be needed are no incident, unless their callers failed at the same time.
+  const isEvident = ({ cause, edges }: { cause: Suspect; edges: readonly Edge[] }): boolean =>
+    failureOf(cause) !== undefined ||
+    edges.some((edge) => {
+      const victim = own.get(edge.From)
+      return calls.isNeeded(edge) || (victim?.since !== undefined && isTimely(cause, victim))
+    })
   // In a cycle, the service that failed first stays the cause.
-  const all = [...denials, ...outages].sort((a, b) => (a.cause.since ?? 0) - (b.cause.since ?? 0))
+  const all = [...denials, ...outages]
+    .filter(isEvident)
+    .sort((a, b) => (a.cause.since ?? 0) - (b.cause.since ?? 0))
   for (const { cause, edges } of all)
     for (const { From } of edges) {
       cause.callers.add(callers.get(From) ?? '')

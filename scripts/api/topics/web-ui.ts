@@ -95,6 +95,7 @@ const edge = model('Edge', 'One vertex calls another.', {
     object({ Source: 'A service, or `*`.', Destination: 'A service, or `*`.' }),
     'The intention that denies the call. Missing if the default policy does.',
   ),
+  'Optional?': flag('The caller [may work without it](../reference/web-ui.md#overview-and-states).'),
 })
 const graph = model('Graph', 'Which service [calls which](../graph.md).', {
   Vertices: list(either([serviceVertex, hostsVertex]), 'Services and hosts.'),
@@ -239,10 +240,14 @@ export const webUi: Topic = {
     operation('listOpenAlerts', 'GET /v1/internal/ui/alerts', 'List open alerts', {
       ...reading,
       parameters: { 'count?': present('Leaves `Alerts` empty.') },
-      returns: model('OpenAlerts', 'The open alerts of all watches, without those of services and nodes that the token may not read.', {
-        Total: integer('How many the token may see.'),
-        Alerts: list(openAlert, 'The first 1,000: critical ones first, and then the newest.'),
-      }),
+      returns: model(
+        'OpenAlerts',
+        'The open alerts of all watches, without those of services and nodes that the token may not read.',
+        {
+          Total: integer('How many the token may see.'),
+          Alerts: list(openAlert, 'The first 1,000: critical ones first, and then the newest.'),
+        },
+      ),
     }),
     operation('listLoginChoices', 'GET /v1/internal/ui/oidc-auth-methods', 'List the ways to log in', {
       read: 'modes',

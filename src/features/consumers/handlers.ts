@@ -108,6 +108,12 @@ async function graphReply(context: ConsumersContext, call: Call, readers: Collec
   })
 }
 
+const unknownReaders: Collection = {
+  consumers: [],
+  headers: { 'X-Proconsul-Incomplete': 'true' },
+  hasHidden: false,
+}
+
 /** If this server cannot query the agents, the graph still shows the mesh. */
 async function readersOfAll(context: ConsumersContext, call: Call): Promise<Collection> {
   if (call.query.has('filter'))
@@ -119,12 +125,14 @@ async function readersOfAll(context: ConsumersContext, call: Call): Promise<Coll
       : undefined
     const known = context.recent.get(rights, ageMsMax)
     if (known) return known
+    // Otherwise the pages would evict each other's readers, and every poll would query all agents.
+    if (ageMsMax !== undefined && context.recent.isFull(ageMsMax)) return unknownReaders
     const collection = await collect(context, call, { topic: 'services', name: '' })
     if (rights === (call.rights.authorizer?.id ?? '')) context.recent.set(rights, collection)
     return collection
   } catch (error) {
     if (!(error instanceof RegistryError && error.code === 'link.busy')) throw error
-    return { consumers: [], headers: { 'X-Proconsul-Incomplete': 'true' }, hasHidden: false }
+    return unknownReaders
   }
 }
 

@@ -35,6 +35,13 @@ export class RecentReaders {
     return cached && this.#clock.nowMs() - cached.atMs < ageMsMax ? cached.collection : undefined
   }
 
+  /** Another entry would evict one that is still in use. */
+  isFull(ageMsMax: number): boolean {
+    return (
+      this.#cache.size >= listsMax && [...this.#cache.keys()].every((rights) => this.get(rights, ageMsMax))
+    )
+  }
+
   set(rights: string, collection: Collection): void {
     this.#drop(rights)
     const [oldest = ''] = this.#cache.keys()

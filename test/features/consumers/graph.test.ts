@@ -140,6 +140,27 @@ test('an API gateway leads to the services of its bound routes, past their route
   expect(await edges({ rights: rightsWithout((resource) => resource === 'mesh') })).toEqual([])
 })
 
+test('calls from a wildcard, without a share or with a failover are optional', async () => {
+  await inMesh('web', 'db', 'shop')
+  await inMesh('admin')
+  await register('edge', 'a', { Kind: 'ingress-gateway' })
+  const listener = (Name: string, at: number) => ({ Port: 80 + at, Protocol: 'http', Services: [{ Name }] })
+  for (const entry of [
+    { Kind: 'proxy-defaults', Name: 'global', Config: { protocol: 'http' } },
+    { Kind: 'ingress-gateway', Name: 'edge', Listeners: ['web', '*'].map(listener) },
+    { Kind: 'service-resolver', Name: 'db', Failover: { '*': { Datacenters: ['west'] } } },
+    { Kind: 'service-splitter', Name: 'shop', Splits: [{ Weight: 100 }, { Weight: 0, Service: 'old' }] },
+  ])
+    await put('/v1/config', entry)
+  const needed = async (intentionPolicy: 'allow' | 'deny') => {
+    const { Edges } = (await build({ intentionPolicy })).graph
+    expect(Edges).toHaveLength(6)
+    return Edges.flatMap(({ From, To, Optional }) => (Optional ? [] : From + To)).sort()
+  }
+  expect(await needed('allow')).toEqual(['/edge/web', '/web/shop'])
+  expect(await needed('deny')).toEqual(['/edge/web', '/web/db', '/web/shop'])
+})
+
 test('a vertex has the state of its service, its counts, and the reason', async () => {
   await inMesh('web', 'db', 'typo')
   await register('db', 'a', {}, 'critical')
@@ -331,6 +352,9 @@ test('pages that stay open query many agents less often than the graph does', ()
     undefined,
     collection,
   ])
+  expect(recent.isFull(90_000)).toBe(false)
+  for (let at = 1; at < 16; at++) recent.set(String(at), collection)
+  expect([recent.isFull(90_000), recent.isFull(30_000)]).toEqual([true, false])
 })
 
 test('pages with the same permissions share a graph for as long as its size asks them to wait', async () => {

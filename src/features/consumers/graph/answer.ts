@@ -77,6 +77,8 @@ export interface Edge {
   readonly Verdict?: Verdict
   /** The intention that denies the call. Absent if the default policy does. */
   readonly Intention?: { readonly Source: string; readonly Destination: string }
+  /** It is configured, but the caller may work without it. */
+  readonly Optional?: true
 }
 
 export type Decision = Pick<Edge, 'Verdict' | 'Intention'>
@@ -91,4 +93,6 @@ export interface Call {
   readonly through?: string | undefined
   /** Whether intentions apply to this call. */
   readonly isGuarded?: boolean
+  /** Only for configured calls. `unused`: nothing shows that it gets traffic. `replaceable`: it has a failover. */
+  readonly need?: 'needed' | 'replaceable' | 'unused'
 }

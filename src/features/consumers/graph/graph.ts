@@ -30,6 +30,7 @@ interface Collected {
   readonly evidence: Set<Evidence>
   readonly through: Set<string>
   decision: Decision | undefined
+  isOptional?: boolean
 }
 
 export interface Built {
@@ -94,7 +95,7 @@ class Builder {
   }
 
   /** Returns false once the graph is full. */
-  add({ evidence, datacenter, through, isGuarded, ...ends }: Call): boolean {
+  add({ evidence, datacenter, through, isGuarded, need, ...ends }: Call): boolean {
     const [from, to] = [this.#spelling(ends.from), this.#spelling(ends.to)]
     const id = idOf(to, datacenter)
     if (evidence !== 'intention')
@@ -105,6 +106,9 @@ class Builder {
     edge.evidence.add(evidence)
     if (through !== undefined && edge.through.size < namesMax) edge.through.add(through)
     if (isGuarded) edge.decision ??= decisionOn({ from, to }, this.#view)
+    // Proxies do not fail over because of a denial.
+    const isOptional = need === 'unused' || (need === 'replaceable' && edge.decision?.Verdict !== 'deny')
+    if (need) edge.isOptional = isOptional && edge.isOptional !== false
     return true
   }
 
@@ -214,12 +218,13 @@ function* edgesAround(
   return [...new Set([...found, ...ofCallers.filter(isAddedForCaller)])]
 }
 
-function edgeJson({ from, to, evidence, through, decision }: Collected): Edge {
+function edgeJson({ from, to, evidence, through, decision, isOptional }: Collected): Edge {
   return {
     From: from,
     To: to,
     Evidence: [...evidence],
     ...(through.size > 0 && { Through: [...through] }),
     ...decision,
+    ...(isOptional && { Optional: true }),
   }
 }

@@ -33,6 +33,7 @@ interface Destination {
   readonly service: string
   readonly datacenter: string
   readonly isFailover: boolean
+  readonly need?: Call['need']
   /** Calls only pass through a mesh gateway, and intentions do not apply to that hop. */
   readonly isMeshGateway?: true
 }
@@ -65,13 +66,14 @@ function* callsOf(
   view: MeshView,
 ): Generator<Call> {
   const routed = (asked: string, found: readonly Destination[], evidence: Evidence): readonly Call[] =>
-    found.map(({ service, datacenter, isFailover, isMeshGateway }) => ({
+    found.map(({ service, datacenter, isFailover, isMeshGateway, need = 'needed' }) => ({
       from,
       to: service,
       evidence: isFailover ? 'failover' : isMeshGateway ? 'gateway' : evidence,
       datacenter: datacenter === view.datacenter ? undefined : datacenter,
       through: isMeshGateway || foldCase(service) === foldCase(asked) ? undefined : asked,
       isGuarded: !isMeshGateway,
+      need: isFailover ? 'unused' : need,
     }))
   for (const upstream of upstreams.values())
     yield* routed(upstream.destinationName, routing.ofUpstream(upstream), 'upstream')
@@ -80,10 +82,14 @@ function* callsOf(
   for (const to of serviceNamesOn(ports))
     yield* routed(to, routing.ofService(to, view.datacenter, { skipsRouter: true }), 'gateway')
   if (kind !== 'ingress-gateway' && kind !== 'terminating-gateway') return
-  for (const { service: to, gatewayKind } of gatewayLinks(view.state, from).run().value) {
+  for (const { service: to, gatewayKind, fromWildcard } of gatewayLinks(view.state, from).run().value) {
     if (gatewayKind !== kind) continue
-    if (kind === 'terminating-gateway') yield { from, to, evidence: 'gateway' }
-    else yield* routed(to, routing.ofService(to, view.datacenter), 'gateway')
+    const calls: readonly Call[] =
+      kind === 'terminating-gateway'
+        ? [{ from, to, evidence: 'gateway' }]
+        : routed(to, routing.ofService(to, view.datacenter), 'gateway')
+    // A wildcard links every service, and leaves it to intentions to select among them.
+    for (const call of calls) yield fromWildcard ? { ...call, need: 'unused' } : call
   }
 }
 
@@ -114,7 +120,10 @@ class Routing {
       return this.ofService(name, datacenter, { meshGatewayMode: meshGateway.mode })
     const query =
       datacenter === own && rights.allows('query', 'read', name) && preparedQueryFor(state, name).run().value
-    return query ? [{ service: rendered(query, name).search.service, datacenter, isFailover: false }] : []
+    if (!query) return []
+    const { service, failover } = rendered(query, name).search
+    const hasFailover = failover.nearestN > 0 || failover.datacenters?.length || failover.targets?.length
+    return [{ service, datacenter, isFailover: false, need: hasFailover ? 'replaceable' : 'needed' }]
   }
 
   ofService(service: string, datacenter: string, overrides: ChainOverrides = {}): readonly Destination[] {
@@ -143,12 +152,28 @@ class Routing {
   }
 }
 
-function destinationsOf({ nodes, targets }: Chain): readonly Destination[] {
+/** By the ID of each target that gets traffic. */
+function needsOf({ nodes, startNode }: Chain): ReadonlyMap<string, Call['need']> {
+  const needs = new Map<string, Call['need']>()
+  const reached = new Set([startNode])
+  for (const name of reached) {
+    const { routes = [], splits = [], resolver } = nodes[name] ?? {}
+    for (const { nextNode } of [...routes, ...splits.filter(({ weight }) => weight > 0)])
+      reached.add(nextNode)
+    if (resolver) needs.set(resolver.target, resolver.failover ? 'replaceable' : 'needed')
+  }
+  return needs
+}
+
+function destinationsOf(chain: Chain): readonly Destination[] {
+  const { nodes, targets } = chain
+  const needs = needsOf(chain)
   const first = new Set(Object.values(nodes).map(({ resolver }) => resolver?.target))
   const all = Object.values(targets).map(({ id, service, datacenter }) => ({
     service,
     datacenter,
     isFailover: !first.has(id),
+    need: needs.get(id) ?? 'unused',
   }))
   // Subsets of one service are one destination.
   return [...new Map(all.map((each) => [JSON.stringify(each), each])).values()]
