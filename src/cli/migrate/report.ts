@@ -52,7 +52,7 @@ export function reportJson({ address, facts, findings, next }: Report): string {
       Text: text,
       Names: names,
     })),
-    Next: next,
+    Next: movesWithOthers(facts) ? '' : next,
   }
   return `${JSON.stringify(shown, undefined, 2)}\n`
 }

@@ -232,8 +232,10 @@ test.each([
   })
   const findings = findingsOf(facts)
   expect(findings.map(({ importance }) => importance)).toEqual(expected)
-  const text = reportText({ address: '', facts, findings, next: '' })
-  expect(text.includes('Move a federation')).toBe(expected[0] === 'solve')
+  const report = { address: '', facts, findings, next: 'migrate -copy' }
+  const isBlocked = expected[0] === 'solve'
+  expect(reportText(report).includes('Move a federation')).toBe(isBlocked)
+  expect(JSON.parse(reportJson(report))).toMatchObject({ Next: isBlocked ? '' : report.next })
 })
 
 test('the report names ports that lose IPv6, and what an old Consul cannot show', async () => {
