@@ -6,8 +6,12 @@ import { managementPolicyId } from '../../access/built-in.ts'
 import { configuredMark, initialDescription, markDeleted, wasDeleted } from '../../access/initial-token.ts'
 import { writeMissingBuiltIns } from '../../access/missing-built-ins.ts'
 import { tokenWithPolicies } from '../../access/new-token.ts'
+import { hasCopies } from '../../access/token-policies.ts'
 import type { Clock } from '../../base/clock.ts'
+import { anonymousAccessorId } from '../../base/failure.ts'
+import { gates } from '../../base/format-level.ts'
 import type { Logger } from '../../base/logger.ts'
+import type { AclReplication } from '../../ports/acl.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { Lifetimes, type WallClock } from '../../server/leader/lifetimes.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
@@ -18,6 +22,8 @@ interface KeeperParts {
   readonly registry: Pick<Registry, 'state' | 'datacenter' | 'write' | 'hashOf' | 'newId'> & WallClock
   readonly clock: Clock
   readonly log: Logger
+  /** Only in a secondary datacenter. */
+  readonly replication?: AclReplication | undefined
 }
 
 /** The cleanup interval can be long, because expired tokens are rejected anyway. */
@@ -41,6 +47,7 @@ export function keepAccess(
       if (isPrimary) await writeMissingBuiltIns(registry)
       if (isPrimary) await keepInitialToken()
       else await markSecondary(parts)
+      await unmarkStaleCopies(parts)
       await removeExpired(parts, lifetimes, isPrimary)
       return lookEveryMs
     },
@@ -55,6 +62,16 @@ async function markSecondary({ registry }: KeeperParts): Promise<void> {
     state.access.one('policies', managementPolicyId).run().value
   )
     await registry.write({ type: 'set-metadata', key: 'acl-secondary', value: 'yes' })
+}
+
+/** Copies that nobody updates must not count as complete when token replication is enabled again; see `hasCopies`. */
+async function unmarkStaleCopies({ registry, replication }: KeeperParts): Promise<void> {
+  const { access, formatLevel } = registry.state
+  // Copied policies prove that this is not a primary with a mistyped `primary_datacenter`.
+  if (!replication || replication.tokens || replication.policies.index === 0) return
+  // Servers of 0.6.0 would deny anonymous requests instead of asking the primary.
+  if (formatLevel < gates.plainAclCopies || !hasCopies(access)) return
+  await registry.write({ type: 'change-access', set: {}, remove: { tokens: [anonymousAccessorId] } })
 }
 
 /** The returned function creates the token unless it exists or was deleted. A restore may remove it at any time. */

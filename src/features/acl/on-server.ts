@@ -36,6 +36,6 @@ export function openServerAccess(server: Omit<ServerPorts, 'callerOf'>, tokens: 
   return {
     control: { ...accessControl(config, callers), isSecondary, followsState: !usage && !isSecondary },
     handlers: aclHandlers(aclSettings(config, { usage, replication })),
-    whileLeader: (repeat) => repeat(keepAccess({ registry, clock, log }, config)),
+    whileLeader: (repeat) => repeat(keepAccess({ registry, clock, log, replication }, config)),
   }
 }

@@ -169,6 +169,31 @@ test('expired tokens are removed, in other datacenters only local ones', async (
   expect(tokenIds()).toEqual([anonymousAccessorId, 'lasting'])
 })
 
+const copiedUpTo = (index: number) => ({
+  index,
+  isRunning: true,
+  succeededAtMs: undefined,
+  failure: undefined,
+})
+
+test.each([
+  ['goes without token replication', 6, {}, []],
+  ['stays with token replication', 6, { tokens: copiedUpTo(0) }, [anonymousAccessorId]],
+  ['stays until a primary has responded', 6, { policies: copiedUpTo(0) }, [anonymousAccessorId]],
+  ['stays for servers of 0.6.0', 5, {}, [anonymousAccessorId]],
+])("the mark of a secondary's complete copy %s", async (_, level, tables, marks) => {
+  const tokens = [aToken({ accessorId: anonymousAccessorId }), aToken({ accessorId: 'other' })]
+  registry.apply({ type: 'raise-format-level', level })
+  registry.apply({ type: 'change-access', set: { tokens }, remove: {} })
+  const replication = { policies: copiedUpTo(1), roles: copiedUpTo(1), ...tables }
+  const config = { primaryDatacenter: 'other', acl: { enabled: true } as AclConfig }
+  const task = keepAccess({ registry, clock, log: silentLogger, replication }, config)
+  const stop = repeatOn(registry.state, clock)(task)
+  await new Promise(setImmediate)
+  stop()
+  expect(tokenIds()).toEqual([...marks, 'other'])
+})
+
 describe('with a wrong clock', () => {
   const dayMs = 86_400_000
   function addToken(createdAtMs: number): string {

@@ -54,8 +54,8 @@ export class PrimaryFallback implements Callers {
   }
 
   #completed(copy: Caller, secret: string): Caller | Promise<Caller> {
-    if (this.#complete.has(copy)) return copy
     if (!this.#parts.copies.decides(secret)) return this.#parts.untilCopied.of(secret)
+    if (this.#complete.has(copy)) return copy
     if (this.#parts.copies.isIncomplete(secret)) return this.#ask(secret).then((caller) => caller ?? copy)
     this.#complete.add(copy)
     return copy

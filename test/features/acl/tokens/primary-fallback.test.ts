@@ -121,6 +121,14 @@ test('until the tables are copied, the primary decides about global tokens, and 
   expect([await mayRead(''), await mayRead('NEW'), asked]).toEqual([false, false, 2])
 })
 
+test('a copy in use stops counting when the leader no longer replicates tokens', async () => {
+  change(here, { policies: [policy], tokens: [token] })
+  expect(await mayRead('NEW')).toBe(true)
+  change(here, {}, { tokens: [anonymousAccessorId] })
+  change(primary.registry, {}, { tokens: [token.accessorId] })
+  await expect(mayRead('NEW')).rejects.toMatchObject(refused)
+})
+
 test('a local token never needs the primary', async () => {
   change(
     here,
