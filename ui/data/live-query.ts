@@ -74,6 +74,12 @@ document.addEventListener('visibilitychange', () => {
   else hiding = new AbortController()
 })
 
+let frame: Promise<void> | undefined
+
+/** Responses that arrive within one frame are rendered together. */
+const nextFrame = (): Promise<void> =>
+  (frame ??= new Promise((resume) => requestAnimationFrame(() => resume((frame = undefined)))))
+
 export const isForLeader = (url: string): boolean => /[?&]consistent(?:&|$)/.test(url)
 
 export class LiveQuery<T> {
@@ -120,6 +126,7 @@ export class LiveQuery<T> {
       const index = Number(response.headers.get('X-Consul-Index'))
       this.#index = isPolled || index < this.#index ? 0 : index
       const body = await response.text()
+      await nextFrame()
       const startedAt = performance.now()
       this.#take(response, body)
       this.#extraPauseMs =

@@ -84,6 +84,8 @@ export function explainBySharedPlace(
       suspects.filter(({ explainedBy }) => !explainedBy),
       (each) => soleOf(hostsOf(failureOf(each)).map(placeOf)) ?? '',
     )
+    open.delete('')
+    if (![...open.values()].some(({ length }) => length >= countMin.services)) return []
     const present = Map.groupBy(
       services.flatMap(({ Nodes }) => [...new Set(Nodes?.map(placeOf))]),
       String,

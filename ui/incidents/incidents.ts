@@ -42,8 +42,8 @@ export function incidentsOf(
   const suspects = [
     ...own,
     ...explainByLostNodes(own, nodes),
-    ...(calls ? explainByCalls(own, calls, services, events) : []),
-    ...(own.length > 0 ? explainBySharedPlace(own, nodes, services) : []),
+    ...(calls?.edges.length ? explainByCalls(own, calls, services, events) : []),
+    ...explainBySharedPlace(own, nodes, services),
   ]
   const reach = ({ hasSpread, affected, victims, down }: Incident): number =>
     hasSpread ? affected.length + victims.length : down.length

@@ -19,7 +19,9 @@ function failure(name: string, timeline: Timeline) {
 /** The worst last day among a service and its proxies. */
 const worstDay = (service: Listed) =>
   [service, ...service.proxies]
-    .flatMap(({ timeline }) => (timeline ? failure(service.Name, timeline) : []))
+    .flatMap(({ timeline }) =>
+      timeline && /[cw]/.test(timeline.Strip) ? failure(service.Name, timeline) : [],
+    )
     .sort((a, b) => b.severity - a.severity)
     .slice(0, 1)
 

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import { useErrorBoundary, useState } from 'preact/hooks'
+import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
 import { root } from '../parts/addresses.ts'
 import { reloadAt } from '../parts/focus.ts'
 import { Heading } from '../parts/heading.tsx'
@@ -7,11 +7,19 @@ import { say, verbatim } from '../parts/language.tsx'
 import { LoadError } from '../parts/lazy.tsx'
 import { useTitle } from '../parts/navigation.ts'
 
+const retryMs = 30_000
+
 /** Replaces a view that could not be loaded or rendered. The rest of the page keeps working. */
 export function ErrorBoundary({ children }: { children: ComponentChildren }): ComponentChildren {
-  const [error] = useErrorBoundary((caught) => {
+  const [error, reset] = useErrorBoundary((caught) => {
     if (!(caught instanceof LoadError)) reportError(caught)
   })
+  // The data that caused the error may change, and nobody clicks on a wall display.
+  useEffect(() => {
+    if (!error || error instanceof LoadError) return undefined
+    const timer = setTimeout(reset, retryMs)
+    return () => clearTimeout(timer)
+  }, [error])
   return error ? <FailedView error={error} /> : children
 }
 
