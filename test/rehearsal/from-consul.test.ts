@@ -55,7 +55,7 @@ describe.skipIf(!consul).each([true, false])(
       await eventually('the agents have tokens', () => issueTokens(bed))
       for (const { client, name } of bed.sites) {
         await client.ask('PUT /v1/agent/service/register', { Name: 'shop' })
-        await client.ask('PUT /v1/kv/app/home', { name })
+        await eventually('Consul keeps its leader', () => client.ask('PUT /v1/kv/app/home', { name }))
       }
       await bed.startTraffic('shop')
       forbidWrites(bed)

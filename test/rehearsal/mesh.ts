@@ -78,6 +78,9 @@ export class Mesh {
     for (const site of sites) {
       for (const path of allowed)
         probes.require(`call from ${path} in ${site.name}`, () => this.call(site, path))
+      await eventually('an intention denies the call', async () =>
+        (await this.call(site, 'db to web').catch(String)).includes('403 RBAC'),
+      )
       probes.forbid(`call from db to web in ${site.name}`, () => this.call(site, 'db to web'))
     }
   }
