@@ -43,13 +43,13 @@ describe.skipIf(!findProgram('envoy'))('a federation under traffic', () => {
   })
 
   step('enables gossip encryption', async () => {
-    await bed.restartBoth({
+    await bed.restart({
       encrypt: firstKey,
       encrypt_verify_incoming: false,
       encrypt_verify_outgoing: false,
     })
-    await bed.restartBoth({ encrypt_verify_outgoing: undefined })
-    await bed.restartBoth({ encrypt_verify_incoming: undefined })
+    await bed.restart({ encrypt_verify_outgoing: undefined })
+    await bed.restart({ encrypt_verify_incoming: undefined })
   })
 
   step('enables certificates between agents', async () => {
@@ -63,7 +63,7 @@ describe.skipIf(!findProgram('envoy'))('a federation under traffic', () => {
 
   step('enables TLS for Envoy, in the secondary with auto_encrypt', async () => {
     configureAutoEncrypt(bed)
-    await bed.restartBoth({ ports: { grpc_tls: 8503 } })
+    await bed.restart({ ports: { grpc_tls: 8503 } })
     mesh.caFileOf = await trustAgents(bed)
   })
 
@@ -89,8 +89,8 @@ describe.skipIf(!findProgram('envoy'))('a federation under traffic', () => {
   })
 
   step('returns to trial mode and back, while the mesh keeps denying', async () => {
-    await bed.restartBoth({ acl: { trial: true } })
-    await bed.restartBoth({ acl: { trial: undefined } })
+    await bed.restart({ acl: { trial: true } })
+    await bed.restart({ acl: { trial: undefined } })
     forbidWrites(bed)
   })
 

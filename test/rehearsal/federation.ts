@@ -133,11 +133,6 @@ export class Federation {
         })
   }
 
-  /** For changes that need no order between the datacenters. */
-  async restartBoth(changes: Changes): Promise<void> {
-    await Promise.all(this.sites.map((site) => this.restart(changes, [site])))
-  }
-
   async reload(changes: Changes = {}, sites = this.sites): Promise<void> {
     this.configure(changes, sites)
     for (const host of sites.flatMap(({ hosts }) => hosts)) await host.ask('PUT /v1/agent/reload')

@@ -91,7 +91,7 @@ describe.skipIf(!findProgram('envoy'))('a federation under traffic', () => {
 
   step('upgrades every agent', async () => {
     for (const host of bed.hosts) host.program = proconsul
-    await bed.restartBoth((host, { client }) => (host === client ? {} : { format_level: newestLevel - 1 }))
+    await bed.restart((host, { client }) => (host === client ? {} : { format_level: newestLevel - 1 }))
     bed.probes.accept(/may or may not have been carried out/)
   })
 
