@@ -53,6 +53,8 @@ describe.skipIf(!consul).each([true, false])(
       await eventually('Consul accepts policies', () => bed.primary.servers[0].ask('GET /v1/acl/policies'))
       await createPolicies(bed)
       await eventually('the agents have tokens', () => issueTokens(bed))
+      for (const host of bed.hosts)
+        await eventually('Consul has left its legacy ACL mode', () => host.ask('GET /v1/acl/policies?stale'))
       for (const { client, name } of bed.sites) {
         await client.ask('PUT /v1/agent/service/register', { Name: 'shop' })
         await eventually('Consul keeps its leader', () => client.ask('PUT /v1/kv/app/home', { name }))
