@@ -36,7 +36,7 @@ function ownConditions(self: AgentSelf | undefined, listed: readonly Condition[]
   if (!self) return []
   const { NodeName: node, Server: isServer } = self.Config
   const isListed = (code: string) =>
-    listed.some(({ Code, Node, Nodes = [Node] }) => Code === code && Nodes.includes(node))
+    listed.some(({ Code, Node, Nodes }) => Code === code && (Nodes ?? [Node]).includes(node))
   const { tls, conditions = {} } = self.Stats
   const Role = isServer ? 'server' : 'client'
   return Object.entries({ tls: tls?.['warning'] ?? '', ...conditions })

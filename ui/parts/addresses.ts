@@ -1,5 +1,6 @@
 /** URLs of the page's own views. They can be bookmarked and shared. */
 import { computed, signal } from '@preact/signals'
+import { track } from './track.ts'
 
 /** Path of the page, which `ui_config.content_path` can change. All modules of the bundle are served from there. */
 export const root = new URL('.', import.meta.url).pathname
@@ -9,7 +10,7 @@ export const urlVersion = signal(0)
 
 /** A parameter of the current URL, or an empty string. */
 export function parameter(name: string): string {
-  void urlVersion.value
+  track(urlVersion)
   return new URLSearchParams(location.search).get(name) ?? ''
 }
 

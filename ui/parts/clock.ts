@@ -1,5 +1,6 @@
 /** The time according to the agent's clock, so that a wrong clock in the browser does not distort durations. */
 import { signal } from '@preact/signals'
+import { track } from './track.ts'
 
 /** The header has whole seconds, and a response takes some time. */
 const toleranceMs = 5_000
@@ -9,7 +10,7 @@ let aheadMs = 0
 export const ticks = signal(0)
 
 export function clusterNow(): number {
-  void ticks.value
+  track(ticks)
   return Date.now() + aheadMs
 }
 

@@ -4,6 +4,7 @@ import { root, urlVersion, viewLink, withParameters } from './addresses.ts'
 import { say } from './language.tsx'
 import { hasAccessControl } from './self.ts'
 import { secret } from './session.ts'
+import { track } from './track.ts'
 
 type Responses = readonly { readonly isFiltered: boolean }[]
 
@@ -13,7 +14,7 @@ export const mayOmit = (...responses: Responses): boolean =>
 
 /** The login, which then returns to the open view. */
 export function loginAddress(): string {
-  void urlVersion.value
+  track(urlVersion)
   if (location.pathname === `${root}access`) return location.pathname + location.search
   return withParameters(viewLink('access'), { next: location.pathname + location.search })
 }
