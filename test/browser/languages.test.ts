@@ -95,7 +95,7 @@ test('the reader can choose another language, which the browser remembers', asyn
 test('names are isolated from the text around them, and not translated', async () => {
   await open('services')
   await page.getByRole('button', { name: 'English' }).click()
-  const row = page.locator('.rows').getByRole('link', { name })
+  const row = page.locator('.rows a.row', { hasText: name })
   await row.getByText('0 of 1 healthy').waitFor()
   await open()
   await row.waitFor()
