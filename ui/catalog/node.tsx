@@ -91,7 +91,8 @@ export function NodeDetail({ name }: { name: string }): ComponentChildren {
           <RoundTrips node={name} />
         </>
       )}
-      <OwnHistory node={name} />
+      {/* Content that arrives above a focused link would push it off the screen. */}
+      {[node, checks].every((each) => each.isLoaded || each.error) && <OwnHistory node={name} />}
       {isLoaded && <AbsentOverrides overrides={overrides} present={present} actions={actions} />}
     </>
   )

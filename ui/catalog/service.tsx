@@ -75,7 +75,7 @@ export function ServiceDetail({ name }: { name: string }): ComponentChildren {
         />
       )}
       {instances.isLoaded && <AbsentOverrides overrides={overrides} present={present} actions={actions} />}
-      <OwnHistory service={name} />
+      {(instances.isLoaded || instances.error) && <OwnHistory service={name} />}
       <MeshSections data={data} />
       <ServiceConsumers name={name} />
       {!isShort && (

@@ -42,13 +42,17 @@ class SharedQuery extends LiveQuery<unknown> {
 
   retain(): () => void {
     this.#users++
-    if (!this.#running) {
-      this.#running = new AbortController()
-      if (this.#isRequired) requiredQueries.value = [...requiredQueries.value, this]
-      void this.follow(this.#running.signal)
-    }
+    // Effects run for children first. Requests start in the order of rendering, so a view's main data gets the first connections.
+    queueMicrotask(() => shared.forEach((query) => query.#start()))
     // Another component may take the query over in the same render.
     return () => queueMicrotask(() => --this.#users === 0 && this.#stop())
+  }
+
+  #start(): void {
+    if (this.#running || this.#users === 0) return
+    this.#running = new AbortController()
+    if (this.#isRequired) requiredQueries.value = [...requiredQueries.value, this]
+    void this.follow(this.#running.signal)
   }
 
   #stop(): void {
