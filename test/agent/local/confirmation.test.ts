@@ -1,5 +1,6 @@
 /** What an agent confirms after a restart, and which cause it gives for a removal. */
 import { mkdtemp, rm } from 'node:fs/promises'
+import { createServer as createHttpServer } from 'node:http'
 import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,6 +11,7 @@ import { ownerKey } from '../../../src/state/container-marks.ts'
 import { eventually } from '../../support/eventually.ts'
 import { aDefinition, aService, aWorld, ttl, type World } from './builders.ts'
 import { MemoryCatalog } from './memory-catalog.ts'
+import { httpCheck } from './probes/result-of.ts'
 
 let dataDir: string
 beforeEach(async () => {
@@ -293,5 +295,34 @@ test('an agent without a token of its own sends its services again when the lead
 test('a TTL remains valid through a restart in which the node leaves', async () => {
   const { agent, catalog } = await restarted(await running(ttl(30_000)), { memory: new MemoryCatalog() })
   expect(statusIn(catalog)).toBe('passing')
+  await agent.stop()
+})
+
+test('an unconfirmed check that has failed needs SuccessBeforePassing successes', async () => {
+  let status = 503
+  const server = createHttpServer((_, response) => response.writeHead(status).end())
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  onTestFinished(() => void server.close())
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
+  const rules = { status: 'passing', successBeforePassing: 2, failuresBeforeCritical: 3 } as const
+  const before = await aWorld(dataDir)
+  await before.agent.registerService(
+    aService('web'),
+    [aDefinition(httpCheck(url, { intervalMs: 60_000, timeoutMs: 30_000 }), rules)],
+    false,
+  )
+  const { agent, catalog, clock } = await returned(before)
+  const statusAfter = async (answer: number): Promise<unknown> => {
+    status = answer
+    const run = agent.runCheck('service:web')
+    clock.advance(1_000)
+    await run
+    return statusIn(catalog)
+  }
+  expect([await statusAfter(503), await statusAfter(200), await statusAfter(200)]).toEqual([
+    'critical',
+    'critical',
+    'passing',
+  ])
   await agent.stop()
 })

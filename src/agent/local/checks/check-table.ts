@@ -257,7 +257,6 @@ export class CheckTable {
         }),
         ...(action?.kind === 'alias' && { watch: (report) => this.#aliases.follow(id, action, report) }),
         onResult,
-        onConfirmed: () => onResult(current()),
         onExpired: () => this.#note(id, { status: 'critical', output: expiredOutput(current().output) }),
         onGivenUp: () => this.overdue.notify(current(), (live.ttlLeftMs() ?? Infinity) <= 0),
         criticalMsMin: () => retentionMsMax(services.shown.get(data.serviceId)),

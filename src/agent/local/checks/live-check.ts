@@ -13,8 +13,6 @@ export interface LiveCheckParts {
   /** For checks that follow others: reports now and at every change. The returned function stops following. */
   readonly watch?: (report: (result: ProbeResult) => void) => () => void
   readonly onResult: (result: ProbeResult) => void
-  /** A success has confirmed the saved status, but is not published yet because of `SuccessBeforePassing`. */
-  readonly onConfirmed?: () => void
   /** The application did not report within its TTL. */
   readonly onExpired: () => void
   /** The check was critical for longer than the registration allows. */
@@ -259,14 +257,12 @@ export class LiveCheck {
 
   #count(result: ProbeResult): void {
     if (result.isInconclusive) return
-    const wasResumed = this.#isResumed
     const news = this.#results.weigh(result)
     this.#lacksResult = false
     if (result.status !== 'critical') this.#awaitsSuccess = false
     // A failure below `FailuresBeforeCritical` may be published as a warning, which confirms nothing.
-    if (news?.status === result.status || result.status === 'passing') this.#isResumed = false
+    if (news?.status === result.status) this.#isResumed = false
     if (news) this.#parts.onResult(news)
-    else if (wasResumed && !this.#isResumed) this.#parts.onConfirmed?.()
   }
 
   #execute(onEnd: (result: ProbeResult) => void, onStop = nothing): void {
