@@ -30,6 +30,8 @@ export interface Inventory {
   readonly checkIds: readonly string[]
   /** The agent has started with an empty data directory. */
   readonly hasLostData: boolean
+  /** The leader has taken no earlier inventory of this process. */
+  readonly isFirst: boolean
 }
 
 export interface InventoryReceipt {

@@ -11,7 +11,7 @@ import { nodeNameIn } from './catalog-rights.ts'
 const lenient = { unknown: 'ignored' } as const
 const readTicketRequest = object({ Node: text, ID: text }, lenient)
 const readInventory = object(
-  { Node: text, ServiceIDs: list(text), CheckIDs: list(text), HasLostData: flag },
+  { Node: text, ServiceIDs: list(text), CheckIDs: list(text), HasLostData: flag, IsFirst: flag },
   lenient,
 )
 
@@ -34,8 +34,14 @@ export async function issueTicket(context: RegistryContext, call: Call): Promise
 
 export async function takeInventory(context: RegistryContext, call: Call): Promise<ApiReply> {
   const used = agentHeader(call, ticketHeader)
-  const { Node: node, ServiceIDs, CheckIDs, HasLostData } = decodeBody(call.request.body, readInventory)
-  const inventory = { serviceIds: ServiceIDs, checkIds: CheckIDs, hasLostData: HasLostData }
+  const {
+    Node: node,
+    ServiceIDs,
+    CheckIDs,
+    HasLostData,
+    IsFirst,
+  } = decodeBody(call.request.body, readInventory)
+  const inventory = { serviceIds: ServiceIDs, checkIds: CheckIDs, hasLostData: HasLostData, isFirst: IsFirst }
   const { ticket, hasRemoved } = await context.registry.agentSync.takeInventory(
     node,
     used,

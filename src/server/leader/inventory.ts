@@ -18,16 +18,17 @@ type Entry = Pick<ServiceRecord, 'id' | 'isOwned'>
 
 /**
  * Marks what the agent lists, and removes the marked entries that it does not. Others may have registered the unmarked ones, so those are
- * removed only from a reinstalled host.
+ * removed only from a reinstalled host. Below `gates.ownership`, nothing is marked, so any restart after a failure counts as that.
  */
 export function inventoryCommands(
   state: StateReader,
   node: string,
-  { serviceIds, checkIds, hasLostData }: Inventory,
+  { serviceIds, checkIds, hasLostData, isFirst }: Inventory,
   { isReplaced }: { readonly isReplaced: boolean },
 ): readonly Command[] {
   const isFailed = standingOf(state, node) === 'failed'
-  const isReinstalled = isReplaced || (hasLostData && isFailed)
+  const hasMarks = state.formatLevel >= gates.ownership
+  const isReinstalled = isReplaced || (isFailed && (hasLostData || (isFirst && !hasMarks)))
   const services = sortOut(instancesOn(state, node), new Set(serviceIds), isReinstalled)
   const gone = new Set(services.stale)
   const stored = state.registeredChecks(node).run().value
@@ -46,7 +47,7 @@ export function inventoryCommands(
     ...services.stale.map((serviceId) => ({ ...removal, node, serviceId, checkId: '' })),
     ...checks.stale.map((checkId) => ({ type: 'deregister' as const, node, serviceId: '', checkId })),
   ]
-  if (state.formatLevel >= gates.ownership && services.unmarked.length + checks.unmarked.length > 0)
+  if (hasMarks && services.unmarked.length + checks.unmarked.length > 0)
     commands.push({ type: 'claim-entries', node, serviceIds: services.unmarked, checkIds: checks.unmarked })
   return commands
 }

@@ -289,7 +289,7 @@ test('an agent that takes the name of a cluster node neither owns its instances 
   })
   const same = { service: aService({ id: 'a' }), checks: [aCheck({ id: 'service:a', serviceId: 'a' })] }
   registry.apply({ type: 'register', node, skipNodeUpdate: false, byAgent: 'keep-tags', ...same })
-  const nothing = { serviceIds: [], checkIds: [], hasLostData: true }
+  const nothing = { serviceIds: [], checkIds: [], hasLostData: true, isFirst: true }
   for (const name of ['n1', here])
     expect(inventoryCommands(registry.state, name, nothing, { isReplaced: true })).toEqual([])
   const { catalog } = registry.state

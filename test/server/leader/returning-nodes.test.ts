@@ -67,3 +67,14 @@ test('the instances of a restored node that gossip does not know count as lost',
   await world.offeredAfter(1)
   expect(world.commands.at(-1)).toMatchObject({ node: 'a', ending: { cause: 'failing' } })
 })
+
+test.each([
+  { level: 5, isFirst: true, offered: ['db'] },
+  { level: 5, isFirst: false, offered: all },
+  { level: 6, isFirst: true, offered: ['db', 'foreign'] },
+])('without marks, only a restarted agent loses all that it does not list: %j', async (each) => {
+  const world = new SyncWorld('critical', currentTags, each.level)
+  await world.offeredAfter(1)
+  await world.inventory(['db'], { isFirst: each.isFirst })
+  expect(await world.offeredAfter(1)).toEqual(each.offered)
+})

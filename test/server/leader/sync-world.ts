@@ -29,15 +29,16 @@ export class SyncWorld {
   readonly #reconciler: CatalogReconciler
   #ids = 0
 
-  constructor(status: 'passing' | 'critical', tags: PoolMember['tags'] = currentTags) {
+  constructor(status: 'passing' | 'critical', tags: PoolMember['tags'] = currentTags, level = 6) {
     const { log } = this
     this.member = { ...serverMember('a', 'dc1'), tags: { role: 'node', id: 'id', ...tags } }
     this.pool = new FakePool(serverMember('s', 'dc1'), this.member)
-    log.write({ type: 'raise-format-level', level: 6 })
+    log.write({ type: 'raise-format-level', level })
     for (const key of ['cluster-id', 'mesh-root'] as const)
       log.write({ type: 'set-metadata', key, value: 'x' })
+    const mark = level >= 6 && ({ byAgent: 'set-tags' } as const)
     for (const id of ['db', 'web'])
-      log.register({ node, service: aService({ id, name: id }), checks: [], byAgent: 'set-tags' })
+      log.register({ node, service: aService({ id, name: id }), checks: [], ...mark })
     const checks = [aCheck({ id: 'serfHealth', status })]
     log.register({ node, service: aService({ id: 'foreign', name: 'foreign' }), checks })
     const write = async (command: Command) => {
@@ -66,8 +67,8 @@ export class SyncWorld {
     return issued?.ticket ?? ''
   }
 
-  async inventory(serviceIds: string[], { hasLostData = false, ticket = '' } = {}) {
-    const inventory = { serviceIds, checkIds: [], hasLostData }
+  async inventory(serviceIds: string[], { hasLostData = false, isFirst = false, ticket = '' } = {}) {
+    const inventory = { serviceIds, checkIds: [], hasLostData, isFirst }
     return this.tickets.takeInventory(
       'a',
       ticket || (await this.ticket()),

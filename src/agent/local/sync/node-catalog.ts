@@ -68,7 +68,7 @@ export class NodeCatalog {
   }
 
   async sendInventory(
-    { serviceIds, checkIds, hasLostData }: Inventory,
+    { serviceIds, checkIds, hasLostData, isFirst }: Inventory,
     ticket: string,
   ): Promise<InventoryReceipt | Refusal> {
     const body = {
@@ -76,6 +76,7 @@ export class NodeCatalog {
       ServiceIDs: serviceIds,
       CheckIDs: checkIds,
       HasLostData: hasLostData,
+      IsFirst: isFirst,
     }
     const reply = await this.#ask('PUT', inventoryPath, { body, headers: { [ticketHeader]: ticket } })
     return decoded(reply, ({ Ticket, HasRemoved }) => ({

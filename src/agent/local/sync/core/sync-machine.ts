@@ -71,6 +71,7 @@ export class SyncMachine {
   /** What may be missing from `#known`: nothing, entries hidden from the token, or the effects of an unanswered request. */
   #gaps: 'none' | 'hidden' | 'unanswered' = 'unanswered'
   #hasLostData: boolean
+  #isFirstInventory = true
   #version = 0
   /** The version at which the last pass began. */
   #passVersion = 0
@@ -281,6 +282,7 @@ export class SyncMachine {
       serviceIds: [...local.services.keys()],
       checkIds: [...local.checks.keys()],
       hasLostData: this.#hasLostData,
+      isFirst: this.#isFirstInventory,
     }
     this.#phase = { is: 'writing', batch, inventory }
     this.#endIfWritten(this.#phase)
@@ -357,7 +359,7 @@ export class SyncMachine {
       return this.#endPass({ ...outcome, refusal: result })
     }
     ticket.value = result.ticket
-    ticket.needsInventory = this.#hasLostData = false
+    ticket.needsInventory = this.#hasLostData = this.#isFirstInventory = false
     if (result.hasRemoved) {
       // What was known of the catalog may include the removed entries.
       if (this.#schedule.readDenial) this.#forgetEntries()
