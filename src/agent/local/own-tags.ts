@@ -8,11 +8,10 @@ import { same } from './sync/core/compare.ts'
 
 type Tags = readonly string[]
 
-/** Saved for a service that a configuration file defines. */
+/** Saved for a service that a configuration file defines. An override is not saved: it may be outdated once the catalog has dropped it. */
 export interface DefinedTags {
   readonly id: string
   readonly inFile: Tags
-  readonly tags: Tags
   readonly isPending: boolean
 }
 
@@ -52,19 +51,14 @@ export class OwnTags {
     this.#inFiles.delete(id)
   }
 
-  recordOf({ id, tags }: ServiceData): DefinedTags | undefined {
+  recordOf(id: string): DefinedTags | undefined {
     const inFile = this.#inFiles.get(id)
-    return inFile && { id, inFile, tags, isPending: this.pending.has(id) }
+    return inFile && { id, inFile, isPending: this.pending.has(id) }
   }
 }
 
 export function readDefinedTags(json: unknown): DefinedTags | undefined {
-  const { id, inFile, tags, isPending } = membersOf(json)
-  if (typeof id !== 'string' || !Array.isArray(inFile) || !Array.isArray(tags)) return undefined
-  return {
-    id,
-    inFile: inFile.map((tag) => text(tag)),
-    tags: tags.map((tag) => text(tag)),
-    isPending: isPending === true,
-  }
+  const { id, inFile, isPending } = membersOf(json)
+  if (typeof id !== 'string' || !Array.isArray(inFile)) return undefined
+  return { id, inFile: inFile.map((tag) => text(tag)), isPending: isPending === true }
 }

@@ -322,7 +322,8 @@ export class Registrations {
     for (const id of replaced) this.expired.delete(id)
     const definitions = withSidecars(inFiles, this.table.shown, this.#sidecarPorts)
     const defined = hold(definitions, new Map(checks.map(({ data }) => [data.id, data])))
-    const changed = this.#define(definitions, defined, new Map(definedTags.map((each) => [each.id, each])))
+    const copies = new Map(definedTags.map(({ id, inFile }) => [id, { tags: inFile }]))
+    const changed = this.#define(definitions, defined, copies)
     const reason = definitionFault(defined, new Set(this.table.shown.keys()), this.checks.settings)
     if (reason !== undefined) throw failure('agent.cannot-start', { reason })
     const undefinedIds = definedTags.flatMap(({ id }) => (defined.services.has(id) ? [] : id))
@@ -363,7 +364,7 @@ export class Registrations {
       return held && checkRecord(held, this.tokens.saved('check', id))
     }
     const [service, expired] = [this.table.registered.get(id), this.expired.get(id)]
-    if (folder === 'tags') return service && this.tags.recordOf(service)
+    if (folder === 'tags') return service && this.tags.recordOf(id)
     if (this.#defined.service.has(id)) return undefined
     if (folder === 'expired') return expired && expiredRecord(expired)
     return service && serviceRecord(service, this.tokens.saved('service', id), this.tags.pending.has(id))

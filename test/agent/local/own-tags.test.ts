@@ -76,3 +76,12 @@ test('a reload is no heartbeat', async () => {
   world.clock.advance(1_000)
   expect(world.agent.checks().get('job')?.status).toBe('critical')
 })
+
+test('a service that has left the catalog returns with the tags of its file', async () => {
+  const dataDir = await aDataDir()
+  const world = await started(aWorld(dataDir, { definitions: inFile('standby') }))
+  override(world, 'active')
+  await world.agent.syncAll()
+  await world.agent.stop()
+  expect(tagsIn(await started(aWorld(dataDir, { definitions: inFile('standby') })))).toEqual(['standby'])
+})
