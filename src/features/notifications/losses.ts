@@ -14,6 +14,8 @@ export interface Vacancy {
   readonly since: number
   /** The instance's deregistration entry. */
   readonly loss?: Entry
+  /** The service's `departures`, up to and including that entry. */
+  readonly departures?: number
 }
 
 /** The instance that replaces a lost one belongs to the next generation. */
@@ -28,6 +30,8 @@ export interface ServiceLosses {
   /** Keyed by instance, oldest first. */
   readonly vacancies: Map<string, Vacancy>
   readonly generations: Map<string, Generation>
+  /** How many instances have left, in any way. */
+  departures: number
   next?: Generation
   /** When the service's restart loop began, and its latest loss. */
   loop?: { readonly since: number; readonly last: Entry }
@@ -42,11 +46,14 @@ const burstSecondsMin = 60
 const limits = { services: 10_000, instances: 1_000 }
 
 export const lostAmong = (service: ServiceLosses | undefined): readonly Required<Vacancy>[] =>
-  [...(service?.vacancies.values() ?? [])].flatMap(({ loss, ...rest }) => (loss ? [{ ...rest, loss }] : []))
+  [...(service?.vacancies.values() ?? [])].flatMap(({ loss, departures = 0, ...rest }) =>
+    loss ? [{ ...rest, loss, departures }] : [],
+  )
 
 /**
  * The recent losses without a successor, of instances that had not failed for long. Deployments also remove failing instances, so other
- * losses than crashes count only if those of one burst outnumber the `remaining` instances.
+ * losses than crashes count only if those of one burst outnumber its survivors: the `remaining` instances, and those that have left
+ * since.
  */
 export function suddenLosses(
   service: ServiceLosses,
@@ -55,15 +62,20 @@ export function suddenLosses(
     time,
     failingSecondsMax,
     remaining,
-  }: Readonly<Record<'after' | 'time' | 'failingSecondsMax' | 'remaining', number>>,
+  }: Readonly<Record<'after' | 'time' | 'failingSecondsMax', number>> & { readonly remaining: () => number },
 ): readonly Required<Vacancy>[] {
   const sudden = lostAmong(service).filter(
     ({ since, loss }) =>
       loss.time > after && loss.time - since <= failingSecondsMax && Math.abs(time - loss.time) < lostSeconds,
   )
-  const times = sudden.map(({ loss }) => loss.time).toSorted((a, b) => a - b)
+  if (sudden.length === 0) return sudden
+  const total = remaining() + service.departures
+  const inOrder = sudden.toSorted((a, b) => a.departures - b.departures)
   const seconds = Math.max(burstSecondsMin, failingSecondsMax)
-  const isBurst = times.some((first, at) => (times[at + remaining] ?? Infinity) - first <= seconds)
+  const isBurst = inOrder.some(({ loss, departures }, at) => {
+    const first = inOrder[at - (total - departures)]
+    return first !== undefined && loss.time - first.loss.time <= seconds
+  })
   return isBurst ? sudden : sudden.filter(({ loss }) => loss.cause === 'crashed')
 }
 
@@ -102,7 +114,12 @@ export class Losses {
     const beginsToFail = (isLost || status === 'critical') && statusBefore !== 'critical'
     const known = this.of(name)
     if (!known && !isLost && !beginsToFail) return
-    const service: ServiceLosses = known ?? { name, vacancies: new Map(), generations: new Map() }
+    const service: ServiceLosses = known ?? {
+      name,
+      vacancies: new Map(),
+      generations: new Map(),
+      departures: 0,
+    }
     if (!known) put(this.#services, foldCase(name), service, limits.services)
     const { vacancies, generations, next } = service
     const key = JSON.stringify([foldCase(node), serviceId])
@@ -110,6 +127,7 @@ export class Losses {
       vacancies.delete(vacancies.has(key) ? key : ([...vacancies.keys()].at(-1) ?? ''))
       if (next && time - next.time < flappingWindow) put(generations, key, next, limits.instances)
     }
+    if (kind === 'deregistration') service.departures++
     if (beginsToFail) put(vacancies, key, { node, serviceId, since: time }, limits.instances)
     if (isLost) return noteLoss(service, key, entry)
     if (status !== 'critical') vacancies.delete(key)
@@ -130,10 +148,10 @@ export class Losses {
 
 /** A deployment that kills its instances loses many, but all of one generation. An autoscaler may power off every host that it adds. */
 function noteLoss(service: ServiceLosses, key: string, loss: Entry): void {
-  const { vacancies, generations } = service
+  const { vacancies, generations, departures } = service
   const { time } = loss
   const vacancy = vacancies.get(key)
-  if (vacancy) vacancies.set(key, { ...vacancy, loss })
+  if (vacancy) vacancies.set(key, { ...vacancy, loss, departures })
   const own = generations.get(key)
   generations.delete(key)
   if (loss.cause === 'node-failed') return

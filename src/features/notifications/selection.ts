@@ -8,7 +8,7 @@ import type { StateReader } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
 import type { Timeline } from '../history/records.ts'
 import { isFlapping, isGone, isHealthy, outageOf, stateSince } from '../history/states.ts'
-import { historyTimelines } from '../history/tables.ts'
+import { historyEntries, historyTimelines } from '../history/tables.ts'
 import { conditionRows, hasReceded, hasSpread, isPlanned } from './conditions.ts'
 import {
   checkEvidence,
@@ -81,6 +81,15 @@ export function refreshed(
     return failure
   const facts = failure.facts ?? { service: failure.serviceName, notes: '', ...noLabels }
   return { ...failure, facts: { ...facts, ...healthOf(state, failure.serviceName) } }
+}
+
+/** Includes the instances that have left after the entry with this ID, because the state moves on during a pass. */
+function instancesAsOf(state: StateReader, service: string, entryId: number): number {
+  const later = state.store(historyEntries).current().after(entryId)
+  const departed = later.filter(
+    ({ kind, serviceName }) => kind === 'deregistration' && foldCase(serviceName) === foldCase(service),
+  )
+  return healthOf(state, service).instances + departed.length
 }
 
 export class Selection {
@@ -178,7 +187,8 @@ export class Selection {
       )
     for (const service of services) yield this.#selectService(service, evidenceOf(service))
     for (const rows of this.#open.values()) yield this.#selectReturn(rows, evidenceOf)
-    for (const each of losses.all()) yield this.#selectLosses(each, samples.get(foldCase(each.name)))
+    for (const each of losses.all())
+      yield this.#selectLosses(each, samples.get(foldCase(each.name)), losses.lastId)
     for (const node of members.filter((each) => each.serviceId === '' && isFlapping(each))) {
       if (this.#criticalOf(node).length > 0) continue
       const row = this.#whole('flapping', stateSince(node), flappingEvidence(state, node))
@@ -235,7 +245,7 @@ export class Selection {
   }
 
   /** A crash opens no check row, and instances that get a new ID on every restart never flap. */
-  #selectLosses(losses: ServiceLosses, sample: Timeline | undefined): void {
+  #selectLosses(losses: ServiceLosses, sample: Timeline | undefined, lastId: number): void {
     const { state, filter, nowMs, forMs } = this.#at
     const service = timelineOf(state, losses.name)
     if (!sample || !service || !isHealthy(service) || isFlapping(service)) return
@@ -263,7 +273,7 @@ export class Selection {
       after: outageEnd,
       time: nowMs / 1_000,
       failingSecondsMax: forMs / 1_000,
-      remaining: healthOf(state, losses.name).instances,
+      remaining: () => instancesAsOf(state, losses.name, lastId),
     })
     if (!first || keeps('lost') || loop || filter.countsHealthy) return
     const evidence = departureEvidence(state, sample, first.loss)

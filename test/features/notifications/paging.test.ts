@@ -151,3 +151,13 @@ test.each([5, 6])('at level %i, an outage that is down and gone in turn pages on
   const rounds = times(6, (at) => [down(`web-${at}`), 15, leave(`web-${at}`), 15])
   expect(await new PagedWorld(quick, level).pagesDuring(...rounds)).toHaveLength(1)
 })
+
+test.each([
+  ['cleanly', [leave('web-4')]],
+  ['with a failing check', [down('web-4'), 2, leave('web-4')]],
+])('after a blue/green deployment, an instance that is scaled in %s pages nobody', async (_, scaleIn) => {
+  const blue = (step: (id: string) => Command) => times(4, (at) => [step(`web-${at}`)])
+  const all = times(8, (at) => [up(`web-${at}`)])
+  const steps = [...all, 30, ...blue(down), 2, ...blue(leave), 300, ...scaleIn, 30]
+  expect(await new PagedWorld(quick).pagesDuring(...steps)).toEqual([])
+})
