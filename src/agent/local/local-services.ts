@@ -130,7 +130,14 @@ export class LocalServices implements LocalAgent {
   ): Promise<void> {
     const all = withSidecar({ service, checks, token, sidecar }, this.table.shown, this.#sidecarPorts)
     for (const each of all) refuseScripts(this.#checks.settings, each.checks)
-    await Promise.all(all.map((each) => this.#registrations.addService(each, replaceChecks)))
+    await Promise.all(
+      all.map((each) =>
+        this.#registrations.addService(each, {
+          replaceChecks,
+          mayBeHidden: this.#sync.mayBeHidden(each.service.id),
+        }),
+      ),
+    )
     if (await this.table.completed(all, this.#clock)) await this.#sync.settled()
   }
 

@@ -135,7 +135,7 @@ export class Registrations {
 
   addService(
     { service, checks: definitions, token = '' }: ServiceRegistration,
-    replaceChecks: boolean,
+    { replaceChecks, mayBeHidden }: Readonly<Record<'replaceChecks' | 'mayBeHidden', boolean>>,
   ): Promise<void> {
     const { log } = this.#parts
     const before = this.table.registered.get(service.id)
@@ -145,7 +145,8 @@ export class Registrations {
     if (!before) log.info('service registered', { service: service.id })
     this.#own('service', service.id, token)
     for (const id of kept) this.#own('check', id, '')
-    this.tags.register(service, before)
+    // The copy of tags that the agent cannot read says nothing about the catalog.
+    this.tags.register(service, mayBeHidden ? undefined : before)
     this.table.set(service)
     this.table.notify()
     for (const check of checks) this.checks.set(check, { isSignOfLife: true })

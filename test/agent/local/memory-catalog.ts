@@ -29,6 +29,8 @@ export class MemoryCatalog {
   /** Refuses requests without a token of their own. */
   isAgentTokenGone = false
   isNodeFailed = false
+  /** The agent's token may not read services. */
+  hidesServices = false
 
   readonly handle = async ({ method, path, query, body, headers }: ApiRequest): Promise<ApiReply> => {
     if (this.refusal !== undefined) return reply(500, this.refusal)
@@ -54,7 +56,7 @@ export class MemoryCatalog {
   #read(path: string): ApiReply {
     this.reads += 1
     if (path.startsWith('/v1/health/node/')) return reply(200, JSON.stringify([...this.checks.values()]))
-    const Services = this.node && [...this.services.values()]
+    const Services = this.node && (this.hidesServices ? [] : [...this.services.values()])
     return reply(200, JSON.stringify({ Node: this.node, Services }))
   }
 

@@ -85,3 +85,19 @@ test('a service that has left the catalog returns with the tags of its file', as
   await world.agent.stop()
   expect(tagsIn(await started(aWorld(dataDir, { definitions: inFile('standby') })))).toEqual(['standby'])
 })
+
+test('a repeated registration sets its tags if the agent cannot see them, and otherwise writes nothing', async () => {
+  const world = await started(aWorld())
+  const register = () => world.agent.registerService(db('standby'), [], false, 'of-db')
+  await register()
+  await world.agent.syncAll()
+  const writes = world.catalog.writes.length
+  await register()
+  expect(world.catalog.writes).toHaveLength(writes)
+  world.catalog.hidesServices = true
+  override(world, 'primary')
+  await world.agent.syncAll()
+  expect(tagsIn(world)).toEqual(['primary'])
+  await register()
+  expect(tagsIn(world)).toEqual(['standby'])
+})

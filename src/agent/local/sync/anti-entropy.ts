@@ -73,6 +73,11 @@ export class AntiEntropy implements CatalogSync {
     return this.#machine.denials()
   }
 
+  /** Whether the agent's token may be unable to read the service in the catalog. */
+  mayBeHidden(serviceId: string): boolean {
+    return this.#machine.mayBeHidden(serviceId)
+  }
+
   conditions(): readonly Condition[] {
     return this.#machine.conditions()
   }

@@ -43,7 +43,7 @@ export class Removals {
     if (removal.id === ofLeader[removal.kind]) return
     this.#pending.set(key, removal)
     // Nothing else records why a service ended, and no read would find a hidden entry again.
-    const mayBeLost = (!this.#visible || this.#mayBeHidden(key)) && !this.#goesWithService(removal)
+    const mayBeLost = (!this.#visible || this.mayBeHidden(key)) && !this.#goesWithService(removal)
     if (mayBeLost || (removal.kind === 'service' && removal.ending)) this.#save(key, removal)
     // The later save also retries that one, after deleting the registration has freed space on a full disk.
     this.#unsaved.add(key)
@@ -102,7 +102,8 @@ export class Removals {
     this.#mayMiss ||= isPartial
   }
 
-  #mayBeHidden(key: string): boolean {
+  /** Whether the agent's token may be unable to read the entry with this key. */
+  mayBeHidden(key: string): boolean {
     return this.#mayMiss && !this.#visible?.has(key)
   }
 

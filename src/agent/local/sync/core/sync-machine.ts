@@ -5,7 +5,7 @@ import { shuffle } from '../../../../base/random.ts'
 import { type CatalogChange, compare, type NodeContents, withoutServices } from './compare.ts'
 import { Denials, withTokens } from './denials.ts'
 import { reportForeign } from './foreign-changes.ts'
-import { Removals } from './removals.ts'
+import { keyOf, Removals } from './removals.ts'
 import { type PassOutcome, Schedule } from './schedule.ts'
 import {
   type Emit,
@@ -115,6 +115,10 @@ export class SyncMachine {
 
   get isCutOff(): boolean {
     return this.isUnanswered && this.#schedule.lastRefusal?.code !== 'no-leader'
+  }
+
+  mayBeHidden(serviceId: string): boolean {
+    return this.#removals.mayBeHidden(keyOf({ kind: 'service', id: serviceId }))
   }
 
   denials(): ReadonlyMap<string, string> {
