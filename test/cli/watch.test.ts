@@ -29,9 +29,10 @@ test('a watch whose terminal closes while nothing runs ends', async () => {
 })
 
 test.each([
-  ['Permission denied: token lacks agent:read', 0],
-  ['ACL not found', 1],
-])('a watch needs a known token, but no permission for the agent: %s', async (refusal, code) => {
+  ['Permission denied: token lacks agent:read', 'narrow', 0],
+  ['Permission denied: anonymous token lacks agent:read', '', 1],
+  ['ACL not found', 'unknown', 1],
+])('a watch needs a known token, but no permission for the agent: %s', async (refusal, token, code) => {
   const agent = createServer(({ url }, response) => {
     if (url === '/v1/agent/self') response.writeHead(403).end(refusal)
     else response.writeHead(200, { 'X-Consul-Index': '1' }).end('[]')
@@ -39,5 +40,5 @@ test.each([
   await new Promise<void>((resolve) => agent.listen(0, '127.0.15.1', resolve))
   onTestFinished(() => agent.close().closeAllConnections())
   const address = `-http-addr=127.0.15.1:${(agent.address() as AddressInfo).port}`
-  expect(await runWith(['watch', address, '-type=nodes'])).toMatchObject({ code })
+  expect(await runWith(['watch', address, `-token=${token}`, '-type=nodes'])).toMatchObject({ code })
 })

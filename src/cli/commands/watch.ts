@@ -67,9 +67,13 @@ export const watch = agentCommand({
   },
 })
 
-/** A wrong address or an unknown token fails at once. The token needs no permission for the agent itself. */
+/**
+ * A wrong address or an unknown token fails at once. A token needs no permission for the agent itself. Anonymous requests do, because a
+ * watch whose token was forgotten would give its program empty lists.
+ */
 async function expectAgent(api: AgentApi): Promise<void> {
-  const { status, body } = await api.send('GET', '/v1/agent/self', { accept: 403 })
+  const options = api.token === undefined ? {} : { accept: 403 }
+  const { status, body } = await api.send('GET', '/v1/agent/self', options)
   if (status === 200) api.read(body)
   // Consul sends no error codes.
   else if (!body.includes('Permission denied'))
