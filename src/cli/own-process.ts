@@ -1,5 +1,6 @@
 /** Corrects the defaults of Node.js that scripts and init systems do not expect of a command. */
 import { fstatSync, writeFileSync } from 'node:fs'
+import { isatty } from 'node:tty'
 import { defaultHeapOption } from '../base/application-variables.ts'
 import { heapOption } from '../base/system/host-memory.ts'
 import { ownProcess, readOfProcess } from '../base/system/process-table.ts'
@@ -17,10 +18,14 @@ export function nameProcess(name: string): void {
 }
 
 /**
- * Node.js resets an inherited "ignore" of SIGHUP, so this looks for the other effect of nohup. Service managers start a process as a
- * session leader, and use the signal for reloads.
+ * Node.js resets an inherited "ignore" of SIGHUP, so this looks for the other effect of nohup: it takes the streams off the terminal.
+ * Service managers start a process as a session leader, and use the signal for reloads.
  */
-export const mayBeUnderNohup = (): boolean => !process.stdout.isTTY && ownProcess()?.leadsSession === false
+export function mayBeUnderNohup(): boolean {
+  // The nohup of macOS leaves the input alone.
+  const redirected = process.platform === 'linux' ? [0, 1, 2] : [1, 2]
+  return !redirected.some((descriptor) => isatty(descriptor)) && ownProcess()?.leadsSession === false
+}
 
 /** Replaces the process if its heap limit was derived from a memory reservation. V8 accepts the limit only at its start. */
 export function correctHeapLimit(): void {

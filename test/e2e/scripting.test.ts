@@ -56,7 +56,8 @@ async function start(line: string, { detached = false } = {}) {
     if (isRunning()) process.kill(pid, 'SIGKILL')
   })
   const lose = () => command('kv', 'delete', `${JOB}/.lock`)
-  return { child, exited, lose, isRunning, notes: () => words().slice(1).join(' ') }
+  const parent = Number(shell(`cut -d ' ' -f 4 /proc/${pid}/stat`).stdout)
+  return { child, parent, exited, lose, isRunning, notes: () => words().slice(1).join(' ') }
 }
 
 describe.runIf(process.platform === 'linux')('on Linux', () => {
@@ -134,6 +135,18 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
       expect([await exited, notes()]).toEqual([1, 'hello SIGTERM saved'])
     },
   )
+
+  test.runIf(existsSync('/usr/bin/script')).each([
+    ['forwarded although the output is redirected', '', 'SIGHUP SIGUSR2'],
+    ['ignored under nohup', 'nohup', 'SIGUSR2'],
+  ])('in a terminal, SIGHUP is %s', async (_, prefix, expected) => {
+    const { notes, parent } = await start(
+      `script -qec '${prefix} ./consul lock -shell=false $JOB $WORKER >/dev/null 2>&1; true' /dev/null`,
+    )
+    process.kill(parent, 'SIGHUP')
+    process.kill(parent, 'SIGUSR2')
+    await eventually('both had their turn', () => expect(notes().split(' ').sort().join(' ')).toBe(expected))
+  })
 
   test('a value keeps bytes that are not UTF-8, and a key with them is rejected', async () => {
     expect(shell(`./consul kv put latin "$(printf 'caf\\351')"`).status).toBe(0)
