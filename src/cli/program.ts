@@ -20,8 +20,10 @@ export interface RunningProgram {
   readonly pid: number | undefined
   /** Undefined after success, otherwise the reason of the failure. */
   readonly ended: Promise<string | undefined>
-  /** SIGTERM and SIGKILL reach all its descendants. Other signals reach its process group, or only itself if it reads our input. */
+  /** Reaches its process group, or only itself if it reads our input. SIGKILL reaches all its descendants. */
   signal(name: NodeJS.Signals): void
+  /** Sends SIGTERM to the descendants that the last SIGTERM did not reach, and that have no parent left to stop them. */
+  terminateOrphans(): void
   /** Whether it or any of its descendants is running. */
   isRunning(): boolean
   /** Whether it died of a signal. */
@@ -80,6 +82,7 @@ export function startProgram(program: Program): RunningProgram {
       pid: undefined,
       ended: Promise.resolve(notStarted(error as Error)),
       signal: () => {},
+      terminateOrphans: () => {},
       isRunning: () => false,
       wasKilled: () => false,
     }
@@ -140,6 +143,8 @@ function follow(
   })
   const tree = new ProcessTree(child, mark)
   const hasExited = (): boolean => child.exitCode !== null || child.signalCode !== null
+  /** A supervisor stops these itself, in its own order. */
+  let unreached = new Set<string>()
   return {
     pid: child.pid,
     ended,
@@ -148,12 +153,18 @@ function follow(
     signal(name) {
       // Any signal may end a parent, so the scan comes first.
       const members = tree.scan()
-      const isForAll = name === 'SIGTERM' || name === 'SIGKILL'
-      const toGroup = !mark && (isForAll || !withInput)
+      const toGroup = !withInput || (!mark && name === 'SIGKILL')
       if (toGroup || !hasExited())
         ifPossible(() => system.programs.signal(child, name, toGroup ? 'group' : 'process'))
-      for (const { pid, group } of isForAll ? members : [])
-        if ((toGroup ? group : pid) !== child.pid) ifPossible(() => process.kill(pid, name))
+      const others = members.filter(({ pid, group }) => (toGroup ? group : pid) !== child.pid)
+      if (name === 'SIGKILL') for (const { pid } of others) ifPossible(() => process.kill(pid, name))
+      if (name === 'SIGTERM') unreached = new Set(others.map(({ identity }) => identity))
+    },
+    terminateOrphans() {
+      const members = unreached.size > 0 ? tree.scan() : []
+      const pids = new Set(members.map(({ pid }) => pid))
+      for (const { pid, parent, identity } of members)
+        if (!pids.has(parent) && unreached.delete(identity)) ifPossible(() => process.kill(pid, 'SIGTERM'))
     },
   }
 }

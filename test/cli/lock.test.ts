@@ -77,6 +77,7 @@ class FakeProgram {
       signal,
       isRunning: () => this.#isRunning,
       wasKilled: () => false,
+      terminateOrphans: () => {},
     }
   }
 }

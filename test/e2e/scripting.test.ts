@@ -26,10 +26,17 @@ const worker = `
   setTimeout(() => process.exit(), 120_000)
   note(process.pid)`
 
+/** Stops its child in two steps, as a supervisor stops one child after another. */
+const supervisor = `
+  trap 'sleep 0.1; kill -USR2 $child; until grep -q SIGUSR2 $JOB; do sleep 0.1; done; kill $child; wait' TERM
+  setsid $WORKER & child=$!
+  wait`
+
 beforeAll(async () => {
   symlinkSync(proconsul, join(cwd, 'consul'))
   symlinkSync(process.execPath, join(cwd, 'node'))
   writeFileSync(join(cwd, 'worker.cjs'), worker)
+  writeFileSync(join(cwd, 'supervisor.sh'), supervisor)
   await agent.start()
   await eventually('it has sessions', () => agent.put('/v1/session/create'))
 })
@@ -88,6 +95,12 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
       expect([await exited, notes()]).toEqual([0, 'SIGTERM saved'])
     },
   )
+
+  test.each(['lock', 'lock -pass-stdin'])('%s lets a supervisor stop its own children', async (lock) => {
+    const { child, exited, notes } = await start(`./consul ${lock} -shell=false $JOB sh supervisor.sh`)
+    child.kill('SIGTERM')
+    expect([await exited, notes()]).toEqual([0, 'SIGUSR2 SIGTERM saved'])
+  })
 
   test('a descendant that outlasts the grace period of a lost lock is killed', async () => {
     const { exited, lose, notes, isRunning } = await start(

@@ -219,7 +219,10 @@ class LockRunner {
     // Many programs take a second signal as a demand to skip their cleanup.
     if (this.#stop.signal.reason !== 'SIGTERM') running.signal('SIGTERM')
     const grace = AbortSignal.timeout(Math.ceil(graceMs))
-    while (!grace.aborted && running.isRunning()) await pause(pollMs, grace)
+    while (!grace.aborted && running.isRunning()) {
+      running.terminateOrphans()
+      await pause(pollMs, grace)
+    }
     const killing = AbortSignal.timeout(killMsMax)
     running.signal('SIGKILL')
     while (!killing.aborted && running.isRunning()) {
