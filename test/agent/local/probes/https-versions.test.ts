@@ -5,7 +5,7 @@ import { constants, createSecureServer, type Http2ServerRequest, type Http2Serve
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { createServer as createTlsServer } from 'node:tls'
-import { expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { cert, key } from './certificate.ts'
 import { httpCheck, resultOf, type HttpAction } from './result-of.ts'
 
@@ -70,11 +70,35 @@ function behindTlsProxy(protocol: string): Server {
   )
 }
 
-test.each([
-  ['demands HTTP/1.1', () => aServer(true)],
-  ['accepts HTTP/2 without speaking it', () => behindTlsProxy('h2')],
-  ['rejects both offers', () => behindTlsProxy('http/1.0')],
-])('a server that %s still passes', async (_, create) => {
-  const result = await resultOf(httpCheck(`${await urlOf(create())}/old`, { tls }))
-  expect(result).toMatchObject({ status: 'passing', output: expect.stringContaining('Output: 1.1') })
+describe.each(['GET', 'POST'])('with %s', (method) => {
+  test.each([
+    ['demands HTTP/1.1', () => aServer(true)],
+    [
+      'demands HTTP/1.1 for the connection',
+      () => failing((stream) => stream.session?.destroy(new Error(), constants.NGHTTP2_HTTP_1_1_REQUIRED)),
+    ],
+    ['refuses the stream', () => failing((stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM))],
+    ['accepts HTTP/2 without speaking it', () => behindTlsProxy('h2')],
+    ['rejects both offers', () => behindTlsProxy('http/1.0')],
+  ])('a server that %s still passes', async (_, create) => {
+    const result = await resultOf(httpCheck(`${await urlOf(create())}/old`, { tls, method }))
+    expect(result).toMatchObject({ status: 'passing', output: expect.stringContaining('Output: 1.1') })
+  })
 })
+
+test.each([
+  ['GET', 'passing', 2],
+  ['POST', 'critical', 1],
+])('a %s that the server may have executed is %s after %i requests', async (method, status, count) => {
+  let requests = 0
+  const server = failing((stream) => stream.session?.destroy()).on('request', () => (requests += 1))
+  const result = await resultOf(httpCheck(await urlOf(server), { tls, method }))
+  expect([result.status, requests]).toEqual([status, count])
+})
+
+/** Answers only over HTTP/1.1. */
+function failing(fail: (stream: Http2ServerRequest['stream']) => void): Server {
+  return createSecureServer({ cert, key, allowHTTP1: true }, ({ httpVersion, stream }, response) =>
+    httpVersion === '2.0' ? fail(stream) : response.end('1.1'),
+  )
+}
