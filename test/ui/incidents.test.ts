@@ -170,6 +170,12 @@ test.each([
   expect(change && textOf(change)).toBe(expected)
 })
 
+test('an upstream without instances is no outage while its callers take traffic', () => {
+  expect(analyse({ calls: ['db>typo'] }).incidents).toMatchObject([
+    { name: 'typo', state: 'warning', isOutage: false, affected: ['db'] },
+  ])
+})
+
 test('a denial begins when the intention that allowed the call is deleted', () => {
   const { incidents } = analyse({
     calls: ['api!db'],

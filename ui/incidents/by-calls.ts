@@ -71,7 +71,7 @@ function upstream(id: string, calls: Calls, events: readonly Event[]): Suspect {
   return {
     key: id,
     name,
-    subject: { kind: 'upstream' },
+    subject: { kind: 'upstream', state },
     state: state === 'maintenance' ? 'warning' : 'critical',
     since: last?.at,
     callers: new Set(),

@@ -57,9 +57,12 @@ export function incidentsOf(
 }
 
 function incidentOf(root: Suspect, tree: readonly Suspect[], events: readonly Event[]): Incident {
-  const { key, name, subject, state, since } = root
+  const { key, name, subject, since } = root
   const failures = tree.flatMap((each) => failureOf(each) ?? [])
   const victims = failures.filter((each) => each !== failureOf(root))
+  // It may have been scaled to zero on purpose.
+  const isIdle = subject.kind === 'upstream' && subject.state === 'absent' && victims.length === 0
+  const state = isIdle ? 'warning' : root.state
   const callers = tree.flatMap((each) => [...each.callers])
   const namesOf = (some: readonly Cause[], part: 'affected' | 'down'): string[] =>
     [...some.flatMap(({ service }) => service ?? []), ...failures.flatMap((each) => each[part] ?? [])].map(

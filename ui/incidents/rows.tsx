@@ -48,13 +48,13 @@ export function CauseRow({ incident, actions }: { incident: Incident; actions: A
 }
 
 function describe(
-  { name, state }: Incident,
+  { name }: Incident,
   subject: Exclude<Subject, { kind: 'failure' }>,
 ): { name?: string; kind?: string; href: string; why: string } {
   if (subject.kind === 'upstream')
     return {
       href: serviceLink(name),
-      why: say(state === 'warning' ? 'calledInMaintenance' : 'calledWithoutInstance'),
+      why: say(subject.state === 'maintenance' ? 'calledInMaintenance' : 'calledWithoutInstance'),
     }
   if (subject.kind === 'intention') {
     const { source, count } = subject

@@ -1,5 +1,6 @@
 /** Something that may be the cause of failures. Suspects that explain each other form a tree, whose root is an incident. */
 import type { Cause } from '../catalog/causes.ts'
+import type { Vertex } from '../graph/calls.ts'
 import type { TrafficEvent } from '../history/events.ts'
 import { isFailure, type State } from '../parts/vocabulary.ts'
 
@@ -14,7 +15,7 @@ export type Subject =
       readonly total: number
     }
   /** A service that is called, but has no instances or is in maintenance. */
-  | { readonly kind: 'upstream' }
+  | { readonly kind: 'upstream'; readonly state: Vertex['State'] }
   /** Denies needed calls to `name`. `source` is undefined if the default policy does, or if the servers do not say. */
   | {
       readonly kind: 'intention'
