@@ -76,7 +76,7 @@ interface Search {
   readonly request: ClassifiedRequest
   readonly attempts: Attempts
   /** Servers that the request has left on suspicion. It leaves each only once. */
-  left?: readonly string[]
+  left?: readonly ServerMember[]
   /** Servers that did not respond. */
   readonly lost: Set<string>
   readonly beganAtMs: number
@@ -96,6 +96,8 @@ export class Forwarder {
   #chooseAgainAtMs = 0
   #leader: { readonly id: string; readonly untilMs: number; readonly writes: number } | undefined
   readonly #lost: LostServers
+  /** Those whose connection has broken lately. */
+  readonly #broken: LostServers
   readonly #probes: LeaderProbes
   readonly #monitor: ServerMonitor
   /** From the latest reply. */
@@ -107,8 +109,12 @@ export class Forwarder {
     this.#settings = settings
     this.#bucket = new TokenBucket(parts.clock, settings.rate)
     this.#lost = new LostServers(parts.clock, avoidMs)
-    // Also applies between requests: the next one would otherwise wait for an address that may no longer respond.
-    parts.link.onLost((address) => this.#lost.add(address))
+    this.#broken = new LostServers(parts.clock, stalledMs)
+    parts.link.onLost((address) => {
+      // Also applies between requests: the next one would otherwise wait for an address that may no longer respond.
+      this.#lost.add(address)
+      this.#broken.add(address)
+    })
     this.#exceeded = parts.metrics.meter('client.rpc.exceeded')
     this.health = new ForwardingHealth(parts.clock)
     this.#probes = new LeaderProbes(parts, silentMs * settings.raftMultiplier)
@@ -168,13 +174,10 @@ export class Forwarder {
     try {
       const reply = await attempts.send(
         (attempt) => this.#send(server, this.#resumed(attempt, search)),
-        (leave) => this.#watch(server, request, search.left?.includes(server.id) ? () => {} : leave),
+        (leave) => this.#watch(server, request, () => this.#mayLeave(server, search, askedAtMs) && leave()),
       )
       if (!reply) {
-        search.left = [...(search.left ?? []), server.id]
-        // The reply itself may stall every connection. Its caller must not take that for a lack of changes.
-        if (isBlocking(request) && search.left.length > 1 && clock.nowMs() - askedAtMs < stalledMs)
-          return replyOf(new LinkLost(server.address, { unsent: false }))
+        search.left = [...(search.left ?? []), server]
         // The agent may have moved to a server that this request has tried before.
         search.lost.clear()
         search.lost.add(server.id)
@@ -192,12 +195,26 @@ export class Forwarder {
       if (request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
       const tookMs = clock.nowMs() - askedAtMs
       // If large packets to this host are lost, the reply stalls every connection, and the request would fail over forever.
-      if (!error.unsent && search.wasInterrupted && tookMs < stalledMs) return replyOf(error)
+      if (!error.unsent && this.#brokeBefore(server, search) && tookMs < stalledMs) return replyOf(error)
       if (!error.unsent) search.wasInterrupted = true
       // The time that the server had the request does not count as looking for a server.
       if (error.reached) search.untilMs += tookMs
       return undefined
     }
+  }
+
+  /** A blocking query that has just moved stays, because its reply may be what stalls each connection. Only a break shows that. */
+  #mayLeave(server: ServerMember, { request, left, wasInterrupted }: Search, askedAtMs: number): boolean {
+    if (left?.some(({ id }) => id === server.id)) return false
+    if (!(left || wasInterrupted) || !isBlocking(request)) return true
+    return this.#parts.clock.nowMs() - askedAtMs >= stalledMs
+  }
+
+  /** Whether an earlier connection of this request has broken, if only after the request had left it. */
+  #brokeBefore(server: ServerMember, { left = [], wasInterrupted }: Search): boolean {
+    return (
+      wasInterrupted ?? left.some(({ address }) => address !== server.address && this.#broken.has(address))
+    )
   }
 
   /** Callers of a blocking query time out soon after its `wait`, so the wait must not start again on the next server. */

@@ -2,13 +2,14 @@
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { LeaderProbes } from '../../../src/agent/client/leader-probes.ts'
+import { LinkLost } from '../../../src/agent/link/index.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { streamPath } from '../../../src/features/cache/protocol.ts'
 import { apiRequest, replyOf, type ApiReply, type ApiRequest } from '../../../src/ports/request.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { clientAgent, done } from './client-agent.ts'
-import { waitMsOf } from '../../../src/ports/blocking-query.ts'
+import { isBlocking, waitMsOf } from '../../../src/ports/blocking-query.ts'
 
 type Fault = 'silent' | 'cut-off' | 'slow' | 'rate-limited' | 'streaming'
 
@@ -169,6 +170,41 @@ test('an agent stays if its server finds the leader while another is probed', as
 test('a request leaves each server only once on suspicion', async () => {
   expect(await serversOfRead((isAsked) => !isAsked)).toHaveLength(3)
 })
+
+test.each([
+  { first: 'resumes', second: 'resumes', status: 200 },
+  { first: 'breaks', second: 'resumes', status: 200 },
+  { first: 'resumes', second: 'breaks', status: 200 },
+  { first: 'breaks', second: 'breaks', status: 500 },
+])(
+  'a blocking query meets two stalls, of which one $first and the next $second: $status',
+  async ({ first, second, status }) => {
+    const held: { readonly address: string; readonly reply: PromiseWithResolvers<ApiReply> }[] = []
+    let stalled: string | undefined
+    const { handle, clock, lose } = clientAgent({
+      servers: ['s1', 's2', 's3'],
+      async ask(address, request) {
+        if (!isBlocking(request)) return address === stalled ? cancelled(request) : done
+        const reply = Promise.withResolvers<ApiReply>()
+        return held.push({ address, reply }) < 3 ? Promise.race([reply.promise, cancelled(request)]) : done
+      },
+    })
+    const query = handle(apiRequest('GET', '/v1/kv/a?index=7'))
+    for (const [at, outcome] of [first, second].entries()) {
+      const { address, reply } = held[at] as (typeof held)[number]
+      stalled = address
+      void handle(apiRequest('GET', '/v1/kv/a'))
+      const untilMs = clock.nowMs() + 5_000
+      await clock.advanceUntil(() => clock.nowMs() > untilMs, 10)
+      if (outcome === 'resumes') reply.resolve(done)
+      else {
+        lose(address)
+        reply.reject(new LinkLost(address, { unsent: false }))
+      }
+    }
+    expect((await query).status).toBe(status)
+  },
+)
 
 test('every write has its own stamp, and requests that become overdue one by one share the probes', async () => {
   const { asked, send, timeOf, clock } = await cluster('slow')
