@@ -219,6 +219,8 @@ export interface PoolSettings {
   readonly nameLost?: (holder: Address) => void
   /** Called for each claim to our name from another address, which may be ours from before a restart. */
   readonly nameClaimed?: (claimant: PoolMember) => void
+  /** After a restart, sees the answer of each saved member that still has its name and address, before it is merged or refused. */
+  readonly onRejoin?: (answer: JoinAnswer) => void
   /** Without this, or without any key, messages are sent unencrypted and encrypted ones are refused. */
   readonly encryption?: PoolEncryption
   /** Messages with another label are ignored. Up to 255 bytes. */

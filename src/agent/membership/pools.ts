@@ -120,6 +120,7 @@ function openLanPool(
         return reason ?? choice?.refuseCopy(member)
       },
       refuseUnion: (theirs, ours) => refuseUnion(theirs, ours, choice?.needs(theirs)),
+      onRejoin: (answer) => choice?.noteFormerPool(serversBehind(answer)),
       nameClaimed(member) {
         const server = serverOf(member)
         if (server) servers.namesakes.notify(server)

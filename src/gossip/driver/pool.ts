@@ -458,7 +458,8 @@ class Pool implements GossipPool {
     const others = before.filter(([name, address]) => name !== this.#settings.name && address !== own)
     return rejoin(others, {
       ...this.#parts,
-      join: (address) => this.#joinAll(address),
+      join: (address, onAnswer) => this.#joinAll(address, onAnswer),
+      onRejoin: this.#settings.onRejoin,
       announce: () => this.#input(() => this.#core.serf.announceJoin()),
       members: () => this.members(),
       isStopped: () => Boolean(this.#stopping),

@@ -1,13 +1,18 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
+import { formatAddress } from '../../base/net/address.ts'
 import { shuffle, type Random } from '../../base/random.ts'
-import type { PoolMember } from '../ports.ts'
+import type { JoinAnswer, PoolMember, PoolSettings } from '../ports.ts'
 
 interface RejoinParts {
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
-  readonly join: (address: string) => Promise<{ readonly reached: number }>
+  readonly join: (
+    address: string,
+    onAnswer?: (answer: JoinAnswer) => void,
+  ) => Promise<{ readonly reached: number }>
+  readonly onRejoin: PoolSettings['onRejoin']
   readonly announce: () => void
   readonly members: () => readonly PoolMember[]
   readonly isStopped: () => boolean
@@ -27,22 +32,26 @@ const unknownMax = 64
  */
 export async function rejoin(
   others: (readonly [name: string, address: string])[],
-  { clock, random, log, join, announce, members, isStopped }: RejoinParts,
+  { clock, random, log, join, onRejoin, announce, members, isStopped }: RejoinParts,
 ): Promise<void> {
   let isJoined = false
-  const ask = async (address: string): Promise<void> => {
-    const { reached } = await join(address)
+  const ask = async (name: string, address: string): Promise<void> => {
+    const { reached } = await join(address, (answer) => {
+      // A member of another pool may have been given the address.
+      if (answer.members.some((each) => each.name === name && formatAddress(each) === address))
+        onRejoin?.(answer)
+    })
     if (reached === 0 || isJoined || isStopped()) return
     isJoined = true
     announce()
     log.info('rejoined the pool through a known member', { address })
   }
   const asked: Promise<void>[] = []
-  for (const [, address] of shuffle(others, random)) {
+  for (const [name, address] of shuffle(others, random)) {
     if (isJoined || isStopped()) break
     const late = Promise.withResolvers<void>()
     const cancelTimer = clock.after(nextContactMs, late.resolve)
-    asked.push(ask(address))
+    asked.push(ask(name, address))
     await Promise.race([asked.at(-1), late.promise])
     cancelTimer()
   }

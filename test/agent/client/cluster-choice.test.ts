@@ -70,6 +70,18 @@ test('a restarted client keeps its cluster, whatever it meets first', () => {
   expect(among('b1 a1')).toBe('a1')
 })
 
+test.each<[string, Partial<SavedChoice> | undefined, boolean, string]>([
+  ['no saved cluster', undefined, false, 'c1'],
+  ['no saved cluster and a join address that answers first', undefined, true, 'b1'],
+  ['changed join settings', { joining: 'former' }, false, 'b1'],
+])('a client with %s meets its former pool', (_, saved, isJoinFirst, chosen) => {
+  const { choice, among, reach } = client(saved)
+  if (isJoinFirst) reach('b1')
+  choice.noteFormerPool(serversOf('c1'))
+  reach('b1')
+  expect(among('b1 c1')).toBe(chosen)
+})
+
 test('it moves to a rebuilt cluster, but not to one that it has seen beside its own', () => {
   const { choice, among, reach } = client({ excluded: ['b'] })
   choice.settle()

@@ -82,6 +82,24 @@ export const twoClusters: Readonly<Record<string, Procedure>> = {
     await app.hasMembers('app two')
   },
 
+  async 'a client without a saved cluster stays with its former pool, wherever its join address leads'(site) {
+    const [one, two] = [site.single('one', 1).start(), site.single('two', 2).start()]
+    await Promise.all([one.write('one'), two.write('two')])
+    const app = site.client('app', 4, [1]).start()
+    await one.hasNodes('app one')
+    await site.world.sleep(3_000)
+    await app.stop()
+    // Release 0.6.0 has no such file.
+    app.machine.disk.remove('/data/serf/cluster.json')
+    const mend = site.world.network.cut(app.machine, two.machine)
+    app.start({ retry_join: [ip(2)] })
+    await app.hasMembers('app one')
+    mend()
+    await site.world.sleep(20_000)
+    expect(await app.read()).toBe('one')
+    await app.hasMembers('app one')
+  },
+
   async 'a single server and its copy both serve, and a client takes the copy only after join'(site) {
     const original = site.single('s1', 1).start()
     const app = site.client('app', 3, [1]).start()
@@ -123,5 +141,22 @@ export const twoClusters: Readonly<Record<string, Procedure>> = {
       '',
       [`${ip(1)}:8300`],
     ])
+  },
+
+  async 'a wiped and renamed first server is reported, and takes no client of its former cluster'(site) {
+    const first = site.single('s1', 1).start()
+    const [second] = [site.server(2, [1]).start(), site.server(3, [1]).start()]
+    const app = site.client('app', 9, [1]).start()
+    await app.hasVoters('s1 s2 s3')
+    await app.write('kept')
+    await first.stop()
+    await first.wipe().start({ node_name: 'renamed' }).write('empty')
+    await Promise.all([first.raises('two-clusters'), second.raises('two-clusters')])
+    await site.world.sleep(10_000)
+    expect(await app.read()).toBe('kept')
+    await app.stop('SIGTERM')
+    await app.start().hasMembers('app renamed')
+    await site.world.sleep(10_000)
+    expect(await app.read()).not.toBe('empty')
   },
 }

@@ -24,7 +24,7 @@ export class ClusterChoice {
   readonly changes = new Listeners()
   readonly #directory: Directory
   readonly #joining: string
-  readonly #savedId: string | undefined
+  #savedId: string | undefined
   #id: string | undefined
   #excluded: readonly string[]
   #servers: readonly ServerMember[] = []
@@ -112,6 +112,14 @@ export class ClusterChoice {
   settle(): void {
     this.#phase = 'settled'
     this.#requested = undefined
+    this.#update()
+  }
+
+  /** Release 0.6.0 saves no cluster, only its gossip members. Their cluster counts as saved, unless a join address has answered first. */
+  noteFormerPool([server]: readonly ServerMember[]): void {
+    if (!server || server.yields || this.#savedId !== undefined || !this.#isProvisional) return
+    this.#id = this.#savedId = server.cluster
+    this.#phase = 'saved'
     this.#update()
   }
 
