@@ -16,6 +16,8 @@ export interface Vacancy {
   readonly loss?: Entry
   /** The service's `departures`, up to and including that entry. */
   readonly departures?: number
+  /** A newer instance had registered shortly before the loss, as in a deployment. */
+  readonly isSuperseded?: boolean
 }
 
 /** The instance that replaces a lost one belongs to the next generation. */
@@ -43,17 +45,21 @@ const retentionSeconds = 25 * 3_600
 const lostSeconds = 3_600
 const pruneSeconds = 60
 const burstSecondsMin = 60
+/** For this long, a new instance supersedes those that are older by at least `ageGapSecondsMin`. */
+const deploymentSeconds = 600
+const ageGapSecondsMin = 60
 const limits = { services: 10_000, instances: 1_000 }
 
 export const lostAmong = (service: ServiceLosses | undefined): readonly Required<Vacancy>[] =>
-  [...(service?.vacancies.values() ?? [])].flatMap(({ loss, departures = 0, ...rest }) =>
-    loss ? [{ ...rest, loss, departures }] : [],
+  [...(service?.vacancies.values() ?? [])].flatMap(
+    ({ loss, departures = 0, isSuperseded = false, ...rest }) =>
+      loss ? [{ ...rest, loss, departures, isSuperseded }] : [],
   )
 
 /**
  * The recent losses without a successor, of instances that had not failed for long. Deployments also remove failing instances, so other
  * losses than crashes count only if those of one burst outnumber its survivors: the `remaining` instances, and those that have left
- * since.
+ * since. A burst in which all were superseded is a deployment to fewer instances.
  */
 export function suddenLosses(
   service: ServiceLosses,
@@ -72,9 +78,11 @@ export function suddenLosses(
   const total = remaining() + service.departures
   const inOrder = sudden.toSorted((a, b) => a.departures - b.departures)
   const seconds = Math.max(burstSecondsMin, failingSecondsMax)
-  const isBurst = inOrder.some(({ loss, departures }, at) => {
+  let unexplainedAt = -Infinity
+  const isBurst = inOrder.some(({ loss, departures, isSuperseded }, at) => {
+    if (!isSuperseded) unexplainedAt = loss.time
     const first = inOrder[at - (total - departures)]
-    return first !== undefined && loss.time - first.loss.time <= seconds
+    return first !== undefined && loss.time - Math.min(first.loss.time, unexplainedAt) <= seconds
   })
   return isBurst ? sudden : sudden.filter(({ loss }) => loss.cause === 'crashed')
 }
@@ -86,6 +94,8 @@ export class Losses {
   /** The ID of the last entry that was read. */
   lastId = 0
   readonly #services = new Map<string, ServiceLosses>()
+  /** When the recently registered instances did so, by service and instance. */
+  readonly #arrivals = new Map<string, Map<string, number>>()
   #prunedAt = 0
 
   of(service: string): ServiceLosses | undefined {
@@ -112,6 +122,9 @@ export class Losses {
       cause !== 'stopped' &&
       statusBefore !== 'maintenance'
     const beginsToFail = (isLost || status === 'critical') && statusBefore !== 'critical'
+    const key = JSON.stringify([foldCase(node), serviceId])
+    const isSuperseded = isLost && this.#isSuperseded(key, entry)
+    this.#noteArrival(key, entry)
     const known = this.of(name)
     if (!known && !isLost && !beginsToFail) return
     const service: ServiceLosses = known ?? {
@@ -122,20 +135,38 @@ export class Losses {
     }
     if (!known) put(this.#services, foldCase(name), service, limits.services)
     const { vacancies, generations, next } = service
-    const key = JSON.stringify([foldCase(node), serviceId])
     if (kind === 'registration') {
       vacancies.delete(vacancies.has(key) ? key : ([...vacancies.keys()].at(-1) ?? ''))
       if (next && time - next.time < flappingWindow) put(generations, key, next, limits.instances)
     }
     if (kind === 'deregistration') service.departures++
     if (beginsToFail) put(vacancies, key, { node, serviceId, since: time }, limits.instances)
-    if (isLost) return noteLoss(service, key, entry)
+    if (isLost) return noteLoss(service, key, entry, isSuperseded)
     if (status !== 'critical') vacancies.delete(key)
     if (status === '') generations.delete(key)
   }
 
+  #noteArrival(key: string, { kind, serviceName, time }: Entry): void {
+    if (kind === 'deregistration') this.#arrivals.get(foldCase(serviceName))?.delete(key)
+    if (kind !== 'registration') return
+    const arrivals = this.#arrivals.get(foldCase(serviceName)) ?? new Map<string, number>()
+    put(arrivals, key, time, limits.instances)
+    put(this.#arrivals, foldCase(serviceName), arrivals, limits.services)
+  }
+
+  #isSuperseded(key: string, { serviceName, time }: Entry): boolean {
+    const arrivals = this.#arrivals.get(foldCase(serviceName))
+    const earliest = Math.max(time - deploymentSeconds, (arrivals?.get(key) ?? -Infinity) + ageGapSecondsMin)
+    return arrivals?.values().some((arrival) => arrival >= earliest) ?? false
+  }
+
   #prune(time: number): void {
     this.#prunedAt = time
+    for (const [name, arrivals] of this.#arrivals) {
+      for (const [key, arrival] of arrivals)
+        if (time - arrival > deploymentSeconds + ageGapSecondsMin) arrivals.delete(key)
+      if (arrivals.size === 0) this.#arrivals.delete(name)
+    }
     for (const [name, { vacancies, generations, next }] of this.#services) {
       for (const [key, { loss }] of vacancies)
         if (loss && time - loss.time > retentionSeconds) vacancies.delete(key)
@@ -147,11 +178,11 @@ export class Losses {
 }
 
 /** A deployment that kills its instances loses many, but all of one generation. An autoscaler may power off every host that it adds. */
-function noteLoss(service: ServiceLosses, key: string, loss: Entry): void {
+function noteLoss(service: ServiceLosses, key: string, loss: Entry, isSuperseded: boolean): void {
   const { vacancies, generations, departures } = service
   const { time } = loss
   const vacancy = vacancies.get(key)
-  if (vacancy) vacancies.set(key, { ...vacancy, loss, departures })
+  if (vacancy) vacancies.set(key, { ...vacancy, loss, departures, isSuperseded })
   const own = generations.get(key)
   generations.delete(key)
   if (loss.cause === 'node-failed') return

@@ -161,3 +161,32 @@ test.each([
   const steps = [...all, 30, ...blue(down), 2, ...blue(leave), 300, ...scaleIn, 30]
   expect(await new PagedWorld(quick).pagesDuring(...steps)).toEqual([])
 })
+
+const group = (name: string, size: number, step: (id: string) => Command): Command[] =>
+  times(size, (at) => [step(`web-${name}${at}`)])
+const lose = (name: string, size: number) => [...group(name, size, down), 2, ...group(name, size, leave)]
+const deployment = [...group('blue', 6, up), 90, ...group('green', 3, up), 30]
+
+test.each([
+  ['together', lose('blue', 6)],
+  ['one by one', times(6, (at) => [down(`web-blue${at}`), 2, leave(`web-blue${at}`), 6])],
+])('a deployment with fewer instances pages nobody if the old ones fail and leave %s', async (_, steps) => {
+  const world = new PagedWorld(quick)
+  expect(await world.pagesDuring(...deployment, ...steps, 30)).toEqual([])
+  world.elect()
+  expect(await world.pagesDuring(700)).toEqual([])
+})
+
+test.each([
+  ['are the new ones', [...deployment, ...lose('blue', 6), 90, ...lose('green', 2)]],
+  [
+    'include the newest',
+    [...group('blue', 4, up), 90, up('web-new0'), 30, ...lose('blue', 3), ...lose('new', 1)],
+  ],
+  ['started with the survivor', [...group('blue', 3, up), 5, up('web-new0'), 30, ...lose('blue', 3)]],
+  ['fail long after a deployment', [...deployment, 600, ...lose('blue', 6)]],
+])('most instances are lost capacity if they %s', async (_, steps) => {
+  expect(await new PagedWorld(quick).pagesDuring(...steps, 30)).toEqual([
+    expect.stringContaining('web has lost capacity'),
+  ])
+})
