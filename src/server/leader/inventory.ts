@@ -18,7 +18,7 @@ type Entry = Pick<ServiceRecord, 'id' | 'isOwned'>
 
 /**
  * Marks what the agent lists, and removes the marked entries that it does not. Others may have registered the unmarked ones, so those are
- * removed only from a reinstalled host. Below `gates.ownership`, nothing is marked, so any restart after a failure counts as that.
+ * removed only from a reinstalled host. Below `gates.ownership`, nothing is marked, so any restart after a failure removes unlisted instances.
  */
 export function inventoryCommands(
   state: StateReader,
@@ -28,8 +28,9 @@ export function inventoryCommands(
 ): readonly Command[] {
   const isFailed = standingOf(state, node) === 'failed'
   const hasMarks = state.formatLevel >= gates.ownership
-  const isReinstalled = isReplaced || (isFailed && (hasLostData || (isFirst && !hasMarks)))
-  const services = sortOut(instancesOn(state, node), new Set(serviceIds), isReinstalled)
+  const isReinstalled = isReplaced || (isFailed && hasLostData)
+  const losesUnmarked = isReinstalled || (isFailed && isFirst && !hasMarks)
+  const services = sortOut(instancesOn(state, node), new Set(serviceIds), losesUnmarked)
   const gone = new Set(services.stale)
   const stored = state.registeredChecks(node).run().value
   const checks = sortOut(
@@ -55,10 +56,10 @@ export function inventoryCommands(
 function sortOut(
   entries: readonly Entry[],
   listed: ReadonlySet<string>,
-  isReinstalled: boolean,
+  losesUnmarked: boolean,
 ): Readonly<Record<'unmarked' | 'stale', readonly string[]>> {
   return {
     unmarked: entries.flatMap(({ id, isOwned }) => (listed.has(id) && !isOwned ? id : [])),
-    stale: entries.flatMap(({ id, isOwned }) => (!listed.has(id) && (isOwned || isReinstalled) ? id : [])),
+    stale: entries.flatMap(({ id, isOwned }) => (!listed.has(id) && (isOwned || losesUnmarked) ? id : [])),
   }
 }

@@ -78,3 +78,12 @@ test.each([
   await world.inventory(['db'], { isFirst: each.isFirst })
   expect(await world.offeredAfter(1)).toEqual(each.offered)
 })
+
+test('without marks, an instance of a restarted agent keeps the checks that others have added', async () => {
+  const world = new SyncWorld('critical', currentTags, 5)
+  const checks = [aCheck({ id: 'audit', serviceId: 'db', status: 'critical' })]
+  world.log.register({ node, skipNodeUpdate: true, service: undefined, checks })
+  await world.offeredAfter(1)
+  await world.inventory(['db', 'web'], { isFirst: true })
+  expect(await world.offeredAfter(1)).toEqual(['web'])
+})
