@@ -8,7 +8,7 @@ import { userAgent } from '../version.ts'
 import type { Connections, Hop } from './connections.ts'
 import { headersAfter, redirectIn, type RedirectRule, redirectsMax } from './redirects.ts'
 import { Http2Chosen, type DialSettings } from './agents.ts'
-import type { Http2Attempt, ResponseStream } from './over-http2.ts'
+import type { ResponseStream } from './over-http2.ts'
 
 type RequestBody = string | Uint8Array | Readable
 
@@ -37,7 +37,7 @@ export interface HttpRequest {
   readonly repair?: (socket: Duplex) => void
   /**
    * Offers HTTP/2 to HTTPS servers, unless the body is a stream. If that fails without a response, the request is repeated over
-   * HTTP/1.1, unless it changes something and the server may have executed it. Not for use with `idleMs` or keep-alive.
+   * HTTP/1.1. Not for use with `idleMs` or keep-alive.
    */
   readonly offersHttp2?: boolean
 }
@@ -191,20 +191,17 @@ export class Exchange {
 
   async #sendOverHttp2(socket: Duplex, unsent: ClientRequest): Promise<ResponseStream> {
     const body = this.#body as Exclude<RequestBody, Readable> | undefined
-    let attempt: Http2Attempt | undefined
     try {
       const { sendOverHttp2 } = await import('./over-http2.ts')
       if (this.#failure) throw this.#failure
-      const { promise, resolve, reject } = Promise.withResolvers<ResponseStream>()
-      this.#interrupt = reject
-      attempt = sendOverHttp2(socket, this.#hop.url, unsent, body)
-      attempt.response.then(resolve, reject)
-      const response = await promise
+      const response = await new Promise<ResponseStream>((resolve, reject) => {
+        this.#interrupt = reject
+        sendOverHttp2(socket, this.#hop.url, unsent, body).then(resolve, reject)
+      })
       this.#interrupt = (error) => response.destroy(error)
       return response
     } catch (error) {
       socket.destroy()
-      if (attempt?.mayHaveExecuted() && !/^(?:GET|HEAD|OPTIONS)$/.test(this.#hop.method)) throw error
       // A TLS proxy may accept a protocol that its backend lacks, and IIS demands HTTP/1.1 for some paths.
       return this.#send(this.#hop, false).catch(() => Promise.reject(error as Error))
     }

@@ -1,5 +1,4 @@
 /** One request over an HTTP/2 connection of its own. */
-import { once } from 'node:events'
 import { STATUS_CODES, type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http'
 import type { ClientHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
@@ -14,51 +13,28 @@ export type ResponseStream = Readable &
 const hopByHop =
   /^(?:host|connection|keep-alive|proxy-connection|transfer-encoding|upgrade|te|http2-settings)$/
 
-/** With these codes, a server states that it has not executed the request. */
-const [refusedStream, http11Required] = [7, 13]
-
-export interface Http2Attempt {
-  /** The connection closes with the response; after a rejection, the caller closes it. */
-  readonly response: Promise<ResponseStream>
-  mayHaveExecuted(): boolean
-}
-
-/** Sends what `unsent` would have sent, once the server has shown that it speaks HTTP/2. */
+/** Sends what `unsent` would have sent. The connection closes with the response; after a rejection, the caller closes it. */
 export function sendOverHttp2(
   socket: Duplex,
   url: URL,
   unsent: ClientRequest,
   body: string | Uint8Array | undefined,
-): Http2Attempt {
-  let stream: ClientHttp2Stream | undefined
-  const send = async (): Promise<ResponseStream> => {
-    const session = http2Over(socket, url)
-    const failed = new Promise<never>((_, reject) =>
-      session.on('error', reject).on('close', () => reject(closed())),
-    )
-    session.settings({ enablePush: false })
-    await Promise.race([once(session, 'remoteSettings'), failed])
-    stream = session.request(headersOf(unsent), { endStream: body === undefined })
-    if (body !== undefined) stream.end(body)
-    const response = await Promise.race([responseTo(stream), failed])
-    return response.on('close', () => {
-      session.destroy()
-      // The session sends GOAWAY, and would then wait for a server that keeps its side open.
-      setImmediate(() => socket.destroy())
-    })
-  }
-  return {
-    response: send(),
-    mayHaveExecuted: () => stream !== undefined && ![refusedStream, http11Required].includes(stream.rstCode),
-  }
-}
-
-const closed = (): Error => new Error('the connection was closed')
-
-function responseTo(stream: ClientHttp2Stream): Promise<ResponseStream> {
+): Promise<ResponseStream> {
   return new Promise((resolve, reject) => {
-    stream.on('error', reject).on('close', () => reject(closed()))
-    stream.on('response', (headers) => resolve(responseOf(stream, Number(headers[':status']), headers)))
+    const session = http2Over(socket, url).on('error', reject)
+    session.settings({ enablePush: false })
+    const stream = session.request(headersOf(unsent), { endStream: body === undefined })
+    stream.on('error', reject).on('close', () => reject(new Error('the connection was closed')))
+    stream.on('response', (headers) => {
+      const response = responseOf(stream, Number(headers[':status']), headers)
+      response.on('close', () => {
+        session.destroy()
+        // The session sends GOAWAY, and would then wait for a server that keeps its side open.
+        setImmediate(() => socket.destroy())
+      })
+      resolve(response)
+    })
+    if (body !== undefined) stream.end(body)
   })
 }
 

@@ -78,22 +78,13 @@ describe.each(['GET', 'POST'])('with %s', (method) => {
       () => failing((stream) => stream.session?.destroy(new Error(), constants.NGHTTP2_HTTP_1_1_REQUIRED)),
     ],
     ['refuses the stream', () => failing((stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM))],
+    ['breaks the protocol', () => failing((stream) => stream.close(constants.NGHTTP2_PROTOCOL_ERROR))],
     ['accepts HTTP/2 without speaking it', () => behindTlsProxy('h2')],
     ['rejects both offers', () => behindTlsProxy('http/1.0')],
   ])('a server that %s still passes', async (_, create) => {
     const result = await resultOf(httpCheck(`${await urlOf(create())}/old`, { tls, method }))
     expect(result).toMatchObject({ status: 'passing', output: expect.stringContaining('Output: 1.1') })
   })
-})
-
-test.each([
-  ['GET', 'passing', 2],
-  ['POST', 'critical', 1],
-])('a %s that the server may have executed is %s after %i requests', async (method, status, count) => {
-  let requests = 0
-  const server = failing((stream) => stream.session?.destroy()).on('request', () => (requests += 1))
-  const result = await resultOf(httpCheck(await urlOf(server), { tls, method }))
-  expect([result.status, requests]).toEqual([status, count])
 })
 
 /** Answers only over HTTP/1.1. */
