@@ -112,7 +112,7 @@ test('the focus stays on its row when rows change places', async () => {
     await agent.put('/v1/agent/service/register', { Name, Check: check })
   await open('services?search=moving')
   const row = page.getByRole('link', { name: 'moving-2' })
-  await row.getByText('1 of 1 warning').waitFor()
+  await row.getByText('Warning on 1 of 1').waitFor()
   await row.focus()
   await agent.put('/v1/agent/check/pass/service:moving-1')
   await page.locator('.rows > :first-child', { hasText: 'moving-2' }).waitFor()

@@ -178,7 +178,7 @@ export const texts = {
   dismissService: 'Dismiss this service?',
   dismissalMeans:
     '{name} will no longer be listed as gone for any user, and its open alerts will be closed. Its history is retained.',
-  warningOf: '{warning} of {count} warning',
+  warningOf: 'Warning on {warning} of {count}',
 
   // Conditions of agents
   ofNotifications: 'Notifications may not arrive',
