@@ -301,4 +301,6 @@ export interface JoinAnswer {
   readonly from: Address
   /** The live members of the pool there. */
   readonly members: readonly PoolMember[]
+  /** The member at that address had it, and its name, before this agent restarted. */
+  readonly isFromSavedMember: boolean
 }

@@ -56,7 +56,11 @@ function lanJoiner({ config, tools, pools: { lan: pool }, network, server, onFat
       pool,
       giveUp,
       isComplete: () => pool.members().length > 1 && hasCluster(),
-      onAnswer: (answer) => servers.reached.notify(serversBehind(answer)),
+      onAnswer(answer) {
+        const behind = serversBehind(answer)
+        if (answer.isFromSavedMember) choice?.noteJoinInFormerPool(behind)
+        servers.reached.notify(behind)
+      },
       onAttempt: () => choice?.settle(),
       staggerMs: choice && (() => rejoinStaggerMs(alive(), tools.random)),
     },

@@ -73,6 +73,8 @@ class Pool implements GossipPool {
   readonly #settings: PoolSettings
   readonly #sockets: Sockets
   readonly #known: KnownMembers | undefined
+  /** The members from before the restart. */
+  readonly #before: readonly (readonly [name: string, address: string])[]
   readonly #ring: Keyring | undefined
   readonly #envelope: Envelope
   readonly #streams: Streams
@@ -128,10 +130,10 @@ class Pool implements GossipPool {
     })
     answerKeyQueries(this, { ring: world.ring, log: parts.log })
     this.#listen()
-    const before = world.known?.list() ?? []
+    this.#before = world.known?.list() ?? []
     if (world.known) this.#core.serf.resume(world.known.clocks)
     this.#input(() => this.#core.serf.start())
-    void this.#rejoin(before)
+    void this.#rejoin()
   }
 
   members(): readonly PoolMember[] {
@@ -422,7 +424,7 @@ class Pool implements GossipPool {
       const answer = await this.#streams.ask(to, { frame, timeoutMs: this.#streamTimeoutMs })
       if (answer.kind === 'error' || answer.kind === 'refused') return answer.body
       if (answer.kind !== 'pushPull') return 'its answer is not a pool state'
-      onAnswer?.({ from: to, members: this.#core.serf.swim.remote.liveMembers(answer.body.nodes) })
+      onAnswer?.(this.#answerOf(to, this.#core.serf.swim.remote.liveMembers(answer.body.nodes)))
       let refusal: string | undefined
       this.#input(() => {
         refusal = this.#core.merge(answer.body, true, to)
@@ -431,6 +433,14 @@ class Pool implements GossipPool {
     } catch (error) {
       return (error as Error).message
     }
+  }
+
+  #answerOf(from: Address, members: readonly PoolMember[]): JoinAnswer {
+    const contact = members.find(({ host, port }) => host === from.host && port === from.port)
+    const isFromSavedMember = this.#before.some(
+      ([name, address]) => name === contact?.name && address === formatAddress(from),
+    )
+    return { from, members, isFromSavedMember }
   }
 
   /** Joins every address that the text resolves to. */
@@ -452,10 +462,10 @@ class Pool implements GossipPool {
     return host === this.#settings.bindHost && port === this.#sockets.port
   }
 
-  #rejoin(before: readonly (readonly [string, string])[]): Promise<void> {
+  #rejoin(): Promise<void> {
     // This agent may have had another name, or another agent may have had our address.
     const own = formatAddress(this.#address)
-    const others = before.filter(([name, address]) => name !== this.#settings.name && address !== own)
+    const others = this.#before.filter(([name, address]) => name !== this.#settings.name && address !== own)
     return rejoin(others, {
       ...this.#parts,
       join: (address, onAnswer) => this.#joinAll(address, onAnswer),

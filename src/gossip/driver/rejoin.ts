@@ -1,6 +1,5 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { formatAddress } from '../../base/net/address.ts'
 import { shuffle, type Random } from '../../base/random.ts'
 import type { JoinAnswer, PoolMember, PoolSettings } from '../ports.ts'
 
@@ -35,11 +34,10 @@ export async function rejoin(
   { clock, random, log, join, onRejoin, announce, members, isStopped }: RejoinParts,
 ): Promise<void> {
   let isJoined = false
-  const ask = async (name: string, address: string): Promise<void> => {
+  const ask = async (address: string): Promise<void> => {
     const { reached } = await join(address, (answer) => {
       // A member of another pool may have been given the address.
-      if (answer.members.some((each) => each.name === name && formatAddress(each) === address))
-        onRejoin?.(answer)
+      if (answer.isFromSavedMember) onRejoin?.(answer)
     })
     if (reached === 0 || isJoined || isStopped()) return
     isJoined = true
@@ -47,11 +45,11 @@ export async function rejoin(
     log.info('rejoined the pool through a known member', { address })
   }
   const asked: Promise<void>[] = []
-  for (const [name, address] of shuffle(others, random)) {
+  for (const [, address] of shuffle(others, random)) {
     if (isJoined || isStopped()) break
     const late = Promise.withResolvers<void>()
     const cancelTimer = clock.after(nextContactMs, late.resolve)
-    asked.push(ask(name, address))
+    asked.push(ask(address))
     await Promise.race([asked.at(-1), late.promise])
     cancelTimer()
   }

@@ -82,6 +82,21 @@ test.each<[string, Partial<SavedChoice> | undefined, boolean, string]>([
   expect(among('b1 c1')).toBe(chosen)
 })
 
+test.each([
+  { former: 3, joined: 3, isLate: false, chosen: 'b1' },
+  { former: 1, joined: 3, isLate: false, chosen: 'b1' },
+  { former: 3, joined: 1, isLate: false, chosen: 'c1' },
+  { former: 3, joined: 3, isLate: true, chosen: 'c1' },
+])('a join address in a former pool with two clusters: %o', ({ former, joined, isLate, chosen }) => {
+  const { choice, servers, among } = client()
+  choice.noteFormerPool(serversOf('c1').map((server) => ({ ...server, expect: former })))
+  if (isLate) choice.settle()
+  const behind = serversOf('b1').map((server) => ({ ...server, expect: joined }))
+  choice.noteJoinInFormerPool(behind)
+  servers.reached.notify(behind)
+  expect(among('b1 c1')).toBe(chosen)
+})
+
 test('it moves to a rebuilt cluster, but not to one that it has seen beside its own', () => {
   const { choice, among, reach } = client({ excluded: ['b'] })
   choice.settle()

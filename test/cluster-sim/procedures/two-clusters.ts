@@ -100,6 +100,19 @@ export const twoClusters: Readonly<Record<string, Procedure>> = {
     await app.hasMembers('app one')
   },
 
+  async 'in a merged pool, a client without a saved cluster takes that of its join address'(site) {
+    const { test, tester, live, app } = await mergePools(site)
+    await app.stop()
+    app.machine.disk.remove('/data/serf/cluster.json')
+    // The other cluster must answer first.
+    const mend = site.world.network.cut(app.machine, live.machine)
+    app.start()
+    await site.world.sleep(2_000)
+    mend()
+    await site.world.sleep(20_000)
+    expect([await app.read(), await tester.read(), await test.read()]).toEqual(['live', 'test', 'test'])
+  },
+
   async 'a single server and its copy both serve, and a client takes the copy only after join'(site) {
     const original = site.single('s1', 1).start()
     const app = site.client('app', 3, [1]).start()

@@ -25,6 +25,8 @@ export class ClusterChoice {
   readonly #directory: Directory
   readonly #joining: string
   #savedId: string | undefined
+  /** The server whose cluster stands in for a saved one. */
+  #former: ServerMember | undefined
   #id: string | undefined
   #excluded: readonly string[]
   #servers: readonly ServerMember[] = []
@@ -118,9 +120,20 @@ export class ClusterChoice {
   /** Release 0.6.0 saves no cluster, only its gossip members. Their cluster counts as saved, unless a join address has answered first. */
   noteFormerPool([server]: readonly ServerMember[]): void {
     if (!server || server.yields || this.#savedId !== undefined || !this.#isProvisional) return
+    this.#former = server
     this.#id = this.#savedId = server.cluster
     this.#phase = 'saved'
     this.#update()
+  }
+
+  /** Call before a saved member's answer to a configured join. If the former pool had two clusters, the join address decides. */
+  noteJoinInFormerPool([server]: readonly ServerMember[]): void {
+    const former = this.#former
+    if (!former || !server || server.yields || server.cluster === former.cluster) return
+    const mayBeWiped = server.expect === 1 && former.expect !== 1
+    if (mayBeWiped || this.#phase === 'settled') return
+    this.#former = this.#savedId = undefined
+    this.#phase = 'guessing'
   }
 
   /** An operator's `join`. While our cluster runs, an address outside its pool is a mistake, which gossip refuses. */
