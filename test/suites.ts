@@ -39,7 +39,7 @@ const inProcessFiles = without(filesOf('**/*'), processFiles)
 
 const sim = without(filesOf('sim/**/*'), filesOf('sim/deep'))
 const clusterSim = filesOf('cluster-sim/{*,host/agents}')
-const clusterSimDeep = filesOf('cluster-sim/{deep,deep-procedures,mutations,open-faults}')
+const clusterSimDeep = filesOf('cluster-sim/{deep,deep-procedures,mutations}')
 const deep = [
   ...filesOf('sim/deep'),
   ...filesOf('raft/crash/**/*'),

@@ -80,8 +80,8 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'restore-announced-once': {
     file: 'src/server/leader/leader.ts',
-    find: `return onChange(state, [metadataTopic], () => announceLeader(pool))`,
-    replace: `return state.watch([metadataTopic], () => announceLeader(pool))`,
+    find: `return onChange(state, [metadataTopic],`,
+    replace: `return state.watch([metadataTopic],`,
     effect:
       'After a restore under the founding leader, or a second one under a later leader, the catalog shows the services and health of the backup for up to a minute.',
   },
@@ -219,8 +219,8 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'inventory-spares-own-entries': {
     file: 'src/server/leader/inventory.ts',
-    find: '(isOwned || isReinstalled)',
-    replace: 'isReinstalled',
+    find: '(isOwned || losesUnmarked)',
+    replace: 'losesUnmarked',
     effect: 'A restore revives a deregistered instance for good if the token of its agent cannot read it.',
   },
   'failed-node-masks-nothing': {
