@@ -31,6 +31,7 @@ export class Tokens {
   readonly #run: Run
   readonly #policyBySecret = new Map<string, Policy>([[secrets.programs, 'programs']])
   #count = 3
+  #isProviding = false
 
   constructor(run: Run) {
     this.#run = run
@@ -56,6 +57,15 @@ export class Tokens {
 
   /** Creates the issued tokens that the cluster lacks, as after a restore. */
   async provide(): Promise<void> {
+    // Creating a token twice gives status 500, which would count as a failed call.
+    while (this.#isProviding) await this.#run.world.sleep(100)
+    this.#isProviding = true
+    await this.#createMissing()
+    this.#isProviding = false
+  }
+
+  /** A failed request may have created its token, so a new list precedes each retry. */
+  async #createMissing(): Promise<void> {
     const { cluster, settings, world } = this.#run
     for (; settings.hasAccessControl; await world.sleep(10)) {
       const existing = jsonOf<{ AccessorID: string }[]>(await cluster.insist('GET /v1/acl/tokens'))
@@ -65,7 +75,8 @@ export class Tokens {
       if (missing.length === 0) return
       for (const [SecretID, Name] of missing) {
         const body = { SecretID, AccessorID: accessorOf(SecretID), Policies: [{ Name }] }
-        await cluster.insist('PUT /v1/acl/token', { body }, /already in use/)
+        const { status } = await cluster.anyHost().ask('PUT /v1/acl/token', { body })
+        if (status !== 200) await world.sleep(500)
       }
     }
   }
