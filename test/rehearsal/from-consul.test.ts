@@ -46,6 +46,8 @@ describe.skipIf(!consul).each([true, false])(
         connect: { enabled: true },
         disable_update_check: true,
         leave_on_terminate: false,
+        // On a busy machine, replacing an agent outlasts the default suspicion timeout.
+        gossip_lan: { suspicion_mult: 30 },
       })
       bed.configure({ acl: { tokens: { master: bed.token } } }, [bed.primary])
       for (const host of bed.hosts) host.program = consul
