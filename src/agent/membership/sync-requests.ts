@@ -15,13 +15,11 @@ export const processTagOf = (secret: string): string => hash('sha256', secret, '
 
 const syncQuery = 'proconsul:sync'
 /** A leader of 0.6.0 keeps a returning node failed until this is answered. An empty answer confirms everything. */
-const confirmationQuery = 'proconsul:confirm'
+export const confirmationQuery = 'proconsul:confirm'
 const payload = Buffer.alloc(0)
 
 /** Together these limit the burst of reads after a mass return, to 2,000 agents a second. */
 const [batchMax, batchEveryMs] = [100, 50]
-/** How long an answer may take, and the minimum interval between two requests to one agent. */
-const timeoutMs = 1_000
 /** Packets get lost, and an agent that has just joined may still be loading its registrations. */
 const attemptsMax = 5
 /** One of them uses TCP, because gossip keeps a member alive whose UDP is blocked. */
@@ -35,7 +33,14 @@ export function onSyncRequest(pool: Pick<GossipPool, 'onQuery'>, run: () => void
   return stopAll([pool.onQuery(syncQuery, answer), pool.onQuery(confirmationQuery, () => payload)])
 }
 
-interface RequestParts {
+interface Query {
+  readonly name: string
+  /** How long an answer may take, and the minimum interval between two requests to one agent. */
+  readonly timeoutMs: number
+  readonly onAnswer?: (node: string, payload: Buffer) => void
+}
+
+export interface RequestParts {
   readonly pool: Pick<GossipPool, 'query' | 'member'>
   readonly clock: Clock
   readonly log: Logger
@@ -43,6 +48,7 @@ interface RequestParts {
 
 export class SyncRequests {
   readonly #parts: RequestParts
+  readonly #query: Query
   /** The remaining attempts by member name, until an answer arrives. */
   readonly #waiting = new Map<string, { attemptsLeft: number }>()
   /** When each member may be asked again. Oldest first. */
@@ -50,8 +56,9 @@ export class SyncRequests {
   #cancelBatch: Stop | undefined
   #isStopped = false
 
-  constructor(parts: RequestParts) {
+  constructor(parts: RequestParts, query: Query = { name: syncQuery, timeoutMs: 1_000 }) {
     this.#parts = parts
+    this.#query = query
   }
 
   add(node: string): void {
@@ -78,14 +85,23 @@ export class SyncRequests {
 
   #ask(batch: ReadonlyMap<string, object>, overTcp: boolean): void {
     const { pool, log } = this.#parts
+    const { name, timeoutMs } = this.#query
     const directTo = [...batch.keys()].flatMap((node) => pool.member(node) ?? [])
     if (directTo.length === 0) return
-    const onAnswer = ({ from }: { readonly from: string }): void => {
+    const onAnswer = ({
+      from,
+      payload: answer,
+    }: {
+      readonly from: string
+      readonly payload: Buffer
+    }): void => {
       // A request that was added since needs another sync.
-      if (this.#waiting.get(from) === batch.get(from)) this.#waiting.delete(from)
+      if (this.#waiting.has(from) && this.#waiting.get(from) !== batch.get(from)) return
+      this.#waiting.delete(from)
+      this.#query.onAnswer?.(from, answer)
     }
     pool
-      .query({ name: syncQuery, payload, directTo, overTcp, timeoutMs }, { onAnswer })
+      .query({ name, payload, directTo, overTcp, timeoutMs }, { onAnswer })
       .catch((error: unknown) => log.warn('could not ask agents to sync their nodes', { error }))
   }
 
@@ -100,7 +116,7 @@ export class SyncRequests {
       .take(batchMax)
       .toArray()
     for (const [node, request] of due) {
-      this.#pausedUntilMs.set(node, nowMs + timeoutMs)
+      this.#pausedUntilMs.set(node, nowMs + this.#query.timeoutMs)
       // Further attempts queue behind the first attempts of others.
       this.#waiting.delete(node)
       if (--request.attemptsLeft > 0) this.#waiting.set(node, request)

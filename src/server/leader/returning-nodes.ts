@@ -1,15 +1,19 @@
 /** Gossip only shows that an agent is back. Its node stays failed until the agent has synced, and sent its inventory. */
-import { processTag } from '../../agent/membership/sync-requests.ts'
-import type { Clock } from '../../base/clock.ts'
+import {
+  confirmationQuery,
+  processTag,
+  SyncRequests,
+  type RequestParts,
+} from '../../agent/membership/sync-requests.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { PoolMember } from '../../gossip/index.ts'
-import type { StateReader } from '../../state/index.ts'
+import type { Command, StateReader } from '../../state/index.ts'
 import { instancesOn, standingOf } from './inventory.ts'
+import { confirmationTimeoutMs, confirmsByQuery, decodeConfirmation } from './legacy-confirmation.ts'
 
-interface Parts {
-  readonly clock: Clock
+interface Parts extends RequestParts {
   readonly state: StateReader
-  /** A wait begins. */
+  /** A wait for an inventory begins. */
   readonly onReturn: (member: PoolMember) => void
   /** A wait has ended. */
   readonly onDue: (name: string) => void
@@ -18,33 +22,53 @@ interface Parts {
 /** `unconfirmed`: the node has no inventory to wait for, or has waited long enough. */
 export type ReturnState = 'waiting' | 'confirmed' | 'unconfirmed'
 
+interface Wait {
+  state: ReturnState
+  readonly cancelTimer: Stop
+  /** As the wait began. A confirmation says nothing about later instances. */
+  readonly serviceIds: readonly string[]
+  readonly isReplaced: boolean
+  lostIds?: readonly string[]
+}
+
 /** An agent that gossip sees, but that cannot reach the servers, must not lose its traffic. */
 const timeoutMs = 15_000
 
 export class ReturningNodes {
   readonly #parts: Parts
-  readonly #waits = new Map<string, { state: ReturnState; readonly cancelTimer: Stop }>()
+  readonly #waits = new Map<string, Wait>()
+  readonly #confirmations: SyncRequests
 
   constructor(parts: Parts) {
     this.#parts = parts
+    this.#confirmations = new SyncRequests(parts, {
+      name: confirmationQuery,
+      timeoutMs: confirmationTimeoutMs,
+      onAnswer: (name, payload) => this.#takeConfirmation(name, payload),
+    })
   }
 
   /** Call for a member in any status, before its health is written. The end of a wait is reported once. */
   review(member: PoolMember): ReturnState {
-    const { clock, state, onReturn } = this.#parts
+    const { state } = this.#parts
     const { name, status, tags } = member
     const isAlive = status === 'alive' || status === 'leaving'
-    const isReturning = isAlive && processTag in tags && standingOf(state, name) === 'failed'
+    const canConfirm = processTag in tags || confirmsByQuery(member)
+    const isReturning = isAlive && canConfirm && standingOf(state, name) === 'failed'
     const wait = this.#waits.get(name)
     if (isReturning && !wait && instancesOn(state, name).length > 0) {
-      const cancelTimer = clock.after(timeoutMs, () => this.#end(name, 'unconfirmed'))
-      this.#waits.set(name, { state: 'waiting', cancelTimer })
-      onReturn(member)
+      this.#begin(member)
       return 'waiting'
     }
     const result = isReturning && wait ? wait.state : 'unconfirmed'
     if (result !== 'waiting') this.forget(name)
     return result
+  }
+
+  /** Removes what a restarted agent of 0.6.0 no longer has, and may not be able to read. Call before `review`. */
+  removals(node: string): readonly Command[] {
+    const { lostIds = [] } = this.#waits.get(node) ?? {}
+    return lostIds.map((serviceId) => ({ type: 'deregister', node, serviceId, checkId: '' }))
   }
 
   confirm(name: string): void {
@@ -57,7 +81,30 @@ export class ReturningNodes {
   }
 
   stop(): void {
+    this.#confirmations.stop()
     for (const name of this.#waits.keys()) this.forget(name)
+  }
+
+  #begin(member: PoolMember): void {
+    const { clock, state, onReturn } = this.#parts
+    const { name, tags } = member
+    const storedId = state.catalog.nodeRecord(name)?.id
+    this.#waits.set(name, {
+      state: 'waiting',
+      cancelTimer: clock.after(timeoutMs, () => this.#end(name, 'unconfirmed')),
+      serviceIds: instancesOn(state, name).map(({ id }) => id),
+      isReplaced: storedId !== '' && storedId !== tags['id'],
+    })
+    if (processTag in tags) onReturn(member)
+    else this.#confirmations.add(name)
+  }
+
+  #takeConfirmation(name: string, payload: Buffer): void {
+    const [wait, confirmation] = [this.#waits.get(name), decodeConfirmation(payload)]
+    if (wait?.state !== 'waiting' || !confirmation) return
+    if (confirmation.isNew || wait.isReplaced)
+      wait.lostIds = wait.serviceIds.filter((id) => !confirmation.has(id))
+    this.#end(name, 'unconfirmed')
   }
 
   #end(name: string, state: ReturnState): void {

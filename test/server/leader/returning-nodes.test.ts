@@ -41,8 +41,28 @@ test('an inventory from before the return does not count', async () => {
   expect(await world.offeredAfter(1)).toEqual([])
 })
 
-test.each([{}, { proconsul: '0.6.0' }])('an agent with the tags %j returns at once', async (tags) => {
-  expect(await new SyncWorld('critical', tags).offeredAfter(1)).toEqual(all)
+test('a Consul agent returns at once', async () => {
+  expect(await new SyncWorld('critical', {}).offeredAfter(1)).toEqual(all)
+})
+
+/** Encoded by 0.6.0: `db` is healthy, and `foreign` is only registered. */
+const filter = Buffer.from('00000001030000040000040024010000', 'hex')
+
+test.each([
+  { isNew: true, id: 'id', offered: ['db', 'foreign'] },
+  { isNew: false, id: 'another', offered: ['db', 'foreign'] },
+  { isNew: false, id: 'id', offered: all },
+])('a restarted agent of 0.6.0 loses what it does not confirm: %j', async ({ isNew, id, offered }) => {
+  const world = new SyncWorld('critical', { proconsul: '0.6.0', id })
+  world.pool.answer = Buffer.from([Number(isNew), ...filter])
+  expect(await world.offeredAfter(1)).toEqual(offered)
+})
+
+test('a silent agent of 0.6.0 gets its traffic after 15 s', async () => {
+  const world = new SyncWorld('critical', { proconsul: '0.6.0' })
+  world.pool.silent.add('a')
+  expect(await world.offeredAfter(15)).toEqual([])
+  expect(await world.offeredAfter(1)).toEqual(all)
 })
 
 test('an agent that cannot reach the servers gets its traffic after 15 s', async () => {
