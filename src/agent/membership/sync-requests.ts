@@ -78,12 +78,12 @@ export class SyncRequests {
     this.#cancelBatch = this.#waiting.size > 0 ? clock.after(batchEveryMs, () => this.#send()) : undefined
     const due = Map.groupBy(
       this.#takeDue(clock.nowMs()),
-      ([, { attemptsLeft }]) => attemptsLeft === attemptsMax - tcpAttempt,
+      ([, { attemptsLeft }]) => attemptsMax - attemptsLeft,
     )
-    for (const [overTcp, batch] of due) this.#ask(new Map(batch), overTcp)
+    for (const [attempt, batch] of due) this.#ask(new Map(batch), attempt)
   }
 
-  #ask(batch: ReadonlyMap<string, object>, overTcp: boolean): void {
+  #ask(batch: ReadonlyMap<string, object>, attempt: number): void {
     const { pool, log } = this.#parts
     const { name, timeoutMs } = this.#query
     const directTo = [...batch.keys()].flatMap((node) => pool.member(node) ?? [])
@@ -100,8 +100,9 @@ export class SyncRequests {
       this.#waiting.delete(from)
       this.#query.onAnswer?.(from, answer)
     }
+    const [overTcp, lTimeOffset] = [attempt === tcpAttempt, attempt - 1]
     pool
-      .query({ name, payload, directTo, overTcp, timeoutMs }, { onAnswer })
+      .query({ name, payload, directTo, overTcp, lTimeOffset, timeoutMs }, { onAnswer })
       .catch((error: unknown) => log.warn('could not ask agents to sync their nodes', { error }))
   }
 

@@ -7,7 +7,7 @@ import {
 } from '../../agent/membership/sync-requests.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { PoolMember } from '../../gossip/index.ts'
-import type { Command, StateReader } from '../../state/index.ts'
+import type { Command, ServiceRecord, StateReader } from '../../state/index.ts'
 import { instancesOn, standingOf } from './inventory.ts'
 import { confirmationTimeoutMs, confirmsByQuery, decodeConfirmation } from './legacy-confirmation.ts'
 
@@ -19,16 +19,17 @@ interface Parts extends RequestParts {
   readonly onDue: (name: string) => void
 }
 
-/** `unconfirmed`: the node has no inventory to wait for, or has waited long enough. */
+/** `unconfirmed`: the node returns without an inventory, so its agent has yet to sync. */
 export type ReturnState = 'waiting' | 'confirmed' | 'unconfirmed'
 
 interface Wait {
   state: ReturnState
   readonly cancelTimer: Stop
   /** As the wait began. A confirmation says nothing about later instances. */
-  readonly serviceIds: readonly string[]
+  readonly instances: readonly ServiceRecord[]
   readonly isReplaced: boolean
-  lostIds?: readonly string[]
+  readonly isByQuery: boolean
+  lost?: readonly ServiceRecord[]
 }
 
 /** An agent that gossip sees, but that cannot reach the servers, must not lose its traffic. */
@@ -55,6 +56,8 @@ export class ReturningNodes {
     const isAlive = status === 'alive' || status === 'leaving'
     const canConfirm = processTag in tags || confirmsByQuery(member)
     const isReturning = isAlive && canConfirm && standingOf(state, name) === 'failed'
+    // The agent has changed its release during the wait.
+    if (this.#waits.get(name)?.isByQuery !== confirmsByQuery(member)) this.forget(name)
     const wait = this.#waits.get(name)
     if (isReturning && !wait && instancesOn(state, name).length > 0) {
       this.#begin(member)
@@ -66,9 +69,13 @@ export class ReturningNodes {
   }
 
   /** Removes what a restarted agent of 0.6.0 no longer has, and may not be able to read. Call before `review`. */
-  removals(node: string): readonly Command[] {
-    const { lostIds = [] } = this.#waits.get(node) ?? {}
-    return lostIds.map((serviceId) => ({ type: 'deregister', node, serviceId, checkId: '' }))
+  removals(member: PoolMember): readonly Command[] {
+    const [{ state }, node] = [this.#parts, member.name]
+    const { lost = [] } = this.#waits.get(node) ?? {}
+    if (!confirmsByQuery(member) || standingOf(state, node) !== 'failed') return []
+    return lost
+      .filter(({ id, modifyIndex }) => state.catalog.service(node, id)?.modifyIndex === modifyIndex)
+      .map(({ id }) => ({ type: 'deregister', node, serviceId: id, checkId: '' }))
   }
 
   confirm(name: string): void {
@@ -92,7 +99,8 @@ export class ReturningNodes {
     this.#waits.set(name, {
       state: 'waiting',
       cancelTimer: clock.after(timeoutMs, () => this.#end(name, 'unconfirmed')),
-      serviceIds: instancesOn(state, name).map(({ id }) => id),
+      instances: instancesOn(state, name),
+      isByQuery: confirmsByQuery(member),
       isReplaced: storedId !== '' && storedId !== tags['id'],
     })
     if (processTag in tags) onReturn(member)
@@ -103,7 +111,7 @@ export class ReturningNodes {
     const [wait, confirmation] = [this.#waits.get(name), decodeConfirmation(payload)]
     if (wait?.state !== 'waiting' || !confirmation) return
     if (confirmation.isNew || wait.isReplaced)
-      wait.lostIds = wait.serviceIds.filter((id) => !confirmation.has(id))
+      wait.lost = wait.instances.filter(({ id }) => !confirmation.has(id))
     this.#end(name, 'unconfirmed')
   }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { onSyncRequest, SyncRequests } from '../../../src/agent/membership/sync-requests.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
-import type { QueryHandler, ReceivedQuery } from '../../../src/gossip/ports.ts'
+import type { Query, QueryHandler, ReceivedQuery } from '../../../src/gossip/ports.ts'
 import { FakePool, serverMember } from '../../server/fake-pool.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
@@ -30,6 +30,15 @@ test('an agent that does not answer is asked five times', async () => {
   requests.add('old')
   await clock.advanceUntil(() => clock.pending === 0, 1_000)
   expect(asked()).toHaveLength(5)
+})
+
+test('each retry has a later Lamport time, which a restarted agent of 0.6.0 needs', () => {
+  const { pool, clock } = world(['old'])
+  const offsets: unknown[] = []
+  const query = async ({ lTimeOffset }: Query) => void offsets.push(lTimeOffset)
+  new SyncRequests({ pool: { ...pool.pool, query }, clock, log: silentLogger }).add('old')
+  clock.advance(10_000)
+  expect(offsets).toEqual([0, 1, 2, 3, 4])
 })
 
 test('many changes to a node cause one request a second, and the last is not lost', () => {
