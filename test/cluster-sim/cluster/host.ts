@@ -112,6 +112,8 @@ export class Host {
   async reload(): Promise<void> {
     for (; this.#process; await this.#run.world.sleep(1_000)) {
       this.#writeConfig()
+      // It takes effect at some point before the reply, which may wait for a leader.
+      this.reloadedMs = this.#run.world.nowMs
       const reply = await this.ask('PUT /v1/agent/reload', { token: secrets.recovery })
       this.reloadedMs = this.#run.world.nowMs
       if (reply.status === 200) return
