@@ -77,6 +77,7 @@ export default defineConfig({
       reporter: ['text-summary', 'html', 'json'],
       reportOnFailure: true,
     },
+    tags: [{ name: 'full', description: 'Runs only with --full, before a release.' }],
     sequence: { sequencer: LongestFirst },
     projects: projects.map((test) => ({ extends: true, test })),
   },

@@ -19,6 +19,7 @@ interface FileResult {
 interface TestResult {
   readonly status: string
   readonly fullName: string
+  readonly tags?: readonly string[]
   readonly failureMessages?: readonly string[]
 }
 

@@ -21,10 +21,16 @@ function filesIn({
 
 const names = ({ test = '' }: AllowedSkip, fullName: string): boolean => fullName.startsWith(test)
 
-/** Tests that do not match the `filter` of `-t` were not asked for, so they do not count. */
-export function skipsIn(report: Report, allowed: readonly AllowedSkip[], filter?: RegExp): Skip[] {
+/** Tests that do not match the `filter` of `-t`, or that wait for `--full`, were not asked for and do not count. */
+export function skipsIn(
+  report: Report,
+  allowed: readonly AllowedSkip[],
+  isFull: boolean,
+  filter?: RegExp,
+): Skip[] {
   return filesIn(report).flatMap(({ file, tests }) =>
     tests
+      .filter(({ tags }) => isFull || !tags?.includes('full'))
       .filter(({ status, fullName }) => status !== 'passed' && (filter?.test(fullName) ?? true))
       .map(({ fullName }) => ({
         name: `${file}: ${fullName}`,

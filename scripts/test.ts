@@ -3,7 +3,8 @@
  *
  *     npm test                      types, lint, unit, sim and smoke
  *     npm test -- rest              the other suites of CI; .ci/run installs what they need
- *     npm test -- prerelease        the suites that CI leaves out
+ *     npm test -- prerelease        the suites that CI leaves out, and all files named *.full.test.ts
+ *     npm test -- e2e --full        with the files, tests and repetitions that CI leaves out
  *     npm test -- unit              one suite, or several
  *     npm test -- unit test/state   only files whose path contains this
  *     npm test -- unit -t "kv"      options go to vitest
@@ -27,7 +28,8 @@ interface Outcome {
 }
 
 const bin = join(import.meta.dirname, '../node_modules/.bin')
-const environment = { ...process.env, PATH: `${bin}:${process.env['PATH']}` }
+const isFull = process.argv.includes('--full') || process.argv.includes('prerelease')
+const environment = { ...process.env, PATH: `${bin}:${process.env['PATH']}`, FULL_TESTS: isFull ? '1' : '' }
 
 const code = 'src sdk ui test scripts bench'
 const checks = new Map([
@@ -36,13 +38,14 @@ const checks = new Map([
   ['lint', [`oxlint --type-aware --quiet ${code}`, `oxfmt --check ${code}`]],
 ])
 const filesIn = (names: readonly string[]): string[] => names.flatMap((name) => suites[name] ?? [])
+const fullFiles = filesIn(Object.keys(suites)).filter((file) => file.endsWith('.full.test.ts'))
 const outsideRest = filesIn([...quickSuites, ...prereleaseSuites])
 const filesOf = new Map(Object.entries(suites))
   .set(
     'rest',
     filesIn(Object.keys(suites)).filter((file) => !outsideRest.includes(file)),
   )
-  .set('prerelease', filesIn(prereleaseSuites))
+  .set('prerelease', [...filesIn(prereleaseSuites), ...fullFiles])
 
 function succeeds([name = '', ...args]: readonly string[], isInBackground = false): Promise<boolean> {
   return new Promise((resolve) => {
@@ -98,6 +101,7 @@ async function vitest(files: readonly string[], options: readonly string[]): Pro
       ...files,
       ...reporters,
       `--outputFile=${file}`,
+      ...(isFull ? [] : ['--tags-filter=!full']),
       ...options,
     ])
     const report = JSON.parse(readFileSync(file, 'utf8')) as Report
@@ -105,7 +109,7 @@ async function vitest(files: readonly string[], options: readonly string[]): Pro
     // An unhandled rejection and an empty run are failures without a failed test.
     if (failures.length === 0 && (!isFine || report.numPassedTests === 0))
       failures.push('vitest: no test ran, or an error outside of tests; see above')
-    const skips = skipsIn(report, allowedSkips, await nameFilter(options))
+    const skips = skipsIn(report, allowedSkips, isFull, await nameFilter(options))
     if (isStrict) failures.push(...strictFailures(report, skips))
     return { passed: report.numPassedTests, failures, skips }
   } catch (error) {
@@ -126,7 +130,7 @@ async function timed(name: string, run: () => Promise<Outcome>): Promise<Outcome
 
 const isStrict = process.argv.includes('--strict')
 const hasCoverage = process.argv.includes('--coverage')
-const args = process.argv.slice(2).filter((arg) => arg !== '--strict' && arg !== '--coverage')
+const args = process.argv.slice(2).filter((arg) => !['--strict', '--coverage', '--full'].includes(arg))
 const firstOption = args.findIndex((arg) => arg.startsWith('-'))
 const words = firstOption === -1 ? args : args.slice(0, firstOption)
 const options = [...args.slice(words.length), ...(hasCoverage ? ['--coverage'] : [])]
@@ -135,16 +139,21 @@ const paths = words.filter((word) => !named.includes(word))
 const usual = paths.length > 0 ? Object.keys(suites) : [...checks.keys(), ...quickSuites]
 const chosen = named.length > 0 ? named : hasCoverage ? ['unit', 'sim'] : usual
 
+/** Without `--full`, a file for releases runs only if a path names it as such. */
+function isWanted(file: string): boolean {
+  const matching = paths.filter((path) => file.includes(path))
+  if (!isFull && fullFiles.includes(file)) return matching.some((path) => path.includes('.full'))
+  return paths.length === 0 || matching.length > 0
+}
+
 const hasTests = chosen.some((name) => filesOf.has(name))
 // Beside tests, checks take the time that those leave over.
 const running = [...checks]
   .filter(([name]) => chosen.includes(name))
   .map(([name, commands]) => timed(name, () => check(commands, hasTests)))
 if (hasTests) {
-  const files = [...new Set(chosen.flatMap((name) => filesOf.get(name) ?? []))].filter(
-    (file) => paths.length === 0 || paths.some((path) => file.includes(path)),
-  )
-  const none = `no test file matches ${paths.join(' or ')}; the suites are ${[...filesOf.keys()].join(', ')}`
+  const files = [...new Set(chosen.flatMap((name) => filesOf.get(name) ?? []))].filter(isWanted)
+  const none = `no test file matches ${paths.join(' or ')}${isFull ? '' : ' without --full'}; the suites are ${[...filesOf.keys()].join(', ')}`
   running.push(
     files.length > 0
       ? timed('tests', () => vitest(files, options))

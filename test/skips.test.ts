@@ -21,22 +21,27 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 const write = (file: string, text: string): void => writeFileSync(join(folder, file), text)
 const file = 'test/example.test.ts'
+const fullFile = 'test/example.full.test.ts'
 
 mkdirSync(join(folder, 'test'))
 symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
 for (const name of ['test', 'test-report', 'test-skips', 'test-times'])
   cpSync(join(root, `scripts/${name}.ts`), join(folder, `scripts/${name}.ts`))
-for (const name of ['processor-times', 'file-times'])
+for (const name of ['processor-times', 'file-times', 'full'])
   cpSync(join(root, `test/support/${name}.ts`), join(folder, `test/support/${name}.ts`))
+write('vitest.config.js', "export default { test: { tags: [{ name: 'full' }] } }")
+write(fullFile, "import { test } from 'vitest'; test('in a file for releases', () => {})")
 write('package.json', '{ "type": "module" }')
 write(
   'test/suites.ts',
-  `export const suites = { unit: ['${file}'] }, quickSuites = ['unit'], prereleaseSuites = []`,
+  `export const suites = { unit: ['${file}', '${fullFile}'] }, quickSuites = ['unit'], prereleaseSuites = []`,
 )
 write(
   file,
   `import { describe, test } from 'vitest'
-  test('runs', () => {})
+  import { ifFull } from './support/full.ts'
+  test.each([1, ...ifFull(2)])('runs %i', () => {})
+  test('for releases', { tags: 'full' }, () => {})
   test.skipIf(true)('by skipIf', () => {})
   test.runIf(false).each([1])('by runIf %i', () => {})
   test('by its context', ({ skip }) => skip())
@@ -68,6 +73,10 @@ async function outcomeOf(allowed: readonly AllowedSkip[], ...options: readonly s
 
 test('a plain run reports every kind of skip, and passes', async () => {
   expect(await outcomeOf([])).toEqual({ code: 0, skipped, failed: [], last: '1 passed, 0 failed' })
+})
+
+test('--full adds the files, tests and rows for releases', async () => {
+  expect(await outcomeOf([], '--full')).toEqual({ code: 0, skipped, failed: [], last: '4 passed, 0 failed' })
 })
 
 test('a strict run fails on skips that are not listed, and on entries without a test', async () => {

@@ -10,7 +10,9 @@ if (Number.parseInt(process.versions.node, 10) < 24)
 const { globSync, readFileSync } = fs
 
 const root = join(import.meta.dirname, '..')
-const filesOf = (pattern: string): string[] => globSync(`test/${pattern}.test.ts`, { cwd: root }).toSorted()
+/** `NAME.full.test.ts` is in the same suite as `NAME.test.ts`, but runs only with `--full`. */
+const filesOf = (pattern: string): string[] =>
+  globSync(`test/${pattern}{,.full}.test.ts`, { cwd: root }).toSorted()
 const without = (all: readonly string[], some: readonly string[]): string[] =>
   all.filter((file) => !some.includes(file))
 
