@@ -1,30 +1,24 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { ServerRegistry } from '../../src/server/registry.ts'
 import { failure } from '../../src/base/failure.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
+import { aCheck, Registry } from '../state/builders.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { newStore } from '../support/new-store.ts'
+import { repeatOn } from '../support/task-loop.ts'
 
 type Parts = ConstructorParameters<typeof ServerRegistry>[0]
 
 async function* nothing(): AsyncGenerator<Buffer> {}
 
-test('a restore that is sent again waits for the first one, whose sender was lost', async () => {
-  const clock = new ManualClock()
-  const begun: PromiseWithResolvers<number>[] = []
-  const raft = {
-    status: () => ({ applied: 0 }),
-    onStatus: () => () => {},
-    restoreSnapshot() {
-      const restore = Promise.withResolvers<number>()
-      begun.push(restore)
-      return restore.promise
-    },
-  }
+function registryOn(raft: object, state: Parts['state'], clock = new ManualClock()): ServerRegistry {
   const parts = {
-    group: { raft },
+    group: {
+      raft: { status: () => ({ applied: 0 }), onStatus: () => () => {}, ...raft },
+      levels: { require() {} },
+    },
     tools: { clock, metrics: silentMetrics },
-    state: newStore(),
+    state,
     network: { datacenters: { here: 'dc1' } },
     resources: {},
     pools: new Promise(() => {}),
@@ -34,6 +28,21 @@ test('a restore that is sent again waits for the first one, whose sender was los
     raftMultiplier: 1,
     nodeName: 's1',
   })
+  onTestFinished(() => registry.stop())
+  return registry
+}
+
+test('a restore that is sent again waits for the first one, whose sender was lost', async () => {
+  const clock = new ManualClock()
+  const begun: PromiseWithResolvers<number>[] = []
+  const raft = {
+    restoreSnapshot() {
+      const restore = Promise.withResolvers<number>()
+      begun.push(restore)
+      return restore.promise
+    },
+  }
+  const registry = registryOn(raft, newStore(), clock)
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
   const first = registry.restore(nothing())
@@ -56,4 +65,46 @@ test('a restore that is sent again waits for the first one, whose sender was los
   expect(await Promise.all([second, third])).toEqual([8, 9].map((index) => ({ index, losses: {} })))
   registry.stop()
   expect(clock.pending).toBe(0)
+})
+
+const deposed = failure('raft.no-leader')
+
+test('a leader renews a session only after a majority has confirmed that it still leads', async () => {
+  const [log, id] = [new Registry(), '1'.repeat(36)]
+  log.register({ checks: [aCheck({ id: 'serfHealth' })] })
+  log.createSession({ id, ttl: '10s' })
+  let isDeposed = false
+  const registry = registryOn(
+    { readBarrier: () => (isDeposed ? Promise.reject(deposed) : Promise.resolve()) },
+    log.store,
+  )
+  onTestFinished(repeatOn(log.store, new ManualClock())(registry.sessions.task()))
+  expect(await registry.renewSession(id)).toMatchObject({ id })
+  isDeposed = true
+  await expect(registry.renewSession(id)).rejects.toBe(deposed)
+  await expect(registry.renewSession('made by its successor')).rejects.toBe(deposed)
+})
+
+test('only a stale read needs no majority', async () => {
+  const registry = registryOn({ readBarrier: () => Promise.reject(deposed) }, newStore())
+  expect(registry.readBarrier('stale')).toBeUndefined()
+  await expect(registry.readBarrier('default')).rejects.toBe(deposed)
+  await expect(registry.readBarrier('consistent')).rejects.toBe(deposed)
+})
+
+test.each([
+  { when: 'before it arrives', isVoid: true, admissions: 0 },
+  { when: 'while it waits for the quota', isVoid: false, admissions: 1 },
+])('a write whose ticket becomes void $when is not proposed', async ({ isVoid, admissions }) => {
+  const registry = registryOn({ propose: () => expect.unreachable() }, newStore())
+  let admitted = 0
+  registry.quota.admit = (_, propose) => (admitted++, propose())
+  const fence = (): void => {
+    if (isVoid || admitted > 0) throw failure('sync.ticket-void')
+  }
+  const write = registry.write({ type: 'deregister', node: 'a', serviceId: '', checkId: '' }, undefined, {
+    fence,
+  })
+  await expect(write).rejects.toMatchObject({ code: 'sync.ticket-void' })
+  expect(admitted).toBe(admissions)
 })

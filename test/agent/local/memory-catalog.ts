@@ -31,6 +31,8 @@ export class MemoryCatalog {
   isNodeFailed = false
   /** The agent's token may not read services. */
   hidesServices = false
+  /** Registrations of these services wait for their promise. */
+  readonly delays = new Map<string, Promise<void>>()
 
   readonly handle = async ({ method, path, query, body, headers }: ApiRequest): Promise<ApiReply> => {
     if (this.refusal !== undefined) return reply(500, this.refusal)
@@ -40,6 +42,8 @@ export class MemoryCatalog {
     if (this.isAgentTokenGone && !headers['x-consul-token']) return replyOf(failure('access.unknown-token'))
     if (method === 'GET') return this.#read(path)
     const json = JSON.parse(body.toString()) as Json
+    const delay = this.delays.get((json['Service'] as Json | undefined)?.['ID'] as string)
+    if (delay) await delay
     if (path === '/v1/catalog/register') return this.#register(json, keepTagsHeader in headers)
     this.writes.push({ path, body: json })
     this.causes.push(decodeURIComponent(query))

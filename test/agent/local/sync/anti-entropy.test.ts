@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { clusterScale } from '../../../../src/agent/local/sync/core/schedule.ts'
 import { type Fields, type Logger, silentLogger } from '../../../../src/base/logger.ts'
 import { registryWorld } from '../../../support/api-world.ts'
+import { settle } from '../../../support/settle.ts'
 import { aDefinition, aService, aWorld, ttl } from '../builders.ts'
 
 describe('the catalog follows this agent', () => {
@@ -347,5 +348,28 @@ test('a token that exists a moment after the first election causes neither a con
   catalog.isAgentTokenGone = false
   await pass(2_000)
   expect(catalog.node).not.toBeNull()
+  await agent.stop()
+})
+
+test('a registration that arrives during a pass returns only when the next pass has written it', async () => {
+  const { agent, catalog, clock } = await aWorld()
+  agent.start()
+  await agent.settled()
+  const returned: string[] = []
+  const register = async (id: string) => {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    catalog.delays.set(id, promise)
+    void agent.registerService(aService(id), [], false).then(() => returned.push(id))
+    await settle()
+    await settle()
+    return resolve
+  }
+  const [acceptWeb, acceptDb] = [await register('web'), await register('db')]
+  acceptWeb()
+  await clock.advanceUntil(() => returned.length > 0, 0)
+  expect(returned).toEqual(['web'])
+  acceptDb()
+  await clock.advanceUntil(() => returned.length > 1, 0)
+  expect([...catalog.services.keys()]).toEqual(['web', 'db'])
   await agent.stop()
 })
