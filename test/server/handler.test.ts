@@ -7,6 +7,8 @@ import {
   apiRequest,
   replyOf,
 } from '../../src/ports/request.ts'
+import type { Commit } from '../../src/ports/stamp.ts'
+import { codeOf } from '../../src/base/error-code.ts'
 import { ServerDirectory } from '../../src/agent/membership/server-directory.ts'
 import { serverHandler } from '../../src/server/handler.ts'
 import { failure } from '../../src/base/failure.ts'
@@ -28,6 +30,7 @@ function follower(...replies: (ApiReply | LinkLost)[]): { handler: ApiHandler; s
 function followerWith(
   whyNoLeader: string | undefined,
   replies: readonly (ApiReply | LinkLost)[],
+  commit?: Commit,
 ): { handler: ApiHandler; sent: ApiRequest[] } {
   const sent: ApiRequest[] = []
   const handler = serverHandler(
@@ -50,7 +53,7 @@ function followerWith(
       } as unknown as Parts['link'],
       servers: new ServerDirectory(),
       health: new ForwardingHealth(new ManualClock()),
-      commit: () => undefined,
+      commit: () => commit,
       clock: new ManualClock(),
       api: () => Promise.reject(new Error('a follower does not write')),
     },
@@ -205,3 +208,22 @@ test.each([
     expect(stampIds.size).toBe(1)
   },
 )
+
+test.each([
+  { hasReceipt: true, code: undefined },
+  { hasReceipt: false, code: 'raft.outcome-unknown' },
+])(
+  'after the loss of the leader, only a receipt tells the outcome of a write: $hasReceipt',
+  async ({ hasReceipt, code }) => {
+    const replies = [new LinkLost('a:8300', { unsent: false }), { ...done, hasReceipt }]
+    const { handler, sent } = followerWith(undefined, replies, { cluster: 'ours', position: 1 })
+    expect(codeOf(await handler(apiRequest('PUT', '/v1/kv/a')))).toBe(code)
+    expect(sent[1]?.stamp).toEqual({ ...sent[0]?.stamp, isRetry: true })
+  },
+)
+
+test('a follower does not forward what another follower has forwarded', async () => {
+  const [first, second] = [follower(done), follower(done)]
+  await first.handler(apiRequest('PUT', '/v1/kv/a'))
+  expect(codeOf(await second.handler(first.sent[0] as ApiRequest))).toBe('raft.not-leader')
+})

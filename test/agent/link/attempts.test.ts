@@ -15,7 +15,7 @@ const lost = new LinkLost('s1', { unsent: false })
 function hop(request = apiRequest('PUT', '/v1/kv/a')) {
   const attempts = new Attempts(classify(request), commit)
   const sent: (PromiseWithResolvers<ApiReply> & ApiRequest)[] = []
-  const leaves: (() => void)[] = []
+  const leaves = new Set<() => void>()
   const send = () =>
     attempts.send(
       (each) => {
@@ -23,16 +23,17 @@ function hop(request = apiRequest('PUT', '/v1/kv/a')) {
         sent.push(attempt)
         return attempt.promise
       },
-      (leave) => (leaves.push(leave), () => {}),
+      (leave) => (leaves.add(leave), () => void leaves.delete(leave)),
     )
   return {
     attempts,
     sent,
+    leaves,
     finish: async () => attempts.conclude((await send()) as ApiReply),
     /** Resolves with true if the request has left its server. */
     suspect() {
       const left = send().then(() => true)
-      leaves.at(-1)?.()
+      Array.from(leaves).at(-1)?.()
       return Promise.race([left, settle().then(() => false)])
     },
     async lose(loss = lost) {
@@ -131,6 +132,7 @@ test('only the agent that made a stamp may renew it', async () => {
   const reply = finish()
   sent[0]?.resolve(refused)
   expect(await reply).toBe(refused)
+  expect(sent.map(({ stamp }) => stamp?.id)).toEqual(['a'])
 })
 
 test('a replay that cannot build the reply leaves it to the first attempt', async () => {
@@ -142,4 +144,129 @@ test('a replay that cannot build the reply leaves it to the first attempt', asyn
   expect(sent[0]?.cancellation.cancelled).toBe(false)
   sent[0]?.resolve(logged)
   expect(await reply).toBe(logged)
+})
+
+const outcomes = {
+  logged,
+  plain,
+  denied: { ...plain, status: 403 },
+  void: replyOf(failure('sync.ticket-void')),
+  doubt: replyOf(lost),
+  leaderless: replyOf(failure('raft.no-leader')),
+  refused,
+}
+
+test.each([
+  ['plain', 'denied', 'plain'],
+  ['denied', 'plain', 'denied'],
+  ['plain', 'refused', 'plain'],
+  ['plain', 'leaderless', 'plain'],
+  ['leaderless', 'denied', 'denied'],
+  ['refused', 'denied', 'denied'],
+  ['denied', 'logged', 'logged'],
+  ['logged', 'denied', 'logged'],
+  ['doubt', 'logged', 'logged'],
+  ['logged', 'doubt', 'logged'],
+  ['doubt', 'void', 'void'],
+  ['plain', 'doubt', 'doubt'],
+] as const)(
+  'a first attempt that ends as %s and a retry that ends as %s give %s, in any order',
+  async (...row) => {
+    for (const order of [
+      [0, 1],
+      [1, 0],
+    ] as const) {
+      const { sent, suspect, finish } = hop()
+      await suspect()
+      const reply = finish()
+      for (const at of order) {
+        sent[at]?.resolve(outcomes[row[at]])
+        await settle()
+      }
+      expect(sent).toHaveLength(2)
+      expect(await reply).toBe(outcomes[row[2]])
+    }
+  },
+)
+
+test('a later reply does not replace one with a receipt', async () => {
+  const { sent, suspect, finish } = hop()
+  await suspect()
+  await suspect()
+  sent[1]?.resolve(logged)
+  sent[0]?.resolve(outcomes.denied)
+  await settle()
+  expect(await finish()).toBe(logged)
+})
+
+test('a refused stamp is renewed only when the attempt that was left has ended without an effect', async () => {
+  const { sent, suspect, finish } = hop()
+  await suspect()
+  const reply = finish()
+  sent[1]?.resolve(refused)
+  await settle()
+  expect(sent).toHaveLength(2)
+  sent[0]?.resolve(outcomes.leaderless)
+  await settle()
+  expect(sent[2]?.stamp).toMatchObject({ position: 9, isRetry: false })
+  expect(sent[2]?.stamp?.id).not.toBe(sent[0]?.stamp?.id)
+  sent[2]?.resolve(logged)
+  expect(await reply).toBe(logged)
+})
+
+test('the caller chooses the next server after one without a leader, and the stamp stays', async () => {
+  const { sent, finish } = hop()
+  const reply = finish()
+  sent[0]?.resolve(outcomes.leaderless)
+  await settle()
+  expect(sent).toHaveLength(1)
+  expect(await reply).toBe(outcomes.leaderless)
+  void finish()
+  expect(sent[1]?.stamp).toEqual(sent[0]?.stamp)
+})
+
+test('a retry of the previous hop stays a retry', () => {
+  const stamp = { ...commit, id: 'a', isRetry: true }
+  const { sent, finish } = hop({ ...apiRequest('PUT', '/v1/kv/a'), stamp })
+  void finish()
+  expect(sent[0]?.stamp).toEqual(stamp)
+})
+
+test('any request survives the loss of a server that it was never sent to', () => {
+  const { attempts } = hop(apiRequest('PUT', '/v1/event/fire/a'))
+  expect(attempts.survives(new LinkLost('s1', { unsent: true }))).toBe(true)
+})
+
+test('a read is cancelled at the server that it leaves', async () => {
+  const { sent, suspect } = hop(apiRequest('GET', '/v1/kv/a'))
+  await suspect()
+  expect(sent[0]?.cancellation.cancelled).toBe(true)
+})
+
+test.each([
+  { what: 'a waiting attempt', reply: undefined, isCancelled: true },
+  {
+    what: 'a stream',
+    reply: { ...plain, stream: { async *[Symbol.asyncIterator]() {} } },
+    isCancelled: true,
+  },
+  { what: 'no attempt that has ended', reply: plain, isCancelled: false },
+])('a caller that disconnects cancels $what', async ({ reply, isCancelled }) => {
+  const request = apiRequest('GET', '/v1/kv/a')
+  const { sent, finish } = hop(request)
+  void finish()
+  if (reply) sent[0]?.resolve(reply)
+  await settle()
+  request.cancellation.cancel()
+  expect(sent[0]?.cancellation.cancelled).toBe(isCancelled)
+})
+
+test('a server is no longer watched once it has replied or is lost', async () => {
+  const { sent, leaves, lose, finish } = hop()
+  await lose()
+  const reply = finish()
+  expect(leaves.size).toBe(1)
+  sent[1]?.resolve(logged)
+  await reply
+  expect(leaves.size).toBe(0)
 })

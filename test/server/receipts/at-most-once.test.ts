@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest'
 import { managementPolicyId } from '../../../src/access/built-in.ts'
 import { codeOf } from '../../../src/base/error-code.ts'
+import { failure } from '../../../src/base/failure.ts'
 import { commitOf } from '../../../src/server/receipts/at-most-once.ts'
 import { management } from '../../support/acl-world.ts'
+import { ask } from '../../support/api-world.ts'
 import { settle } from '../../support/settle.ts'
 import { Leader } from './leader.ts'
 
@@ -199,4 +201,101 @@ test('of the two commands that delete the initial token, only the last has the s
   const before = leader.lastIndex
   await write.first()
   expect(await write.retry()).toMatchObject({ json: true, appliedIndex: before + 2 })
+})
+
+test('a write without a stamp is executed each time', async () => {
+  const { handle } = new Leader()
+  const write = async () => (await ask(handle, create, { headers: { 'x-consul-token': management } })).json
+  expect([await write(), await write()]).toEqual([true, false])
+})
+
+test('the reply and its replay both have a receipt, and the position of the entry', async () => {
+  const leader = new Leader()
+  const write = leader.stamp(create)
+  const expected = { hasReceipt: true, appliedIndex: leader.lastIndex + 1 }
+  expect(await write.first()).toMatchObject(expected)
+  await leader.fill(1)
+  expect(await write.retry()).toMatchObject(expected)
+})
+
+test('a receipt answers no other key and no other method', async () => {
+  const leader = new Leader()
+  const [write, before] = [leader.stamp(create), leader.lastIndex]
+  for (const line of [create, 'PUT /v1/kv/b', 'DELETE /v1/kv/a']) await write.deliver({}, management, line)
+  expect(leader.lastIndex).toBe(before + 3)
+})
+
+test('a handler can write again after a conflict with its own stamp', async () => {
+  const leader = new Leader(8, (api) => (request) => api(request).then(() => api(request)))
+  const before = leader.lastIndex
+  expect(await leader.stamp(create).first()).toMatchObject({ json: false, appliedIndex: before + 2 })
+})
+
+test('a stamp from the position of a Raft snapshot is accepted', async () => {
+  const leader = new Leader()
+  restore(leader, 'snapshot')
+  expect((await leader.stamp(create).first()).json).toBe(true)
+})
+
+const noMajority = () => Promise.reject(failure('raft.no-leader'))
+
+test.each<[string, Leader['status'], (leader: Leader) => Promise<void>]>([
+  ['follows', { role: 'follower' }, async () => {}],
+  ['cannot commit in its term', { ready: false }, noMajority],
+  ['cannot apply what is committed', { applied: 0 }, noMajority],
+  ['loses its term while it catches up', { ready: false }, async (leader) => void (leader.term += 1)],
+])('a server that %s executes no stamped write', async (_, status, readBarrier) => {
+  const leader = Object.assign(new Leader(), { status })
+  leader.raft.readBarrier = () => readBarrier(leader)
+  const write = leader.stamp(create)
+  expect([await write.first(), await write.retry()].map(codeOf)).toEqual(['raft.no-leader', 'raft.no-leader'])
+})
+
+/** A write whose entry is not committed yet. */
+async function proposed(leader = new Leader()) {
+  const write = leader.stamp(create)
+  leader.isSlow = true
+  const first = write.first()
+  await settle()
+  leader.isSlow = false
+  return { leader, write, first }
+}
+
+test('attempts share the failure of an entry that was dropped, and the next one is executed', async () => {
+  const { leader, write, first } = await proposed()
+  leader.raft.waitApplied = () => new Promise(() => {})
+  const retry = write.retry()
+  await settle()
+  leader.drop(failure('raft.not-leader'))
+  expect([await first, await retry].map(codeOf)).toEqual(['raft.not-leader', 'raft.not-leader'])
+  expect((await write.retry()).json).toBe(true)
+})
+
+test.each<[string, (leader: Leader) => unknown]>([
+  ['the log is applied', (leader) => leader.commit()],
+  ['the server leads again', (leader) => (leader.term += 2)],
+])('an abandoned entry that was replaced blocks no retry once %s', async (_, happen) => {
+  const { leader, write, first } = await proposed()
+  leader.abandon()
+  await first
+  leader.drop(failure('raft.not-leader'))
+  happen(leader)
+  await settle()
+  expect((await write.retry()).json).toBe(true)
+})
+
+test('attempts that have waited for a new leader to catch up share one log entry', async () => {
+  const leader = Object.assign(new Leader(), { status: { ready: false } })
+  const barriers: (() => void)[] = []
+  leader.raft.readBarrier = () => new Promise<void>((resolve) => void barriers.push(resolve))
+  const write = leader.stamp(create)
+  leader.isSlow = true
+  const replies = [write.first(), write.retry()]
+  await settle()
+  for (const pass of barriers) {
+    pass()
+    await settle()
+  }
+  leader.commit()
+  expect((await Promise.all(replies)).map(({ json }) => json)).toEqual([true, true])
 })

@@ -4,6 +4,7 @@ import { newestLevel } from '../../../src/base/format-level.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import type { ClassifiedHandler } from '../../../src/ports/route.ts'
 import type { Stamp } from '../../../src/ports/stamp.ts'
+import type { RaftStatus } from '../../../src/raft/index.ts'
 import { stateMachine } from '../../../src/server/machine.ts'
 import { AtMostOnce } from '../../../src/server/receipts/at-most-once.ts'
 import { Receipts } from '../../../src/server/receipts/receipts.ts'
@@ -14,15 +15,19 @@ import { ask } from '../../support/api-world.ts'
 export class Leader {
   readonly world = aclWorld()
   readonly machine
+  readonly raft
+  /** Replaces parts of Raft's status. */
+  status: Partial<RaftStatus> = {}
   term = 1
   /** Proposals wait for `commit`. */
   isSlow = false
-  readonly #handle: ClassifiedHandler
+  readonly handle: ClassifiedHandler
   readonly #uncommitted: (PromiseWithResolvers<unknown> & { data: Buffer })[] = []
   #committed = Promise.withResolvers<void>()
   #stamps = 0
 
-  constructor(capacity = 1_024) {
+  /** `wrap` replaces the handlers of the API. */
+  constructor(capacity = 1_024, wrap = (api: ClassifiedHandler) => api) {
     const { registry, clock, api } = this.world
     const { state } = registry
     registry.apply({ type: 'raise-format-level', level: newestLevel })
@@ -38,6 +43,7 @@ export class Leader {
         applied: registry.index,
         commit: registry.index,
         lastIndex: this.lastIndex,
+        ...this.status,
       }),
       onStatus: () => () => {},
       readBarrier: applied,
@@ -49,6 +55,7 @@ export class Leader {
         return proposal.promise
       },
     }
+    this.raft = raft
     const parts = {
       group: { raft, levels: { require() {} } },
       tools: { clock, metrics: silentMetrics },
@@ -60,7 +67,7 @@ export class Leader {
     const server = new ServerRegistry(parts as never, { holdMs: 7_000, raftMultiplier: 1, nodeName: 'n1' })
     server.quota.admit = (_, propose) => propose()
     registry.write = server.write.bind(server)
-    this.#handle = new AtMostOnce(api, { raft: raft as never, state, receipts }, 7_000).handle
+    this.handle = new AtMostOnce(wrap(api), { raft: raft as never, state, receipts }, 7_000).handle
   }
 
   get lastIndex(): number {
@@ -82,18 +89,19 @@ export class Leader {
     for (const { reject } of this.#uncommitted) reject(failure('raft.outcome-unknown'))
   }
 
+  /** The entries have not reached the log, or another leader has replaced them. */
+  drop(error: Error): void {
+    for (const { reject } of this.#uncommitted.splice(0)) reject(error)
+  }
+
   /** Stamps a write now. Its attempts can be delivered in any order. */
   stamp(line: string, body: object | string = '', secret = management) {
     const stamp = { id: `id-${++this.#stamps}`, cluster: 'ours', position: this.world.registry.index }
     const deliver = (changes: Partial<Stamp>, token = secret, target = line) =>
-      ask(
-        (request) => this.#handle({ ...request, stamp: { ...stamp, isRetry: false, ...changes } }),
-        target,
-        {
-          body,
-          headers: { 'x-consul-token': token },
-        },
-      )
+      ask((request) => this.handle({ ...request, stamp: { ...stamp, isRetry: false, ...changes } }), target, {
+        body,
+        headers: { 'x-consul-token': token },
+      })
     return { deliver, first: () => deliver({}), retry: () => deliver({ isRetry: true }) }
   }
 

@@ -52,3 +52,36 @@ test('a receipt does not keep the tree of a transaction in memory', () => {
   receipts.add({ key: keyOf(1), recordId: '' }, 1, { done: true, outcome: { rows: [{ tree: {} } as never] } })
   expect(receipts.find(keyOf(1))).toEqual({ position: 1 })
 })
+
+test.each([5, 8])('in a ring of %i, the midpoint has the newer half of the receipts above it', (capacity) => {
+  const receipts = new Receipts(capacity)
+  for (let number = 1; number <= 20; number++) {
+    receipts.add({ key: keyOf(number), recordId: '' }, number, { done: true })
+    expect(receipts.midpoint).toBe(Math.max(0, number - Math.floor(capacity / 2)))
+  }
+})
+
+test('neither a new receipt nor an older snapshot lowers the floor', () => {
+  const receipts = new Receipts(8)
+  receipts.skipTo(50)
+  receipts.add({ key: keyOf(1), recordId: '' }, 51, { done: true })
+  receipts.skipTo(40)
+  expect([receipts.floor, receipts.midpoint]).toEqual([50, 50])
+})
+
+test('every byte of a key counts', () => {
+  const [receipts, key] = [new Receipts(2), 'a'.repeat(16)]
+  receipts.add({ key, recordId: '' }, 1, { done: true })
+  for (let at = 0; at < key.length; at++)
+    expect(receipts.find(`${key.slice(0, at)}b${key.slice(at + 1)}`)).toBeUndefined()
+})
+
+test('neither plain results nor long refusals take the room of other details', () => {
+  const receipts = new Receipts(100)
+  receipts.add({ key: keyOf(1), recordId: '' }, 1, { refused: 'no' })
+  receipts.add({ key: keyOf(2), recordId: '' }, 2, { refused: 'no'.repeat(500) })
+  for (let number = 3; number <= 100; number++)
+    receipts.add({ key: keyOf(number), recordId: '' }, number, { done: true })
+  expect(receipts.find(keyOf(1))).toMatchObject({ result: { refused: 'no' } })
+  expect(receipts.find(keyOf(2))).toEqual({ position: 2 })
+})
