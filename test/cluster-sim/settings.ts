@@ -15,7 +15,7 @@ export interface Settings {
   readonly hasWestClient: boolean
   /** The hosts that start with the last release. */
   readonly oldRelease: 'none' | 'clients' | 'some' | 'all'
-  /** Servers start with the `format_level` of the last release. They always do if one of them runs that release. */
+  /** Servers start with `format_level = 5`. Otherwise they hold the level of the last release if one of them runs it. */
   readonly holdsFormatLevel: boolean
   /** `limits.write_receipts` on servers that know it. */
   readonly writeReceipts: number | 'default'

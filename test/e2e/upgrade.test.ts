@@ -9,14 +9,15 @@ import { openArchive } from '../../src/archive/read-archive.ts'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { AgentProcess, proconsul, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
-import { lastRelease, oldRelease } from '../support/old-release.ts'
+import { lastRelease, lastReleaseLevel, oldRelease } from '../support/old-release.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 import { SteadyWriters } from './steady-writers.ts'
 
 const net = await claimNet()
 
-const restMs = 50
+/** Between the moments that endanger a write. Most of the CPU time of this file would otherwise go into waiting. */
+const restMs = 400
 let old: string
 beforeAll(() => {
   old = oldRelease(lastRelease)
@@ -94,7 +95,7 @@ async function startAgain(server: AgentProcess, program: string): Promise<void> 
     return Healthy && Servers.length === 3 && Servers.every(({ Voter }) => Voter)
   })
   const count = writers.acknowledged
-  await eventually('the writers go on', () => writers.acknowledged > count + 20)
+  await eventually('the writers go on', () => writers.acknowledged > count + 4)
 }
 
 async function levelOf(server: AgentProcess): Promise<string | undefined> {
@@ -266,69 +267,108 @@ async function replaceClient(program: string): Promise<void> {
   expect(await eventually('the client finds a server', () => writers.lost(client))).toEqual([])
 }
 
-test('servers are upgraded one by one, the leader first, and all agents go back, without failed requests', async () => {
-  await start({ format_level: 5 })
+async function reloadWith(settings: object, level: number): Promise<void> {
+  configure(settings)
+  await expectEachWriteOnce(async () => {
+    for (const server of cluster.servers) await server.put('/v1/agent/reload')
+    await expectLevel(level)
+  })
+}
+
+// The level rises once: at the reload if this release adds none, and otherwise with the last server.
+test('a server is upgraded and goes back, then all agents are upgraded and the level rises, without failed requests', async () => {
+  await start({ format_level: newestLevel - 1 })
   const first = await cluster.leader()
-  const others = cluster.servers.filter((server) => server !== first)
-  await replace(first, proconsul)
-
-  await lead(others[0] as AgentProcess)
-  await saveAndRestore(first, 'format=consul')
-  await lead(first)
-  await saveAndRestore(client, 'format=consul')
-  await useFeatures(first, 'under-new')
-  await useLevel5(first, 'under-new')
-  await saveAndRestoreByCommand(client)
-  await lead(others[0] as AgentProcess)
-  await useFeatures(first, 'under-old')
-  await useLevel5(first, 'under-old')
-
-  const expectAllWith = async (program: string): Promise<void> => {
-    await expectLevel(5)
-    await expectNothingLost()
-    await replaceClient(program)
-    for (const name of ['under-new', 'under-old'])
-      await Promise.all([expectFeatures(name), expectLevel5(name)])
-  }
-  for (const server of others) await replace(server, proconsul)
-  await expectAllWith(proconsul)
-  writers.start()
-  for (const server of cluster.servers) await replace(server, old)
-  await expectAllWith(old)
-})
-
-test('a format level that is held down allows going back, also after a backup of the newest level, and rises with the last server', async () => {
-  await start({ format_level: 3 })
-  const [first, second, last] = cluster.servers as [AgentProcess, AgentProcess, AgentProcess]
+  const [second, last] = cluster.servers.filter((server) => server !== first) as [AgentProcess, AgentProcess]
   await replace(first, proconsul)
   await lead(first)
+  await expectLevel(newestLevel - 1)
+  await reloadWith({ format_level: lastReleaseLevel }, lastReleaseLevel)
+  await useFeatures(second, 'under-new')
+  await useLevel5(second, 'under-new')
   await saveAndRestore(client)
   await replace(first, old)
 
-  configure({ format_level: 4 })
-  for (const server of [first, second]) await replace(server, proconsul)
-  await lead(first)
-  // The conversion has the newest level, so the leader must lower it.
-  await saveAndRestore(client, 'format=consul')
-  await expectLevel(3)
-  await replace(last, proconsul)
-  await expectLevel(4)
-
-  await restore(0, byRequest(client, await backupOfNewestLevel()))
-  await useFeatures(await cluster.leader(), 'shop')
-  await replace(last, old)
-  await expectLevel(4)
-
   configure({})
-  await expectEachWriteOnce(async () => {
-    for (const server of cluster.servers) await server.put('/v1/agent/reload')
-    await expectLevel(5)
-  })
-  await useLevel5(first, 'shop')
+  await replace(first, proconsul)
+  await lead(last)
+  await useFeatures(first, 'under-old')
+  await replace(second, proconsul)
+  await expectLevel(lastReleaseLevel)
   await replace(last, proconsul)
   await expectLevel(newestLevel)
-  await replace(await cluster.leader(), proconsul)
   await expectNothingLost()
-  await Promise.all([expectFeatures('shop'), expectLevel5('shop')])
-  expect(await client.get('/v1/kv/newer')).toHaveLength(1)
+  await replaceClient(proconsul)
+  await Promise.all([expectFeatures('under-new'), expectLevel5('under-new'), expectFeatures('under-old')])
 })
+
+test(
+  'servers are upgraded one by one, the leader first, and all agents go back, without failed requests',
+  { tags: 'full' },
+  async () => {
+    await start({ format_level: lastReleaseLevel })
+    const first = await cluster.leader()
+    const others = cluster.servers.filter((server) => server !== first)
+    await replace(first, proconsul)
+
+    await lead(others[0] as AgentProcess)
+    await saveAndRestore(first, 'format=consul')
+    await lead(first)
+    await saveAndRestore(client, 'format=consul')
+    await useFeatures(first, 'under-new')
+    await useLevel5(first, 'under-new')
+    await saveAndRestoreByCommand(client)
+    await lead(others[0] as AgentProcess)
+    await useFeatures(first, 'under-old')
+    await useLevel5(first, 'under-old')
+
+    const expectAllWith = async (program: string): Promise<void> => {
+      await expectLevel(lastReleaseLevel)
+      await expectNothingLost()
+      await replaceClient(program)
+      for (const name of ['under-new', 'under-old'])
+        await Promise.all([expectFeatures(name), expectLevel5(name)])
+    }
+    for (const server of others) await replace(server, proconsul)
+    await expectAllWith(proconsul)
+    writers.start()
+    for (const server of cluster.servers) await replace(server, old)
+    await expectAllWith(old)
+  },
+)
+
+test(
+  'a format level that is held down allows going back, also after a backup of the newest level, and rises with the last server',
+  { tags: 'full' },
+  async () => {
+    await start({ format_level: 3 })
+    const [first, second, last] = cluster.servers as [AgentProcess, AgentProcess, AgentProcess]
+    await replace(first, proconsul)
+    await lead(first)
+    await saveAndRestore(client)
+    await replace(first, old)
+
+    configure({ format_level: 4 })
+    for (const server of [first, second]) await replace(server, proconsul)
+    await lead(first)
+    // The conversion has the newest level, so the leader must lower it.
+    await saveAndRestore(client, 'format=consul')
+    await expectLevel(3)
+    await replace(last, proconsul)
+    await expectLevel(4)
+
+    await restore(0, byRequest(client, await backupOfNewestLevel()))
+    await useFeatures(await cluster.leader(), 'shop')
+    await replace(last, old)
+    await expectLevel(4)
+
+    await reloadWith({}, lastReleaseLevel)
+    await useLevel5(first, 'shop')
+    await replace(last, proconsul)
+    await expectLevel(newestLevel)
+    await replace(await cluster.leader(), proconsul)
+    await expectNothingLost()
+    await Promise.all([expectFeatures('shop'), expectLevel5('shop')])
+    expect(await client.get('/v1/kv/newer')).toHaveLength(1)
+  },
+)

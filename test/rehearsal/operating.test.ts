@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect } from 'vitest'
 import { anonymousAccessorId } from '../../src/base/failure.ts'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { proconsul } from '../support/agent-process.ts'
-import { lastRelease, oldRelease } from '../support/old-release.ts'
+import { lastRelease, lastReleaseLevel, oldRelease } from '../support/old-release.ts'
 import { eventually } from '../support/eventually.ts'
 import { findProgram } from '../support/find-program.ts'
 import { claimNet } from '../support/loopback-net.ts'
@@ -74,7 +74,7 @@ describe.skipIf(!findProgram('envoy'))('a federation under traffic', () => {
       },
     }))
     configureAutoEncrypt(bed)
-    // The last release denies mesh calls in trial mode, and the upgrade must not allow them.
+    // A cluster that starts in trial mode denies mesh calls, and the upgrade must not allow them.
     bed.configure({ acl: { trial: true, tokens: { initial_management: bed.token } } }, [bed.primary])
     for (const host of bed.hosts) host.program = oldRelease(lastRelease)
     await bed.start()
@@ -91,8 +91,7 @@ describe.skipIf(!findProgram('envoy'))('a federation under traffic', () => {
 
   step('upgrades every agent', async () => {
     for (const host of bed.hosts) host.program = proconsul
-    await bed.restart((host, { client }) => (host === client ? {} : { format_level: newestLevel - 1 }))
-    bed.probes.accept(/may or may not have been carried out/)
+    await bed.restart((host, { client }) => (host === client ? {} : { format_level: lastReleaseLevel }))
   })
 
   step('raises the format level', async () => {

@@ -32,8 +32,8 @@ export class Cluster {
   isChanging = false
   /** The operator knows that empty servers may found a cluster now. */
   expectsFounding = true
-  /** The files of the servers in `east` have the `format_level` of the last release. */
-  holdsFormatLevel = false
+  /** The `format_level` in the files of the servers in `east`. */
+  heldLevel: number | undefined
   /** Called after a host was added. */
   readonly onNewHost = new Set<() => void>()
   readonly #run: Run

@@ -1,5 +1,4 @@
 /** The configuration file of an agent. */
-import { lastReleaseLevel } from '../host/world.ts'
 import type { Settings } from '../settings.ts'
 import type { Cluster } from './cluster.ts'
 import type { Host } from './host.ts'
@@ -17,8 +16,8 @@ export const westJoinName = 'west.servers.example'
 
 export const [watchForMs, tokenTtlMs] = [5_000, 5_000]
 
-export function configOf(host: Host, { settings, holdsFormatLevel }: Cluster): object {
-  const limitsReceipts = host.isServer && host.release === 'current' && settings.writeReceipts !== 'default'
+export function configOf(host: Host, { settings, heldLevel }: Cluster): object {
+  const limitsReceipts = host.isServer && settings.writeReceipts !== 'default'
   return {
     node_name: host.name,
     datacenter: host.datacenter,
@@ -37,7 +36,7 @@ export function configOf(host: Host, { settings, holdsFormatLevel }: Cluster): o
     ...(host.isServer && server(host, settings)),
     ...(host.isServer &&
       host.datacenter === 'east' &&
-      holdsFormatLevel && { format_level: lastReleaseLevel }),
+      heldLevel !== undefined && { format_level: heldLevel }),
     ...host.config,
   }
 }

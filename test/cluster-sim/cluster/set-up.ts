@@ -1,4 +1,5 @@
 /** Starts the cluster of a run, and its users. */
+import { lastReleaseLevel } from '../host/world.ts'
 import type { Run } from '../run.ts'
 import { followAnswers } from '../users/readers.ts'
 import { contend } from '../users/locks.ts'
@@ -21,7 +22,8 @@ export async function setUp(run: Run): Promise<void> {
     settings.oldRelease
   ]
   for (const host of old) if (host) host.isOld = true
-  cluster.holdsFormatLevel = settings.holdsFormatLevel || servers.some(({ isOld }) => isOld)
+  if (settings.holdsFormatLevel) cluster.heldLevel = 5
+  else if (servers.some(({ isOld }) => isOld)) cluster.heldLevel = lastReleaseLevel
   for (const server of servers) cluster.group.add(server)
   cluster.publishServers()
   run.database.install(clients)

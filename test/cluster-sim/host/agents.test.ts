@@ -12,7 +12,7 @@ const folder = mkdtempSync(join(tmpdir(), 'proconsul-cluster-sim-'))
 let bundles: Bundles
 
 beforeAll(async () => {
-  bundles = await buildBundles(folder, { releases: ['current', '0.6.0'] })
+  bundles = await buildBundles(folder, { releases: ['current', '0.7.0'] })
 })
 afterAll(() => rmSync(folder, { recursive: true }))
 
@@ -95,7 +95,7 @@ test('the hash depends on the seed, but not on earlier runs or on whether agents
 
 test('agents of the last release run beside current ones, and are as deterministic', async () => {
   const mixedTour = async (world: World): Promise<void> =>
-    tour(world, await startCluster(world, ['0.6.0', 'current', '0.6.0', 'current', '0.6.0']))
+    tour(world, await startCluster(world, ['0.7.0', 'current', '0.7.0', 'current', '0.7.0']))
   expect((await run(mixedTour)).hash).toBe((await run(mixedTour)).hash)
 })
 

@@ -204,10 +204,7 @@ async function foundSecondCluster(run: Run, server: Host, forMs: number, unnotic
   const hasFounded = hasLogged('cluster formed') && !hasLogged('leader lost')
   await run.world.sleep(unnoticedMs)
   await run.cluster.servers[1]?.ask(`PUT /v1/agent/join/${server.address}`)
-  // Servers of the last release do not list their group, which is the proof that it needs.
-  const hasProof = run.cluster.servers.some((host) => host !== server && !host.hasRunLastRelease)
-  const advice = hasProof ? /rejects requests; stop it, remove bootstrap_expect = 1/ : /another cluster has/
-  if (hasFounded) await expectAdvice(run, server, advice)
+  if (hasFounded) await expectAdvice(run, server, /rejects requests; stop it, remove bootstrap_expect = 1/)
   await run.world.sleep(unnoticedMs / 2)
   await stopAndEmpty([server])
   for (const setting of [...Object.keys(mistaken), 'bootstrap_expect']) delete server.config[setting]

@@ -10,7 +10,7 @@ export const releaseOperations = {
     perform: async (run, { host }, tell) =>
       control([await run.cluster.find(host)], async (agent) => {
         if (agent.isOld || run.settings.oldRelease === 'none') return
-        if (agent.isServer && !run.cluster.holdsFormatLevel) return
+        if (agent.isServer && run.cluster.heldLevel === undefined) return
         tell(`${agent.name} is downgraded to ${lastRelease}`)
         await restart(run, [agent], 'SIGUSR2', 500, () => (agent.isOld = true))
       }),
@@ -22,8 +22,8 @@ export const releaseOperations = {
     perform: (run, _, tell) =>
       change(run, () =>
         control(run.cluster.servers, async (...servers) => {
-          if (!run.cluster.holdsFormatLevel) return
-          run.cluster.holdsFormatLevel = false
+          if (run.cluster.heldLevel === undefined) return
+          run.cluster.heldLevel = undefined
           for (const server of servers) {
             tell(`${server.name} ${server.isOld ? 'is upgraded' : 'reloads'} without format_level`, server)
             if (server.isOld) await restart(run, [server], 'SIGUSR2', 500, () => (server.isOld = false))

@@ -19,16 +19,6 @@ interface StepFilter<Name> extends LineFilter {
   readonly where?: (step: Step & { readonly type: Name }) => boolean
 }
 
-export const aboutAnswers: PromiseName[] = [
-  'durable',
-  'fresh',
-  'wakes',
-  'listed',
-  'unlisted',
-  'offered',
-  'withheld',
-]
-
 export class Failure {
   readonly settings: Settings
   readonly violation: BrokenPromise

@@ -4,7 +4,6 @@ import type { Run } from '../run.ts'
 import { heartbeatMs, ProbeLog, probeSchedules, removalMs, ttlMs, type checkKinds } from './check.ts'
 import { propagationMs, quietPropagationMs, type Health } from './disruptions.ts'
 import { Fact } from './fact.ts'
-import { mayMissRevivedEntries, returnsUnconfirmed } from './upgrade-limits.ts'
 
 export const services = ['web', 'db'] as const
 export type Service = (typeof services)[number]
@@ -138,7 +137,9 @@ export class Instance {
   /** Until its agent has corrected that, the catalog may show it as it ever was. */
   noteRewind(): void {
     const past = this.fact.since(-Infinity)
-    if (mayMissRevivedEntries(this.#run, this.definition.host))
+    const { hasAccessControl, hasNarrowAgentTokens, holdsFormatLevel } = this.#run.settings
+    // A state of level 5 does not mark the agent's entries as its own, and a narrow token cannot read them.
+    if (hasAccessControl && hasNarrowAgentTokens && holdsFormatLevel)
       this.#leftovers = !this.#reality.isRegistered ? past : this.#wasInMaintenance ? ['failing'] : []
     this.recall(past)
   }
@@ -150,7 +151,7 @@ export class Instance {
     this.#followCheck()
     // An agent that has not yet accepted the maintenance gets a passing result, and rightly reports it.
     const mayPassAgain = this.requests > 0 && (this.#reality.program === 'healthy' || this.isReplaced)
-    const needsResult = silences.includes('dead') && !returnsUnconfirmed(this.#run, this.definition.host)
+    const needsResult = silences.includes('dead')
     if (this.isKnownInCatalog) beliefs.clear()
     // Once its node has failed, only a new result can make it healthy again.
     else if (needsResult && !mayPassAgain && beliefs.delete('healthy')) beliefs.add('failing')

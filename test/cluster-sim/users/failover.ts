@@ -82,7 +82,6 @@ function isOnlyFault({ cluster, disruptions, settings }: Run, { host, askedMs }:
 }
 
 /** Reads need no stamps. */
-function canRetry({ cluster, settings }: Run, { host, line }: Call): boolean {
-  if ([host, ...cluster.servers].some(({ release }) => release !== 'current')) return false
-  return line.startsWith('GET') || (!cluster.holdsFormatLevel && settings.writeReceipts === 'default')
+function canRetry({ cluster, settings }: Run, { line }: Call): boolean {
+  return line.startsWith('GET') || (cluster.heldLevel !== 5 && settings.writeReceipts === 'default')
 }

@@ -6,7 +6,7 @@ import { Client } from '../grpc/client.ts'
 import { Server } from '../grpc/server.ts'
 import { kernel } from '../kernel/kernel.ts'
 import { timerPromises, timers } from '../kernel/timers.ts'
-import { lookup, lookupAsPromise, Resolver, startResolver } from '../network/resolver.ts'
+import { lookup, lookupAsPromise, startResolver } from '../network/resolver.ts'
 import { connect, Socket } from '../network/socket.ts'
 import { createSocket } from '../network/udp.ts'
 import { pureCrypto, simulatedCrypto } from './crypto.ts'
@@ -41,7 +41,7 @@ const restrictedModules: Readonly<Record<string, readonly [pure: string, simulat
   'node:dgram': ['', { createSocket }],
   'node:diagnostics_channel': ['', { subscribe: () => {} }],
   'node:dns': ['ADDRCONFIG', { lookup }],
-  'node:dns/promises': ['', { lookup: lookupAsPromise, Resolver }],
+  'node:dns/promises': ['', { lookup: lookupAsPromise }],
   'node:fs': ['', fs],
   'node:fs/promises': ['', fsPromises],
   'node:http': [

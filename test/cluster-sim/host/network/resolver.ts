@@ -57,20 +57,6 @@ export async function startResolver(): Promise<ResolverProcess> {
   return { ask, exited, stop }
 }
 
-/** For release 0.6.0. It asks the same name server, and knows no hosts file. Names have no IPv6 address. */
-export class Resolver {
-  async resolve4(name: string): Promise<string[]> {
-    const address = await askNameServer(name)
-    if (address === undefined) throw notFound(name)
-    return [address]
-  }
-
-  async resolve6(name: string): Promise<string[]> {
-    const exists = (await askNameServer(name)) !== undefined
-    throw Object.assign(notFound(name), exists && { code: 'ENODATA' })
-  }
-}
-
 function askNameServer(name: string): Promise<string | undefined> {
   const { machine } = current()
   return new Promise((resolve) => {

@@ -139,7 +139,7 @@ export class Member {
       // The node of a renamed agent is removed as soon as the servers hear its new name.
       const isOldNode = row.Node !== this.agent.name
       // Below format level 6, the sync that the previous change causes may overwrite this one.
-      const meetsSync = cluster.holdsFormatLevel && world.nowMs < this.taggedMs + quietPropagationMs
+      const meetsSync = cluster.heldLevel === 5 && world.nowMs < this.taggedMs + quietPropagationMs
       mayBeLost = !this.isClusterService && (isOldNode || meetsSync)
       const Service = { Service: databaseName, ...this.#fields(role) }
       const body = { Node: row.Node, Address: row.Address, SkipNodeUpdate: true, Service }
