@@ -57,8 +57,6 @@ export interface Query {
   readonly directTo?: readonly Pick<PoolMember, 'name' | 'host' | 'port'>[]
   /** With `directTo`. Answers still use UDP. */
   readonly overTcp?: boolean
-  /** With `directTo`. Added to the Lamport time, because a restarted agent of 0.6.0 ignores the time of its last query. */
-  readonly lTimeOffset?: number
   /**
    * Only members whose tags match all of these patterns answer. Patterns
    * are RE2 and may match any part of the value.

@@ -24,7 +24,6 @@ export class FakePool {
   readonly places = new Map<string, number>()
   /** The members that answer no query. */
   readonly silent = new Set<string>()
-  answer = Buffer.alloc(0)
   readonly rumors = new Map<string, 'present' | 'left'>()
   healthScore = 0
   refusal: Error | undefined
@@ -58,7 +57,7 @@ export class FakePool {
       query: async ({ directTo = [], nodes = directTo.map(({ name }) => name) }, listener) => {
         this.orders.push(`ask ${nodes.join(' ')}`)
         for (const from of nodes)
-          if (!this.silent.has(from)) listener.onAnswer({ from, payload: this.answer })
+          if (!this.silent.has(from)) listener.onAnswer({ from, payload: Buffer.alloc(0) })
       },
       onEvent: (listener) => {
         this.#listeners.add(listener)

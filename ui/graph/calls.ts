@@ -42,7 +42,7 @@ export interface Cause {
   readonly vertex: Vertex
   /** The needed calls that one intention denies. Without `intention`, they have the same destination. */
   readonly denied?: readonly Edge[]
-  /** Undefined if the default policy denies the calls, and with servers before 0.7.0. */
+  /** Undefined if the default policy denies the calls. */
   readonly intention?: Edge['Intention']
   /** All whose calls fail because of it, nearest first. */
   readonly affected: readonly Vertex[]

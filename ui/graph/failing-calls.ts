@@ -2,6 +2,6 @@ import type { Graph } from '../api.d.ts'
 import { useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 
-/** Denied calls, and those from and to services that are not passing. Servers before 0.7.0 return all calls. */
+/** Denied calls, and those from and to services that are not passing. */
 export const useFailingCalls = (): Live<Graph> =>
   useOptional(request('GET /v1/internal/ui/graph', { query: { failing: true } }), 3_000)

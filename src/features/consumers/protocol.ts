@@ -26,7 +26,7 @@ export interface Row {
   readonly ageMs: number
   readonly isWatching: boolean
   readonly index: number
-  /** Only for xDS clients: the service that the client acts for, or empty. `via` is `watch`, as 0.6.0 agents expect. */
+  /** Only for xDS clients: the service that the client acts for, or empty. `via` is `watch`, as 0.7.0 agents expect. */
   readonly xdsCaller?: string | undefined
 }
 

@@ -136,7 +136,7 @@ export class Queries {
       throw failure('gossip.query-refused', { reason })
     }
     return {
-      lTime: this.clock.time + (query.lTimeOffset ?? 0),
+      lTime: this.clock.time,
       id: context.random.below(idMax),
       addr: parseIp(self().host) ?? Buffer.alloc(0),
       port: self().port,

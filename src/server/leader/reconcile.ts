@@ -168,10 +168,8 @@ export class CatalogReconciler implements Job {
     if (isAlive) registry.agentSync.noteNodeId(name, member.tags['id'] ?? '')
     const release = member && releaseName(registry.state, member)
     if (release) await registry.write(release)
-    const lost = isAlive ? this.#returning.removals(member) : []
     const returnState = member && this.#returning.review(member)
     if (returnState === 'waiting') return
-    if (lost.length > 0) await Promise.all(lost.map((removal) => registry.write(removal)))
     for (const removal of isAlive ? leftoverMarks(registry.state, name) : []) await registry.write(removal)
     const isReaped = this.#reaped.delete(name)
     if (!member && !isReaped && pass.isStarting()) return

@@ -1,6 +1,6 @@
 /** What the leader does with the instances of a node that returns from a failure. */
 import { expect, test } from 'vitest'
-import { aCheck, aService } from '../../state/builders.ts'
+import { aCheck } from '../../state/builders.ts'
 import { currentTags, node, SyncWorld } from './sync-world.ts'
 
 const all = ['db', 'foreign', 'web']
@@ -43,46 +43,6 @@ test('an inventory from before the return does not count', async () => {
 
 test('a Consul agent returns at once', async () => {
   expect(await new SyncWorld('critical', {}).offeredAfter(1)).toEqual(all)
-})
-
-/** Encoded by 0.6.0: `db` is healthy, and `foreign` is only registered. */
-const filter = Buffer.from('00000001030000040000040024010000', 'hex')
-
-test.each([
-  { isNew: true, id: 'id', offered: ['db', 'foreign'] },
-  { isNew: false, id: 'another', offered: ['db', 'foreign'] },
-  { isNew: false, id: 'id', offered: all },
-])('a restarted agent of 0.6.0 loses what it does not confirm: %j', async ({ isNew, id, offered }) => {
-  const world = new SyncWorld('critical', { proconsul: '0.6.0', id })
-  world.pool.answer = Buffer.from([Number(isNew), ...filter])
-  expect(await world.offeredAfter(1)).toEqual(offered)
-})
-
-test('a confirmation of 0.6.0 spares an instance that was registered again during the wait', async () => {
-  const world = new SyncWorld('critical', { proconsul: '0.6.0' })
-  world.pool.silent.add('a')
-  await world.offeredAfter(1)
-  world.log.register({ node, service: aService({ id: 'web', name: 'web', port: 81 }), checks: [] })
-  world.pool.answer = Buffer.from([1, ...filter])
-  world.pool.silent.clear()
-  expect(await world.offeredAfter(3)).toEqual(all)
-})
-
-test('an agent that is upgraded during the wait is asked to sync', async () => {
-  const world = new SyncWorld('critical', { proconsul: '0.6.0' })
-  await world.offeredAfter(1)
-  world.pool.tell('update', { ...world.member, tags: { ...world.member.tags, ...currentTags } })
-  expect(await world.offeredAfter(1)).toEqual([])
-  expect(world.pool.orders).toEqual(['ask a', 'ask a'])
-  await world.inventory(['db', 'web'])
-  expect(await world.offeredAfter(1)).toEqual(all)
-})
-
-test('a silent agent of 0.6.0 gets its traffic after 15 s', async () => {
-  const world = new SyncWorld('critical', { proconsul: '0.6.0' })
-  world.pool.silent.add('a')
-  expect(await world.offeredAfter(15)).toEqual([])
-  expect(await world.offeredAfter(1)).toEqual(all)
 })
 
 test('an agent that cannot reach the servers gets its traffic after 15 s', async () => {

@@ -7,7 +7,6 @@ import { Listeners } from '../../../base/listeners.ts'
 import type { Layer } from '../../../ports/route.ts'
 import type { GrpcPeerTransport, RaftServer } from '../../../raft/index.ts'
 import type { StateStore } from '../../../state/index.ts'
-import { foundedAt } from '../founded-at.ts'
 import { silentMsMax } from '../raft-members.ts'
 import { CloneCheck } from './clone-check.ts'
 import { ClusterCheck } from './cluster-check.ts'
@@ -60,7 +59,6 @@ export class Agreement {
     const describe = () => ({
       hasLeader: raft.status().leader !== undefined && !this.yields,
       cluster: state.metadata('cluster-id') ?? '',
-      founded: foundedAt(state),
       group: this.#groupOf(raft),
     })
     const peers = (this.peers = new Peers({ raft, transport, servers, samples, describe }))

@@ -31,9 +31,7 @@ export interface Report {
   readonly wallMs?: number
   /** The server's cluster ID; empty without a cluster. */
   readonly cluster?: string | undefined
-  /** When that cluster was formed. Only release 0.6.0 reads it, and would yield too readily without it. */
-  readonly founded?: number | undefined
-  /** The server's Raft group. Release 0.6.0 does not report it. */
+  /** The server's Raft group. */
   readonly group?: readonly GroupMember[]
 }
 
@@ -42,7 +40,7 @@ interface PeerParts {
   readonly transport: Pick<GrpcPeerTransport, 'ask' | 'answerWith'>
   readonly servers: Pick<ServerDirectory, 'byId'>
   readonly samples: () => readonly Sample[]
-  readonly describe: () => Pick<Report, 'hasLeader' | 'cluster' | 'founded' | 'group'>
+  readonly describe: () => Pick<Report, 'hasLeader' | 'cluster' | 'group'>
 }
 
 export class Peers {
