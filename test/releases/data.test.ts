@@ -4,6 +4,7 @@ import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { ChoiceFile } from '../../src/agent/client/cluster/choice-file.ts'
 import { RegistrationFiles } from '../../src/agent/local/files/registration-files.ts'
 import { stateMachine } from '../../src/server/machine.ts'
 import { openArchive } from '../../src/archive/read-archive.ts'
@@ -18,11 +19,16 @@ import { FrameReader } from '../../src/state/snapshot/frames.ts'
 import { blockKind, kinds } from '../../src/state/snapshot/snapshot-format.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { ifFull } from '../support/full.ts'
 import { memoryFolder } from '../support/memory-folder.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { newStore } from '../support/new-store.ts'
+import { lastRelease } from '../support/old-release.ts'
 import { SimulatedEnvoy } from '../support/simulated-envoy.ts'
 import { rootTable } from '../../src/features/mesh/ca/tables.ts'
+import { definitionOf } from '../../src/features/cluster-services/expired-instances.ts'
+import { expiredTable } from '../../src/features/cluster-services/expired-table.ts'
+import { outageTable } from '../../src/features/notifications/tables.ts'
 import { instanceTable } from '../../src/features/cluster-services/tables.ts'
 import { overrideTable } from '../../src/features/overrides/table.ts'
 import { silenceTable } from '../../src/features/notifications/silences/table.ts'
@@ -87,7 +93,13 @@ const jsonOf = <T>(release: string, name: string): T =>
 
 const bytesOf = (state: StateStore): Buffer => Buffer.concat([...state.snapshot()])
 
-const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0']
+const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0']
+
+/** Starting an agent is what costs time, so CI does it only for the first and the last release that has a kind of data. */
+function startedSince(first: string): readonly string[] {
+  return [first, ...ifFull(...releases.slice(releases.indexOf(first) + 1, -1)), lastRelease]
+}
+
 const servers = releases.flatMap((release) => [
   { release, name: 'killed' },
   { release, name: 'stopped' },
@@ -105,7 +117,8 @@ describe.each(servers)('the data of a server of $release that was $name', ({ rel
     expect(compared).toBe(1)
   })
 
-  test('is taken over by a server of this release, and its level rises', async () => {
+  const tags = name === 'stopped' && startedSince('0.1.0').includes(release) ? [] : ['full']
+  test('is taken over by a server of this release, and reaches the newest level', { tags }, async () => {
     const dataDir = unpack(release, name)
     const server = new AgentProcess(`${net}.1`, name, [
       '-server',
@@ -170,6 +183,16 @@ const written = [
     ),
     missing: [kinds.indexOffset] as number[],
   })),
+  {
+    release: '0.7.0',
+    level: 6,
+    codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat(
+      [2, 71, 73, 76, 77, 80, 81, 83, 84, 86, 87, 90, 91, 93, 100, 105, 110, 111, 122],
+      [72, 92, 130, 140, 141, 142, 170, 175],
+      [94, 190, 191, 192, 193, 194],
+    ),
+    missing: [kinds.indexOffset] as number[],
+  },
 ]
 
 test.each(written)('every kind of entry, command and record of $release is there', async (expected) => {
@@ -225,29 +248,43 @@ interface Check {
   readonly Output?: string
 }
 
-test.each(releases)('a client of %s keeps its services and checks, with their results', async (release) => {
-  const expected = jsonOf<{ services: object; checks: Record<string, Check> }>(release, 'client')
-  const client = new AgentProcess(`${net}.2`, 'client', [
-    `-data-dir=${unpack(release, 'client')}`,
-    '-enable-script-checks',
-  ])
-  // Its check of a container must not reach an engine of this machine.
-  client.environment = { DOCKER_HOST: `unix://${join(folder, 'no-engine.sock')}` }
-  await client.start()
-  try {
-    // `SyncError` says how far this run has come in reaching a server.
-    const stored = (services: object): unknown =>
-      Object.entries(services).map(([id, service]) => [id, { ...service, SyncError: undefined }])
-    expect(stored(await client.get('/v1/agent/services'))).toEqual(stored(expected.services))
-    const checks = await client.get<Record<string, Check>>('/v1/agent/checks')
-    // The others are run at the start, and say something new.
-    const lasting = ([id, { Status, Output, ...check }]: [string, Check]): unknown =>
-      check.Type === 'ttl' || check.Type === 'maintenance' ? [id, check, Status, Output] : [id, check]
-    expect(Object.entries(checks).map(lasting)).toEqual(Object.entries(expected.checks).map(lasting))
-  } finally {
-    await client.kill()
-  }
+test.each(releases)('the files of a client of %s have all its services and checks', async (release) => {
+  const expected = jsonOf<{ services: object; checks: object }>(release, 'client')
+  const { services, checks, states } = await new RegistrationFiles(
+    unpack(release, 'client'),
+    silentLogger,
+  ).load()
+  expect(new Set(services.map(({ id }) => id))).toEqual(new Set(Object.keys(expected.services)))
+  expect(new Set(checks.map(({ data }) => data.id))).toEqual(new Set(Object.keys(expected.checks)))
+  expect(states.find(({ id }) => id === 'ttl')).toMatchObject({ status: 'warning', output: 'so so' })
 })
+
+test.each(startedSince('0.1.0'))(
+  'a client of %s keeps its services and checks, with their results',
+  async (release) => {
+    const expected = jsonOf<{ services: object; checks: Record<string, Check> }>(release, 'client')
+    const client = new AgentProcess(`${net}.2`, 'client', [
+      `-data-dir=${unpack(release, 'client')}`,
+      '-enable-script-checks',
+    ])
+    // Its check of a container must not reach an engine of this machine.
+    client.environment = { DOCKER_HOST: `unix://${join(folder, 'no-engine.sock')}` }
+    await client.start()
+    try {
+      // `SyncError` says how far this run has come in reaching a server.
+      const stored = (services: object): unknown =>
+        Object.entries(services).map(([id, service]) => [id, { ...service, SyncError: undefined }])
+      expect(stored(await client.get('/v1/agent/services'))).toEqual(stored(expected.services))
+      const checks = await client.get<Record<string, Check>>('/v1/agent/checks')
+      // The others are run at the start, and say something new.
+      const lasting = ([id, { Status, Output, ...check }]: [string, Check]): unknown =>
+        check.Type === 'ttl' || check.Type === 'maintenance' ? [id, check, Status, Output] : [id, check]
+      expect(Object.entries(checks).map(lasting)).toEqual(Object.entries(expected.checks).map(lasting))
+    } finally {
+      await client.kill()
+    }
+  },
+)
 
 /** Later releases may add fields to these answers. */
 async function expectAnswers(agent: AgentProcess, answers: Record<string, object>): Promise<void> {
@@ -264,7 +301,7 @@ async function stateIn(release: string): Promise<StateStore> {
   return store
 }
 
-describe.each(['0.4.0', '0.5.0', '0.6.0'])('the records of the features of %s', (release) => {
+describe.each(startedSince('0.4.0'))('the records of the features of %s', (release) => {
   const clusterServices = '-hcl=cluster_services { enabled = true allowed_cidrs = ["127.0.44.128/25"] }'
 
   test('of a server give the same answers, and its authority goes on signing', async () => {
@@ -305,7 +342,7 @@ describe.each(['0.4.0', '0.5.0', '0.6.0'])('the records of the features of %s', 
   })
 })
 
-test.each(['0.5.0', '0.6.0'])(
+test.each(['0.5.0', '0.6.0', '0.7.0'])(
   'a server of %s has silences, logins of people, callers and the IDs of overridden nodes',
   async (release) => {
     const state = await stateIn(release)
@@ -332,9 +369,9 @@ test('a client of 0.5.0 still knows why its container has ended', async () => {
   ])
 })
 
-describe('the local files of 0.6.0', () => {
+describe.each(['0.6.0', '0.7.0'])('the local files of %s', (release) => {
   async function load(name: string) {
-    const files = new RegistrationFiles(unpack('0.6.0', name), silentLogger)
+    const files = new RegistrationFiles(unpack(release, name), silentLogger)
     const registered = await files.load()
     return {
       ...registered,
@@ -357,12 +394,13 @@ describe('the local files of 0.6.0', () => {
     for (const key of ['service proxy', 'check probe']) expect(tokens?.get(key)?.isDefault, key).toBe(true)
   })
 
-  test('keep an unreachable datacenter known, and a route held back', async () => {
+  const tags = release === lastRelease ? [] : ['full']
+  test('keep an unreachable datacenter known, and a route held back', { tags }, async () => {
     const flags = [
       '-server',
       '-bootstrap-expect=1',
       '-grpc-port=8502',
-      `-data-dir=${unpack('0.6.0', 'local-files')}`,
+      `-data-dir=${unpack(release, 'local-files')}`,
     ]
     const server = new AgentProcess(`${net}.1`, 'local-files', flags)
     await server.start()
@@ -384,5 +422,33 @@ describe('the local files of 0.6.0', () => {
     } finally {
       await server.kill()
     }
+  })
+})
+
+// These tests start no agent, which would drop the expired instances a day after they were recorded.
+describe('the data of 0.7.0', () => {
+  test('has the owners of entries, announced outages and expired cluster services', async () => {
+    const state = await stateIn('0.7.0')
+    for (const id of ['claimed', 'owned']) expect(state.catalog.service('killed', id)?.isOwned, id).toBe(true)
+    expect(state.table(outageTable).rows().where('watch', 'pager')).toMatchObject([
+      { serviceName: 'sleeper' },
+    ])
+    expect(state.table(expiredTable).rows().all().map(definitionOf)).toMatchObject([
+      { service: { id: 'expired', port: 80 }, checks: [{ data: { id: 'service:expired' } }] },
+    ])
+  })
+
+  test('has the tags from the files of an agent, and its expired instances', async () => {
+    expect(await new RegistrationFiles(unpack('0.7.0', 'local-files'), silentLogger).load()).toMatchObject({
+      definedTags: [{ id: 'tagged', inFile: ['standby'], isPending: false }],
+      expired: [{ checkId: 'service:sleeper', services: [{ id: 'sleeper', port: 80 }] }],
+    })
+  })
+
+  test('has the cluster that a client uses', () => {
+    const file = join(unpack('0.7.0', 'cached'), 'serf/cluster.json')
+    const { cluster, joining } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>
+    expect(cluster).toMatch(/./)
+    expect(new ChoiceFile(file, silentLogger).loaded).toMatchObject({ cluster, joining })
   })
 })

@@ -58,14 +58,14 @@ const anyEnding = fc.constantFrom<Ending[]>(
 )
 
 /** A critical check without output is starting. */
-function job(node: string, status: 'passing' | 'critical', output: string): Command {
+export function job(node: string, status: 'passing' | 'critical', output: string): Command {
   const checks = [aCheck({ id: 'job', serviceId: 'job', type: 'ttl', status, output })]
   const service = aService({ id: 'job', name: 'job' })
   return { type: 'register', node: aNode({ name: node }), skipNodeUpdate: false, service, checks }
 }
 
-const crash: Ending = { cause: 'crashed', output: 'killed' }
-const review: Command = { type: 'review-health' }
+export const crash: Ending = { cause: 'crashed', output: 'killed' }
+export const review: Command = { type: 'review-health' }
 
 /** A service starts too slowly, flaps, is gone, and is dismissed. The entries of the log are 7 s apart. */
 export const statesStory: readonly Command[] = [

@@ -5,9 +5,10 @@ import { expect, test } from 'vitest'
 import { inOurFormat } from '../../src/archive/consul-state.ts'
 import { inConsulFormat } from '../../src/archive/consul/index.ts'
 import { listRecords } from '../../src/archive/list-records.ts'
-import { authorOf, decodeCommand, encodeCommand, timeOf } from '../../src/state/index.ts'
+import { authorOf, decodeCommand, encodeCommand, stampOf, timeOf } from '../../src/state/index.ts'
 import { coreCommands } from '../../src/state/commands/core-commands.ts'
 import { replay, type RecordedLog } from './replay.ts'
+import { ifFull } from '../support/full.ts'
 import { allTables, newStore } from '../support/new-store.ts'
 
 const { schema } = newStore()
@@ -17,16 +18,18 @@ function logOf(release: string): RecordedLog {
   return JSON.parse(gunzipSync(file).toString()) as RecordedLog
 }
 
-test.each(['0.3.0', '0.4.0', '0.5.0', '0.6.0'])(
+// Releases 0.5.0 and 0.6.0 have the same level.
+test.each(['0.3.0', '0.4.0', ...ifFull('0.5.0'), '0.6.0', '0.7.0'])(
   'the log of %s gives the same entries, results, hashes and snapshots as it did there',
   async (release) => {
     const recorded = logOf(release)
     const observations = await replay(recorded.entries, {
       newStore: () => newStore(),
       decode: (entry) => decodeCommand(entry, schema),
-      encode: (command, writtenAt, level) => encodeCommand(command, writtenAt, level, schema),
+      encode: (command, writtenAt, level, stamp) => encodeCommand(command, writtenAt, level, schema, stamp),
       timeOf,
       authorOf,
+      stampOf,
       toConsul: (snapshot) => inConsulFormat(allTables, snapshot, 'dc1'),
       fromConsul: (state) => inOurFormat(allTables, state, () => {}),
       list: (state) => listRecords(allTables, state),
@@ -71,12 +74,18 @@ const refusalsOfLevel5 = [
     (type) => [true, false].map((done) => new RegExp(`${type}.*"done":${done}`)),
   ),
 ]
+const refusalsOfLevel6 = [
+  'expire-cluster-service',
+  'restore-cluster-service',
+  'forget-expired-services',
+].flatMap((type) => [true, false].map((done) => new RegExp(`${type}.*"done":${done}`)))
 
 test.each([
   { release: '0.3.0', level: 3, refusals: refusalsOfLevel3 },
   { release: '0.4.0', level: 4, refusals: refusalsOfLevel4 },
   { release: '0.5.0', level: 5, refusals: refusalsOfLevel5 },
   { release: '0.6.0', level: 5, refusals: refusalsOfLevel5 },
+  { release: '0.7.0', level: 6, refusals: refusalsOfLevel6 },
 ])('the log of $release has every command of level $level, and the refusals of its tables', (expected) => {
   const { observations } = logOf(expected.release)
   const types = observations.flatMap((line) => /^\d+ ([^:]+): bytes/.exec(line)?.[1] ?? [])

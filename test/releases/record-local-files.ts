@@ -5,7 +5,7 @@ import type { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { SimulatedEnvoy } from '../support/simulated-envoy.ts'
 
-function untilSaved({ dataDir }: AgentProcess, pattern: string, text: string): Promise<unknown> {
+export function untilSaved({ dataDir }: AgentProcess, pattern: string, text: string): Promise<unknown> {
   return eventually(`${pattern} has ${text}`, () =>
     globSync(join(dataDir, pattern)).some((file) => readFileSync(file, 'utf8').includes(text)),
   )
@@ -41,7 +41,10 @@ export async function writeLocalFiles(server: AgentProcess): Promise<void> {
   await holdBackRoute(server)
   await server.put('/v1/agent/check/register', { Name: 'probe', TCP: `${server.host}:8500`, Interval: '1s' })
   await untilSaved(server, 'checks/states', 'passing')
-  // No read of the catalog has shown this service, so its removal is retained.
+}
+
+/** Only 0.6.0 retains the removal of a service that no read of the catalog has shown. */
+export async function writeConfirmedRemoval(server: AgentProcess): Promise<void> {
   await server.put('/v1/agent/service/register', { Name: 'brief' })
   await server.put('/v1/agent/service/deregister/brief')
   await untilSaved(server, 'endings/*.json', 'goneAtIndex')

@@ -1,5 +1,5 @@
 /**
- * Writes `0.6.0/log.json.gz`: a seeded log with every command of that release, and what its code makes of it. The logs of
+ * Writes `0.7.0/log.json.gz`: a seeded log with every command of that release, and what its code makes of it. The logs of
  * older releases come from earlier versions of this script.
  *
  *     node scripts/run.mjs test/releases/record-log.ts
@@ -15,9 +15,10 @@ import { anAutopilot, aPreparedQuery, aSession, aNode } from '../state/builders.
 import { oldSources } from '../support/old-release.ts'
 import { anyLevel4Command, protectionStories, type Planned } from './level-4-commands.ts'
 import { anyLevel5Command, atLevel5, followingStory, pausedMode, statesStory } from './level-5-commands.ts'
+import { anyLevel6Command, expiryStory, outageStory } from './level-6-commands.ts'
 import { replay, type Formats, type RecordedLog } from './replay.ts'
 
-const release = '0.6.0'
+const release = '0.7.0'
 const load = (file: string) => import(join(oldSources(release), 'src', file))
 const state = await load('state/index.ts')
 const { loadTables } = await load('features/feature.ts')
@@ -30,9 +31,10 @@ const { schema } = new state.StateStore(tables)
 const formats: Formats = {
   newStore: () => new state.StateStore(tables),
   decode: (entry) => state.decodeCommand(entry, schema),
-  encode: (command, writtenAt, level) => state.encodeCommand(command, writtenAt, level, schema),
+  encode: (command, writtenAt, level, stamp) => state.encodeCommand(command, writtenAt, level, schema, stamp),
   timeOf: state.timeOf,
   authorOf: state.authorOf,
+  stampOf: state.stampOf,
   toConsul: (snapshot) => inConsulFormat(tables, snapshot, 'dc1'),
   fromConsul: (stream) => inOurFormat(tables, stream, () => {}),
   list: (stream) => listRecords(tables, stream),
@@ -83,7 +85,7 @@ const mixed = (newest: fc.Arbitrary<Planned>): fc.Arbitrary<Planned> =>
     { weight: 2, arbitrary: anyAccessChange },
     bootstrap,
   )
-/** The log of 0.4.0 has more of level 4. Here it only has to leave records of all kinds for the rise to level 5. */
+/** Earlier logs have more of levels 4 and 5. Here they only have to leave records of all kinds for the next level. */
 const plan: readonly Planned[] = [
   { type: 'set-metadata', key: 'cluster-id', value: 'first' },
   { type: 'set-autopilot', settings: anAutopilot(), cas: 0 },
@@ -96,18 +98,24 @@ const plan: readonly Planned[] = [
   // Until the leader converts them, services keep the protection of level 4.
   ...sample(anyLevel4Command, 2, 50),
   endPause,
+  ...sample(mixed(anyLevel5Command), 3, 150),
+  { type: 'raise-format-level', level: 6 },
   { type: 'limit-health-history', bytesMax: 16_384 },
   ...statesStory,
   ...followingStory,
+  ...outageStory,
+  ...expiryStory,
   ...protectionStories(0.5).map(atLevel5),
-  ...[4, 5].flatMap((round) => [...boundQuery(round), ...sample(mixed(anyLevel5Command), round, 500)]),
+  ...[4, 5].flatMap((round) => [...boundQuery(round), ...sample(mixed(anyLevel6Command), round, 500)]),
 ]
 
 const store = formats.newStore()
 const entries = plan.map((planned, at) => {
   const command = typeof planned === 'function' ? planned(store) : planned
   const writtenAt = store.formatLevel < 4 ? undefined : 1_700_000_000 + 7 * at
-  const plain = formats.encode(command, writtenAt, store.formatLevel)
+  const stamp = { key: `${at}`.padStart(16, '\u00FF'), recordId: at % 4 === 0 ? 'prüfer' : '' }
+  const isStamped = store.formatLevel >= 6 && at % 2 === 0
+  const plain = formats.encode(command, writtenAt, store.formatLevel, isStamped ? stamp : undefined)
   const entry: Buffer = writtenAt && at % 3 === 0 ? state.withAuthor(plain, 'id-1\nan operator') : plain
   store.apply(at + 2, formats.decode(entry), writtenAt, formats.authorOf(entry))
   return entry.toString('base64')

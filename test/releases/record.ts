@@ -2,7 +2,7 @@
  * Writes the data directories that later releases must open: runs an older release, has it write every kind of command
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
  *
- *     node scripts/run.mjs test/releases/record.ts 0.6.0
+ *     node scripts/run.mjs test/releases/record.ts 0.7.0
  */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
@@ -16,7 +16,15 @@ import { oldRelease, type Release } from '../support/old-release.ts'
 import { Receiver } from '../support/receiver.ts'
 import { level4Flags, level4Targets, writeLevel4 } from './record-level-4.ts'
 import { level5Targets, riseToLevel5, startAndCrashContainer, writeLevel5 } from './record-level-5.ts'
-import { writeLocalFiles, writePendingRemovals } from './record-local-files.ts'
+import {
+  level6Flags,
+  startExpiry,
+  taggedService,
+  writeLevel6,
+  writeTagsAndExpiry,
+  writeUnowned,
+} from './record-level-6.ts'
+import { writeConfirmedRemoval, writeLocalFiles, writePendingRemovals } from './record-local-files.ts'
 
 const release = process.argv[2] as Release
 const program = oldRelease(release)
@@ -35,6 +43,7 @@ const consulFlags = isBefore030 ? [] : ['-accept-consul-agents']
 const isBefore040 = isBefore030 || release === '0.3.0'
 const isBefore050 = isBefore040 || release === '0.4.0'
 const isBefore060 = isBefore050 || release === '0.5.0'
+const isBefore070 = isBefore060 || release === '0.6.0'
 /** Since 0.5.0, a server begins at format level 4. */
 const levelFile = join(folder, 'level.hcl')
 const agents: AgentProcess[] = []
@@ -229,6 +238,7 @@ async function writeAsConsul(server: AgentProcess): Promise<void> {
 /** Every kind of entry of the log, also a restore that worked and one that was given up. */
 async function fill(server: AgentProcess): Promise<void> {
   await server.put('/v1/kv/restored', 'yes')
+  if (!isBefore070) await writeUnowned(server)
   const saveEarly = (): Promise<Buffer> => save(server, 'early')
   const backup = await (isBefore050 ? saveEarly() : riseToLevel5(server, levelFile, saveEarly))
   await server.put('/v1/kv/restored', 'no')
@@ -243,7 +253,12 @@ async function fill(server: AgentProcess): Promise<void> {
     await writeAsConsul(server)
   }
   if (!isBefore040) await writeLevel4(server, receiver)
+  if (!isBefore070) await startExpiry(server)
   if (!isBefore050) await writeLevel5(server)
+  if (!isBefore070) {
+    const flags = [`-retry-join=${server.host}`, ...accessFlags]
+    await writeLevel6(server, agent('127.0.44.10', `client-of-${server.name}`, flags))
+  }
   await writeLockDelay(server)
 }
 
@@ -256,6 +271,7 @@ async function startServer(host: string, name: string): Promise<AgentProcess> {
     ...accessFlags,
     ...consulFlags,
     ...(isBefore040 ? [] : level4Flags(receiver)),
+    ...(isBefore070 ? [] : level6Flags(receiver)),
   ])
   await server.start()
   await eventually('it leads', async () => (await server.put('/v1/kv/first', '1')) === 'true')
@@ -397,10 +413,11 @@ async function recordLocalFiles(): Promise<void> {
   const alone = ['-server', '-bootstrap-expect=1']
   const far = agent('127.0.44.8', 'far', [...alone, '-datacenter=dc2'])
   const flags = [...alone, ...accessFlags, '-grpc-port=8502', `-retry-join-wan=${far.host}`]
-  const server = agent('127.0.44.9', 'local-files', flags)
+  const server = agent('127.0.44.9', 'local-files', isBefore070 ? flags : [...flags, taggedService])
   await far.start()
   await server.start()
   await writeLocalFiles(server)
+  await (isBefore070 ? writeConfirmedRemoval(server) : writeTagsAndExpiry(server))
   await server.kill()
   pack('local-files')
 }

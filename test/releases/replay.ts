@@ -1,14 +1,15 @@
 /** Applies a log with the code of any release, and describes everything that other servers and programs can observe. */
 import { hash } from 'node:crypto'
-import type { Author, Command, StateStore } from '../../src/state/index.ts'
+import type { Author, Command, EntryStamp, StateStore } from '../../src/state/index.ts'
 
 /** The parts of a release that read and write its formats. */
 export interface Formats {
   newStore(): StateStore
   decode(entry: Buffer): Command
-  encode(command: Command, writtenAt: number | undefined, formatLevel: number): Buffer
+  encode(command: Command, writtenAt: number | undefined, formatLevel: number, stamp?: EntryStamp): Buffer
   timeOf(entry: Buffer): number | undefined
   authorOf(entry: Buffer): Author | undefined
+  stampOf(entry: Buffer): EntryStamp | undefined
   toConsul(snapshot: Iterable<Buffer>): Iterable<Buffer>
   fromConsul(state: AsyncIterable<Buffer>): AsyncIterable<Buffer>
   list(state: AsyncIterable<Buffer>): AsyncIterable<{ readonly type: string; json(): string }>
@@ -44,7 +45,7 @@ export async function replay(entries: readonly string[], formats: Formats): Prom
   for (const [at, text] of entries.entries()) {
     const [entry, index] = [Buffer.from(text, 'base64'), at + 2]
     const [command, writtenAt] = [formats.decode(entry), formats.timeOf(entry)]
-    const bytes = digest(formats.encode(command, writtenAt, store.formatLevel))
+    const bytes = digest(formats.encode(command, writtenAt, store.formatLevel, formats.stampOf(entry)))
     const result = store.apply(index, command, writtenAt, formats.authorOf(entry))
     const outcome = 'outcome' in result ? digest(jsonOf(result)) : jsonOf(result)
     observations.push(`${index} ${command.type}: bytes ${bytes}, result ${outcome}, hash ${store.hash()}`)
