@@ -9,6 +9,11 @@ permissions:
   contents: read
 
 jobs:
+  full:
+    uses: ./.github/workflows/suites.yml
+    with:
+      full: true
+
   search:
     strategy:
       fail-fast: false
@@ -29,5 +34,5 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version-file: .node-version
-      - run: scripts/get-release.sh 0.6.0
+      - run: scripts/get-release.sh 0.7.0
       - run: npm run ${{ matrix.search }}

@@ -10,6 +10,8 @@ permissions:
 jobs:
   test:
     uses: ./.github/workflows/suites.yml
+    with:
+      full: true
 
   build:
     needs: test

@@ -2,6 +2,11 @@ name: Suites
 
 on:
   workflow_call:
+    inputs:
+      full:
+        description: Also run what must pass before a release.
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -9,11 +14,11 @@ permissions:
 jobs:
   suites:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: ${{ inputs.full && 300 || 90 }}
     # The suites need root on Debian, network namespaces and a Docker daemon of their own.
     container:
       image: node:20-bookworm
-      options: --privileged --init --volume /var/lib/docker
+      options: --privileged --init --volume /var/lib/docker --sysctl net.ipv6.conf.all.disable_ipv6=0
     env:
       # The checkout belongs to another user than root.
       GIT_CONFIG_COUNT: 1
@@ -28,4 +33,17 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run
+      # Job containers have none, and a test that is skipped for that reason would fail the run.
+      - name: Add a link-local IPv6 address
+        run: |
+          apt-get update -q
+          apt-get install -yq --no-install-recommends iproute2
+          ip address add fe80::1/64 dev lo nodad
+      - if: inputs.full
+        run: apt-get install -yq --no-install-recommends default-jdk-headless maven
+      - if: inputs.full
+        uses: actions/setup-go@v6
+        with:
+          go-version-file: examples/services/go/go.mod
+          cache: false
+      - run: .ci/run ${{ inputs.full && '--full' || '' }}
