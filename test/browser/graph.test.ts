@@ -7,6 +7,7 @@ import { companyGraph } from '../screenshots/large-graph.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually, timeoutMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { ifFull } from '../support/full.ts'
 import { openPage, pageForEachTest } from './browser-page.ts'
 
 const net = await claimNet()
@@ -175,45 +176,45 @@ test('HTTP rules are written with a form, whose warnings are shown, and their en
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
-test.each([
-  ['en-US', 'light', 1_100],
-  ['zh-CN', 'dark', 360],
-] as const)('the views are accessible in %s, %s, and fit %i px', async (locale, colorScheme, width) => {
-  const faults: string[] = []
-  const browser = page.context().browser()
-  if (!browser) throw new Error('the page has no browser')
-  const checked = await openPage(browser, faults, {
-    locale,
-    colorScheme,
-    viewport: { width, height: 800 },
-    bypassCSP: true,
-  })
-  const check = async (selector: string): Promise<void> => {
-    await checked.locator(selector).first().waitFor()
-    await checked.evaluate(axe)
-    const found = await checked.evaluate(
-      'axe.run().then((all) => all.violations.map(({ id, nodes }) => id + nodes[0].html))',
-    )
-    expect(found, selector).toEqual([])
-    expect(await checked.evaluate('document.documentElement.scrollWidth'), selector).toBeLessThanOrEqual(
-      width,
-    )
-  }
-  await open('graph?service=checkout', checked)
-  await check('.vertex')
-  await checked.locator('.explain').first().click()
-  await check('.outcome')
-  for (const [path, selector] of [
-    ['entries', '.entry-row'],
-    ['entries/new', 'textarea'],
-    ['intentions/rules?source=web&destination=cart', 'fieldset'],
-  ] as const) {
-    await open(path, checked)
-    await check(selector)
-  }
-  await checked.close()
-  expect(faults).toEqual([])
-})
+test.each([...ifFull(['en-US', 'light', 1_100]), ['zh-CN', 'dark', 360]] as const)(
+  'the views are accessible in %s, %s, and fit %i px',
+  async (locale, colorScheme, width) => {
+    const faults: string[] = []
+    const browser = page.context().browser()
+    if (!browser) throw new Error('the page has no browser')
+    const checked = await openPage(browser, faults, {
+      locale,
+      colorScheme,
+      viewport: { width, height: 800 },
+      bypassCSP: true,
+    })
+    const check = async (selector: string): Promise<void> => {
+      await checked.locator(selector).first().waitFor()
+      await checked.evaluate(axe)
+      const found = await checked.evaluate(
+        'axe.run().then((all) => all.violations.map(({ id, nodes }) => id + nodes[0].html))',
+      )
+      expect(found, selector).toEqual([])
+      expect(await checked.evaluate('document.documentElement.scrollWidth'), selector).toBeLessThanOrEqual(
+        width,
+      )
+    }
+    await open('graph?service=checkout', checked)
+    await check('.vertex')
+    await checked.locator('.explain').first().click()
+    await check('.outcome')
+    for (const [path, selector] of [
+      ['entries', '.entry-row'],
+      ['entries/new', 'textarea'],
+      ['intentions/rules?source=web&destination=cart', 'fieldset'],
+    ] as const) {
+      await open(path, checked)
+      await check(selector)
+    }
+    await checked.close()
+    expect(faults).toEqual([])
+  },
+)
 
 test('300 services open with what is in trouble, and can be grouped, searched, zoomed and dragged', async () => {
   const Vertices = Array.from({ length: 300 }, (_, at) => ({

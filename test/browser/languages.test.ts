@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed, test 
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { ifFull } from '../support/full.ts'
 import { openPage, startBrowser } from './browser-page.ts'
 
 const net = await claimNet()
@@ -107,24 +108,27 @@ test('names are isolated from the text around them, and not translated', async (
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
-test.each(['en-US', 'zh-CN'])('all views are accessible in %s, with a name in Arabic', async (locale) => {
-  // Otherwise the security policy of the page would not let the checker in.
-  const checked = await openPage(browser, faults, { locale, bypassCSP: true })
-  await checked.goto(`http://${agent.host}:8500/ui/`)
-  await checked.evaluate(`sessionStorage.setItem('proconsul-token', '${management}')`)
-  for (const view of Object.keys(views)) {
-    await checked.goto(`http://${agent.host}:8500/ui/${view}`)
-    await checked.getByRole('heading', { level: 1 }).waitFor()
-    const fold = checked.locator('.fold')
-    if ((await fold.count()) > 0) await fold.first().click()
-    await checked.evaluate(axe)
-    const { violations } = await checked.evaluate<{
-      violations: { id: string; nodes: { html: string }[] }[]
-    }>('axe.run()')
-    expect(
-      violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
-      view,
-    ).toEqual([])
-  }
-  await checked.close()
-})
+test.each(['en-US', ...ifFull('zh-CN')])(
+  'all views are accessible in %s, with a name in Arabic',
+  async (locale) => {
+    // Otherwise the security policy of the page would not let the checker in.
+    const checked = await openPage(browser, faults, { locale, bypassCSP: true })
+    await checked.goto(`http://${agent.host}:8500/ui/`)
+    await checked.evaluate(`sessionStorage.setItem('proconsul-token', '${management}')`)
+    for (const view of Object.keys(views)) {
+      await checked.goto(`http://${agent.host}:8500/ui/${view}`)
+      await checked.getByRole('heading', { level: 1 }).waitFor()
+      const fold = checked.locator('.fold')
+      if ((await fold.count()) > 0) await fold.first().click()
+      await checked.evaluate(axe)
+      const { violations } = await checked.evaluate<{
+        violations: { id: string; nodes: { html: string }[] }[]
+      }>('axe.run()')
+      expect(
+        violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
+        view,
+      ).toEqual([])
+    }
+    await checked.close()
+  },
+)

@@ -7,6 +7,7 @@ import { Client } from '../../sdk/src/index.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually, timeoutMs } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { ifFull } from '../support/full.ts'
 import { openPage, pageForEachTest } from './browser-page.ts'
 
 const net = await claimNet()
@@ -263,38 +264,38 @@ test('what the token cannot read is unknown, and a refusal is shown', async () =
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
-test.each([
-  ['en-US', 'light', 1_000],
-  ['zh-CN', 'dark', 360],
-] as const)('the views are accessible in %s, %s, and fit %i px', async (locale, colorScheme, width) => {
-  const faults: string[] = []
-  const browser = page.context().browser()
-  if (!browser) throw new Error('the page has no browser')
-  const checked = await openPage(browser, faults, {
-    locale,
-    colorScheme,
-    viewport: { width, height: 800 },
-    bypassCSP: true,
-  })
-  const check = async (selector: string): Promise<void> => {
-    await checked.locator(selector).first().waitFor()
-    await checked.evaluate(axe)
-    const found = await checked.evaluate(
-      'axe.run().then((all) => all.violations.map(({ id, nodes }) => id + nodes[0].html))',
-    )
-    expect(found, selector).toEqual([])
-    expect(await checked.evaluate('document.documentElement.scrollWidth'), selector).toBeLessThanOrEqual(
-      width,
-    )
-  }
-  await open('services', management, checked)
-  await check('.kind')
-  await open('services/shop', management, checked)
-  await check('.mesh:has(.routes):has(.call .rules)')
-  await open('intentions', management, checked)
-  await check('.rules')
-  await checked.locator('.heading .main').click()
-  await check('dialog')
-  await checked.close()
-  expect(faults).toEqual([])
-})
+test.each([...ifFull(['en-US', 'light', 1_000]), ['zh-CN', 'dark', 360]] as const)(
+  'the views are accessible in %s, %s, and fit %i px',
+  async (locale, colorScheme, width) => {
+    const faults: string[] = []
+    const browser = page.context().browser()
+    if (!browser) throw new Error('the page has no browser')
+    const checked = await openPage(browser, faults, {
+      locale,
+      colorScheme,
+      viewport: { width, height: 800 },
+      bypassCSP: true,
+    })
+    const check = async (selector: string): Promise<void> => {
+      await checked.locator(selector).first().waitFor()
+      await checked.evaluate(axe)
+      const found = await checked.evaluate(
+        'axe.run().then((all) => all.violations.map(({ id, nodes }) => id + nodes[0].html))',
+      )
+      expect(found, selector).toEqual([])
+      expect(await checked.evaluate('document.documentElement.scrollWidth'), selector).toBeLessThanOrEqual(
+        width,
+      )
+    }
+    await open('services', management, checked)
+    await check('.kind')
+    await open('services/shop', management, checked)
+    await check('.mesh:has(.routes):has(.call .rules)')
+    await open('intentions', management, checked)
+    await check('.rules')
+    await checked.locator('.heading .main').click()
+    await check('dialog')
+    await checked.close()
+    expect(faults).toEqual([])
+  },
+)

@@ -1,7 +1,8 @@
-/** One minute with 3 servers and one with 5. `npm run chaos` runs for as long as you like. */
+/** One minute with 3 servers and, with `--full`, one with 5. `npm run chaos` runs for as long as you like. */
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { ifFull } from '../support/full.ts'
 import { quarrels, type Hold } from './locker.ts'
 
 function chaos(
@@ -28,10 +29,10 @@ test('two simultaneous holders of a lock are detected', () => {
   expect(quarrels([hold(1, 200, 300), hold(2, 0, 100)])).toHaveLength(1)
 })
 
-test.each([
-  [3, 1],
-  [5, 2],
-])('%i servers keep every promise while hosts, disks and the network fail', async (servers, seed) => {
-  const { code, output } = await chaos(servers, seed)
-  expect(code, output).toBe(0)
-})
+test.each([[3, 1], ...ifFull([5, 2])] as const)(
+  '%i servers keep every promise while hosts, disks and the network fail',
+  async (servers, seed) => {
+    const { code, output } = await chaos(servers, seed)
+    expect(code, output).toBe(0)
+  },
+)

@@ -1,4 +1,4 @@
-/** More seeds than `search.test.ts` and `examples.test.ts` have, before a release. An example with an expected failure must still show it. */
+/** More seeds than `search.test.ts` and `examples.full.test.ts` have, before a release. An example with an expected failure must still show it. */
 import { expect, test } from 'vitest'
 import { exampleOf, expectToPass, fixedFaults, openFaults } from './examples.ts'
 import { expectSoundSeeds, useSimulator } from './fixture.ts'

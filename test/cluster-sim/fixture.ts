@@ -37,13 +37,16 @@ export async function searchTenSeeds(firstSeed: number, bundles: Bundles, worker
 
 /** Ten seeds keep every promise, apart from expected failures. */
 export async function expectSoundSeeds(firstSeed: number, bundles: Bundles, worker: Worker): Promise<void> {
-  const search = await searchTenSeeds(firstSeed, bundles, worker)
+  expectSound(await searchTenSeeds(firstSeed, bundles, worker), 10)
+}
+
+export function expectSound(search: Search, runs: number): void {
   const stories = search.unexpected.map(
     (outcome) => `${storyOf(outcome)}\n${commandFor({ seed: outcome.plan.seed, plain: [] })} --shrink`,
   )
   expect(stories.join('\n')).toBe('')
-  expect(search.totals.steps).toBeGreaterThan(50)
-  expect(search.totals.answers).toBeGreaterThan(10_000)
+  expect(search.totals.steps).toBeGreaterThan(5 * runs)
+  expect(search.totals.answers).toBeGreaterThan(1_000 * runs)
   expect(search.abandonedSeeds).toEqual([])
   expect(search.judgements.histories.undecided).toBe(0)
 }

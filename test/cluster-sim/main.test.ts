@@ -11,7 +11,7 @@ function simulate(...flags: string[]): Promise<{ code: unknown; output: string }
   )
 }
 
-test('a search reports what it has exercised', { timeout: 120_000 }, async () => {
+test('a search reports what it has exercised', { tags: 'full', timeout: 120_000 }, async () => {
   const { code, output } = await simulate('--from=4', '--runs=1', '--workers=1')
   expect(output).toMatch(/Pairs that overlapped: [1-9]\d* of/)
   expect(output).toMatch(/health of instances otherwise: \d+ % of [1-9]/)
@@ -20,14 +20,18 @@ test('a search reports what it has exercised', { timeout: 120_000 }, async () =>
   expect(code).toBe(0)
 })
 
-test('a comparison tells the story of a plan that got worse', { timeout: 300_000 }, async () => {
-  const name = 'watches-silent-after-restore'
-  const plan = join(import.meta.dirname, `mutations/${name}.json`)
-  const { code, output } = await simulate('--compare', `--plan=${plan}`, `--mutation=${name}`)
-  expect(output).toMatch(/=== On 0\.6\.0\n[^]*the receiver hears[^]*=== On the current code\n/)
-  expect(output.match(/^.*WORSE$/gm)).toEqual([expect.stringContaining('outage without a page')])
-  expect(code).toBe(1)
-})
+test(
+  'a comparison tells the story of a plan that got worse',
+  { tags: 'full', timeout: 300_000 },
+  async () => {
+    const name = 'watches-silent-after-restore'
+    const plan = join(import.meta.dirname, `mutations/${name}.json`)
+    const { code, output } = await simulate('--compare', `--plan=${plan}`, `--mutation=${name}`)
+    expect(output).toMatch(/=== On 0\.6\.0\n[^]*the receiver hears[^]*=== On the current code\n/)
+    expect(output.match(/^.*WORSE$/gm)).toEqual([expect.stringContaining('outage without a page')])
+    expect(code).toBe(1)
+  },
+)
 
 test.each([
   ['--seed=x', '--seed=x is not valid; give a whole number above 0'],

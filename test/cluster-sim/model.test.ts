@@ -1,4 +1,4 @@
-/** The model on simulated agents. The seeds are others than those that run on real ones. */
+/** The model on simulated agents. It includes the registry's seeds that run on real ones only with `--full`. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,7 +6,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { describeDifference } from '../model/run/report.ts'
 import { SimulatedRunner } from '../model/run/simulated-runner.ts'
 import type { Outcome } from '../model/run/topic.ts'
+import { seeds } from '../model/seeds.ts'
 import { topicNamed, type TopicName } from '../model/topics.ts'
+import { ifFull } from '../support/full.ts'
 import { buildBundles } from './host/bundle.ts'
 import type { Bundles, SourceEdit } from './host/world.ts'
 
@@ -27,12 +29,7 @@ function run(name: TopicName, seed: number, bundles: Bundles, stepsMax?: number)
 
 const edited = (edit: SourceEdit): Promise<Bundles> => buildBundles(folder, { releases: ['current'], edit })
 
-test.each([
-  ['registry', 1, 80],
-  ['alarms', 2, 8],
-  ['tokens', 1, 1],
-  ['tokens', 2, 1],
-] as const)(
+test.each([['alarms', 2, 8], ['tokens', 1, 1], ...ifFull(['tokens', 2, 1], ['registry', 1, 80])] as const)(
   'every reader agrees with the model of %s in the run with seed %i',
   async (name, seed, answersPerStep) => {
     const { differences, answers, steps, isComplete } = await run(name, seed, unedited)
@@ -43,8 +40,26 @@ test.each([
   },
 )
 
+test.each([
+  ...seeds.registry.open.map((seed) => [seed, false] as const),
+  ...seeds.registry.withAccessControl.slice(1).map((seed) => [seed, true] as const),
+])(
+  'every reader agrees with the model of the registry with seed %i, ACLs: %s',
+  async (seed, hasAccessControl) => {
+    const topic = topicNamed('registry')
+    const outcome = await new SimulatedRunner(topic, unedited).run(
+      topic.planOf(seed, hasAccessControl),
+      timeoutMs,
+    )
+    expect(outcome.differences.map(describeDifference)).toEqual([])
+    expect(outcome.isComplete).toBe(true)
+    expect(outcome.answers).toBeGreaterThan(40 * outcome.steps)
+  },
+)
+
 test.each(['registry', 'alarms', 'tokens'] as const)(
   'a seed of %s always leads to the same run',
+  { tags: 'full' },
   async (name) => {
     const { hash } = await run(name, 3, unedited, 3)
     expect(hash).toMatch(/^[\da-f]{8}$/)
@@ -63,7 +78,7 @@ test('the registry finds DNS that answers with failed instances', async () => {
   expect(differences.filter(({ subject }) => !subject.startsWith('DNS '))).toEqual([])
 })
 
-test('alarms find a leader that announces no recovery', async () => {
+test('alarms find a leader that announces no recovery', { tags: 'full' }, async () => {
   const bundles = await edited({
     file: 'src/features/notifications/planner.ts',
     find: "drafts('recovery', recoveries,",

@@ -9,7 +9,7 @@ import { recordedRelease } from './recorded.ts'
 
 const manner = { usesTls: true, usesHttp2: true }
 
-describe('without access control', () => {
+describe('without access control', { tags: 'full' }, () => {
   compareWithRecording({ recording: recordedRelease, cases, differences: onPurpose, manner })
 })
 

@@ -7,7 +7,7 @@ import { compareWithRecording } from './comparison.ts'
 import { onPurpose } from './on-purpose.ts'
 import { recordedRelease } from './recorded.ts'
 
-describe('over HTTP', () => {
+describe('over HTTP', { tags: 'full' }, () => {
   compareWithRecording({
     recording: recordedRelease,
     cases,

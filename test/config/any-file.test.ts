@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { foreignSettings } from '../../src/config/foreign-settings.ts'
 import { loadConfig } from '../../src/config/load.ts'
 import { schema } from '../../src/features/features.ts'
+import { isFull } from '../support/full.ts'
 
 const host = { name: 'web-1', addresses: [{ on: 'eth0', ip: '10.0.0.4' }] }
 const fields = [
@@ -52,7 +53,7 @@ test('no value of any setting makes loading a configuration crash', () => {
       const { config, problems } = loadConfig(['-data-dir=/data', '-hcl', JSON.stringify(file)], host, schema)
       expect(config === undefined).toBe(problems.length > 0)
     }),
-    { seed: 1, numRuns: 5_000 },
+    { seed: 1, numRuns: isFull ? 5_000 : 1_000 },
   )
 })
 
@@ -87,6 +88,6 @@ test('no address template does', () => {
       )
       expect(config === undefined).toBe(problems.length > 0)
     }),
-    { seed: 1, numRuns: 3_000 },
+    { seed: 1, numRuns: isFull ? 3_000 : 600 },
   )
 })

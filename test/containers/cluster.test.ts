@@ -41,19 +41,23 @@ test('three servers and a client find each other by name and become healthy', as
   expect(peers.map(({ name }) => name).toSorted()).toEqual(servers)
 })
 
-test("the leader's container is killed: no call fails, nothing is lost, and it is welcome again", async () => {
-  await project.proconsul('client', 'kv', 'put', 'colour', 'green')
-  const dead = leaderOf(
-    await project.peers('client', 'a leader', (peers) => leaderOf(peers) !== undefined),
-  ) as string
-  const applications = new Applications(await project.clientApi(), 10)
-  const observations = await applications.observe(() => project.compose('kill', dead))
-  await project.peers('client', 'another leader', (peers) => ![dead, undefined].includes(leaderOf(peers)))
-  expect(await project.proconsul('client', 'kv', 'get', 'colour')).toBe('green\n')
-  await project.compose('up', '--detach')
-  await project.peers('client', `${dead} follows`, complete)
-  expect(observations).toMatchObject({ failures: [], duplicates: 0, lost: 0, orphans: 0 })
-})
+test(
+  "the leader's container is killed: no call fails, nothing is lost, and it is welcome again",
+  { tags: 'full' },
+  async () => {
+    await project.proconsul('client', 'kv', 'put', 'colour', 'green')
+    const dead = leaderOf(
+      await project.peers('client', 'a leader', (peers) => leaderOf(peers) !== undefined),
+    ) as string
+    const applications = new Applications(await project.clientApi(), 10)
+    const observations = await applications.observe(() => project.compose('kill', dead))
+    await project.peers('client', 'another leader', (peers) => ![dead, undefined].includes(leaderOf(peers)))
+    expect(await project.proconsul('client', 'kv', 'get', 'colour')).toBe('green\n')
+    await project.compose('up', '--detach')
+    await project.peers('client', `${dead} follows`, complete)
+    expect(observations).toMatchObject({ failures: [], duplicates: 0, lost: 0, orphans: 0 })
+  },
+)
 
 test('an agent that crashes is started again by the engine', async () => {
   const leader = leaderOf(await project.peers('client', 'a leader', complete)) as string
@@ -109,24 +113,28 @@ test('a data folder that Docker makes for root is taken over, and serves every w
   }
 })
 
-test('new containers at other addresses, one of them late, are the same cluster', async () => {
-  const before = await project.peers('client', 'three servers', complete)
-  // Addresses are dealt in the order of starting: the last one finds its own taken.
-  const [late, ...early] = before.toSorted((a, b) =>
-    a.address.localeCompare(b.address, 'en', { numeric: true }),
-  )
-  await project.compose('rm', '--stop', '--force')
-  for (const { name } of early.toReversed()) await project.compose('up', '--detach', name)
-  const [{ name }] = early as [Peer]
-  const led = (peers: readonly Peer[]): boolean => leaderOf(peers) !== undefined
-  await project.peers(name, 'two of them elect a leader', led)
-  expect(await project.proconsul(name, 'kv', 'get', 'colour')).toBe('green\n')
-  expect(await project.peers(name, 'the late one keeps its place', led)).toHaveLength(3)
-  await project.compose('up', '--detach')
-  await project.healthy(4)
-  const after = await project.peers('client', `${late?.name} is back`, complete)
-  expect(after.map((peer) => peer.name).toSorted()).toEqual(servers)
-})
+test(
+  'new containers at other addresses, one of them late, are the same cluster',
+  { tags: 'full' },
+  async () => {
+    const before = await project.peers('client', 'three servers', complete)
+    // Addresses are dealt in the order of starting: the last one finds its own taken.
+    const [late, ...early] = before.toSorted((a, b) =>
+      a.address.localeCompare(b.address, 'en', { numeric: true }),
+    )
+    await project.compose('rm', '--stop', '--force')
+    for (const { name } of early.toReversed()) await project.compose('up', '--detach', name)
+    const [{ name }] = early as [Peer]
+    const led = (peers: readonly Peer[]): boolean => leaderOf(peers) !== undefined
+    await project.peers(name, 'two of them elect a leader', led)
+    expect(await project.proconsul(name, 'kv', 'get', 'colour')).toBe('green\n')
+    expect(await project.peers(name, 'the late one keeps its place', led)).toHaveLength(3)
+    await project.compose('up', '--detach')
+    await project.healthy(4)
+    const after = await project.peers('client', `${late?.name} is back`, complete)
+    expect(after.map((peer) => peer.name).toSorted()).toEqual(servers)
+  },
+)
 
 // Before the next test, whose agent would register their containers too.
 test('each way in which a container dies gives its message, and a healthy deployment gives none', () =>

@@ -15,6 +15,7 @@ import { OpensslAuthority, type Pair } from '../support/openssl.ts'
 import { hasSecret, readSecret } from '../support/server-port.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+import { isFull } from '../support/full.ts'
 import { SteadyWriters } from './steady-writers.ts'
 
 const net = await claimNet()
@@ -138,6 +139,7 @@ test('the log is for servers only', async () => {
 test('certificates and authorities are replaced while programs write', async () => {
   onTestFailed(() => console.log(cluster.output()))
   const writers = new SteadyWriters(client)
+  writers.restMs = isFull ? 0 : 50
   const reloadAll = async (): Promise<void> => {
     for (const agent of [...cluster.servers, client])
       expect(await run(['reload', `-http-addr=${agent.host}:8500`])).toMatchObject({ code: 0 })

@@ -130,12 +130,16 @@ test('a server from the newest backup sets its longer log aside, from which the 
   await eventually('the condition ends', async () => (await conditionsOf(last)).length === 0)
 }, 240_000)
 
-test('so does one with a short extra log, whose indexes and terms the leader has used for other entries', async () => {
-  const cluster = await started()
-  await expectRepair(await fromBackups(cluster, async () => {}, 30), '10.0.0.3')
-}, 240_000)
+test(
+  'so does one with a short extra log, whose indexes and terms the leader has used for other entries',
+  { tags: 'full', timeout: 240_000 },
+  async () => {
+    const cluster = await started()
+    await expectRepair(await fromBackups(cluster, async () => {}, 30), '10.0.0.3')
+  },
+)
 
-test('and a lost server that returns after a recovery', async () => {
+test('and a lost server that returns after a recovery', { tags: 'full', timeout: 240_000 }, async () => {
   const cluster = await started()
   const leader = await cluster.leader()
   const [survivor, other] = cluster.servers.filter((server) => server !== leader) as [
@@ -151,7 +155,7 @@ test('and a lost server that returns after a recovery', async () => {
   await setPrimary(await cluster.leader([survivor]), '10.0.0.3')
   await leader.start()
   await expectRepair(leader, '10.0.0.3')
-}, 240_000)
+})
 
 /** While the server is down. Its last entries stay as they are, so only the hash of its state can reveal this. */
 async function alterLog({ dataDir }: AgentProcess, from: string, to: string): Promise<void> {

@@ -10,6 +10,7 @@ import { eventually } from '../support/eventually.ts'
 import { hasSecret, readSecret } from '../support/server-port.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+import { isFull } from '../support/full.ts'
 import { SteadyWriters } from './steady-writers.ts'
 
 const endings: (() => unknown)[] = []
@@ -63,6 +64,7 @@ test('agents without the key can neither read nor write, and a removed key does 
   await cluster.ready([...cluster.servers, client])
 
   const writers = new SteadyWriters(client)
+  writers.restMs = isFull ? 0 : 50
   endings.push(() => writers.stop())
   const changeRings = (change: string): Promise<unknown> =>
     eventually(`all agents do ${change}`, async () => {

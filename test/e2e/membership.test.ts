@@ -122,7 +122,7 @@ test('a server that the others cannot do without does not leave, until a new one
   await settled()
 })
 
-test('a server that lost its data and its address has its place again', async () => {
+test('a server that lost its data and its address has its place again', { tags: 'full' }, async () => {
   onTestFailed(() => console.log(cluster.output()))
   const [wiped] = present as [AgentProcess]
   await wiped.kill()

@@ -157,24 +157,28 @@ test('the smallest server sets the quota of a cluster, in which members, checks 
   expect((await second.api.request('PUT', '/v1/snapshot', { body: backup })).status).toBe(200)
 })
 
-test('a leader with less memory than the others hands over, and the state grows beyond its capacity', async () => {
-  const cluster = new TestCluster(net)
-  onTestFailed(() => console.log(cluster.output()))
-  onTestFinished(() => cluster.stop())
-  const [large, , small] = cluster.servers as [AgentProcess, AgentProcess, AgentProcess]
-  small.program = programWithHeap(96)
-  await cluster.start()
-  const { Config } = await small.get<{ Config: { NodeID: string } }>('/v1/agent/self')
-  if ((await cluster.leader()) !== small)
-    await large.api.request('POST', `/v1/operator/raft/transfer-leader?id=${Config.NodeID}`)
-  await eventually('the small one leads', async () => (await cluster.leader()) === small)
-  for (let at = 0; at < 110; at++)
-    await eventually('a key is written', () => large.put(`/v1/kv/${at}`, value).then(Boolean))
-  await eventually('it says what to do', async () => {
-    const { Stats } = await small.get<{ Stats: { conditions?: Record<string, string> } }>('/v1/agent/self')
-    return Stats.conditions?.['memory-short']?.includes(`force-leave ${small.name}`) === true
-  })
-  await eventually('another one leads', async () => (await cluster.leader()) !== small)
-  const { status } = await large.api.request('GET', '/v1/operator/autopilot/health')
-  expect(status).toBe(429)
-})
+test(
+  'a leader with less memory than the others hands over, and the state grows beyond its capacity',
+  { tags: 'full' },
+  async () => {
+    const cluster = new TestCluster(net)
+    onTestFailed(() => console.log(cluster.output()))
+    onTestFinished(() => cluster.stop())
+    const [large, , small] = cluster.servers as [AgentProcess, AgentProcess, AgentProcess]
+    small.program = programWithHeap(96)
+    await cluster.start()
+    const { Config } = await small.get<{ Config: { NodeID: string } }>('/v1/agent/self')
+    if ((await cluster.leader()) !== small)
+      await large.api.request('POST', `/v1/operator/raft/transfer-leader?id=${Config.NodeID}`)
+    await eventually('the small one leads', async () => (await cluster.leader()) === small)
+    for (let at = 0; at < 110; at++)
+      await eventually('a key is written', () => large.put(`/v1/kv/${at}`, value).then(Boolean))
+    await eventually('it says what to do', async () => {
+      const { Stats } = await small.get<{ Stats: { conditions?: Record<string, string> } }>('/v1/agent/self')
+      return Stats.conditions?.['memory-short']?.includes(`force-leave ${small.name}`) === true
+    })
+    await eventually('another one leads', async () => (await cluster.leader()) !== small)
+    const { status } = await large.api.request('GET', '/v1/operator/autopilot/health')
+    expect(status).toBe(429)
+  },
+)

@@ -118,32 +118,40 @@ describe('three servers', () => {
     for (const server of [a, b, c]) await expectKeys(server, 'acknowledged', 60)
   })
 
-  test('two with a wrong bit in their logs elect the third, and are repaired by it', async () => {
-    onTestFailed(() => console.log(cluster.output()))
-    const [a, b, c] = await leaderFirst(cluster)
-    await Promise.all([b.kill(), c.kill()])
-    flip(newestLog(b), 20_000)
-    flip(newestLog(c), 90_000)
-    for (const logs of await Promise.all([restart(b), restart(c)])) await logs(repaired)
-    for (const server of [a, b, c]) await expectKeys(server, 'acknowledged', 60)
-  })
+  test(
+    'two with a wrong bit in their logs elect the third, and are repaired by it',
+    { tags: 'full' },
+    async () => {
+      onTestFailed(() => console.log(cluster.output()))
+      const [a, b, c] = await leaderFirst(cluster)
+      await Promise.all([b.kill(), c.kill()])
+      flip(newestLog(b), 20_000)
+      flip(newestLog(c), 90_000)
+      for (const logs of await Promise.all([restart(b), restart(c)])) await logs(repaired)
+      for (const server of [a, b, c]) await expectKeys(server, 'acknowledged', 60)
+    },
+  )
 
-  test('two that run with damage in different places send their state to the third', async () => {
-    onTestFailed(() => console.log(cluster.output()))
-    const [a, b, c] = await leaderFirst(cluster)
-    await c.kill()
-    await write(a, 'missed', 60)
-    // After a restart, a server has its committed entries only on disk.
-    await Promise.all([a.kill('SIGTERM'), b.kill('SIGTERM')])
-    await Promise.all([a.start(), b.start()])
-    for (const server of [a, b]) await expectKeys(server, 'missed', 60)
-    flip(newestLog(a), usedBytes(newestLog(a)) - 50_000)
-    flip(newestLog(b), usedBytes(newestLog(b)) - 100_000)
-    const logs = await restart(c)
-    await logs(/installed a snapshot from the leader/)
-    for (const server of [a, b, c]) await expectKeys(server, 'missed', 60)
-    expect(a.output + b.output).toMatch(/\.log: entry \d+ cannot be read; a new snapshot replaces/)
-  })
+  test(
+    'two that run with damage in different places send their state to the third',
+    { tags: 'full' },
+    async () => {
+      onTestFailed(() => console.log(cluster.output()))
+      const [a, b, c] = await leaderFirst(cluster)
+      await c.kill()
+      await write(a, 'missed', 60)
+      // After a restart, a server has its committed entries only on disk.
+      await Promise.all([a.kill('SIGTERM'), b.kill('SIGTERM')])
+      await Promise.all([a.start(), b.start()])
+      for (const server of [a, b]) await expectKeys(server, 'missed', 60)
+      flip(newestLog(a), usedBytes(newestLog(a)) - 50_000)
+      flip(newestLog(b), usedBytes(newestLog(b)) - 100_000)
+      const logs = await restart(c)
+      await logs(/installed a snapshot from the leader/)
+      for (const server of [a, b, c]) await expectKeys(server, 'missed', 60)
+      expect(a.output + b.output).toMatch(/\.log: entry \d+ cannot be read; a new snapshot replaces/)
+    },
+  )
 
   test('one that has lost its vote too rejoins with a new ID', async () => {
     onTestFailed(() => console.log(cluster.output()))
@@ -158,31 +166,35 @@ describe('three servers', () => {
     const logs = await restart(b)
     await logs(repaired)
     await cluster.ready()
-    await expectKeys(b, 'missed', 60)
+    await expectKeys(b, 'acknowledged', 60)
     expect(readFileSync(idFile, 'utf8')).not.toBe(oldId)
   })
 })
 
-test('an idle leader of the last release repairs a server, whose log that release can then use again', async () => {
-  const cluster = new TestCluster(mixedNet, ['-raft-multiplier=2'])
-  onTestFailed(() => console.log(cluster.output()))
-  const { program } = cluster.servers[0] as AgentProcess
-  const old = oldRelease(lastRelease)
-  for (const server of cluster.servers) server.program = old
-  onTestFinished(() => cluster.stop())
-  await cluster.start()
-  const [a, b] = await leaderFirst(cluster)
-  await write(a, 'key', 20)
-  await b.kill()
-  b.program = program
-  await b.start()
-  await expectKeys(b, 'key', 20)
-  await b.kill()
-  truncateSync(newestLog(b), 20_000)
-  const logs = await restart(b)
-  await logs(repaired)
-  await b.kill('SIGTERM')
-  b.program = old
-  await b.start()
-  await expectKeys(b, 'key', 20)
-})
+test(
+  'an idle leader of the last release repairs a server, whose log that release can then use again',
+  { tags: 'full' },
+  async () => {
+    const cluster = new TestCluster(mixedNet, ['-raft-multiplier=2'])
+    onTestFailed(() => console.log(cluster.output()))
+    const { program } = cluster.servers[0] as AgentProcess
+    const old = oldRelease(lastRelease)
+    for (const server of cluster.servers) server.program = old
+    onTestFinished(() => cluster.stop())
+    await cluster.start()
+    const [a, b] = await leaderFirst(cluster)
+    await write(a, 'key', 20)
+    await b.kill()
+    b.program = program
+    await b.start()
+    await expectKeys(b, 'key', 20)
+    await b.kill()
+    truncateSync(newestLog(b), 20_000)
+    const logs = await restart(b)
+    await logs(repaired)
+    await b.kill('SIGTERM')
+    b.program = old
+    await b.start()
+    await expectKeys(b, 'key', 20)
+  },
+)

@@ -9,6 +9,7 @@ import { run, type AgentProcess, type Outcome } from '../support/agent-process.t
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+import { ifFull } from '../support/full.ts'
 
 const net = await claimNet()
 const cluster = new TestCluster(net)
@@ -102,7 +103,7 @@ const handOver = (leader: AgentProcess): Promise<unknown> =>
   })
 
 test.each([
-  { how: 'hands over', lose: handOver, regain: async () => {} },
+  ...ifFull({ how: 'hands over', lose: handOver, regain: async () => {} }),
   {
     how: 'dies',
     lose: (leader: AgentProcess) => leader.kill(),

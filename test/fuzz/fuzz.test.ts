@@ -1,6 +1,7 @@
 /** A short look; `npm run fuzz -- --minutes=10` takes a long one, and finds what hangs or grows too. */
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../src/base/random.ts'
+import { isFull } from '../support/full.ts'
 import { mutate } from './mutate.ts'
 import { targets } from './targets.ts'
 
@@ -11,7 +12,7 @@ test.each(targets.map((target) => [target.name, target] as const))(
     const feed = open()
     let input: Buffer = Buffer.alloc(0)
     try {
-      for (let inputs = 0; inputs < 3_000; inputs++) {
+      for (let inputs = 0; inputs < (isFull ? 3_000 : 600); inputs++) {
         input = mutate(samples, random)
         await feed(input)
       }

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { S3Client } from '@bradenmacdonald/s3-lite-client'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { AgentProcess, run, type Outcome } from '../support/agent-process.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { Folder, need, Program } from './program.ts'
@@ -78,6 +78,10 @@ async function keys(): Promise<string[]> {
 }
 
 test('backups are saved, counted and encrypted, also those that need several parts', async () => {
+  // The other tests would save all of it again and again.
+  onTestFinished(async () => {
+    await server.api.request('DELETE', '/v1/kv/', { query: 'recurse' })
+  })
   // Random text, which gzip cannot make small: more than one part of 16 MiB.
   for (let at = 0; at < 60; at += 1) {
     const body = Buffer.concat(

@@ -13,6 +13,7 @@ import { eventually } from '../support/eventually.ts'
 import { common } from '../support/like-consul.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+import { isFull } from '../support/full.ts'
 import { ConsulProcess } from './consul-process.ts'
 import { need, Program } from './program.ts'
 
@@ -317,7 +318,7 @@ class Load {
   }
 }
 
-const servicesPerHost = 500
+const servicesPerHost = isFull ? 500 : 50
 
 /** Without checks: after a restart of the agent, a check is critical until it has a new result, as in Consul. */
 async function registerServices(agent: AgentProcess): Promise<void> {
@@ -411,7 +412,7 @@ test('migrate copies everything until Consul is stopped, and Consul can be start
   })
 })
 
-test('1,000 services move under load, without a lost write or a wrong answer', async () => {
+test(`${2 * servicesPerHost} services move under load, without a lost write or a wrong answer`, async () => {
   onTestFailed(() => console.log(ours.output()))
   await Promise.all(clients.map(registerServices))
   const load = new Load()

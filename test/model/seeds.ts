@@ -5,7 +5,7 @@ import { RealRunner } from './run/real-runner.ts'
 import type { Plan } from './run/topic.ts'
 import { topicNamed, type TopicName } from './topics.ts'
 
-/** What CI runs. */
+/** What the suite runs with `--full`. Without it, CI runs those of the tokens and the registry. */
 export const seeds = {
   registry: { open: [3, 23], withAccessControl: [2, 250] },
   mesh: { open: [], withAccessControl: [1, 2, 77] },

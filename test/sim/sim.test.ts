@@ -3,6 +3,7 @@
  * machine: `npm run sim -- --seed=N` replays it. `deep.test.ts` has more seeds.
  */
 import { expect, test } from 'vitest'
+import { isFull } from '../support/full.ts'
 import { outcomes, violationsIn } from './outcomes.ts'
 
 test('no faults violate the guarantees of Raft, and afterwards the servers agree and make progress', async () => {
@@ -12,5 +13,6 @@ test('no faults violate the guarantees of Raft, and afterwards the servers agree
 })
 
 test('the same seed gives the same run', async () => {
-  expect(await outcomes(1, 10)).toEqual(await outcomes(1, 10))
+  const count = isFull ? 10 : 2
+  expect(await outcomes(1, count)).toEqual(await outcomes(1, count))
 })

@@ -16,6 +16,7 @@ import { anyCommand, keys, queryIds, sessionIds, statuses } from './any-command.
 import { NaiveRegistry, type Outcome } from './naive-registry.ts'
 import { newStore } from '../support/new-store.ts'
 import { preparedQueries, preparedQueryFor } from '../../src/features/queries/table.ts'
+import { isFull } from '../support/full.ts'
 
 interface Question {
   readonly query: Query<unknown>
@@ -193,16 +194,19 @@ test(
   () => {
     // The seed is fixed, so that results are reproducible. After changing the rules, try others.
     const seed = Number(process.env['STATE_SEED'] ?? 1)
-    fc.assert(fc.property(fc.array(anyCommand, { maxLength: 40 }), replay), { seed, numRuns: 60 })
+    fc.assert(fc.property(fc.array(anyCommand, { maxLength: 40 }), replay), {
+      seed,
+      numRuns: isFull ? 60 : 20,
+    })
   },
 )
 
-test('100 000 entries have the results of the model, and so have all queries in between', () => {
+test('thousands of entries have the results of the model, and so have all queries in between', () => {
   const seed = Number(process.env['STATE_SEED'] ?? 1)
   const random = seededRandom(seed)
   const commands = fc.sample(anyCommand, { seed, numRuns: 4_000 })
   // Many short logs, because commands refer to small indexes.
-  for (let log = 0; log < 2_500; log++) {
+  for (let log = 0; log < (isFull ? 2_500 : 750); log++) {
     const store = newStore()
     const model = new NaiveRegistry()
     const questions = allQuestions(store, model)

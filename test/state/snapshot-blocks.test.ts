@@ -6,10 +6,11 @@ import { encodeFrames, FrameReader, type Frame } from '../../src/state/snapshot/
 import { blockKind, kinds } from '../../src/state/snapshot/snapshot-format.ts'
 import { HistoryWorld, instance } from '../features/history/world.ts'
 import { allTables, newStore } from '../support/new-store.ts'
+import { isFull } from '../support/full.ts'
 import { anyCommand } from './any-command.ts'
 import { aCheck, aCoordinate, aNode, aService } from './builders.ts'
 
-const few = { seed: Number(process.env['STATE_SEED'] ?? 1), numRuns: 100 }
+const few = { seed: Number(process.env['STATE_SEED'] ?? 1), numRuns: isFull ? 100 : 30 }
 
 const encoded = (frames: Iterable<Frame>): Buffer => Buffer.concat([...encodeFrames(frames)])
 const inBlocks = (frames: Iterable<Frame>): Buffer => encoded(new BlockWriter().pack(frames))

@@ -4,6 +4,7 @@ import { type StateStore, type Command, type Query } from '../../src/state/index
 import { anyCommand, keys, sessionIds, statuses } from './any-command.ts'
 import { aCheck, anAutopilot, aService, Registry } from './builders.ts'
 import { newStore } from '../support/new-store.ts'
+import { isFull } from '../support/full.ts'
 
 const anyEntry: fc.Arbitrary<Command> = fc.oneof(
   { weight: 12, arbitrary: anyCommand },
@@ -13,7 +14,7 @@ const anyEntry: fc.Arbitrary<Command> = fc.oneof(
   }),
 )
 const anyLog = fc.array(anyEntry, { maxLength: 60 })
-const few = { seed: Number(process.env['STATE_SEED'] ?? 1), numRuns: 100 }
+const few = { seed: Number(process.env['STATE_SEED'] ?? 1), numRuns: isFull ? 100 : 30 }
 
 function apply(store: StateStore, log: readonly Command[], after = 1): number {
   let index = after

@@ -93,13 +93,17 @@ test('the hash depends on the seed, but not on earlier runs or on whether agents
   expect((await run(currentTour, { isolatesModules: true })).hash).toBe(hash)
 })
 
-test('agents of the last release run beside current ones, and are as deterministic', async () => {
-  const mixedTour = async (world: World): Promise<void> =>
-    tour(world, await startCluster(world, ['0.7.0', 'current', '0.7.0', 'current', '0.7.0']))
-  expect((await run(mixedTour)).hash).toBe((await run(mixedTour)).hash)
-})
+test(
+  'agents of the last release run beside current ones, and are as deterministic',
+  { tags: 'full' },
+  async () => {
+    const mixedTour = async (world: World): Promise<void> =>
+      tour(world, await startCluster(world, ['0.7.0', 'current', '0.7.0', 'current', '0.7.0']))
+    expect((await run(mixedTour)).hash).toBe((await run(mixedTour)).hash)
+  },
+)
 
-test('two datacenters federate', async () => {
+test('two datacenters federate', { tags: 'full' }, async () => {
   await run(async (world) => {
     const server = ['-server', '-bootstrap', '-hcl=primary_datacenter = "dc1"']
     const near = new SampleAgent(world, '127.9.0.1', 'current', server)

@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import type { DnsConfig } from '../../../src/config/dns.ts'
 import { seededRandom } from '../../../src/base/random.ts'
 import { addressesIn, dnsWorld, type DnsWorld } from '../dns-world.ts'
+import { isFull } from '../../support/full.ts'
 
 const instances = 50
 
@@ -78,7 +79,7 @@ describe('message sizes', () => {
         await register({ Node: `host-${at % 700}`, Address: `10.1.${at % 7}.${at % 250}`, Service })
       }
       const big = { name: 'big.service.consul', type: 'SRV' } as const
-      for (let time = 0; time < 200; time++) {
+      for (let time = 0; time < (isFull ? 200 : 40); time++) {
         const ednsBytes = 512 + random.below(65_000)
         const tcp = time % 10 === 0
         const { bytes, answers, additional } = ask({ ...big, ednsBytes, tcp })

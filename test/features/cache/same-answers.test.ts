@@ -5,6 +5,7 @@ import type { Command } from '../../../src/state/index.ts'
 import { anyCommand } from '../../state/any-command.ts'
 import { tokens } from '../../support/access-control.ts'
 import { ask } from '../../support/api-world.ts'
+import { isFull } from '../../support/full.ts'
 import { TestHost, type Answered } from './world.ts'
 
 const seed = 33
@@ -17,7 +18,7 @@ test('edits turn any list into any other, and contain only its new rows', () => 
     const sent = edits.flatMap((edit) => ('row' in edit ? [edit.row] : []))
     expect(sent).toEqual(after.filter((row) => !before.includes(row)))
   })
-  fc.assert(property, { seed, numRuns: 500 })
+  fc.assert(property, { seed, numRuns: isFull ? 500 : 150 })
 })
 
 test('edits that do not fit the list are refused', () => {
@@ -135,7 +136,7 @@ test.each(['without access control', 'with a token', 'anonymous'])(
       }
       host.cache.stop()
     })
-    await fc.assert(property, { seed, numRuns: 15 })
+    await fc.assert(property, { seed, numRuns: isFull ? 15 : 5 })
   },
   60_000,
 )

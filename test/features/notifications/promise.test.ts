@@ -1,10 +1,14 @@
 /** Every outage pages once, and planned work never does. `LIVES=100000` runs more lives, and `FIRST_LIFE` sets the first seed. */
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../../src/base/random.ts'
+import { isFull } from '../../support/full.ts'
 import { plannedLife, troubledLife, type Life } from './lives.ts'
 import { PagedWorld } from './paged-world.ts'
 
-const [first, count] = [Number(process.env['FIRST_LIFE'] ?? 0), Number(process.env['LIVES'] ?? 200)]
+const [first, count] = [
+  Number(process.env['FIRST_LIFE'] ?? 0),
+  Number(process.env['LIVES'] ?? (isFull ? 200 : 60)),
+]
 const seeds = Array.from({ length: count / 2 }, (_, at) => first + at)
 const timeout = 60_000 + 100 * count
 

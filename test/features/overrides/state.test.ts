@@ -11,6 +11,7 @@ import { LocalRegistry } from '../../support/local-registry.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { newStore } from '../../support/new-store.ts'
 import { repeatOn } from '../../support/task-loop.ts'
+import { isFull } from '../../support/full.ts'
 
 const web = { node: 'host-1', serviceId: 'web-1', serviceName: 'web' }
 const host = { node: 'host-1', serviceId: '', serviceName: '' }
@@ -169,7 +170,7 @@ test('every answer is that of a restored state, and gets the index of each entry
         expect(registeredOf(registry.store)).toEqual(registeredOf(plain.store))
       }
     }),
-    { seed: 34, numRuns: 60 },
+    { seed: 34, numRuns: isFull ? 60 : 20 },
   )
 })
 

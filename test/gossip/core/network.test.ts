@@ -4,8 +4,9 @@ import { nodeStateOf } from '../../../src/gossip/core/state-encoder.ts'
 import type { PoolMember, PoolSettings } from '../../../src/gossip/ports.ts'
 import { peerStates } from '../../../src/gossip/wire/swim-messages.ts'
 import { Network, statusOf, type Host } from '../support/network.ts'
+import { ifFull } from '../../support/full.ts'
 
-const seeds = [1, 2, 3]
+const seeds = [1, ...ifFull(2, 3)]
 
 function eventsAbout(hosts: readonly Host[], kind: string): string[] {
   return hosts.flatMap((host) =>

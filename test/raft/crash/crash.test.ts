@@ -14,8 +14,9 @@ import { afterKill, afterPowerLoss, writeTo } from './power-loss.ts'
 import { canRecord, record, type Operation } from './recording.ts'
 import { entryBytes, storesIn, type Mark } from './workload.ts'
 import type { LogFormat } from '../store/old-log.ts'
+import { isFull } from '../../support/full.ts'
 
-const states = Number(process.env['CRASH_STATES'] ?? 500)
+const states = Number(process.env['CRASH_STATES'] ?? (isFull ? 500 : 100))
 const seed = Number(process.env['CRASH_SEED'] ?? 1)
 /** Ends a test that hangs. Normally it takes seconds. */
 const timeout = 3_600_000

@@ -7,6 +7,7 @@ import { explained } from '../../../src/raft/store/log-errors.ts'
 import { LogFiles } from '../../../src/raft/store/log-files.ts'
 import { SegmentedLog } from '../../../src/raft/store/segmented-log.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
+import { isFull } from '../../support/full.ts'
 import { batchOf, entriesFrom } from './log-entries.ts'
 
 let home: string
@@ -54,7 +55,9 @@ describe('damage', () => {
     const end = (await written()).at(-1) as number
     const bytes = readFileSync(file())
     let refused = 0
-    for (let at = 0; at < end; at++) {
+    // Every field of four bytes is hit either way.
+    const stride = isFull ? 1 : 3
+    for (let at = 0; at < end; at += stride) {
       const wrong = Buffer.from(bytes)
       wrong.writeUInt8(wrong.readUInt8(at) ^ (1 << (at % 8)), at)
       writeFileSync(file(), wrong)
@@ -67,7 +70,7 @@ describe('damage', () => {
       await log.close()
     }
     // Only the bytes that fill up a record are not covered.
-    expect(refused).toBeGreaterThan(end - 3 * 32)
+    expect(refused).toBeGreaterThan((end - 3 * 32) / stride)
   })
 
   test('a last write that lacks a sector was never acknowledged and is dropped', async () => {
