@@ -3,7 +3,6 @@ import type { AgentProcess } from '../support/agent-process.ts'
 
 interface Write {
   readonly key: string
-  readonly beganMs: number
   readonly endedMs: number
 }
 
@@ -14,6 +13,7 @@ export class SteadyWriters {
   readonly #agent: AgentProcess
   #acknowledged: Write[] = []
   #count = 0
+  #restoredMs = -Infinity
   #lastMs = performance.now()
   /** The longest time in which no write was acknowledged. */
   longestPauseMs = 0
@@ -55,7 +55,8 @@ export class SteadyWriters {
       const endedMs = performance.now()
       this.longestPauseMs = Math.max(this.longestPauseMs, endedMs - this.#lastMs)
       this.#lastMs = endedMs
-      this.#acknowledged.push({ key, beganMs, endedMs })
+      // A write may be applied just before a restore, and its reply arrive just after that of the restore.
+      if (beganMs > this.#restoredMs) this.#acknowledged.push({ key, endedMs })
       if (this.restMs > 0) await sleep(this.restMs)
     }
   }
@@ -63,10 +64,8 @@ export class SteadyWriters {
   /** Takes the cluster back to an earlier state: what was written since `sinceMs` may be gone, and nothing else. */
   async during<T>(sinceMs: number, restore: () => Promise<T>): Promise<T> {
     const restored = await restore()
-    const nowMs = performance.now()
-    this.#acknowledged = this.#acknowledged.filter(
-      ({ beganMs, endedMs }) => endedMs < sinceMs || beganMs > nowMs,
-    )
+    this.#restoredMs = performance.now()
+    this.#acknowledged = this.#acknowledged.filter(({ endedMs }) => endedMs < sinceMs)
     return restored
   }
 
