@@ -370,3 +370,18 @@ test('an explanation names the rule that decides and its policy', () => {
   })
   expect(ask('key', 'write', 'else')).toEqual({ allowed: true, decidedBy: undefined })
 })
+
+test.each([
+  ['{"acl":"deny","acl":"DENY"}', { resource: 'acl', level: 'deny' }],
+  ['identity "a" { policy = "read" intentions = "write" }', { resource: 'identity', level: 'read' }],
+])('%s is one valid rule', (text, rule) => {
+  expect(readPolicy(text, 'request')).toMatchObject([rule])
+})
+
+test.each([
+  ['{"key":[{"a":{"policy":"read"}},"deny"]}', 'a rule must be written like this'],
+  ['{"acl":["read"]}', 'the invalid policy […]'],
+  ['{"namespace":[{"a":[{"acl":"deny"}]}]}', 'the "deny" in them would have no effect'],
+])('a list hides no mistake: %s', (text, message) => {
+  expect(() => readPolicy(text, 'request')).toThrow(message)
+})
