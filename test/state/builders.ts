@@ -203,6 +203,13 @@ export class Registry {
     return this.write({ type: 'change-access', set: {}, remove })
   }
 
+  /** Replaces the state with its own snapshot. */
+  restore(): void {
+    const restoring = this.store.restore()
+    for (const chunk of this.store.snapshot()) restoring.add(chunk)
+    restoring.finish(this.index)
+  }
+
   reap(upTo = this.index, atMost = 1_000): CommandResult {
     return this.write({ type: 'reap-tombstones', upTo, atMost })
   }

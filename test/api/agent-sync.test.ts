@@ -1,0 +1,118 @@
+/** The requests of an agent's sync, from its client to the leader's handlers. */
+import { expect, test } from 'vitest'
+import type { CatalogChange } from '../../src/agent/local/sync/core/compare.ts'
+import { NodeCatalog } from '../../src/agent/local/sync/node-catalog.ts'
+import { newestLevel } from '../../src/base/format-level.ts'
+import { inventoryPath, ticketPath, type Inventory, type IssuedTicket } from '../../src/ports/agent-sync.ts'
+import type { WriteOptions } from '../../src/ports/registry.ts'
+import { aCheck, aService } from '../agent/local/builders.ts'
+import { aNode } from '../state/builders.ts'
+import { aclWorld, management } from '../support/acl-world.ts'
+import { classified } from '../support/routes.ts'
+
+const node = aNode({ id: '33333333-3333-4333-8333-333333333333' })
+const nothing = { serviceIds: [], checkIds: [], hasLostData: false, isFirst: false }
+const web = (...tags: string[]): CatalogChange => ({
+  kind: 'register',
+  service: aService('web', { tags, enableTagOverride: true }),
+  checks: [],
+})
+
+/** An agent that has a ticket, and has registered its node and `web`. */
+async function synced() {
+  const world = aclWorld()
+  const { registry, clock } = world
+  registry.apply({ type: 'raise-format-level', level: newestLevel })
+  registry.write = async (command, author, options?: WriteOptions) => {
+    options?.fence?.()
+    return registry.apply(command, author)
+  }
+  const agentWith = (token: string, name = node.name) =>
+    new NodeCatalog({
+      clock,
+      catalog: (request) =>
+        classified(world.api)({ ...request, headers: { 'x-consul-token': token, ...request.headers } }),
+      datacenter: 'dc1',
+      node: { ...node, name },
+      processSecret: 'secret',
+    })
+  const agent = agentWith(management)
+  const { ticket, standing } = (await agent.fetchTicket()) as IssuedTicket
+  const write = (change: CatalogChange, keepsTags = false) =>
+    agent.write({ change, token: '', keepsTags }, ticket)
+  await write({ kind: 'register-node', node })
+  await write(web('first'))
+  return {
+    world,
+    agent,
+    agentWith,
+    ticket,
+    standing,
+    write,
+    stored: () => registry.state.catalog.service(node.name, 'web'),
+  }
+}
+
+test('a ticket tells the standing of the node', async () => {
+  const { agent, standing } = await synced()
+  expect([standing, await agent.fetchTicket()]).toMatchObject(['unlisted', { standing: 'serving' }])
+  const checks = [aCheck('serfHealth', { status: 'critical' })]
+  await agent.write({ change: { kind: 'register', service: undefined, checks }, token: '' }, undefined)
+  expect(await agent.fetchTicket()).toMatchObject({ standing: 'failed' })
+})
+
+test('no request with an earlier ticket has an effect', async () => {
+  const { agent, ticket, write, stored } = await synced()
+  await agent.fetchTicket()
+  const late = [
+    write(web('late')),
+    write({ kind: 'deregister-service', id: 'web' }),
+    agent.sendInventory(nothing, ticket),
+  ]
+  for (const refusal of await Promise.all(late)) expect(refusal).toMatchObject({ code: 'void-ticket' })
+  expect(stored()).toMatchObject({ tags: ['first'], isOwned: true })
+})
+
+test('a write keeps the tags in the catalog only if it asks for that', async () => {
+  const { write, stored } = await synced()
+  await write(web('second'))
+  await write(web('third'), true)
+  expect(stored()?.tags).toEqual(['second'])
+})
+
+test('a token that may only read the node gets no ticket, and its inventory removes nothing', async () => {
+  const { world, agent, agentWith, ticket, stored } = await synced()
+  const { json } = await world.ask('PUT /v1/acl/token', { ServiceIdentities: [{ ServiceName: 'web' }] })
+  const reader = agentWith((json as { SecretID: string }).SecretID)
+  expect(await reader.fetchTicket()).toMatchObject({ code: 'bad-token' })
+  const receipt = await reader.sendInventory(nothing, ticket)
+  expect([receipt, stored()]).toMatchObject([{ hasRemoved: false }, { id: 'web' }])
+  expect(await agent.sendInventory(nothing, 'ticket' in receipt ? receipt.ticket : '')).toMatchObject({
+    hasRemoved: true,
+  })
+  expect(stored()).toBeUndefined()
+})
+
+test.each([true, false])('the leader gets the inventory as it was sent (%#)', async (isFirst) => {
+  const { world, agent, ticket } = await synced()
+  const taken: Inventory[] = []
+  world.registry.agentSync.takeInventory = async (_node, _ticket, each) => (
+    taken.push(each),
+    { ticket, hasRemoved: false }
+  )
+  const inventory = { serviceIds: ['web'], checkIds: ['disk'], hasLostData: !isFirst, isFirst }
+  await agent.sendInventory(inventory, ticket)
+  expect(taken).toEqual([inventory])
+})
+
+test('a ticket needs a name, which has at most 1,024 characters together with the ID', async () => {
+  const { agentWith } = await synced()
+  const isIssued = async (length: number) =>
+    'ticket' in (await agentWith(management, 'n'.repeat(length)).fetchTicket())
+  const room = 1_024 - node.id.length
+  expect(await Promise.all([0, room, room + 1].map(isIssued))).toEqual([false, true, false])
+})
+
+test.each([ticketPath, inventoryPath])('%s exists only for agents', async (path) => {
+  expect((await aclWorld().ask(`PUT ${path}`, { Node: node.name })).status).toBe(404)
+})
