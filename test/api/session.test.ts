@@ -196,3 +196,22 @@ test('a check of the type "session" is named as the reason for a refusal', async
     ),
   })
 })
+
+test.each([{ Behavior: 'release' }, { Behavior: 'delete' }, { TTL: '0s' }, { TTL: '24h' }])(
+  'a session may have %j',
+  async (body) => {
+    expect(await made(body)).toMatchObject(body)
+  },
+)
+
+test.each(['create', `renew/${id}`])('%s is not executed in the wrong datacenter', async (verb) => {
+  expect((await ask(api, `PUT /v1/session/${verb}?dc=elsewhere`)).status).toBe(500)
+})
+
+test.each([
+  [{ done: true }, { status: 200, json: { ID: unknown } }],
+  [{ refused: 'no node' }, { status: 500, text: 'apply failed: no node' }],
+])('the retry of a creation that ended with %j gets the same reply', async (result, reply) => {
+  const receipt = { position: 1, result, recordId: unknown }
+  expect(await ask((request) => api({ ...request, receipt }), 'PUT /v1/session/create')).toMatchObject(reply)
+})

@@ -213,3 +213,85 @@ describe('when a session ends', () => {
     expect(registry.store.lockDelays().run().value).toEqual([])
   })
 })
+
+test('a session without checks ends with its node', () => {
+  const registry = withSessions()
+  registry.createSession({ nodeChecks: [] })
+  registry.deregister('host-1')
+  expect(idsIn(registry)).toEqual([])
+})
+
+test('a session is created once, and ends once', () => {
+  const registry = withSessions(first)
+  expect(registry.createSession({ id: first })).toHaveProperty('refused')
+  registry.endSession(first)
+  const { index } = registry
+  registry.register({ checks: [aCheck({ id: 'serfHealth', status: 'critical' })] })
+  expect(registry.store.sessions().run().index).toBe(index)
+})
+
+test('sessions and lock delays count against the quota until they end', () => {
+  const registry = withSessions()
+  registry.set('a')
+  const before = registry.store.usage()
+  registry.createSession()
+  expect(registry.store.usage().recordBytes).toBeGreaterThan(before.recordBytes)
+  registry.lock('a')
+  registry.endSession()
+  registry.reap()
+  expect(registry.store.usage().historyBytes).toBeGreaterThan(before.historyBytes)
+  registry.endLockDelays()
+  expect(registry.store.usage()).toEqual(before)
+})
+
+test('the index of a session, and that of a node without sessions, go with the tombstones', () => {
+  const registry = withSessions(first, second)
+  const { store } = registry
+  const keptAfterEnd = (id: string): boolean[] => {
+    registry.endSession(id)
+    const { index } = registry
+    registry.register({ node: aNode({ name: 'later' }) })
+    registry.deregister('later')
+    registry.reap()
+    return [store.session(id), store.nodeSessions('host-1')].map((query) => query.run().index === index)
+  }
+  expect(keptAfterEnd(first)).toEqual([false, true])
+  expect(keptAfterEnd(second)).toEqual([false, false])
+})
+
+test('the list of lock delays follows their beginning and their end', () => {
+  const registry = withSessions(first)
+  const delayed = () => registry.store.lockDelays().run().value
+  registry.lock('a', 'x', { session: first })
+  expect(delayed()).toEqual([])
+  registry.endSession(first)
+  expect(delayed()).toMatchObject([{ key: 'a' }])
+  registry.endLockDelays()
+  expect(delayed()).toEqual([])
+})
+
+test('a lock keeps the time when it was acquired while its holder writes', () => {
+  const registry = withSessions(first)
+  const command = { type: 'kv-lock', key: 'a', value: Buffer.from('x'), session: first } as const
+  for (const time of [100, 200]) registry.store.apply(++registry.index, { ...command, flags: time }, time)
+  expect(keyIn(registry)).toMatchObject({ flags: 200, lockedAt: 100 })
+})
+
+test('servers that differ in a session or in a lock delay have different hashes', () => {
+  const histories: ((registry: Registry) => unknown)[] = [
+    () => {},
+    (registry) => registry.createSession(),
+    (registry) => registry.endSession(first),
+    (registry) => registry.endSession(second),
+    (registry) => (registry.index++, registry.endSession(second)),
+    (registry) => registry.endLockDelays(),
+  ]
+  const hashes = histories.map((happen) => {
+    const registry = withSessions(first, second, aSession().id)
+    registry.lock('a')
+    registry.endSession()
+    happen(registry)
+    return registry.store.hash()
+  })
+  expect(new Set(hashes).size).toBe(histories.length)
+})

@@ -3,6 +3,7 @@ import { SessionKeeper } from '../../../src/server/leader/session-keeper.ts'
 import { decodeCommand } from '../../../src/state/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { aCheck, aSession, Registry } from '../../state/builders.ts'
+import { settle } from '../../support/settle.ts'
 import { repeatOn } from '../../support/task-loop.ts'
 
 const [first, second] = ['1', '2'].map((digit) => digit.repeat(36)) as [string, string]
@@ -146,4 +147,41 @@ test('a restore restarts the TTLs, since sessions were renewed where the snapsho
   expect(ids()).toEqual([first])
   await pass(2_500)
   expect(ids()).toEqual([])
+})
+
+test('a server that has never led renews nothing', () => {
+  expect(() => keeper.renew(first)).toThrow(expect.objectContaining({ code: 'raft.not-leader' }))
+})
+
+test('a session whose end has been proposed cannot be renewed, unless a restore brings it back', async () => {
+  registry.createSession({ id: first, ttl: '1s' })
+  repeatOn(registry.store, clock)(keeper.task())
+  await settle()
+  isConnected = false
+  await pass(2_000)
+  expect([ids(), keeper.renew(first)]).toEqual([[first], undefined])
+  registry.restore()
+  expect(keeper.renew(first)).toMatchObject({ id: first })
+})
+
+test.each([
+  { ttlMs: 100, lockDelayMs: 400 },
+  { ttlMs: 200, lockDelayMs: 200 },
+  { ttlMs: 100, lockDelayMs: 200 },
+])('sessions and lock delays end on time, also between two polls: %j', async ({ ttlMs, lockDelayMs }) => {
+  registry.createSession({ lockDelayMs })
+  registry.lock('a')
+  registry.endSession()
+  registry.createSession({ id: first, ttl: `${ttlMs}ms` })
+  registry.createSession({ id: second })
+  repeatOn(registry.store, clock)(keeper.task())
+  for (let passedMs = 0; passedMs <= 400; passedMs += 100) {
+    for (let round = 0; round < 3; round++) {
+      await settle()
+      clock.advance(0)
+    }
+    expect(ids().includes(first)).toBe(passedMs < 2 * ttlMs)
+    expect(registry.lock('a', 'x', { session: second })).toEqual({ done: passedMs >= lockDelayMs })
+    clock.advance(100)
+  }
 })

@@ -208,3 +208,44 @@ test('a single transaction can set, compare and delete nodes, services, checks, 
       .value.map(({ id }) => id),
   ).toEqual(['serfHealth'])
 })
+
+describe('with locks', () => {
+  const { id: session } = aSession()
+
+  /** The session holds `held`, and `delayed` has lost its holder. */
+  function withLocks(nodeChecks = ['alive']): Registry {
+    const registry = new Registry()
+    registry.register({ checks: [aCheck()] })
+    for (const key of ['delayed', 'held']) {
+      registry.endSession()
+      registry.createSession({ nodeChecks })
+      registry.lock(key)
+    }
+    return registry
+  }
+
+  test('the holder passes the check of its session, and unlocks', () => {
+    const registry = withLocks()
+    write(registry, onKey('check-session', 'held', { session }), onKey('unlock', 'held', { session }))
+    expect(registry.store.kv('held').run().value).toMatchObject({ lockIndex: 1, session: undefined })
+  })
+
+  test.each([
+    ['due to lock delay', [onKey('lock', 'delayed', { session })], []],
+    ['missing session', [onKey('unlock', 'held')], []],
+    ['invalid session', [onNode('delete', 'host-1'), onKey('lock', 'new', { session })], []],
+    [
+      'failed session check',
+      [onCheck('delete', 'host-1'), onKey('check-session', 'held', { session })],
+      ['alive'],
+    ],
+  ])('a failure with "%s" changes nothing', (reason, operations, nodeChecks) => {
+    const registry = withLocks(nodeChecks)
+    const before = registry.store.hash()
+    expect(write(registry, onKey('set', 'a'), ...operations)).toMatchObject({
+      outcome: { errors: [{ reason: expect.stringContaining(reason) }] },
+    })
+    expect(registry.store.hash()).toBe(before)
+    expect(registry.store.nodeSessions('host-1').run().value).toHaveLength(1)
+  })
+})
