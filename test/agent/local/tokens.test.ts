@@ -1,13 +1,14 @@
 /** With which tokens an agent keeps the catalog up to date. */
 import { readFileSync, readdirSync, statSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { withToken } from '../../../src/api/with-token.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { type ApiRequest, replyOf } from '../../../src/ports/request.ts'
 import { tokens } from '../../support/access-control.ts'
 import { ask, registryWorld } from '../../support/api-world.ts'
+import { eventually } from '../../support/eventually.ts'
 import { memoryFolder } from '../../support/memory-folder.ts'
 import { aCheck, aDefinition, aService, aWorld, nothingDefined, ttl, type World } from './builders.ts'
 
@@ -246,9 +247,9 @@ test('an alias reads with the former default token for as long as that exists', 
     const Check = { CheckID: 'disk', Name: 'disk', Status }
     const body = JSON.stringify({ Node: 'db-1', Address: '10.0.0.2', Check })
     await ask(registry.api, 'PUT /v1/catalog/register', { body, headers: { 'x-consul-token': 'rotated' } })
-    await vi.waitFor(() => {
+    await eventually(`the alias is ${Status}`, () => {
       clock.advance(5_000)
-      expect(agent.checks().get('db')?.status).toBe(Status)
+      return agent.checks().get('db')?.status === Status
     })
   }
   await agent.registerCheck(aDefinition({ kind: 'alias', node: 'db-1', service: '' }, { name: 'db' }), 'wide')

@@ -3,6 +3,8 @@ import {
   type CatalogChange,
   type NodeContents,
   compare,
+  same,
+  withoutServices,
 } from '../../../../../src/agent/local/sync/core/compare.ts'
 import type { CheckData, NodeData, ServiceData } from '../../../../../src/state/records.ts'
 import { aCheck, aService } from '../../builders.ts'
@@ -140,4 +142,22 @@ describe('comparing local services with the catalog', () => {
       { kind: 'register', service: undefined, checks: [louder] },
     ])
   })
+})
+
+test('a field that only one side has is a difference, unless it is empty', () => {
+  expect([same({}, { a: 'b' }), same({ a: 'b' }, {}), same({}, { a: [] })]).toEqual([false, false, true])
+})
+
+test('a difference stays until the catalog has the change', () => {
+  const [local, known] = [contents([{ ...web, port: 1 }]), contents([web])]
+  expect([compare(local, known, false).length, compare(local, known, false).length]).toEqual([1, 1])
+})
+
+test('of a service that is held back, only results are sent, and only if the catalog has it', () => {
+  const registration: CatalogChange = { kind: 'register', service: web, checks: [alive] }
+  const results = { ...registration, service: undefined }
+  const sent = (change: CatalogChange, ...known: ServiceData[]) =>
+    withoutServices([change], new Set(['web']), contents(known))
+  expect([sent(registration, web), sent(results, web)]).toEqual([[results], [results]])
+  expect([sent(registration), sent({ ...registration, checks: [] }, web)]).toEqual([[], []])
 })

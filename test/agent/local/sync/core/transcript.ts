@@ -23,13 +23,15 @@ export function replay(script: string): string {
 function replayGroup(world: World, group: string): string {
   const [commands = ''] = group.split('\n----')
   const lines = commands.split('\n').filter((line) => !line.startsWith('#'))
-  for (const line of lines) {
-    const [name = '', ...words] = line.split(' ')
-    const command = commandsByName[name]
-    if (!command) throw new Error(`unknown transcript command "${name}"`)
-    command(world, words)
-  }
+  for (const line of lines) execute(world, line)
   return lines.length === 0 ? commands : [commands, '----', ...world.lines.splice(0)].join('\n')
+}
+
+export function execute(world: World, line: string): void {
+  const [name = '', ...words] = line.split(' ')
+  const command = commandsByName[name]
+  if (!command) throw new Error(`unknown transcript command "${name}"`)
+  command(world, words)
 }
 
 const option = (words: readonly string[], name: string): string | undefined =>

@@ -9,7 +9,7 @@ import type {
   SyncEvent,
 } from '../../../../../src/agent/local/sync/core/types.ts'
 import { aNode } from '../../../../state/builders.ts'
-import type { Inventory, InventoryReceipt } from '../../../../../src/ports/agent-sync.ts'
+import type { Inventory, InventoryReceipt, NodeStanding } from '../../../../../src/ports/agent-sync.ts'
 
 type Request = Extract<SyncEffect, { kind: 'ticket' | 'read' | 'prepare' | 'write' | 'inventory' }>
 
@@ -18,6 +18,7 @@ const empty = (): KnownContents => ({ node: undefined, services: new Map(), chec
 /** A state machine with an agent, a disk and a catalog around it. Delays are at the middle of their range. */
 export class World {
   readonly lines: string[] = []
+  readonly effects: SyncEffect[] = []
   readonly local: KnownContents = { ...empty(), node: aNode() }
   readonly tokens = new Map<string, string>()
   readonly refusals: { readonly code: Refusal['code']; readonly words: readonly string[] }[] = []
@@ -26,6 +27,7 @@ export class World {
   readonly heldBack = new Set<string>()
   /** Only the latest is valid. */
   ticket = 0
+  standing: NodeStanding = 'serving'
   backup = this.catalog
   agents = 3
   /** The prefix of the service IDs that the agent may not read. */
@@ -39,6 +41,10 @@ export class World {
 
   constructor() {
     this.restart()
+  }
+
+  get machine(): SyncMachine {
+    return this.#machine
   }
 
   /** Like a crash: the old machine gets no event. */
@@ -114,6 +120,7 @@ export class World {
   }
 
   #perform(effect: SyncEffect): void {
+    this.effects.push(effect)
     switch (effect.kind) {
       case 'prepare':
         return void this.#inFlight.push(effect)
@@ -170,7 +177,7 @@ export class World {
       return this.step({ kind: 'inventory-done', result: refusal ?? this.#takeInventory(request.inventory) })
     this.step({
       kind: 'ticket-done',
-      result: refusal ?? { ticket: String(++this.ticket), standing: 'serving' },
+      result: refusal ?? { ticket: String(++this.ticket), standing: this.standing },
     })
   }
 
