@@ -19,10 +19,10 @@ const web = (...tags: string[]): CatalogChange => ({
 })
 
 /** An agent that has a ticket, and has registered its node and `web`. */
-async function synced() {
+async function synced(level: number = newestLevel) {
   const world = aclWorld()
   const { registry, clock } = world
-  registry.apply({ type: 'raise-format-level', level: newestLevel })
+  registry.apply({ type: 'raise-format-level', level })
   registry.write = async (command, author, options?: WriteOptions) => {
     options?.fence?.()
     return registry.apply(command, author)
@@ -73,8 +73,22 @@ test('no request with an earlier ticket has an effect', async () => {
   expect(stored()).toMatchObject({ tags: ['first'], isOwned: true })
 })
 
-test('a write keeps the tags in the catalog only if it asks for that', async () => {
-  const { write, stored } = await synced()
+test.each([
+  { level: 5, owned: [undefined, undefined] },
+  { level: 6, owned: [true, undefined] },
+])('only a write with a ticket marks its entry, from format level 6: $level', async ({ level, owned }) => {
+  const { world, agent } = await synced(level)
+  await agent.write(
+    { change: { kind: 'register', service: aService('db'), checks: [] }, token: '' },
+    undefined,
+  )
+  expect(['web', 'db'].map((id) => world.registry.state.catalog.service(node.name, id)?.isOwned)).toEqual(
+    owned,
+  )
+})
+
+test.each([5, 6])('at level %i, a write keeps the stored tags only if it asks for that', async (level) => {
+  const { write, stored } = await synced(level)
   await write(web('second'))
   await write(web('third'), true)
   expect(stored()?.tags).toEqual(['second'])

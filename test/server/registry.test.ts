@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { ServerRegistry } from '../../src/server/registry.ts'
 import { failure } from '../../src/base/failure.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
-import { aCheck, Registry } from '../state/builders.ts'
+import { aCheck, aNode, Registry } from '../state/builders.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { newStore } from '../support/new-store.ts'
 import { repeatOn } from '../support/task-loop.ts'
@@ -107,4 +107,21 @@ test.each([
   })
   await expect(write).rejects.toMatchObject({ code: 'sync.ticket-void' })
   expect(admitted).toBe(admissions)
+})
+
+test('an unchanged registration needs no log entry, but a majority', async () => {
+  const log = new Registry()
+  const command = {
+    type: 'register',
+    node: aNode(),
+    skipNodeUpdate: false,
+    service: undefined,
+    checks: [],
+  } as const
+  log.write(command)
+  const status = () => ({ role: 'leader', applied: 2, lastIndex: 2 })
+  const writeWith = (readBarrier: () => Promise<void>) =>
+    registryOn({ status, readBarrier }, log.store).write(command)
+  expect(await writeWith(async () => {})).toEqual({ index: 2, result: { done: true } })
+  await expect(writeWith(() => Promise.reject(deposed))).rejects.toBe(deposed)
 })

@@ -221,9 +221,19 @@ test('a session without checks ends with its node', () => {
   expect(idsIn(registry)).toEqual([])
 })
 
+test('a session that ends leaves alone a key that it has released and another holds', () => {
+  const registry = withSessions(first, second)
+  registry.lock('a', 'x', { session: first })
+  registry.unlock('a', 'x', { session: first })
+  registry.lock('a', 'x', { session: second })
+  registry.endSession(first)
+  expect(keyIn(registry)).toMatchObject({ session: second, lockIndex: 2 })
+})
+
 test('a session is created once, and ends once', () => {
   const registry = withSessions(first)
   expect(registry.createSession({ id: first })).toHaveProperty('refused')
+  registry.createSession({ id: second, nodeChecks: [] })
   registry.endSession(first)
   const { index } = registry
   registry.register({ checks: [aCheck({ id: 'serfHealth', status: 'critical' })] })

@@ -154,12 +154,14 @@ const outcomes = {
   doubt: replyOf(lost),
   leaderless: replyOf(failure('raft.no-leader')),
   refused,
+  unstampable: replyOf(failure('raft.stamp-refused')),
 }
 
 test.each([
   ['plain', 'denied', 'plain'],
   ['denied', 'plain', 'denied'],
   ['plain', 'refused', 'plain'],
+  ['plain', 'unstampable', 'plain'],
   ['plain', 'leaderless', 'plain'],
   ['leaderless', 'denied', 'denied'],
   ['refused', 'denied', 'denied'],

@@ -282,3 +282,24 @@ test('a service that loses its named ports is warned of again when it returns', 
   const world = synced('refuse unsupported ports; register db ports; wait 0; deregister db; wait 0')
   expect(play(world, 'register db ports; wait 0').at(-1)).toContain('only has the default port')
 })
+
+test('a check that is removed and registered again is sent again', () => {
+  expect(play(synced('deregister-check alive; wait 0'), 'register web check=alive; wait 0')).toEqual([
+    'write alive=passing',
+  ])
+})
+
+test('during an outage, the hint of a new leader lets one change try early, beginning with a read', () => {
+  const world = synced('agents 5000; refuse no-leader; wait 93')
+  world.step({ kind: 'sync-soon', isPrecaution: true })
+  expect(play(world, 'register db; wait 2')).toEqual(['read', 'no-leader'])
+  expect(play(world, 'register job; wait 2')).toEqual([])
+})
+
+test('the log does not blame others for output that has waited', () => {
+  const world = synced()
+  for (const output of ['first', 'second']) {
+    world.local.checks.set('alive', aCheck('alive', { serviceId: 'web', output }))
+    expect(play(world, 'wait 300').filter((line) => line !== 'read')).toEqual(['write alive=passing'])
+  }
+})
