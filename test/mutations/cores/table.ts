@@ -1,0 +1,56 @@
+import { globSync, readFileSync } from 'node:fs'
+import { instrument, type Instrumented } from './instrument.ts'
+
+export interface Core {
+  /** Patterns below `src/`, without `.ts`. After a space, the only functions to mutate. */
+  readonly sources: readonly string[]
+  /** Patterns below `test/`, without `.test.ts`. All belong to the suite `unit`. */
+  readonly tests: readonly string[]
+}
+
+export const cores: Readonly<Record<string, Core>> = {
+  receipts: {
+    sources: ['server/receipts/*', 'agent/link/attempts'],
+    tests: ['server/receipts/*', 'agent/link/attempts', 'server/handler'],
+  },
+  tickets: {
+    sources: ['server/leader/{sync-tickets,inventory}', 'api/v1/agent-sync'],
+    tests: ['server/leader/{sync-tickets,inventory,returning-nodes}', 'api/agent-sync'],
+  },
+  sync: {
+    sources: ['agent/local/sync/core/*'],
+    tests: ['agent/local/sync/**/*', 'agent/local/{confirmation,local-services,own-tags,restart,tokens}'],
+  },
+  sessions: {
+    sources: [
+      'state/tables/{session-table,lock-delays}',
+      'state/tables/kv-table lock unlock endLocks',
+      'state/commands/key-operations lock unlock checkSession',
+      'state/catalog/refusals sessionFault',
+      'server/leader/{session-keeper,deadlines,awake-time}',
+      'server/registry renewSession readBarrier',
+      'api/v1/session',
+    ],
+    tests: [
+      'state/{sessions,commands/transaction}',
+      'server/{registry,leader/session-keeper}',
+      'api/{session,txn,access/enforcement}',
+    ],
+  },
+  acl: {
+    sources: ['access/{rule,rule-set,rule-table,authorizers,token-policies,read-policy}'],
+    tests: ['access/*', 'features/acl/tokens/*'],
+  },
+}
+
+/** By path, relative to the project's root. */
+export function instrumentAll({ sources }: Core): ReadonlyMap<string, Instrumented> {
+  const files = sources.flatMap((source) => {
+    const [pattern, ...names] = source.split(' ')
+    const functions = names.length > 0 ? names : undefined
+    return globSync(`src/${pattern}.ts`)
+      .toSorted()
+      .map((file) => [file, instrument(file, readFileSync(file, 'utf8'), functions)] as const)
+  })
+  return new Map(files)
+}
