@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
+import { TransientList } from '../../base/transient-map.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import type { LeaderProbes } from './leader-probes.ts'
 import type { Cancellation } from '../../base/cancellation.ts'
@@ -23,7 +24,7 @@ interface MonitorParts {
 interface Load {
   readonly server: ServerMember
   /** Those that expect a reply at once, with the time at which they were sent. Oldest first. */
-  readonly waiting: Map<() => void, number>
+  readonly waiting: TransientList<{ readonly leave: () => void; readonly sentAtMs: number }>
   /** Blocking queries and streams. They follow a move but cause none, or one pause of a server would start thousands of handshakes. */
   readonly following: Set<() => void>
   /** A timer or the probes are running. */
@@ -48,9 +49,9 @@ export class ServerMonitor {
   /** Calls `leave` when the agent moves away from this server. The returned function ends this. */
   waitAt(server: ServerMember, leave: () => void): () => void {
     const load = this.#loadOf(server)
-    load.waiting.set(leave, this.#parts.clock.nowMs())
+    const remove = load.waiting.add({ leave, sentAtMs: this.#parts.clock.nowMs() })
     if (!load.isWatched) this.#schedule(load)
-    return () => void load.waiting.delete(leave)
+    return remove
   }
 
   /** Like `waitAt`, for a request that may take any time. */
@@ -86,7 +87,7 @@ export class ServerMonitor {
   #loadOf(server: ServerMember): Load {
     const known = this.#loads.get(server.address)
     if (known) return known
-    const load: Load = { server, waiting: new Map(), following: new Set(), isWatched: false }
+    const load: Load = { server, waiting: new TransientList(), following: new Set(), isWatched: false }
     this.#loads.set(server.address, load)
     return load
   }
@@ -100,8 +101,8 @@ export class ServerMonitor {
   }
 
   #dueInMs({ waiting }: Load): number {
-    const [oldestAtMs = Infinity] = waiting.values()
-    return Math.max(0, oldestAtMs + this.#patienceMs - this.#parts.clock.nowMs())
+    const [oldest] = waiting
+    return oldest ? Math.max(0, oldest.sentAtMs + this.#patienceMs - this.#parts.clock.nowMs()) : Infinity
   }
 
   async #examine(load: Load): Promise<void> {
@@ -150,7 +151,7 @@ export class ServerMonitor {
     const { clock, random, onMove } = this.#parts
     this.#loads.delete(server.address)
     onMove(server, to)
-    for (const leave of waiting.keys()) leave()
+    for (const { leave } of waiting) leave()
     for (const leave of following)
       clock.after(random.below(followJitterMs), () => following.has(leave) && leave())
   }

@@ -45,7 +45,7 @@ export class Attempts {
   #isLost = false
   /** The best reply to a stamped attempt so far. */
   #answer: ApiReply | undefined
-  #onSettled: (() => void) | undefined
+  #onSettled: ((answer: ApiReply | undefined) => void) | undefined
 
   /** A write that has no stamp yet gets one if there is a `commit`. */
   constructor(request: ClassifiedRequest, commit: Commit | undefined) {
@@ -109,7 +109,9 @@ export class Attempts {
         if (!reply.stream) forget()
         if (stamp) this.#settle(cancellation, stamp, reply)
       }
-      if (stamp) this.#onSettled = () => resolve(this.#answer)
+      // V8 allocates a function literal that is assigned to a property in the old generation. There it would
+      // keep the whole request alive until the next full collection.
+      if (stamp) this.#onSettled = resolve
       ask({ ...this.#request, cancellation, stamp }).then(
         (reply) => {
           resolve(reply)
@@ -133,11 +135,11 @@ export class Attempts {
     } else if (isInDoubt(reply)) this.#isLost = true
     // Only a first attempt can succeed without a receipt, as in the primary datacenter, so its reply has priority.
     else if (!hadNoEffect(reply) && !isStampRefused(reply) && !(isRetry && this.#answer)) this.#answer = reply
-    if (this.#open.length === 0) this.#onSettled?.()
+    if (this.#open.length === 0) this.#onSettled?.(this.#answer)
   }
 
   /** The link ends every attempt sooner or later. */
   async #settled(): Promise<void> {
-    if (this.#open.length > 0) await new Promise<void>((resolve) => (this.#onSettled = resolve))
+    if (this.#open.length > 0) await new Promise((resolve) => (this.#onSettled = resolve))
   }
 }

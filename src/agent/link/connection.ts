@@ -1,5 +1,6 @@
 import { Body } from '../../base/body.ts'
 import { failure } from '../../base/failure.ts'
+import { TransientMap } from '../../base/transient-map.ts'
 import type { Frame__Output } from '../../gen/proconsul/agent/v1/Frame.ts'
 import type { Frames, Frames__Output } from '../../gen/proconsul/agent/v1/Frames.ts'
 import type { ReplyHead__Output } from '../../gen/proconsul/agent/v1/ReplyHead.ts'
@@ -49,7 +50,7 @@ export class LinkConnection {
   readonly #stream: OutgoingStream<Frames, Frames__Output>
   readonly #outbox: Outbox
   readonly #bodies: StreamedBodies
-  readonly #waiting = new Map<number, Waiting>()
+  readonly #waiting = new TransientMap<number, Waiting>()
   #lastId = 0
   #opened = false
   #wasUsed = false

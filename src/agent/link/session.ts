@@ -5,6 +5,7 @@ import { failure } from '../../base/failure.ts'
 import { holdRequest, memoryOf } from '../../base/system/held-requests.ts'
 import type { MemoryPool } from '../../base/system/memory.ts'
 import { holdAnswer } from '../../base/system/unread-answers.ts'
+import { TransientList, TransientMap } from '../../base/transient-map.ts'
 import type { Frame__Output } from '../../gen/proconsul/agent/v1/Frame.ts'
 import type { Frames, Frames__Output } from '../../gen/proconsul/agent/v1/Frames.ts'
 import type { ReplyHead } from '../../gen/proconsul/agent/v1/ReplyHead.ts'
@@ -54,8 +55,8 @@ export class LinkSession {
   readonly #arriving: MemoryPool
   readonly #outbox: Outbox
   readonly #bodies: StreamedBodies
-  readonly #requests = new Map<number, Incoming>()
-  readonly #writes = new Set<Promise<void>>()
+  readonly #requests = new TransientMap<number, Incoming>()
+  readonly #writes = new TransientList<Promise<void>>()
   #draining = false
 
   constructor(stream: IncomingStream, handler: ApiHandler, { limits, arriving, commit }: SessionParts) {
@@ -137,9 +138,7 @@ export class LinkSession {
     const answered = this.#handler({ ...request, peer: this.#peer, ...stream }).then((reply) =>
       this.#reply(id, request.caller ? this.#relayed(incoming, reply) : reply),
     )
-    if (isRead(head)) return
-    this.#writes.add(answered)
-    void answered.then(() => this.#writes.delete(answered))
+    if (!isRead(head)) void answered.then(this.#writes.add(answered))
   }
 
   /** A streamed response stays in memory for as long as the HTTP client of the other agent takes to read it. */

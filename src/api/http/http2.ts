@@ -3,6 +3,7 @@ import { constants, performServerHandshake } from 'node:http2'
 import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
 import { Cancellation } from '../../base/cancellation.ts'
+import { TransientList } from '../../base/transient-map.ts'
 import { failure } from '../../base/failure.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
 import { MiB } from '../../base/syntax/bytes.ts'
@@ -50,7 +51,7 @@ const options = {
 
 interface Connection {
   readonly caller: Caller
-  readonly exchanges: Set<Http2Exchange>
+  readonly exchanges: TransientList<Http2Exchange>
   readonly counts: Record<'watches' | 'short' | 'rejected', number>
   readonly settings: Http2Settings
   readonly waiting: ClientConnections
@@ -75,7 +76,7 @@ export class Http2Connections {
     const settings = this.#settings
     const caller = { remoteAddress: socket.remoteAddress, remotePort: socket.remotePort }
     const refusal = refused && textReply(parseInt(refused.status, 10), refused.text)
-    const exchanges = new Set<Http2Exchange>()
+    const exchanges = new TransientList<Http2Exchange>()
     const counts = { watches: 0, short: 0, rejected: 0 }
     const connection = { caller, exchanges, counts, settings, refusal, waiting: this.#waiting }
     socket.allowHalfOpen = false
@@ -96,9 +97,9 @@ export class Http2Connections {
     session.on('stream', (stream, headers) => {
       const exchange = new Http2Exchange(stream, headers, connection)
       if (exchanges.size === 0 && !refusal) clearTimeout(idle)
-      exchanges.add(exchange)
+      const remove = exchanges.add(exchange)
       stream.on('close', () => {
-        exchanges.delete(exchange)
+        remove()
         if (exchange.isPending) exchange.cancellation.cancel()
         if (exchanges.size === 0 && !refusal && !session.destroyed)
           idle = setTimeout(close, settings.idleMs).unref()

@@ -1,4 +1,5 @@
 import { failure } from '../../base/failure.ts'
+import { TransientMap } from '../../base/transient-map.ts'
 import type { Entry, LogIndex, ProposeOutcome, Term } from '../core/types.ts'
 
 /**
@@ -21,7 +22,7 @@ interface Waiting {
 
 /** Proposals of this server that are in its log and whose outcome is not known yet. */
 export class Proposals {
-  readonly #waiting = new Map<LogIndex, Waiting>()
+  readonly #waiting = new TransientMap<LogIndex, Waiting>()
   readonly #outcomeMsMax: number
   #appliedTerm: Term = 0
   /** The newest term in which this server lost its leadership, and when to give up on proposals from it. */

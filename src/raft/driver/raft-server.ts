@@ -1,5 +1,6 @@
 import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
+import { TransientList } from '../../base/transient-map.ts'
 import { encodeConfiguration, isOnlyVoter } from '../core/membership.ts'
 import {
   EntryType,
@@ -85,7 +86,7 @@ class Driver implements RaftServer {
   readonly #scrubber: Scrubber
   readonly #aside: SetAside
   readonly #ticker: Ticker
-  readonly #listeners = new Set<(status: RaftStatus) => void>()
+  readonly #listeners = new TransientList<(status: RaftStatus) => void>()
   #status: CoreStatus
   #addresses: ReadonlyMap<ServerId, string>
   #scheduled = false
@@ -224,8 +225,7 @@ class Driver implements RaftServer {
   }
 
   onStatus(listener: (status: RaftStatus) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+    return this.#listeners.add(listener)
   }
 
   hasState(): boolean {

@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto'
 import { failure, isFailure } from '../../base/failure.ts'
 import { gates } from '../../base/format-level.ts'
+import { TransientMap } from '../../base/transient-map.ts'
 import { isInDoubt, replyOf, type ApiReply } from '../../ports/request.ts'
 import { retryPolicyOf, type ClassifiedHandler, type ClassifiedRequest } from '../../ports/route.ts'
 import type { Commit, Stamp, StampGuard } from '../../ports/stamp.ts'
@@ -35,7 +36,7 @@ export class AtMostOnce {
   /** In this term, this server leads and has applied the entries of all earlier leaders. */
   #term = 0
   /** The stamped entries of that term that are not applied yet, by key. */
-  #pending = new Map<string, Promise<unknown>>()
+  #pending = new TransientMap<string, Promise<unknown>>()
 
   constructor(next: ClassifiedHandler, parts: StampParts & { readonly receipts: Receipts }, holdMs: number) {
     this.#parts = parts
@@ -87,7 +88,7 @@ export class AtMostOnce {
       return false
     }
     if (raft.status().term !== term) return false
-    if (this.#term !== term) this.#pending = new Map()
+    if (this.#term !== term) this.#pending = new TransientMap()
     this.#term = term
     return true
   }
@@ -104,7 +105,7 @@ export class AtMostOnce {
     if (position < this.#receipts.floor || position > lastIndex || this.#isKnown(key))
       throw failure('raft.stamp-refused')
     const [pending, proposal] = [this.#pending, append(key)]
-    const forget = (): void => void pending.delete(key)
+    const forget = (): void => pending.delete(key)
     pending.set(key, proposal)
     proposal.then(forget, (error: unknown) => {
       // Raft has stopped waiting for the entry, which can still be committed.
