@@ -1,6 +1,8 @@
 /** Notifies running work that its result is no longer needed. Cheaper than an AbortSignal on hot paths. */
 export class Cancellation {
   #cancelled = false
+  /** Most requests never have a second listener, and so need no set. */
+  #first: (() => void) | undefined
   #listeners: Set<() => void> | undefined
 
   get cancelled(): boolean {
@@ -16,6 +18,12 @@ export class Cancellation {
       run()
       return () => {}
     }
+    if (this.#first === run || (!this.#first && !this.#listeners)) {
+      this.#first = run
+      return () => {
+        if (this.#first === run) this.#first = undefined
+      }
+    }
     const listeners = (this.#listeners ??= new Set())
     listeners.add(run)
     return () => listeners.delete(run)
@@ -24,8 +32,9 @@ export class Cancellation {
   cancel(): void {
     if (this.#cancelled) return
     this.#cancelled = true
-    const listeners = this.#listeners
-    this.#listeners = undefined
+    const [first, listeners] = [this.#first, this.#listeners]
+    this.#first = this.#listeners = undefined
+    first?.()
     if (listeners) for (const run of listeners) run()
   }
 }

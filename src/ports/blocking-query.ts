@@ -1,7 +1,12 @@
 import { parseDurationMs } from '../base/duration.ts'
 import type { ApiRequest } from './request.ts'
+import type { ClassifiedRequest } from './route.ts'
 
 export const isBlocking = ({ query }: ApiRequest): boolean => /(^|&)index=(?!0?(&|$))/.test(query)
+
+/** Blocking queries and files have no time limit. */
+export const isLongRunning = (request: ClassifiedRequest): boolean =>
+  request.route.isFile || isBlocking(request)
 
 /** Undefined if the default applies. */
 export const waitMsOf = ({ query }: ApiRequest): number | undefined =>

@@ -32,7 +32,7 @@ export interface ApiRequest {
    * The socket of the HTTP client, without an address if another agent relays the request. Its reply may be a stream.
    * Undefined if an agent reads the reply itself.
    */
-  readonly caller?: Caller
+  readonly caller?: Caller | undefined
   /** The agent reads this for a local application, in a watch or for xDS. It is not passed on to other agents. */
   readonly isForProgram?: true
   /** On a server: the agent that sent the request. It is not passed on to other agents. */
@@ -80,13 +80,13 @@ export interface ApiReply {
    */
   readonly stream?: AsyncIterable<Buffer>
   /** For writes: the log index of the change. The agent that forwarded the request waits for it. */
-  readonly appliedIndex?: number
+  readonly appliedIndex?: number | undefined
   /** Set by the leader for the server that forwarded the write: the leader's term. */
-  readonly appliedTerm?: number
+  readonly appliedTerm?: number | undefined
   /** The leader's ID, if the server that received the request forwarded it there. */
-  readonly leader?: string
+  readonly leader?: string | undefined
   /** The log has an entry with the request's stamp, so no other attempt can take effect. */
-  readonly hasReceipt?: boolean
+  readonly hasReceipt?: boolean | undefined
   /** How far the server at the other end of the link was when it replied. Undefined below format level 6. */
   readonly commit?: Commit | undefined
 }

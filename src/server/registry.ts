@@ -13,7 +13,7 @@ import {
   type SessionRecord,
   type StateStore,
 } from '../state/index.ts'
-import { withTimeout } from '../agent/client/with-timeout.ts'
+import { withTimeout } from './with-timeout.ts'
 import type { Network } from '../agent/network.ts'
 import type { Pools } from '../agent/membership/pools.ts'
 import type { NodeCondition } from '../ports/conditions.ts'

@@ -11,7 +11,6 @@ import { Attempts, ForwardingHealth, LinkLost, type AgentLink } from '../link/in
 import { LostServers } from '../membership/lost-servers.ts'
 import {
   type ApiReply,
-  type ApiRequest,
   canTryAnotherServer,
   isInDoubt,
   isLagging,
@@ -24,9 +23,8 @@ import { TokenBucket, type Rate } from '../token-bucket.ts'
 import type { ClusterChoice } from './cluster/choice.ts'
 import { LeaderProbes } from './leader-probes.ts'
 import { ServerMonitor } from './server-monitor.ts'
-import { isLongRunning, withTimeout } from './with-timeout.ts'
 import type { Commit } from '../../ports/stamp.ts'
-import { isBlocking, waitMsOf, withWait } from '../../ports/blocking-query.ts'
+import { isBlocking, isLongRunning, waitMsOf, withWait } from '../../ports/blocking-query.ts'
 
 interface ForwarderParts {
   readonly link: AgentLink
@@ -227,9 +225,21 @@ export class Forwarder {
   async #send(server: ServerMember, request: ClassifiedRequest): Promise<ApiReply> {
     const { clock, link } = this.#parts
     const sentAtMs = clock.nowMs()
-    const ask = (asked: ApiRequest): Promise<ApiReply> => link.request(server.address, asked)
-    const limitMs = this.#settings.answerMs
-    const reply = await withTimeout(ask, this.#addressed(request, server), { clock, limitMs })
+    const { answerMs } = this.#settings
+    let isLate = false
+    // The cancellation belongs to this attempt alone.
+    const giveUp = (): void => {
+      isLate = true
+      request.cancellation.cancel()
+    }
+    const stopTimer = isLongRunning(request) ? undefined : clock.after(answerMs, giveUp)
+    let reply: ApiReply
+    try {
+      reply = await link.request(server.address, this.#addressed(request, server))
+    } finally {
+      stopTimer?.()
+    }
+    if (isLate) return replyOf(failure('link.timeout', { seconds: answerMs / 1_000 }))
     if (request.cancellation.cancelled || this.#canTryAnotherServer(request, reply)) return reply
     // Errors may come from this agent.
     if (reply.status === 200 || reply.commit) {

@@ -214,14 +214,5 @@ export class LinkConnection {
 
 function replyFrom({ head, body }: Waiting, commit: Commit | undefined): ApiReply {
   const { status = 500, headers = {}, appliedIndex, appliedTerm, leader, hasReceipt } = head
-  return {
-    status,
-    headers,
-    body: body.join(),
-    commit,
-    ...(appliedIndex !== undefined && { appliedIndex }),
-    ...(appliedTerm !== undefined && { appliedTerm }),
-    ...(leader !== undefined && { leader }),
-    ...(hasReceipt && { hasReceipt }),
-  }
+  return { status, headers, body: body.join(), commit, appliedIndex, appliedTerm, leader, hasReceipt }
 }

@@ -3,12 +3,13 @@ import { loadPackageDefinition } from '@grpc/grpc-js'
 import { loadSync } from '@grpc/proto-loader'
 import protobuf from 'protobufjs'
 import type { ProtoGrpcType } from '../../gen/link.ts'
+import type { Frames } from '../../gen/proconsul/agent/v1/Frames.ts'
 import { hasMoreValues } from '../../rpc/incoming/values.ts'
 
 const contract = fileURLToPath(new URL('../../../proto/proconsul/agent/v1/link.proto', import.meta.url))
 const loaded = loadPackageDefinition(loadSync(contract, { longs: Number })) as unknown as ProtoGrpcType
 
-export const linkService = loaded.proconsul.agent.v1.Link.service
+const generic = loaded.proconsul.agent.v1.Link.service
 
 /** The maximum number of values in a message. Agents send at most 512 frames per message, each with a few headers. */
 const valuesMax = 65_536
@@ -18,13 +19,21 @@ let framesType: protobuf.Type | undefined
 const rootOf = (given: string | protobuf.INamespace): protobuf.Root =>
   typeof given === 'string' ? protobuf.loadSync(given) : protobuf.Root.fromJSON(given)
 
+const typeOfFrames = (): protobuf.Type => (framesType ??= rootOf(contract).lookupType('Frames'))
+
+/** The loader's function would first copy each frame, to convert values that have the right types already. */
+const serialize = (frames: Frames): Buffer => typeOfFrames().encode(frames).finish() as Buffer
+
+export const linkService: typeof generic = {
+  Exchange: { ...generic.Exchange, requestSerialize: serialize, responseSerialize: serialize },
+}
+
 /** The definition for the server side, which limits its input because unauthenticated peers can reach it. */
 export const guardedLinkService: typeof linkService = {
   Exchange: {
     ...linkService.Exchange,
     requestDeserialize(bytes) {
-      framesType ??= rootOf(contract).lookupType('Frames')
-      if (hasMoreValues(valuesMax, framesType, bytes)) throw new Error(`more than ${valuesMax} values`)
+      if (hasMoreValues(valuesMax, typeOfFrames(), bytes)) throw new Error(`more than ${valuesMax} values`)
       return linkService.Exchange.requestDeserialize(bytes)
     },
   },

@@ -131,13 +131,23 @@ export class LinkSession {
     if (this.#draining) return this.#decline(id)
     incoming.isComplete = true
     const { head, body, cancellation } = incoming
-    const { method = 'GET', path = '/', query = '', headers = {}, streamed } = head
+    const { method = 'GET', path = '/', query = '', streamed } = head
     const stamp = head.stamp && stampFrom(head.stamp)
-    const request = { method, path, query, body: body.join(), cancellation, stamp, ...readRelayMark(headers) }
-    const stream = streamed && { stream: this.#bodies.expect(id, () => {}) }
-    const answered = this.#handler({ ...request, peer: this.#peer, ...stream }).then((reply) =>
-      this.#reply(id, request.caller ? this.#relayed(incoming, reply) : reply),
-    )
+    const { headers, caller } = readRelayMark(head.headers ?? {})
+    const request = {
+      method,
+      path,
+      query,
+      headers,
+      body: body.join(),
+      cancellation,
+      stamp,
+      caller,
+      peer: this.#peer,
+    }
+    const answered = this.#handler(
+      streamed ? { ...request, stream: this.#bodies.expect(id, () => {}) } : request,
+    ).then((reply) => this.#reply(id, caller ? this.#relayed(incoming, reply) : reply))
     if (!isRead(head)) void answered.then(this.#writes.add(answered))
   }
 

@@ -72,7 +72,8 @@ export class AtMostOnce {
       },
     }
     const reply = await this.#next({ ...request, guard })
-    if (appliedIndex !== undefined) return { appliedIndex, ...reply, hasReceipt: true }
+    if (appliedIndex !== undefined)
+      return { ...reply, appliedIndex: reply.appliedIndex ?? appliedIndex, hasReceipt: true }
     // Another attempt may have overtaken this one while its handler waited.
     return this.#isKnown(key) && !isInDoubt(reply) ? this.#replay(request, key) : reply
   }

@@ -1,14 +1,9 @@
-import { Cancellation } from '../../base/cancellation.ts'
-import type { Clock } from '../../base/clock.ts'
-import { failure } from '../../base/failure.ts'
-import { type ApiHandler, type ApiReply, replyOf } from '../../ports/request.ts'
-import type { ClassifiedRequest } from '../../ports/route.ts'
-import { isBlocking } from '../../ports/blocking-query.ts'
-
-/** Blocking queries and files have no time limit. */
-export function isLongRunning(request: ClassifiedRequest): boolean {
-  return request.route.isFile || isBlocking(request)
-}
+import { Cancellation } from '../base/cancellation.ts'
+import type { Clock } from '../base/clock.ts'
+import { failure } from '../base/failure.ts'
+import { type ApiHandler, type ApiReply, replyOf } from '../ports/request.ts'
+import type { ClassifiedRequest } from '../ports/route.ts'
+import { isLongRunning } from '../ports/blocking-query.ts'
 
 /** Limits how long a server that is reachable but unresponsive can hold a request (`rpc_client_timeout`). */
 export async function withTimeout(
