@@ -1,0 +1,180 @@
+/** Takes one request of a client agent from server to server, until one answers it or its time is up. */
+import type { Clock } from '../../base/clock.ts'
+import { failure } from '../../base/failure.ts'
+import { isBlocking, isLongRunning, waitMsOf, withWait } from '../../ports/blocking-query.ts'
+import { canTryAnotherServer, isInDoubt, replyOf, wasWithLeader, type ApiReply } from '../../ports/request.ts'
+import { needsLeader, type ClassifiedRequest } from '../../ports/route.ts'
+import type { Commit } from '../../ports/stamp.ts'
+import { Attempts, LinkLost, type ForwardingHealth } from '../link/index.ts'
+import type { ServerMember } from '../membership/tags.ts'
+import type { LeaderProbes } from './leader-probes.ts'
+import type { ServerChoice, Tried } from './server-choice.ts'
+import { stalledMs, type ServerHealth } from './server-health.ts'
+import type { ServerMonitor } from './server-monitor.ts'
+
+export interface DeliveryParts {
+  readonly clock: Clock
+  readonly choice: ServerChoice
+  readonly serverHealth: ServerHealth
+  readonly probes: LeaderProbes
+  readonly monitor: ServerMonitor
+  readonly health: ForwardingHealth
+  /** Sends one attempt. Rejects with `LinkLost`. */
+  readonly send: (server: ServerMember, attempt: ClassifiedRequest) => Promise<ApiReply>
+  /** Whether a request is for this agent's datacenter. */
+  readonly isLocal: (request: ClassifiedRequest) => boolean
+  readonly holdMs: number
+  readonly defaultWaitMs: number
+}
+
+const searchAgainMs = 50
+const none: readonly never[] = []
+
+export class Delivery {
+  readonly #parts: DeliveryParts
+  readonly #request: ClassifiedRequest
+  readonly #isForOurLeader: boolean
+  readonly #attempts: Attempts
+  readonly #beganAtMs: number
+  /** Limits the search for a server. The time in which a working server had the request does not count. */
+  #deadlineMs: number
+  #tried: Tried = none
+  /** The servers that the request has left because the agent moved. */
+  #movedFrom: readonly ServerMember[] = none
+  /** A connection broke while its server had the request. */
+  #wasInterrupted = false
+
+  constructor(parts: DeliveryParts, request: ClassifiedRequest, commit: Commit | undefined) {
+    this.#parts = parts
+    this.#request = request
+    this.#isForOurLeader = needsLeader(request) && parts.isLocal(request)
+    // For another datacenter, the server that routes the write stamps it.
+    this.#attempts = new Attempts(request, this.#isForOurLeader ? commit : undefined)
+    this.#beganAtMs = parts.clock.nowMs()
+    this.#deadlineMs = this.#beganAtMs + (request.route.failsFast ? 0 : parts.holdMs)
+  }
+
+  async run(): Promise<ApiReply> {
+    const { clock, holdMs } = this.#parts
+    const { cancellation, route } = this.#request
+    for (;;) {
+      const server = this.#choose()
+      const reply = server ? await this.#attempt(server) : await this.#pause()
+      if (reply && !this.#isRefusal(reply)) return this.#attempts.conclude(reply)
+      if (clock.nowMs() < this.#deadlineMs && !cancellation.cancelled) continue
+      const last = reply && holdMs > 0 && !route.failsFast ? await this.#lastAttempt() : undefined
+      return this.#attempts.conclude(last ?? reply ?? replyOf(failure('agent.no-servers')))
+    }
+  }
+
+  /** A request that could not leave a cut-off server has used up its time there, while others may have a leader. */
+  async #lastAttempt(): Promise<ApiReply | undefined> {
+    if (this.#request.cancellation.cancelled) return undefined
+    const server = await this.#parts.probes.firstWithLeader(this.#parts.choice.untried(this.#tried))
+    return server && this.#attempt(server)
+  }
+
+  #choose(): ServerMember | undefined {
+    const { choice } = this.#parts
+    return (this.#isForOurLeader ? choice.leader(this.#tried) : undefined) ?? choice.usual(this.#tried)
+  }
+
+  /** All known servers were tried. Waits a moment, then starts again with the servers that gossip knows. */
+  async #pause(): Promise<undefined> {
+    this.#tried = none
+    await new Promise<void>((resolve) => this.#parts.clock.after(searchAgainMs, resolve))
+  }
+
+  /** The reply, or undefined if the server was lost or left, and the request can go to another. */
+  async #attempt(server: ServerMember): Promise<ApiReply | undefined> {
+    const { clock, send } = this.#parts
+    const askedAtMs = clock.nowMs()
+    try {
+      const reply = await this.#attempts.send(
+        (attempt) => send(server, this.#resumed(attempt)),
+        (leave) => this.#watch(server, () => this.#mayMove(server, askedAtMs) && leave()),
+      )
+      if (!reply) this.#afterMove(server, askedAtMs)
+      else if (this.#isRefusal(reply)) this.#afterRefusal(server, reply, askedAtMs)
+      else if (isInDoubt(reply)) this.#noteUnansweredWrite(server, askedAtMs)
+      return reply
+    } catch (error) {
+      return error instanceof LinkLost ? this.#afterLoss(server, error, askedAtMs) : replyOf(error)
+    }
+  }
+
+  /** Callers of a blocking query time out soon after its `wait`, so the wait must not start again. */
+  #resumed(request: ClassifiedRequest): ClassifiedRequest {
+    if (!(this.#movedFrom.length > 0 || this.#wasInterrupted) || !isBlocking(request)) return request
+    const waitMs = waitMsOf(request) ?? this.#parts.defaultWaitMs
+    return withWait(request, this.#beganAtMs + waitMs - this.#parts.clock.nowMs())
+  }
+
+  /** The server has no leader. Only that server may be cut off, unless it speaks for another datacenter. */
+  #isRefusal(reply: ApiReply): boolean {
+    return canTryAnotherServer(this.#request, reply) && this.#parts.isLocal(this.#request)
+  }
+
+  #watch(server: ServerMember, leave: () => void): () => void {
+    const { monitor } = this.#parts
+    return isLongRunning(this.#request) ? monitor.followAt(server, leave) : monitor.waitAt(server, leave)
+  }
+
+  #mayMove(server: ServerMember, askedAtMs: number): boolean {
+    if (this.#movedFrom.some(({ id }) => id === server.id)) return false
+    const hasChangedServer = this.#movedFrom.length > 0 || this.#wasInterrupted
+    if (!hasChangedServer || !isBlocking(this.#request)) return true
+    // If the network drops large packets, a large reply stalls whichever connection carries it. That server
+    // then looks silent, and the query would move on and stall the next one, forever. So a blocking query that
+    // has just moved waits until the keepalive has had time to break its connection.
+    return this.#elapsedMs(askedAtMs) >= stalledMs
+  }
+
+  #afterMove(server: ServerMember, askedAtMs: number): void {
+    this.#movedFrom = [...this.#movedFrom, server]
+    // The agent may have moved to a server that this request has tried before.
+    this.#tried = [server.id]
+    this.#deadlineMs += this.#elapsedMs(askedAtMs) + searchAgainMs
+  }
+
+  #afterRefusal(server: ServerMember, refusal: ApiReply, askedAtMs: number): void {
+    if (wasWithLeader(refusal)) this.#deadlineMs += this.#elapsedMs(askedAtMs)
+    this.#giveUpOn(server, 'server without a leader')
+  }
+
+  /** The reply for the caller, or undefined if the request can go to another server. */
+  #afterLoss(server: ServerMember, loss: LinkLost, askedAtMs: number): ApiReply | undefined {
+    this.#giveUpOn(server, 'server lost')
+    if (!loss.unsent) this.#noteUnansweredWrite(server, askedAtMs)
+    if (!this.#attempts.survives(loss)) return replyOf(loss)
+    if (this.#request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
+    if (!loss.unsent && this.#stallsEveryConnection(server, askedAtMs)) return replyOf(loss)
+    if (!loss.unsent) this.#wasInterrupted = true
+    if (loss.reached) this.#deadlineMs += this.#elapsedMs(askedAtMs)
+    return undefined
+  }
+
+  /**
+   * A second connection has broken soon after it got this request, so the request is the likely cause; see
+   * `#mayMove`. The first may have broken only after the request had moved away from it.
+   */
+  #stallsEveryConnection(server: ServerMember, askedAtMs: number): boolean {
+    const hasBroken = ({ address }: ServerMember): boolean =>
+      address !== server.address && this.#parts.serverHealth.hasBrokenLately(address)
+    return (this.#wasInterrupted || this.#movedFrom.some(hasBroken)) && this.#elapsedMs(askedAtMs) < stalledMs
+  }
+
+  #giveUpOn(server: ServerMember, why: string): void {
+    this.#tried = [...this.#tried, server.id]
+    this.#parts.choice.noteFailure(server, this.#tried, why)
+  }
+
+  #noteUnansweredWrite({ address }: ServerMember, askedAtMs: number): void {
+    if (this.#request.route.isWrite && this.#isForOurLeader)
+      this.#parts.health.noteFailure(address, askedAtMs)
+  }
+
+  #elapsedMs(sinceMs: number): number {
+    return this.#parts.clock.nowMs() - sinceMs
+  }
+}

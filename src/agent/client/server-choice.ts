@@ -1,0 +1,119 @@
+/**
+ * Which server a client agent asks. It keeps to its usual server, and chooses another when that one fails,
+ * and periodically, so that servers share the load. While it writes often, writes go directly to the leader.
+ */
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { Random } from '../../base/random.ts'
+import type { AgentLink } from '../link/index.ts'
+import type { ServerMember } from '../membership/tags.ts'
+import type { ClusterChoice } from './cluster/choice.ts'
+import type { ServerHealth } from './server-health.ts'
+
+interface ChoiceParts {
+  readonly link: Pick<AgentLink, 'isReady'>
+  readonly servers: Pick<ClusterChoice, 'alive' | 'byId'>
+  readonly serverHealth: ServerHealth
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Logger
+}
+
+/** The IDs of the servers that have failed one request. */
+export type Tried = readonly string[]
+
+/**
+ * How long to remember the leader after a write. This is shorter than the interval of agents' periodic
+ * reports, because a connection from every agent to the leader would cost more than it saves.
+ */
+const leaderMs = 10_000
+/** So many writes in a row are worth that connection. One sync has fewer, and thousands may run at once. */
+const frequentWritesMin = 32
+
+export class ServerChoice {
+  readonly #parts: ChoiceParts
+  readonly #rebalanceMs: number
+  #usual: ServerMember | undefined
+  #chooseAgainAtMs = 0
+  /** Only its loss is logged, not that of each server tried after it. */
+  #lastToReply: ServerMember | undefined
+  #leader: { readonly id: string; readonly untilMs: number; readonly writes: number } | undefined
+
+  constructor(parts: ChoiceParts, rebalanceMs: number) {
+    this.#parts = parts
+    this.#rebalanceMs = rebalanceMs
+  }
+
+  /** The usual server, which is replaced first if necessary. Undefined if all have been tried. */
+  usual(tried: Tried): ServerMember | undefined {
+    const { clock, random, serverHealth } = this.#parts
+    const untried = this.untried(tried)
+    const trusted = untried.filter(({ address }) => !serverHealth.isAvoided(address))
+    const candidates = trusted.length > 0 ? trusted : untried
+    const isUsable = candidates.some(
+      ({ id, address }) => id === this.#usual?.id && address === this.#usual.address,
+    )
+    if (isUsable && clock.nowMs() < this.#chooseAgainAtMs) return this.#usual
+    this.#usual = candidates[random.below(candidates.length)]
+    this.#chooseAgainAtMs = clock.nowMs() + this.#rebalanceMs * (1 + random.next() / 2)
+    return this.#usual
+  }
+
+  /** The leader, if writes are frequent and it is connected. Otherwise the usual server forwards them. */
+  leader(tried: Tried): ServerMember | undefined {
+    const { clock, servers, link, serverHealth } = this.#parts
+    const known = this.#leader
+    const writesOften = known && clock.nowMs() < known.untilMs && known.writes >= frequentWritesMin
+    if (!writesOften || tried.includes(known.id)) return undefined
+    const leader = servers.byId(known.id)
+    if (leader?.status !== 'alive' || serverHealth.isAvoided(leader.address)) return undefined
+    return link.isReady(leader.address) ? leader : undefined
+  }
+
+  untried(tried: Tried): readonly ServerMember[] {
+    const alive = this.#parts.servers.alive()
+    return tried.length === 0 ? alive : alive.filter(({ id }) => !tried.includes(id))
+  }
+
+  /**
+   * Best first. The usual server has a connection already. The others start at a point that differs between
+   * agents, to spread the load.
+   */
+  alternativesTo(suspect: ServerMember): readonly ServerMember[] {
+    const others = this.untried([suspect.id])
+    const start = Math.floor(this.#chooseAgainAtMs) % others.length
+    const rank = ({ id, address }: ServerMember): number =>
+      this.#parts.serverHealth.isAvoided(address) ? 2 : Number(id !== this.#usual?.id)
+    return [...others.slice(start), ...others.slice(0, start)].toSorted((a, b) => rank(a) - rank(b))
+  }
+
+  noteReply(server: ServerMember): void {
+    this.#lastToReply = server
+  }
+
+  noteWrite(leaderId: string): void {
+    const nowMs = this.#parts.clock.nowMs()
+    const earlier = this.#leader && nowMs < this.#leader.untilMs ? this.#leader.writes : 0
+    this.#leader = { id: leaderId, untilMs: nowMs + leaderMs, writes: earlier + 1 }
+  }
+
+  /** The server has failed a request. Later requests use another one too, if there is one. */
+  noteFailure(server: ServerMember, tried: Tried, why: string): void {
+    if (this.#leader?.id === server.id) this.#leader = undefined
+    if (this.#usual?.id === server.id) this.usual(tried)
+    if (this.#lastToReply !== server) return
+    this.#lastToReply = undefined
+    this.#parts.log.warn(`${why}, switching to another`, { server: server.node, address: server.address })
+  }
+
+  /** Probes have found a better server. */
+  move(from: ServerMember, to: ServerMember): void {
+    const { serverHealth, log } = this.#parts
+    serverHealth.avoid(from.address)
+    serverHealth.trust(to.address)
+    this.#usual = to
+    this.#lastToReply = undefined
+    const fields = { server: from.node, address: from.address, next: to.node }
+    log.warn('server is silent or without a leader, switching to another', fields)
+  }
+}

@@ -1,0 +1,55 @@
+/** What a client agent has learned about each server from its own connections, by address. */
+import type { Clock } from '../../base/clock.ts'
+
+/** How long to avoid a lost or lagging server. Gossip detects a failure faster than this. */
+const avoidMs = 15_000
+/** The keepalive closes a connection that is stalled from the start within this time. */
+export const stalledMs = 15_000
+/** Servers in containers get a new address at each start. Beyond this number, the oldest address is forgotten. */
+const serversMax = 64
+
+interface Health {
+  avoidedAtMs: number
+  brokenAtMs: number
+}
+
+export class ServerHealth {
+  readonly #clock: Clock
+  readonly #byAddress = new Map<string, Health>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** For a while, requests try other servers first, because connecting to a missing host takes long. */
+  avoid(address: string): void {
+    this.#entry(address).avoidedAtMs = this.#clock.nowMs()
+  }
+
+  trust(address: string): void {
+    this.#entry(address).avoidedAtMs = -Infinity
+  }
+
+  isAvoided(address: string): boolean {
+    return this.#clock.nowMs() < this.#entry(address).avoidedAtMs + avoidMs
+  }
+
+  noteBrokenConnection(address: string): void {
+    this.avoid(address)
+    this.#entry(address).brokenAtMs = this.#clock.nowMs()
+  }
+
+  hasBrokenLately(address: string): boolean {
+    return this.#clock.nowMs() < this.#entry(address).brokenAtMs + stalledMs
+  }
+
+  #entry(address: string): Health {
+    const known = this.#byAddress.get(address)
+    if (known) return known
+    const [oldest = ''] = this.#byAddress.keys()
+    if (this.#byAddress.size === serversMax) this.#byAddress.delete(oldest)
+    const health = { avoidedAtMs: -Infinity, brokenAtMs: -Infinity }
+    this.#byAddress.set(address, health)
+    return health
+  }
+}
