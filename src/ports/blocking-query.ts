@@ -16,3 +16,15 @@ export const waitMsOf = ({ query }: ApiRequest): number | undefined =>
 export function withWait<Request extends ApiRequest>(request: Request, waitMs: number): Request {
   return { ...request, query: `wait=${Math.max(1, Math.ceil(waitMs))}ms&${request.query}` }
 }
+
+/** For each further attempt. Callers of a blocking query time out soon after its `wait`, so that must not start again. */
+export function withRemainingWait<Request extends ApiRequest>(
+  request: Request,
+  elapsedMs: number,
+  defaultWaitMs: number,
+): Request {
+  return isBlocking(request) ? withWait(request, (waitMsOf(request) ?? defaultWaitMs) - elapsedMs) : request
+}
+
+/** If a server has held a blocking query for this long, what the query knew about other servers is outdated. */
+export const longHoldMs = 15_000

@@ -2,6 +2,7 @@
  * Sends a request for another datacenter to a server there, over the same kind of link that agents in one datacenter
  * use. The server handles it like a local request.
  */
+import type { Clock } from '../base/clock.ts'
 import { failure } from '../base/failure.ts'
 import type { DatacenterDirectory } from '../agent/membership/datacenter-directory.ts'
 import { Attempts, LinkLost, type AgentLink, type Suspicion } from '../agent/link/index.ts'
@@ -17,18 +18,28 @@ import type { Cluster } from '../agent/membership/duplicate-datacenters.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
 import type { Reachability } from './reachability.ts'
 import type { Commit } from '../ports/stamp.ts'
-import { isBlocking } from '../ports/blocking-query.ts'
+import { isBlocking, longHoldMs, withRemainingWait } from '../ports/blocking-query.ts'
 
 interface RouterParts {
   readonly datacenters: DatacenterDirectory
   readonly link: AgentLink
   readonly reachability: Reachability
+  readonly clock: Clock
+  readonly defaultWaitMs: number
   /** The other datacenter that a request is for; undefined for our own. */
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
   /** Whether this is the secret of a valid token that only this datacenter knows. */
   readonly isLocalToken: (secret: string) => boolean
   /** Until then, this server may not have met any other, and cannot tell that a datacenter does not exist. */
   readonly isCaughtUp: () => boolean
+}
+
+/** One request on its way to another datacenter. */
+interface Routing {
+  readonly datacenter: string
+  readonly request: ClassifiedRequest
+  readonly attempts: Attempts
+  firstSentAtMs?: number
 }
 
 export class DatacenterRouter {
@@ -58,8 +69,9 @@ export class DatacenterRouter {
     if (request.stamp?.isRetry) return replyOf(failure('raft.stamp-refused'))
     const routed = { ...request, headers: this.#headersFor(request), stamp: undefined }
     const attempts = new Attempts(routed, this.#commits.get(datacenter))
+    const routing = { datacenter, request: routed, attempts }
     for (const { id, servers } of clusters) {
-      const reply = await this.#ask(servers, { request: routed, attempts }, datacenter)
+      const reply = await this.#ask(servers, routing)
       if (!reply) continue
       if (reply.commit) this.#commits.set(datacenter, reply.commit)
       const isAnswer = !hadNoEffect(reply) && !request.cancellation.cancelled
@@ -85,12 +97,9 @@ export class DatacenterRouter {
   }
 
   /** Undefined if none of these servers can be reached. */
-  async #ask(
-    servers: readonly ServerMember[],
-    { request, attempts }: { readonly request: ClassifiedRequest; readonly attempts: Attempts },
-    datacenter: string,
-  ): Promise<ApiReply | undefined> {
-    const { link, reachability } = this.#parts
+  async #ask(servers: readonly ServerMember[], routing: Routing): Promise<ApiReply | undefined> {
+    const { clock, reachability } = this.#parts
+    const { datacenter, request, attempts } = routing
     let left = [...servers]
     let isLost = false
     let better: ServerMember | undefined
@@ -102,18 +111,22 @@ export class DatacenterRouter {
       if (!server) return undefined
       left = left.filter((other) => other !== server)
       better = undefined
+      const others = servers.filter((other) => other !== server)
+      const askedAtMs = clock.nowMs()
+      // A blocking query can outlast several incidents, so the servers that it left long ago count again.
+      const candidates = (): ServerMember[] =>
+        isBlocking(request) && clock.nowMs() - askedAtMs >= longHoldMs ? others : left
       const suspicion: Suspicion = (leave) =>
-        reachability.watch(server, left, datacenter, (other) => {
+        reachability.watch(server, candidates, datacenter, (other) => {
           reachability.lost.add(server.address)
-          // A blocking query would start its wait again.
-          if (isBlocking(request) || !left.includes(other)) return
+          if (!candidates().includes(other)) return
           better = other
           leave()
         })
       try {
         const cluster = server.expect === 1 && servers.length > 1 ? server.cluster : undefined
         const reply = await attempts.send(
-          (each) => link.request(server.address, forCluster(each, cluster), datacenter),
+          (each) => this.#sendTo(server, forCluster(each, cluster), routing),
           suspicion,
         )
         if (!reply) continue
@@ -130,8 +143,18 @@ export class DatacenterRouter {
         // The agent that the file came from may be able to send it again.
         if (request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
         isLost = true
+      } finally {
+        left = candidates()
       }
     }
     return undefined
+  }
+
+  #sendTo({ address }: ServerMember, attempt: ClassifiedRequest, routing: Routing): Promise<ApiReply> {
+    const { link, clock, defaultWaitMs } = this.#parts
+    const nowMs = clock.nowMs()
+    const elapsedMs = nowMs - (routing.firstSentAtMs ??= nowMs)
+    const sent = elapsedMs === 0 ? attempt : withRemainingWait(attempt, elapsedMs, defaultWaitMs)
+    return link.request(address, sent, routing.datacenter)
   }
 }

@@ -65,17 +65,17 @@ export class Reachability {
    */
   watch(
     server: ServerMember,
-    others: readonly ServerMember[],
+    others: () => readonly ServerMember[],
     datacenter: string,
     onBetter: (other: ServerMember) => void,
   ): () => void {
     const { clock, link } = this.#parts
     let isOver = false
     const check = async (): Promise<void> => {
-      for (const other of others) this.look(other, datacenter)
+      for (const other of others()) this.look(other, datacenter)
       try {
         const hasLeader = await this.#probe(server, datacenter)
-        for (const other of hasLeader ? [] : others)
+        for (const other of hasLeader ? [] : others())
           this.#probe(other, datacenter).then(
             (isBetter) => isBetter && !isOver && onBetter(other),
             () => {},

@@ -22,7 +22,7 @@ import type { Resources } from '../agent/telemetry/resources.ts'
 import type { AgentConfig } from '../config/config.ts'
 
 interface RouterParts {
-  readonly datacenter: string
+  readonly config: Pick<AgentConfig, 'datacenter' | 'queries'>
   readonly tools: Pick<Tools, 'clock' | 'log'>
   readonly network: Pick<Network, 'link' | 'credentials' | 'datacenters'>
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
@@ -31,9 +31,10 @@ interface RouterParts {
 }
 
 export function openRouter(
-  { datacenter, tools: { clock, log }, network, elsewhere, state, isCaughtUp }: RouterParts,
+  { config, tools: { clock, log }, network, elsewhere, state, isCaughtUp }: RouterParts,
   shutdown: Shutdown,
 ): DatacenterRouter {
+  const { datacenter } = config
   const { link, credentials, datacenters } = network
   const probes = new AgentLink({ log: log.child({ area: 'link' }), datacenter, credentials })
   shutdown.push(() => probes.close())
@@ -41,7 +42,16 @@ export function openRouter(
   const hashOf = (text: string): string => hash('sha256', text, 'base64')
   const isLocalToken = (secret: string): boolean =>
     findToken(state.access, secret, { hashOf, nowMs: Date.now() })?.isLocal ?? false
-  return new DatacenterRouter({ datacenters, link, reachability, elsewhere, isLocalToken, isCaughtUp })
+  return new DatacenterRouter({
+    datacenters,
+    link,
+    reachability,
+    clock,
+    defaultWaitMs: config.queries.defaultWaitMs,
+    elsewhere,
+    isLocalToken,
+    isCaughtUp,
+  })
 }
 
 interface RequestParts extends StampParts {

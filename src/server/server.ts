@@ -100,10 +100,7 @@ async function open<Api extends ServerApi>(
   const snapshot = bootstrapSnapshot(parts, { raft, state, log })
   /** Whether this server may answer from its own state. */
   const isCaughtUp = (): boolean => raft.isCaughtUp() && !snapshot.isAwaited()
-  const router = openRouter(
-    { datacenter: config.datacenter, tools, network, elsewhere, state, isCaughtUp },
-    shutdown,
-  )
+  const router = openRouter({ config, tools, network, elsewhere, state, isCaughtUp }, shutdown)
   const gossip = Promise.withResolvers<Pools>()
   const pools = gossip.promise
   const registry = new ServerRegistry(

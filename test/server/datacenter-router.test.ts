@@ -6,6 +6,7 @@ import { DatacenterRouter } from '../../src/server/datacenter-router.ts'
 import { Reachability } from '../../src/server/reachability.ts'
 import type { Commit, Stamp } from '../../src/ports/stamp.ts'
 import { failure } from '../../src/base/failure.ts'
+import { waitMsOf } from '../../src/ports/blocking-query.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { classify } from '../support/routes.ts'
 
@@ -86,6 +87,8 @@ beforeEach(() => {
     } as unknown as DatacenterDirectory,
     link,
     reachability: new Reachability({ link, probes: fakeLink(() => {}), clock }),
+    clock,
+    defaultWaitMs: 300_000,
     elsewhere: ({ query }) => query || undefined,
     isLocalToken: (secret) => secret === 'local',
     isCaughtUp: () => isCaughtUp,
@@ -220,6 +223,8 @@ test('a server that is there may take its time', async () => {
     datacenters,
     link,
     reachability,
+    clock,
+    defaultWaitMs: 300_000,
     isLocalToken: () => false,
     isCaughtUp: () => true,
     elsewhere: () => 'dc2',
@@ -283,3 +288,36 @@ test.each([undefined, localStamp])(
     expect(stamps).toEqual([false, true].map((isRetry) => ({ ...commit, id: stamps[0]?.id, isRetry })))
   },
 )
+
+test('a blocking query leaves each server that is cut off within 3 s, and keeps its deadline', async () => {
+  const held: { address: string; endsAtMs: number }[] = []
+  const link = {
+    request(address: string, request: ApiRequest) {
+      held.push({ address, endsAtMs: clock.nowMs() + (waitMsOf(request) ?? 300_000) })
+      return new Promise((resolve) =>
+        request.cancellation.onCancel(() => resolve(replyOf(failure('api.cancelled')))),
+      )
+    },
+  } as AgentLink
+  const probes = { request: async (address: string) => text(address === leaderless ? '""' : '"leader"') }
+  const clusters = [{ id: 'old', servers: [{ address: 'near' }, { address: 'far' }] }]
+  void new DatacenterRouter({
+    datacenters: { clusters: () => clusters } as never,
+    link,
+    reachability: new Reachability({ link, probes: probes as never, clock }),
+    clock,
+    defaultWaitMs: 300_000,
+    isLocalToken: () => false,
+    isCaughtUp: () => true,
+    elsewhere: () => 'dc2',
+  }).send('dc2', classify(apiRequest('GET', '/v1/kv/a?index=1')))
+  for (const [atMs, cutOff, next] of [
+    [20_000, 'near', 'far'],
+    [60_000, 'far', 'near'],
+  ] as const) {
+    await clock.advanceUntil(() => clock.nowMs() >= atMs, 500)
+    leaderless = cutOff
+    await clock.advanceUntil(() => clock.nowMs() >= atMs + 3_000, 500)
+    expect(held.at(-1)).toEqual({ address: next, endsAtMs: 300_000 })
+  }
+})

@@ -1,7 +1,7 @@
 /** Takes one request of a client agent from server to server, until one answers it or its time is up. */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
-import { isBlocking, isLongRunning, waitMsOf, withWait } from '../../ports/blocking-query.ts'
+import { isBlocking, isLongRunning, longHoldMs, withRemainingWait } from '../../ports/blocking-query.ts'
 import { canTryAnotherServer, isInDoubt, replyOf, wasWithLeader, type ApiReply } from '../../ports/request.ts'
 import { needsLeader, type ClassifiedRequest } from '../../ports/route.ts'
 import type { Commit } from '../../ports/stamp.ts'
@@ -28,6 +28,8 @@ export interface DeliveryParts {
 }
 
 const searchAgainMs = 50
+/** For routes with `failsFast`: enough to pass over stopped servers, but not to wait for a second dead host. */
+const quickSearchMs = 500
 const none: readonly never[] = []
 
 export class Delivery {
@@ -38,6 +40,8 @@ export class Delivery {
   readonly #beganAtMs: number
   /** Limits the search for a server. The time in which a working server had the request does not count. */
   #deadlineMs: number
+  /** The deadline has passed, but a server has named a leader since. */
+  #isExtended = false
   #tried: Tried = none
   /** The servers that the request has left because the agent moved. */
   #movedFrom: readonly ServerMember[] = none
@@ -51,27 +55,48 @@ export class Delivery {
     // For another datacenter, the server that routes the write stamps it.
     this.#attempts = new Attempts(request, this.#isForOurLeader ? commit : undefined)
     this.#beganAtMs = parts.clock.nowMs()
-    this.#deadlineMs = this.#beganAtMs + (request.route.failsFast ? 0 : parts.holdMs)
+    this.#deadlineMs = this.#beganAtMs + (request.route.failsFast ? quickSearchMs : parts.holdMs)
   }
 
   async run(): Promise<ApiReply> {
-    const { clock, holdMs } = this.#parts
-    const { cancellation, route } = this.#request
-    for (;;) {
-      const server = this.#choose()
-      const reply = server ? await this.#attempt(server) : await this.#pause()
-      if (reply && !this.#isRefusal(reply)) return this.#attempts.conclude(reply)
-      if (clock.nowMs() < this.#deadlineMs && !cancellation.cancelled) continue
-      const last = reply && holdMs > 0 && !route.failsFast ? await this.#lastAttempt() : undefined
-      return this.#attempts.conclude(last ?? reply ?? replyOf(failure('agent.no-servers')))
+    let reply: ApiReply | undefined
+    let server = this.#choose() ?? (await this.#waitForServer())
+    for (let isFirst = true; server; isFirst = false) {
+      const askedAtMs = this.#parts.clock.nowMs()
+      reply = await this.#attempt(server, askedAtMs, isFirst)
+      if ((reply && !this.#isRefusal(reply)) || this.#request.cancellation.cancelled) break
+      server = await this.#next(server, askedAtMs, reply !== undefined)
     }
+    return this.#attempts.conclude(reply ?? replyOf(failure('agent.no-servers')))
   }
 
-  /** A request that could not leave a cut-off server has used up its time there, while others may have a leader. */
-  async #lastAttempt(): Promise<ApiReply | undefined> {
-    if (this.#request.cancellation.cancelled) return undefined
-    const server = await this.#parts.probes.firstWithLeader(this.#parts.choice.untried(this.#tried))
-    return server && this.#attempt(server)
+  /** The server for the next attempt, or undefined if the request fails. */
+  async #next(last: ServerMember, askedAtMs: number, wasRefused: boolean): Promise<ServerMember | undefined> {
+    const { choice, probes, holdMs } = this.#parts
+    if (this.#request.route.failsFast) return this.#hasTime() && !wasRefused ? this.#choose() : undefined
+    // Servers hold any request for `holdMs` before they refuse it. If that counted, the search would never end.
+    const wasHeldLong =
+      isBlocking(this.#request) && this.#elapsedMs(askedAtMs) >= Math.max(longHoldMs, 2 * holdMs)
+    if (wasHeldLong) this.#tried = [last.id]
+    if (wasHeldLong && !wasRefused) this.#restartSearch()
+    if (this.#hasTime()) return this.#choose() ?? this.#waitForServer()
+    if (holdMs === 0 || !(wasRefused || this.#isExtended)) return undefined
+    // A server that is cut off uses up the whole time before it refuses, while the others may have a leader.
+    // But this agent may be cut off too, and only the refusal tells a lock holder here to stop. So the request
+    // goes on only if another server names a leader right now.
+    const server = await probes.firstWithLeader(choice.untried(this.#tried))
+    this.#isExtended = true
+    if (wasHeldLong) this.#restartSearch()
+    return server
+  }
+
+  #restartSearch(): void {
+    this.#deadlineMs = this.#parts.clock.nowMs() + this.#parts.holdMs
+    this.#isExtended = false
+  }
+
+  #hasTime(): boolean {
+    return this.#parts.clock.nowMs() < this.#deadlineMs && !this.#request.cancellation.cancelled
   }
 
   #choose(): ServerMember | undefined {
@@ -80,18 +105,26 @@ export class Delivery {
   }
 
   /** All known servers were tried. Waits a moment, then starts again with the servers that gossip knows. */
-  async #pause(): Promise<undefined> {
+  async #waitForServer(): Promise<ServerMember | undefined> {
     this.#tried = none
-    await new Promise<void>((resolve) => this.#parts.clock.after(searchAgainMs, resolve))
+    for (;;) {
+      await new Promise<void>((resolve) => this.#parts.clock.after(searchAgainMs, resolve))
+      if (!this.#hasTime() || this.#request.route.failsFast) return undefined
+      const server = this.#choose()
+      if (server) return server
+    }
   }
 
   /** The reply, or undefined if the server was lost or left, and the request can go to another. */
-  async #attempt(server: ServerMember): Promise<ApiReply | undefined> {
-    const { clock, send } = this.#parts
-    const askedAtMs = clock.nowMs()
+  async #attempt(server: ServerMember, askedAtMs: number, isFirst: boolean): Promise<ApiReply | undefined> {
+    const { send, defaultWaitMs } = this.#parts
     try {
       const reply = await this.#attempts.send(
-        (attempt) => send(server, this.#resumed(attempt)),
+        (attempt) =>
+          send(
+            server,
+            isFirst ? attempt : withRemainingWait(attempt, askedAtMs - this.#beganAtMs, defaultWaitMs),
+          ),
         (leave) => this.#watch(server, () => this.#mayMove(server, askedAtMs) && leave()),
       )
       if (!reply) this.#afterMove(server, askedAtMs)
@@ -101,13 +134,6 @@ export class Delivery {
     } catch (error) {
       return error instanceof LinkLost ? this.#afterLoss(server, error, askedAtMs) : replyOf(error)
     }
-  }
-
-  /** Callers of a blocking query time out soon after its `wait`, so the wait must not start again. */
-  #resumed(request: ClassifiedRequest): ClassifiedRequest {
-    if (!(this.#movedFrom.length > 0 || this.#wasInterrupted) || !isBlocking(request)) return request
-    const waitMs = waitMsOf(request) ?? this.#parts.defaultWaitMs
-    return withWait(request, this.#beganAtMs + waitMs - this.#parts.clock.nowMs())
   }
 
   /** The server has no leader. Only that server may be cut off, unless it speaks for another datacenter. */
