@@ -8,6 +8,7 @@ import {
 } from '@grpc/grpc-js'
 import type { CallTarget, ChannelSecurity, OutgoingCredentials } from './credentials.ts'
 import { windowBytes } from './receive-window.ts'
+import { watchReceivedData, type DataWatch } from './received-data.ts'
 import { levelMetadata } from './stream-level.ts'
 
 /** For both ends; a server adds its limits in `serverOptions`. */
@@ -52,6 +53,8 @@ export interface StreamEvents<Received> {
   /** The server accepted the stream, by sending its initial metadata. */
   readonly onOpen: (metadata: Metadata) => void
   readonly onMessage: (message: Received) => void
+  /** A part of a message has arrived. */
+  readonly onData?: () => void
   /**
    * Called once, whichever side ended the stream and whether or not
    * it was ever open. Not called after `close`.
@@ -67,6 +70,7 @@ export class OutgoingStream<Sent, Received> {
   readonly #client: Client
   readonly #call: ClientDuplexStream<Sent, Received>
   readonly #events: StreamEvents<Received>
+  readonly #dataWatch: DataWatch | undefined
   readonly #openTimer: NodeJS.Timeout
   readonly #follow: ChannelSecurity['follow']
   /** Undefined once the stream is open. */
@@ -81,12 +85,13 @@ export class OutgoingStream<Sent, Received> {
     this.#events = events
     this.#follow = security.follow
     this.#onFailure = security.onFailure
+    this.#dataWatch = events.onData && watchReceivedData(events.onData)
     this.#client = new Client(target.address, channel, { ...clientOptions, ...options })
     this.#call = this.#client.makeBidiStreamRequest(
       method.path,
       method.requestSerialize,
       method.responseDeserialize,
-      Metadata.fromHttp2Headers({ ...levelMetadata, ...metadata }),
+      Metadata.fromHttp2Headers({ ...levelMetadata, ...metadata, ...this.#dataWatch?.metadata }),
     )
     this.#openTimer = setTimeout(() => this.#end(`no answer within ${openTimeoutMs} ms`), openTimeoutMs)
     this.#call.on('metadata', (metadata: Metadata) => this.#opened(metadata))
@@ -113,6 +118,7 @@ export class OutgoingStream<Sent, Received> {
     this.#ended = true
     clearTimeout(this.#openTimer)
     this.#forget()
+    this.#dataWatch?.stop()
     this.#call.cancel()
     this.#client.close()
   }
@@ -120,6 +126,7 @@ export class OutgoingStream<Sent, Received> {
   #opened(metadata: Metadata): void {
     if (this.#ended) return
     clearTimeout(this.#openTimer)
+    this.#dataWatch?.stop()
     this.#onFailure = undefined
     const certificate = this.#call.getAuthContext()?.sslPeerCertificate?.raw
     if (this.#follow && certificate)

@@ -105,6 +105,20 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     replace: 'now.leader !== leader',
     effect: 'A write at a follower waits for a paused leader, although there is a new one.',
   },
+  'download-is-no-sign-of-life': {
+    file: 'src/agent/link/connection.ts',
+    find: 'onData: () => this.arrivals++,',
+    replace: '',
+    effect:
+      'An agent behind a slow link takes its server for silent during a large read, and asks the others too.',
+  },
+  'upload-is-not-acknowledged': {
+    file: 'src/agent/link/acknowledgements.ts',
+    find: 'if (!isDue || this.#isAcknowledging) return',
+    replace: 'return',
+    effect:
+      'An agent behind a slow link takes its server for silent during a large write, and sends it again.',
+  },
   'late-original-runs-again': {
     file: 'src/server/receipts/at-most-once.ts',
     find: 'if (this.#isKnown(key)) return',

@@ -2,6 +2,7 @@
 import { Dice } from '../model/run/dice.ts'
 import { operations, type OperationName, type Parameters } from './operations/operations.ts'
 import { releaseOperations } from './operations/releases.ts'
+import { slowLinkOperations } from './operations/slow-link.ts'
 import { drawLateSettings, drawSettings, type Settings } from './settings.ts'
 
 /** A step begins at its time, whatever the others do, and does nothing if it is impossible then. So any step can be left out. */
@@ -14,7 +15,9 @@ export interface Plan {
   readonly steps: readonly Step[]
 }
 
-const names = Object.keys(operations).filter((name) => !(name in releaseOperations)) as OperationName[]
+/** These are drawn after all others, so that seeds keep their steps. */
+const drawnLast = { ...releaseOperations, ...slowLinkOperations }
+const names = Object.keys(operations).filter((name) => !(name in drawnLast)) as OperationName[]
 const [faults, routines] = [true, false].map((isFault) =>
   names.filter((name) => operations[name].isFault === isFault),
 ) as [OperationName[], OperationName[]]
@@ -48,5 +51,6 @@ export function planOf(seed: number, receipts?: number): Plan {
   Object.assign(settings, drawLateSettings(dice, settings), receipts && { writeReceipts: receipts })
   if (settings.oldRelease !== 'none') mayAdd('downgrade')
   if (settings.oldRelease !== 'none' || settings.holdsFormatLevel) mayAdd('finish-upgrade')
+  if (settings.servers > 1 && dice.chance(0.4)) mayAdd('slow-link')
   return { seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) }
 }

@@ -69,7 +69,7 @@ export class Forwarder {
     // Also between requests: the next one would otherwise wait for an address that may no longer respond.
     parts.link.onLost((address) => serverHealth.noteBrokenConnection(address))
     const choice = new ServerChoice({ ...parts, serverHealth }, settings.rebalanceMs)
-    const probes = new LeaderProbes(parts, silentMs * raftMultiplier)
+    const probes = new LeaderProbes({ ...parts, serverHealth }, silentMs * raftMultiplier)
     const monitor = new ServerMonitor(
       {
         ...parts,
@@ -133,11 +133,11 @@ export class Forwarder {
 
   /** Keeps what a reply tells about its server and the leader, for later requests. */
   #learn(server: ServerMember, request: ClassifiedRequest, reply: ApiReply, tookMs: number): void {
-    const { choice, probes, serverHealth, isLocal } = this.#parts
+    const { choice, serverHealth, isLocal } = this.#parts
     // Errors may come from this agent.
     if (reply.status === 200 || reply.commit) {
       this.#commit = reply.commit
-      probes.noteReply(server, tookMs)
+      serverHealth.noteReply(server.address, tookMs)
     }
     const isFromOurLeader = reply.appliedIndex !== undefined && needsLeader(request) && isLocal(request)
     if (isFromOurLeader) choice.noteWrite(reply.leader ?? server.id)

@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.ts'
 import { apiRequest } from '../../ports/request.ts'
 import type { AgentLink } from '../link/index.ts'
 import type { ServerMember } from '../membership/tags.ts'
+import type { ServerHealth } from './server-health.ts'
 
 /** `busy`: the server responds, but has not answered the probe. */
 export type ProbeResult = 'has-leader' | 'no-leader' | 'busy' | 'silent'
@@ -10,30 +11,20 @@ export type ProbeResult = 'has-leader' | 'no-leader' | 'busy' | 'silent'
 export interface ProbeParts {
   readonly link: Pick<AgentLink, 'request' | 'arrivalsFrom'>
   readonly clock: Clock
+  readonly serverHealth: ServerHealth
 }
 
 /** A new connection with TLS needs three of them before anything arrives. */
 const silentRoundTrips = 4
-/** Also applies until a server has replied. */
-const roundTripMsMax = 750
 
 export class LeaderProbes {
   readonly #parts: ProbeParts
   readonly #silentMsMin: number
   readonly #probes = new Map<string, Promise<ProbeResult>>()
-  /** The time of the last probe, or of any faster reply since. */
-  readonly #roundTripsMs = new WeakMap<ServerMember, number>()
-  #lastRoundTripMs = roundTripMsMax
 
   constructor(parts: ProbeParts, silentMsMin: number) {
     this.#parts = parts
     this.#silentMsMin = silentMsMin
-  }
-
-  noteReply(server: ServerMember, tookMs: number): void {
-    if (tookMs >= (this.#roundTripsMs.get(server) ?? roundTripMsMax)) return
-    this.#roundTripsMs.set(server, tookMs)
-    this.#lastRoundTripMs = tookMs
   }
 
   probe(server: ServerMember): Promise<ProbeResult> {
@@ -54,10 +45,10 @@ export class LeaderProbes {
   }
 
   async #send(server: ServerMember): Promise<ProbeResult> {
-    const { link, clock } = this.#parts
+    const { link, clock, serverHealth } = this.#parts
     const request = apiRequest('GET', '/v1/status/leader')
     const [sentAtMs, arrivals] = [clock.nowMs(), link.arrivalsFrom(server.address)]
-    const roundTripMs = this.#roundTripsMs.get(server) ?? this.#lastRoundTripMs
+    const roundTripMs = serverHealth.roundTripMs(server.address)
     const limitMs = Math.max(this.#silentMsMin, silentRoundTrips * roundTripMs)
     // If this process was too busy to read, the answer may be waiting in the socket.
     const stop = clock.after(limitMs, () => clock.soon(() => request.cancellation.cancel()))
@@ -67,7 +58,7 @@ export class LeaderProbes {
     if (request.cancellation.cancelled)
       return link.arrivalsFrom(server.address) === arrivals ? 'silent' : 'busy'
     if (reply.status !== 200) return 'busy'
-    this.#roundTripsMs.set(server, Math.min(roundTripMsMax, clock.nowMs() - sentAtMs))
+    serverHealth.noteProbe(server.address, clock.nowMs() - sentAtMs)
     return reply.body.toString() === '""' ? 'no-leader' : 'has-leader'
   }
 }

@@ -8,14 +8,21 @@ export const stalledMs = 15_000
 /** Servers in containers get a new address at each start. Beyond this number, the oldest address is forgotten. */
 const serversMax = 64
 
+/** Also applies until any server has replied. */
+const roundTripMsMax = 750
+
 interface Health {
   avoidedAtMs: number
   brokenAtMs: number
+  /** The time of the last probe, or of any faster reply since. */
+  roundTripMs?: number | undefined
 }
 
 export class ServerHealth {
   readonly #clock: Clock
   readonly #byAddress = new Map<string, Health>()
+  /** The estimate for servers that have not replied yet. */
+  #lastRoundTripMs = roundTripMsMax
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -36,11 +43,27 @@ export class ServerHealth {
 
   noteBrokenConnection(address: string): void {
     this.avoid(address)
-    this.#entry(address).brokenAtMs = this.#clock.nowMs()
+    const health = this.#entry(address)
+    health.brokenAtMs = this.#clock.nowMs()
+    // The next connection may take another route.
+    health.roundTripMs = undefined
   }
 
   hasBrokenLately(address: string): boolean {
     return this.#clock.nowMs() < this.#entry(address).brokenAtMs + stalledMs
+  }
+
+  noteReply(address: string, tookMs: number): void {
+    const health = this.#entry(address)
+    if (tookMs < (health.roundTripMs ?? roundTripMsMax)) health.roundTripMs = this.#lastRoundTripMs = tookMs
+  }
+
+  noteProbe(address: string, tookMs: number): void {
+    this.#entry(address).roundTripMs = Math.min(roundTripMsMax, tookMs)
+  }
+
+  roundTripMs(address: string): number {
+    return this.#entry(address).roundTripMs ?? this.#lastRoundTripMs
   }
 
   #entry(address: string): Health {

@@ -5,12 +5,14 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
 import { TransientList } from '../../base/transient-map.ts'
+import type { AgentLink } from '../link/index.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import type { LeaderProbes } from './leader-probes.ts'
 import type { Cancellation } from '../../base/cancellation.ts'
 
 interface MonitorParts {
   readonly probes: Pick<LeaderProbes, 'probe'>
+  readonly link: Pick<AgentLink, 'arrivalsFrom'>
   readonly clock: Clock
   readonly random: Random
   /** The servers that could replace this one, best first. */
@@ -118,23 +120,33 @@ export class ServerMonitor {
 
   /** Undefined as soon as the server turns out to work, or no request is overdue. */
   async #findBetter(load: Load, beganAtMs: number): Promise<ServerMember | undefined> {
-    const { clock, probes, alternativesTo, onNoLeader } = this.#parts
+    const { clock, link, probes, alternativesTo, onNoLeader } = this.#parts
     const { server } = load
     let own = await probes.probe(server)
-    const isSuspect = (): boolean => (own === 'silent' || own === 'no-leader') && this.#dueInMs(load) === 0
+    let arrivals = link.arrivalsFrom(server.address)
+    const isSilent = (): boolean => own === 'silent' && link.arrivalsFrom(server.address) === arrivals
+    const isSuspect = (): boolean => (isSilent() || own === 'no-leader') && this.#dueInMs(load) === 0
     for (let turn = 0; isSuspect(); turn++) {
       // Waiting for a silent server again would only delay the move.
       if (own === 'silent') void probes.probe(server).then((result) => (own = result))
       const others = alternativesTo(server)
       const other = others[turn % others.length]
+      const probedAtMs = clock.nowMs()
       const result = other && (await probes.probe(other))
       if (result !== 'has-leader') {
         if (own === 'no-leader' || result === 'no-leader') onNoLeader()
         // Without a quorum, all agents probe at once, and a move would not help.
         const isOutage = own === 'no-leader' && result === 'no-leader'
         await this.#pause(beganAtMs, pauseMsMin + (isOutage ? clock.nowMs() - beganAtMs : 0))
+      } else if (own === 'silent') {
+        // A congested link delays the data of both servers, and the other one may only have been lucky. So
+        // this one gets as long again as that probe took. On a LAN, that costs milliseconds.
+        await new Promise<void>((resolve) => clock.after(clock.nowMs() - probedAtMs, resolve))
       }
-      if (own === 'no-leader') own = await probes.probe(server)
+      if (own === 'no-leader') {
+        own = await probes.probe(server)
+        arrivals = link.arrivalsFrom(server.address)
+      }
       if (result === 'has-leader' && isSuspect()) return other
     }
     return undefined

@@ -79,6 +79,7 @@ export class LinkConnection {
         this.#opened = true
         this.#outbox.open()
       },
+      onData: () => this.arrivals++,
       onMessage: ({ frames = [], position, cluster = this.#commit?.cluster }) => {
         this.arrivals++
         if (cluster && position) this.#commit = { cluster, position }

@@ -19,6 +19,8 @@ import {
   replyOf,
 } from '../../ports/request.ts'
 import { isWriteMethod } from '../../ports/route.ts'
+import { findIntake } from '../../rpc/incoming/intake.ts'
+import { AcknowledgingSink } from './acknowledgements.ts'
 import type { LinkLimits } from './limits.ts'
 import { Outbox, type Sink } from './outbox.ts'
 import { readRelayMark, streamedIfLong } from './relayed-replies.ts'
@@ -66,7 +68,10 @@ export class LinkSession {
     this.#peer = { address, isLegacy: false, certificate: () => stream.getAuthContext().sslPeerCertificate }
     this.#limits = limits
     this.#arriving = arriving
-    this.#outbox = new Outbox(withCommit(stream, commit))
+    const sink = new AcknowledgingSink(withCommit(stream, commit))
+    const intake = findIntake(stream)
+    if (intake) intake.onData = (bytes) => stream.writable && sink.noteReceived(bytes)
+    this.#outbox = new Outbox(sink)
     this.#bodies = new StreamedBodies(this.#outbox)
     this.#outbox.open()
   }

@@ -29,6 +29,8 @@ export class Intake {
   onChange: () => void = () => {}
   /** Called with the length of each message, before the library gets it. */
   onMessage: (bytes: number) => void = () => {}
+  /** Called with the length of each chunk that arrives. */
+  onData: (bytes: number) => void = () => {}
   /** The memory of the incomplete message. */
   heldBytes = 0
   /** The length of the complete message; 0 while that is unknown. */
@@ -64,6 +66,7 @@ export class Intake {
   }
 
   #take(chunk: Buffer): void {
+    if (!this.#isEnded) this.onData(chunk.length)
     for (let at = 0; at < chunk.length && !this.#isEnded;) {
       const start = at
       if (this.#arrivedBytes < prefixBytes) at += chunk.copy(this.#prefix, this.#arrivedBytes, at)
@@ -116,10 +119,18 @@ function readable(details: string): Metadata {
   return metadata
 }
 
+const intakes = new WeakMap<Metadata, Intake>()
+
+/** For the handler of a call. Undefined if its server lacks `withIntake`. */
+export const findIntake = ({ metadata }: { readonly metadata: Metadata }): Intake | undefined =>
+  intakes.get(metadata)
+
 /** For the option `interceptors` of a server, as the first one. `begin` runs before the handler. */
-export function withIntake(begin: (intake: Intake) => void): ServerInterceptor {
+export function withIntake(begin: (intake: Intake) => void = () => {}): ServerInterceptor {
   return (_, call) => {
-    begin(new Intake(call as BaseCall))
+    const intake = new Intake(call as BaseCall)
+    intakes.set(intake.metadata, intake)
+    begin(intake)
     return call as ServerInterceptingCall
   }
 }

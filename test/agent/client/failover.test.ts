@@ -2,6 +2,7 @@
 import { buffer } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
 import { LeaderProbes } from '../../../src/agent/client/leader-probes.ts'
+import { ServerHealth } from '../../../src/agent/client/server-health.ts'
 import { LinkLost } from '../../../src/agent/link/index.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
 import { failure } from '../../../src/base/failure.ts'
@@ -217,8 +218,32 @@ test('every write has its own stamp, and requests that become overdue one by one
 test('concurrent callers share the probe of a server', async () => {
   let count = 0
   const link = { arrivalsFrom: () => 0, request: async () => (count++, done) }
-  const probes = new LeaderProbes({ link, clock: new ManualClock() }, 500)
+  const clock = new ManualClock()
+  const probes = new LeaderProbes({ link, clock, serverHealth: new ServerHealth(clock) }, 500)
   const server = { address: 's1:8300' } as ServerMember
   await Promise.all([probes.probe(server), probes.firstWithLeader([server])])
   expect(count).toBe(1)
+})
+
+test.each([
+  { when: 'during its own probe', dataAtMs: 700, moves: false },
+  { when: 'during the probe of the other', dataAtMs: 1_000, moves: false },
+  { when: 'within as long again as that probe took', dataAtMs: 1_500, moves: false },
+  { when: 'only later', dataAtMs: 1_800, moves: true },
+])('data of a server begins to arrive $when, so the agent moves: $moves', async ({ dataAtMs, moves }) => {
+  let own: string | undefined
+  const { handle, clock, warnings } = clientAgent({
+    servers: ['s1', 's2'],
+    arrivalsFrom: (): number => Math.max(0, clock.nowMs() - dataAtMs),
+    async ask(address, request) {
+      if (address === own) return cancelled(request)
+      if (own) await new Promise<void>((resolve) => clock.after(400, resolve))
+      own ??= address
+      return done
+    },
+  })
+  await handle(apiRequest('GET', '/v1/kv/small'))
+  void handle(apiRequest('GET', '/v1/kv/large'))
+  await clock.advanceUntil(() => clock.nowMs() > 3_000, 10)
+  expect(warnings).toHaveLength(Number(moves))
 })

@@ -63,6 +63,8 @@ export interface Network {
   cut(from: Machine, to: Machine): Undo
   /** Drops packets of over 1,400 bytes that other machines send to this one, as a wrong MTU does. A connection stalls at the first. */
   dropLargePackets(to: Machine): Undo
+  /** Puts these machines behind one link with this rate in each direction. Their TCP connections take turns on it. */
+  limitBandwidth(machines: readonly Machine[], bitsPerSecond: number): Undo
   /** Drops a share of the datagrams between machines. */
   dropDatagrams(share: number): Undo
   /** What the resolvers answer. Other names do not exist. */

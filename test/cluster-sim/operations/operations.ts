@@ -12,6 +12,7 @@ import { releaseOperations } from './releases.ts'
 import { replicaOperations } from './replicas.ts'
 import { serverOperations } from './servers.ts'
 import { serviceOperations } from './services.ts'
+import { slowLinkOperations } from './slow-link.ts'
 import { tokenOperations } from './tokens.ts'
 
 export const operations = {
@@ -27,6 +28,7 @@ export const operations = {
   ...replicaOperations,
   ...databaseOperations,
   ...releaseOperations,
+  ...slowLinkOperations,
 }
 
 export type OperationName = keyof typeof operations

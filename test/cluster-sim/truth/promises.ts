@@ -19,6 +19,7 @@ export const promises = {
   available: 'An undisturbed agent answers while a majority of the servers is undisturbed.',
   'fails-over':
     'When one server fails, reads and stamped writes at the other agents succeed after a short delay.',
+  'waits-for-slow-link': 'A large value crosses a slow link once, in about the time that the link needs.',
   'hides-stamps': 'No application gets the error raft.stamp-refused.',
   'stable-leader': 'The leader stays while no server is disturbed.',
   'one-holder': 'A lock has one holder at a time, and its fencing token grows.',

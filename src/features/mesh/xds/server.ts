@@ -6,7 +6,7 @@ import { isTlsSocket } from '../../../base/tls/sockets.ts'
 import { memory, memoryLimitBytes } from '../../../base/system/memory.ts'
 import { tokenHeader } from '../../../api/rights.ts'
 import { relay } from '../../../consul-rpc/relay.ts'
-import { withIntake, type Intake } from '../../../rpc/incoming/intake.ts'
+import { findIntake, withIntake, type Intake } from '../../../rpc/incoming/intake.ts'
 import { ConnectionWarnings } from '../../../rpc/refusals.ts'
 import type { AgentBasics, ServingPorts } from '../../feature.ts'
 import { systemLookup } from '../grpc/host-names.ts'
@@ -118,14 +118,13 @@ export function createXdsServer(
     warnings,
     budgets: new StreamBudgets(limits, (bytes) => memory.add('proxies', bytes)),
   }
-  const intakes = new WeakMap<Metadata, Intake>()
   const grpc = new Server({
     ...options,
     'grpc.max_concurrent_streams': limits.streamsMax,
-    interceptors: [withIntake((intake) => intakes.set(intake.metadata, intake))],
+    interceptors: [withIntake()],
   })
   for (const dialect of ['delta', 'state-of-the-world'] as const) {
-    const handle = (call: Call): void => serve(call, intakes.get(call.metadata) as Intake, dialect, shared)
+    const handle = (call: Call): void => serve(call, findIntake(call) as Intake, dialect, shared)
     const encode = (response: Response): Buffer => encodeResponse(dialect, response)
     grpc.register(methodPath(dialect), handle, encode, (bytes) => bytes, 'bidi')
   }

@@ -2,12 +2,13 @@
 import { EventEmitter } from 'node:events'
 import { Metadata, status, type ChannelCredentials } from '@grpc/grpc-js'
 import { notSimulated } from '../kernel/kernel.ts'
+import { publish } from '../modules/diagnostics-channel.ts'
 import { dial } from '../network/tcp-handshake.ts'
 import {
   frameType,
+  joinMessages,
   jsonOf,
   preface,
-  prefixBytes,
   Wire,
   type Head,
   type WireEvents,
@@ -44,11 +45,13 @@ export class Client {
     metadata: Metadata,
   ): ClientCall {
     const head = { path, headers: metadata.getMap() }
-    return new ClientCall(
+    const call = new ClientCall(
       (events) => openWire(this.#address, head, this.#options, events),
       serialize,
       deserialize,
     )
+    publish('http2.client.stream.created', { stream: call.stream, headers: head.headers })
+    return call
   }
 
   close(): void {}
@@ -57,13 +60,17 @@ export class Client {
 class ClientCall extends EventEmitter implements WireEvents {
   readonly #wire: Wire
   readonly #serialize: Serialize
-  readonly #deserialize: Deserialize
+  /** The stream of HTTP/2. */
+  readonly stream = new EventEmitter()
   #isOver = false
 
   constructor(open: (events: WireEvents) => Wire, serialize: Serialize, deserialize: Deserialize) {
     super()
     this.#serialize = serialize
-    this.#deserialize = deserialize
+    this.stream.on(
+      'data',
+      joinMessages((message) => this.emit('data', deserialize(message))),
+    )
     this.#wire = open(this)
   }
 
@@ -85,10 +92,12 @@ class ClientCall extends EventEmitter implements WireEvents {
     return {}
   }
 
+  onChunk(chunk: Buffer): void {
+    this.stream.emit('data', chunk)
+  }
+
   onFrame(type: number, frame: Buffer): void {
-    if (type === frameType.message) this.emit('data', this.#deserialize(frame.subarray(prefixBytes)))
-    else if (type === frameType.head)
-      this.emit('metadata', Metadata.fromHttp2Headers(jsonOf<Head>(frame).headers))
+    if (type === frameType.head) this.emit('metadata', Metadata.fromHttp2Headers(jsonOf<Head>(frame).headers))
     else this.#finish(jsonOf(frame))
   }
 

@@ -6,9 +6,9 @@ import { Socket } from '../network/socket.ts'
 import { sendStatus, ServerCall, type Status } from './server-call.ts'
 import {
   frameType,
+  joinMessages,
   jsonOf,
   preface,
-  prefixBytes,
   Wire,
   type Head,
   type WireEvents,
@@ -108,9 +108,12 @@ class Connection implements WireEvents {
     this.#wire.onOpen()
   }
 
+  onChunk(chunk: Buffer): void {
+    this.#stream.emit('data', chunk)
+  }
+
   onFrame(type: number, frame: Buffer): void {
-    if (type === frameType.message) this.#stream.emit('data', frame)
-    else if (type === frameType.end) this.#call?.push(null)
+    if (type === frameType.end) this.#call?.push(null)
     else this.#open(jsonOf(frame))
   }
 
@@ -131,7 +134,10 @@ class Connection implements WireEvents {
     const metadata = Metadata.fromHttp2Headers(headers)
     const call = new ServerCall(this.#wire, metadata, method.serialize)
     this.#call = call
-    this.#stream.on('data', (frame: Buffer) => call.push(method.deserialize(frame.subarray(prefixBytes))))
+    this.#stream.on(
+      'data',
+      joinMessages((message) => call.push(method.deserialize(message))),
+    )
     for (const intercept of this.#options.interceptors ?? []) {
       intercept({ path }, { stream: this.#stream, metadata, sendStatus: respond })
     }

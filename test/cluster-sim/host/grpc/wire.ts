@@ -16,7 +16,9 @@ export interface WireOptions {
 }
 
 export interface WireEvents {
-  /** `frame` includes the prefix. */
+  /** A message, or on a slow link a part of it. The first part includes the prefix. */
+  onChunk(chunk: Buffer): void
+  /** Any other frame, with its prefix. */
   onFrame(type: number, frame: Buffer): void
   /** Called at most once, and not after `close`. */
   onLost(reason: string): void
@@ -29,11 +31,26 @@ export interface Head {
 
 export const jsonOf = <T>(frame: Buffer): T => JSON.parse(frame.toString('utf8', prefixBytes)) as T
 
+/** Returns a function that takes the chunks of messages. */
+export function joinMessages(onMessage: (message: Buffer) => void): (chunk: Buffer) => void {
+  const chunks: Buffer[] = []
+  let missingBytes = 0
+  return (chunk) => {
+    missingBytes = (missingBytes || prefixBytes + chunk.readUInt32BE(1)) - chunk.length
+    if (missingBytes > 0) return void chunks.push(chunk)
+    onMessage(
+      (chunks.length === 0 ? chunk : Buffer.concat([...chunks.splice(0), chunk])).subarray(prefixBytes),
+    )
+  }
+}
+
 export class Wire implements Receiver {
   readonly endpoint: Endpoint
   readonly #options: WireOptions
   readonly #events: WireEvents
   #keepAlive: ReturnType<typeof timers.setTimeout> | undefined
+  /** Of the message that is arriving. */
+  #missingBytes = 0
   #isOpen = false
   #isClosed = false
 
@@ -66,14 +83,17 @@ export class Wire implements Receiver {
     this.#pingLater()
   }
 
-  /** The network never splits what was sent at once, so these are whole frames. */
+  /** Only messages are long enough for the network to split them. */
   onData(bytes: Buffer): void {
     for (let at = 0; at < bytes.length && !this.#isClosed;) {
-      const type = bytes[at] as number
-      const end = at + prefixBytes + bytes.readUInt32BE(at + 1)
+      const type = this.#missingBytes > 0 ? frameType.message : (bytes[at] as number)
+      const end = at + (this.#missingBytes || prefixBytes + bytes.readUInt32BE(at + 1))
+      const part = at === 0 && end >= bytes.length ? bytes : bytes.subarray(at, end)
+      this.#missingBytes = end - at - part.length
       if (type === frameType.ping) this.send(frameType.pong)
       else if (type === frameType.pong) this.#pingLater()
-      else this.#events.onFrame(type, end - at === bytes.length ? bytes : bytes.subarray(at, end))
+      else if (type === frameType.message) this.#events.onChunk(part)
+      else this.#events.onFrame(type, part)
       at = end
     }
   }

@@ -10,6 +10,7 @@ import { lookup, lookupAsPromise, startResolver } from '../network/resolver.ts'
 import { connect, Socket } from '../network/socket.ts'
 import { createSocket } from '../network/udp.ts'
 import { pureCrypto, simulatedCrypto } from './crypto.ts'
+import { subscribe, unsubscribe } from './diagnostics-channel.ts'
 import { simulatedInvariant } from './invariant.ts'
 import { simulatedOs } from './os.ts'
 import { processLocal } from './process-local.ts'
@@ -39,7 +40,7 @@ const heapStatistics = { used_heap_size: 2 ** 26, heap_size_limit: 2 ** 31, exte
 const restrictedModules: Readonly<Record<string, readonly [pure: string, simulated?: object]>> = {
   'node:crypto': [pureCrypto, simulatedCrypto],
   'node:dgram': ['', { createSocket }],
-  'node:diagnostics_channel': ['', { subscribe: () => {} }],
+  'node:diagnostics_channel': ['', { subscribe, unsubscribe }],
   'node:dns': ['ADDRCONFIG', { lookup }],
   'node:dns/promises': ['', { lookup: lookupAsPromise }],
   'node:fs': ['', fs],

@@ -8,6 +8,23 @@ import { isLoopback, isWildcard } from './address.ts'
 const smallPacketBytesMax = 1_400
 const loopbackLatencyMs = 0.05
 
+/** One direction of a slow link. */
+export class Bottleneck {
+  readonly #bytesPerMs: number
+  #freeAtMs = 0
+
+  constructor(bitsPerSecond: number) {
+    this.#bytesPerMs = bitsPerSecond / 8_000
+  }
+
+  /** Queues a packet, and returns the time until it has passed. */
+  enqueue(bytes: number): number {
+    const { nowMs } = kernel()
+    this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + bytes / this.#bytesPerMs
+    return this.#freeAtMs - nowMs
+  }
+}
+
 export class SimulatedNetwork implements Network {
   latencyMs = 0.2
   readonly addressByName = new Map<string, string>()
@@ -16,6 +33,7 @@ export class SimulatedNetwork implements Network {
   readonly #cuts = new Map<Machine, Map<Machine, Fault>>()
   readonly #largePacketLoss = new Map<Machine, Fault>()
   readonly #datagramLoss = new Fault()
+  readonly #slowLinks = new Map<Machine, { readonly up: Bottleneck; readonly down: Bottleneck }>()
 
   cut(from: Machine, to: Machine): Undo {
     const targets = this.#cuts.get(from) ?? new Map<Machine, Fault>()
@@ -29,6 +47,19 @@ export class SimulatedNetwork implements Network {
 
   dropDatagrams(share: number): Undo {
     return this.#datagramLoss.add(share)
+  }
+
+  limitBandwidth(machines: readonly Machine[], bitsPerSecond: number): Undo {
+    const link = { up: new Bottleneck(bitsPerSecond), down: new Bottleneck(bitsPerSecond) }
+    for (const machine of machines) this.#slowLinks.set(machine, link)
+    return () => machines.forEach((machine) => this.#slowLinks.delete(machine))
+  }
+
+  bottleneck(from: SimulatedMachine, host: string): Bottleneck | undefined {
+    if (this.#slowLinks.size === 0 || isLocal(from, host)) return undefined
+    const to = this.#byAddress.get(host)
+    const [own, other] = [this.#slowLinks.get(from), to && this.#slowLinks.get(to)]
+    return own === other ? undefined : (own?.up ?? other?.down)
   }
 
   attach(machine: SimulatedMachine): void {

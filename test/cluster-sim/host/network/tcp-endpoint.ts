@@ -21,6 +21,8 @@ interface Segment {
   next: Segment | undefined
 }
 
+/** Only a slow link splits what was sent at once. */
+const slowSegmentBytes = 4_096
 const firstRetransmissionMs = 200
 const retransmissionMsMax = 120_000
 /** What `tcp_retries2` and `tcp_orphan_retries` amount to. */
@@ -84,7 +86,9 @@ export class Endpoint implements Handle {
     if (this.#isAborted) return this.#failSoon(socketError('write', 'EPIPE'))
     this.usedMs = kernel().nowMs
     this.bytesWritten += bytes.length
-    this.#enqueue(bytes)
+    if (!this.machine.network.bottleneck(this.machine, this.remote.host)) return this.#enqueue(bytes)
+    for (let at = 0; at < bytes.length; at += slowSegmentBytes)
+      this.#enqueue(bytes.subarray(at, at + slowSegmentBytes))
   }
 
   shutDown(): void {
@@ -149,7 +153,12 @@ export class Endpoint implements Handle {
     if (this.#last) this.#last.next = segment
     else this.#first = segment
     this.#last = segment
-    if (this.#peer && this.#first === segment) kernel().schedule(undefined, delayMs, this.#transmit)
+    if (this.#peer && this.#first === segment) this.#transmitAfter(delayMs, segment)
+  }
+
+  #transmitAfter(delayMs: number, { content }: Segment): void {
+    const queuedMs = this.machine.network.bottleneck(this.machine, this.remote.host)?.enqueue(content.length)
+    kernel().schedule(undefined, delayMs + (queuedMs ?? 0), this.#transmit)
   }
 
   /** The first segment arrives, or is lost. All others wait behind it. */
@@ -180,7 +189,7 @@ export class Endpoint implements Handle {
     this.#stalledMs = 0
     this.#heardMs = nowMs
     this.#first = next
-    if (next) kernel().schedule(undefined, Math.max(0, next.dueMs - nowMs), this.#transmit)
+    if (next) this.#transmitAfter(Math.max(0, next.dueMs - nowMs), next)
     else this.#last = undefined
   }
 
