@@ -51,6 +51,11 @@ export interface RouteFacts {
   readonly exposes?: readonly string[]
   /** Required for every write that servers handle. */
   readonly retry?: RetryPolicy
+  /**
+   * The write is `stamped`, but was `after-loss` in release 0.7.0. It gets a stamp only if all servers are
+   * newer, and remains `after-loss` without one.
+   */
+  readonly wasAfterLoss?: boolean
   /** The reply is a stream that HTTP clients keep open, so it counts as a watch. */
   readonly isEndless?: boolean
   /** The reply is an endless stream whose reader opens it again when it ends, so it can follow its agent to another server. */

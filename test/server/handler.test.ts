@@ -171,7 +171,7 @@ test.each([
   ['PUT', '/v1/session/renew/x', ['a', 'b']],
   ['GET', '/v1/operator/raft/configuration', ['a', 'b']],
   ['PUT', '/v1/snapshot', ['a']],
-  ['PUT', '/v1/catalog/override', ['a']],
+  ['PUT', '/v1/catalog/override', ['a first', 'b retry']],
 ])(
   'when Raft names the successor of a silent leader, %s %s has gone to %j',
   async (method, path, expected) => {

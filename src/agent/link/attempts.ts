@@ -14,6 +14,7 @@ import {
   type RetryPolicy,
 } from '../../ports/route.ts'
 import type { Commit, Stamp } from '../../ports/stamp.ts'
+import type { ServerMember } from '../membership/tags.ts'
 import { LinkLost } from './link-lost.ts'
 
 /** Calls `leave` when another server should get the request. The returned function ends this. */
@@ -33,6 +34,19 @@ const isFinal = (reply: ApiReply): boolean =>
 
 const stampAt = (commit: Commit | undefined): Stamp | undefined =>
   commit && { id: randomUUID(), cluster: commit.cluster, position: commit.position, isRetry: false }
+
+/**
+ * A leader of 0.7.0 refuses the stamp of a route with `wasAfterLoss`. If it got the retry of such a write, the
+ * outcome would be unknown, whereas a write without a stamp is simply sent again and succeeds.
+ */
+export function mayStamp(
+  { route }: ClassifiedRequest,
+  servers: { alive(): readonly Pick<ServerMember, 'release'>[] },
+): boolean {
+  return (
+    !route.wasAfterLoss || servers.alive().every(({ release }) => release && !/^0\.[0-7]\./.test(release))
+  )
+}
 
 export class Attempts {
   readonly #request: ClassifiedRequest
@@ -61,9 +75,9 @@ export class Attempts {
 
   /** Whether the request can go to another server after this loss. */
   survives(loss: LinkLost): boolean {
-    return (
-      loss.unsent || this.#stamp !== undefined || this.#policy === 'always' || this.#policy === 'after-loss'
-    )
+    const mayRunTwice =
+      this.#policy === 'always' || this.#policy === 'after-loss' || this.#request.route.wasAfterLoss === true
+    return loss.unsent || this.#stamp !== undefined || mayRunTwice
   }
 
   /**

@@ -168,6 +168,8 @@ export interface ServerMember {
   readonly expect: number
   /** The Consul release that it is compatible with. */
   readonly build: string
+  /** See `releaseTag`. */
+  readonly release?: string | undefined
   /** ID of the cluster whose data it stores; empty if it has none yet, or is not a Proconsul server. */
   readonly cluster: string
   /** When that cluster was formed, in seconds since 1970; 0 if unknown, as with older releases. */
@@ -198,7 +200,16 @@ export function serverOf({ name, host, status, tags }: PoolMember): ServerMember
   const address = formatAddress({ host, port })
   const founded = Number(tags[foundedTag]) || 0
   const formatLevel = Number(tags[formatTag] ?? firstLevel)
-  const known = { id: tags['id'], node: name, host, address, status, expect, build }
+  const known = {
+    id: tags['id'],
+    node: name,
+    host,
+    address,
+    status,
+    expect,
+    build,
+    release: tags[releaseTag],
+  }
   const stopping = tags[stoppingTag]
   const accepts = (tags[tlsTag] || undefined)?.split(',') ?? []
   const versionLimits = limitsIn(tags[versionsTag])

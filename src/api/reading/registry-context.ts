@@ -16,7 +16,7 @@ import { answerNear, nearOf } from './near.ts'
 import { consistencyOf, dependsOnTime, readOptions, refuseForeign, type ReadOptions } from './read-options.ts'
 import type { Rights } from '../rights.ts'
 import { runSteps } from '../../base/steps.ts'
-import { doneReply, encodedReply } from '../replies.ts'
+import { doneReply, jsonReply, encodedReply } from '../replies.ts'
 import type { Receipt } from '../../ports/stamp.ts'
 
 export interface AddressOwner {
@@ -190,6 +190,26 @@ export const replayWrite = (_context: unknown, _call: Call, receipt: Receipt): A
 
 export const replayKeyWrite = (_context: unknown, _call: Call, receipt: Receipt): ApiReply =>
   resultReply(receipt, keyErrorPrefix)
+
+/** In a receipt, in place of a record's ID. */
+const nothingFound = 'none'
+
+/**
+ * Answers `false` to a removal that found nothing. The first attempt of a retry may still be on its way, and
+ * would remove what the caller creates next. So a retry writes `emptyCommand`, whose receipt excludes it.
+ */
+export async function removeNothing(
+  { registry }: RegistryContext,
+  { guard }: WriteOptions,
+  emptyCommand: Command,
+): Promise<ApiReply> {
+  if (guard?.isRetry) await registry.write(emptyCommand, undefined, { guard, recordId: nothingFound })
+  return jsonReply(false)
+}
+
+/** The replay for handlers that end with `write` or `removeNothing`. */
+export const replayChange = (_context: unknown, _call: Call, receipt: Receipt): ApiReply =>
+  receipt.recordId === nothingFound ? jsonReply(false) : resultReply(receipt, '')
 
 function resultReply({ position, result }: Omit<Receipt, 'recordId'>, errorPrefix: string): ApiReply {
   if ('refused' in result) throw failure('api.failed', { reason: errorPrefix + result.refused })

@@ -5,7 +5,7 @@ import type * as silences from './silences/handlers.ts'
 type NotificationApi = typeof silences &
   Readonly<Record<'readStatus' | 'listAlerts' | 'test', Run<RegistryContext>>>
 
-const { get, put, post, del } = featureRoutes<NotificationApi, RegistryContext>()
+const { get, put, post, del, stamped } = featureRoutes<NotificationApi, RegistryContext>()
 
 export const notificationRoutes: readonly FeatureRoute<NotificationApi, RegistryContext>[] = [
   get('/v1/operator/notifications', (api) => api.readStatus, {
@@ -29,12 +29,15 @@ export const notificationRoutes: readonly FeatureRoute<NotificationApi, Registry
   ...sharing(
     {
       permission: 'by-record',
-      retry: 'after-loss',
+      wasAfterLoss: true,
       exposes: ['/v1/agent/maintenance', '/v1/agent/service/maintenance/'],
     },
-    [
-      put('/v1/health/silence', (api) => api.setSilence),
-      del('/v1/health/silence', (api) => api.removeSilence),
-    ],
+    stamped(
+      (api) => api.replayChange,
+      [
+        put('/v1/health/silence', (api) => api.setSilence),
+        del('/v1/health/silence', (api) => api.removeSilence),
+      ],
+    ),
   ),
 ]

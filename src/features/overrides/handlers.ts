@@ -2,8 +2,7 @@
 import type { Call } from '../../api/call.ts'
 import { countMaxFor } from '../../api/count-limit.ts'
 import { refuseForeign } from '../../api/reading/read-options.ts'
-import { read, write, type RegistryContext } from '../../api/reading/registry-context.ts'
-import { doneReply, jsonReply } from '../../api/replies.ts'
+import { read, removeNothing, write, type RegistryContext } from '../../api/reading/registry-context.ts'
 import type { Rights } from '../../api/rights.ts'
 import { nodeNameIn } from '../../api/v1/catalog-rights.ts'
 import { failure } from '../../base/failure.ts'
@@ -18,6 +17,8 @@ import { describe, override, parts, targetOf, type OverrideRecord, type Part } f
 import { evictionsFor, isUrgent } from './fair-share.ts'
 import { changeOverrides, inPortions, overridesMax, overrideTable } from './table.ts'
 import { sees, visibleOverrides } from './visibility.ts'
+
+export { replayChange } from '../../api/reading/registry-context.ts'
 
 export function listOverrides(context: RegistryContext, call: Call): Promise<ApiReply> {
   const { query, keep, form } = selectionOf(context.registry.state, call)
@@ -113,11 +114,11 @@ export async function removeOverride(context: RegistryContext, call: Call): Prom
   const remove = partsOf(call)
   await catchUp(context, call)
   const found = removable(registry.state, call).filter((record) => remove.some((part) => part in record))
-  let index: number | undefined
-  for (const command of inPortions(found.map((record) => ({ ...targetOf(record), remove })))) {
-    index = (await registry.write(command, call.rights.author)).index
-  }
-  return index === undefined ? jsonReply(false) : doneReply(true, index)
+  const commands = inPortions(found.map((record) => ({ ...targetOf(record), remove })))
+  const last = commands.at(-1)
+  if (!last) return removeNothing(context, call.request, changeOverrides([]))
+  for (const command of commands.slice(0, -1)) await registry.write(command, call.rights.author)
+  return write(context, call.request, last, call.rights.author)
 }
 
 function removable(state: StateReader, call: Call): readonly OverrideRecord[] {

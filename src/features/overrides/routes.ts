@@ -3,7 +3,7 @@ import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
 import type * as handlers from './handlers.ts'
 
-const { get, put, del } = featureRoutes<typeof handlers, RegistryContext>()
+const { get, put, del, stamped } = featureRoutes<typeof handlers, RegistryContext>()
 
 export const overrideRoutes: readonly FeatureRoute<typeof handlers, RegistryContext>[] = sharing(
   { permission: 'by-record' },
@@ -15,15 +15,18 @@ export const overrideRoutes: readonly FeatureRoute<typeof handlers, RegistryCont
     }),
     ...sharing(
       {
-        retry: 'after-loss',
+        wasAfterLoss: true,
         // A client agent's cache then waits for the write.
         isDiscovery: true,
         exposes: ['/v1/catalog/register', '/v1/agent/maintenance', '/v1/agent/service/maintenance/'],
       },
-      [
-        put('/v1/catalog/override', (api) => api.setOverride),
-        del('/v1/catalog/override', (api) => api.removeOverride),
-      ],
+      stamped(
+        (api) => api.replayChange,
+        [
+          put('/v1/catalog/override', (api) => api.setOverride),
+          del('/v1/catalog/override', (api) => api.removeOverride),
+        ],
+      ),
     ),
   ],
 )

@@ -24,6 +24,8 @@ export const done: ApiReply = { status: 200, headers: {}, body: Buffer.from('don
 interface World {
   /** Their ids; the address of `s1` is `s1:8300`. */
   readonly servers: readonly string[]
+  /** Of each server, in that order. */
+  readonly releases?: readonly (string | undefined)[]
   readonly ask: (address: string, request: ApiRequest) => Promise<ApiReply>
   readonly arrivalsFrom?: () => number
   readonly rate?: () => { readonly perSecond: number; readonly burst: number }
@@ -31,11 +33,18 @@ interface World {
 
 export function clientAgent({
   servers,
+  releases = [],
   ask,
   arrivalsFrom = () => 0,
   rate = () => ({ perSecond: Infinity, burst: 0 }),
 }: World) {
-  const members = servers.map((id) => ({ id, node: id, address: `${id}:8300`, status: 'alive' }))
+  const members = servers.map((id, at) => ({
+    id,
+    node: id,
+    release: releases[at],
+    address: `${id}:8300`,
+    status: 'alive',
+  }))
   const directory = { alive: () => members, byId: (id: string) => members.find((each) => each.id === id) }
   const clock = new ManualClock()
   const warnings: string[] = []

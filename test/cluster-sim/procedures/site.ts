@@ -8,7 +8,7 @@ import type { SimulatedDisk } from '../host/disk/disk.ts'
 import { Folder } from '../host/disk/folder.ts'
 import { send, until, type Reply } from '../host/sample-cluster.ts'
 import { simulate } from '../host/simulate.ts'
-import type { AgentProcess, Bundles, Machine, Release, Signal, World } from '../host/world.ts'
+import type { AgentProcess, Bundles, Machine, Release, Signal, Undo, World } from '../host/world.ts'
 
 export const ip = (number: number): string => `10.1.0.${number}`
 
@@ -42,6 +42,10 @@ export class Agent {
     this.#process?.signal(signal)
     await this.#process?.exited
     return this
+  }
+
+  pause(): Undo {
+    return (this.#process as AgentProcess).pause()
   }
 
   wipe(): this {

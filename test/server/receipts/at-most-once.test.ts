@@ -101,7 +101,7 @@ test.each([{ cluster: 'theirs' }, { position: 1_000 }])('a stamp with %j is refu
 })
 
 test('a stamp on a route that leaves no receipt is refused', async () => {
-  expect(codeOf(await new Leader().stamp('PUT /v1/catalog/override').first())).toBe('raft.stamp-refused')
+  expect(codeOf(await new Leader().stamp('PUT /v1/snapshot').first())).toBe('raft.stamp-refused')
 })
 
 function restore({ machine, world }: Leader, origin: 'log' | 'snapshot', content = [...machine.snapshot()]) {

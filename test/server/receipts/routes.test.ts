@@ -12,9 +12,8 @@ test('every write that servers handle declares whether agents may retry it', () 
   expect(writes.filter(({ retry }) => retry === undefined).map(nameOf)).toEqual([])
 })
 
-test('a restore is not sent again on suspicion, and neither overrides nor OIDC logins are stamped', () => {
+test('a restore is not sent again on suspicion, and OIDC logins are not stamped', () => {
   expect(routes.find({ method: 'PUT', path: '/v1/snapshot' })?.retry).toBe('after-loss')
-  expect(routes.find({ method: 'PUT', path: '/v1/catalog/override' })?.retry).toBe('after-loss')
   expect(routes.find({ method: 'POST', path: '/v1/acl/oidc/callback' })?.retry).toBe('never')
 })
 
@@ -24,8 +23,17 @@ type Twice = (
   more?: { status?: number; secret?: string },
 ) => Promise<Record<string, string>>
 
+const switches = [
+  { path: '/v1/catalog/override', body: { Node: 'n', Maintenance: 'deployment' } },
+  { path: '/v1/health/silence', body: { Node: 'n', Reason: 'deployment', TTL: '1h' } },
+]
+
 async function writeCore(twice: Twice): Promise<void> {
   await twice('PUT /v1/catalog/register', { Node: 'n', Address: '10.0.0.1' })
+  for (const { path, body } of switches) {
+    await twice(`PUT ${path}`, body)
+    expect(await twice(`DELETE ${path}?node=n`)).toBe(true)
+  }
   const session = await twice('PUT /v1/session/create', { Node: 'n', NodeChecks: [] })
   await twice('PUT /v1/session/create', { Node: 'missing' }, { status: 500 })
   expect(await twice('PUT /v1/kv/a?cas=0', 'x')).toBe(true)
@@ -121,4 +129,19 @@ test('the retry of every stamped write gets the first reply, and writes nothing'
   leader.world.resets.push(leader.world.registry.state.access.all('policies').run().index)
   await writeAcls(twice)
   expect(routes.all.filter((route) => route.retry === 'stamped' && !tried.has(route)).map(nameOf)).toEqual([])
+})
+
+test.each(switches)('a late first attempt at $path undoes no later call', async ({ path, body }) => {
+  const leader = new Leader()
+  await leader.stamp('PUT /v1/catalog/register', { Node: 'n', Address: '10.0.0.1' }).first()
+  const [set, remove] = [() => leader.stamp(`PUT ${path}`, body), () => leader.stamp(`DELETE ${path}?node=n`)]
+  for (const [late, answer, next, remains] of [
+    [set(), true, remove(), false],
+    [remove(), false, set(), true],
+  ] as const) {
+    expect((await late.retry()).json).toBe(answer)
+    await next.first()
+    expect((await late.first()).json).toBe(answer)
+    expect((await remove().first()).json).toBe(remains)
+  }
 })

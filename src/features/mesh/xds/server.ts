@@ -1,6 +1,6 @@
 /** The gRPC service `AggregatedDiscoveryService`. */
 import type { Socket } from 'node:net'
-import { Server, status, type Metadata, type ServerDuplexStream } from '@grpc/grpc-js'
+import { Server, status, type ServerDuplexStream } from '@grpc/grpc-js'
 import { plainServer } from '../../../base/tls/grpc.ts'
 import { isTlsSocket } from '../../../base/tls/sockets.ts'
 import { memory, memoryLimitBytes } from '../../../base/system/memory.ts'

@@ -2,7 +2,7 @@
 import type { Call } from '../../../api/call.ts'
 import { countMaxFor } from '../../../api/count-limit.ts'
 import { refuseForeign } from '../../../api/reading/read-options.ts'
-import { read, write, type RegistryContext } from '../../../api/reading/registry-context.ts'
+import { read, removeNothing, write, type RegistryContext } from '../../../api/reading/registry-context.ts'
 import {
   readsTokens,
   seesNode,
@@ -10,7 +10,6 @@ import {
   seesService,
   type Visibility,
 } from '../../../api/reading/visibility.ts'
-import { jsonReply } from '../../../api/replies.ts'
 import { formatDurationMs } from '../../../base/duration.ts'
 import { badRequest } from '../../../base/failure.ts'
 import { filterInSteps } from '../../../base/steps.ts'
@@ -20,6 +19,8 @@ import { decodeBody, duration, each, object, text } from '../../../records/decod
 import { authorFields } from '../../../state/author.ts'
 import { changeTable } from '../../../state/schema/change-table.ts'
 import { silence, silenceKey, silencesMax, silenceTable, type Silence, type Target } from './table.ts'
+
+export { replayChange } from '../../../api/reading/registry-context.ts'
 
 const nameLengthMax = 512
 const reasonLengthMax = 1_024
@@ -82,7 +83,8 @@ export async function removeSilence(context: RegistryContext, call: Call): Promi
   const target = targetIn(call)
   await authorize(context, call, target)
   const key = silenceKey(target)
-  if (!context.registry.state.table(silenceTable).rows().get(key)) return jsonReply(false)
+  if (!context.registry.state.table(silenceTable).rows().get(key))
+    return removeNothing(context, call.request, changeTable(silenceTable, []))
   return write(context, call.request, changeTable(silenceTable, [{ delete: key }]))
 }
 
