@@ -1,6 +1,6 @@
 /** Three servers of one product on loopback addresses, and client agents if wanted. */
 import { spawn, type ChildProcess } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -46,11 +46,18 @@ export class BenchCluster {
     return join(this.#folder, String(this.agents.indexOf(agent) + 1))
   }
 
+  /** Has the agent's standard output. */
+  outputFile(agent: BenchAgent): string {
+    return `${this.dataDir(agent)}.out`
+  }
+
   startAgent(agent: BenchAgent): void {
     const number = this.agents.indexOf(agent) + 1
     const hosts = this.agents.map(({ host }) => host)
     const args = this.product.args({ number, hosts, dataDir: this.dataDir(agent) })
-    agent.process = spawn(this.product.program, args, { stdio: 'ignore' })
+    const output = openSync(this.outputFile(agent), 'a')
+    agent.process = spawn(this.product.program, args, { stdio: ['ignore', output, 'ignore'] })
+    closeSync(output)
   }
 
   async leader(): Promise<BenchAgent> {
@@ -99,5 +106,27 @@ export class BenchCluster {
   async stop(): Promise<void> {
     await Promise.all(this.agents.map((agent) => this.kill(agent)))
     rmSync(this.#folder, { recursive: true, force: true })
+  }
+}
+
+/** Runs `use` with a fresh cluster of each product. */
+export async function withClusters(
+  products: readonly Product[],
+  { hasClient }: { readonly hasClient: boolean },
+  use: (clusters: readonly BenchCluster[]) => Promise<void>,
+): Promise<void> {
+  const clusters = products.map(
+    (product, at) => new BenchCluster(product, 41 + at, hasClient && product.name !== 'etcd' ? 1 : 0),
+  )
+  const stop = (): Promise<unknown> => Promise.all(clusters.map((cluster) => cluster.stop()))
+  // A frozen server would outlive Ctrl-C.
+  const interrupt = (): void => void stop().finally(() => process.exit(130))
+  process.once('SIGINT', interrupt)
+  try {
+    await Promise.all(clusters.map((cluster) => cluster.start()))
+    await use(clusters)
+  } finally {
+    process.off('SIGINT', interrupt)
+    await stop()
   }
 }

@@ -1,7 +1,7 @@
 -- As put.lua: values of 128 bytes to 10 000 keys, in the base64 and JSON of etcd's gateway.
 local body = '{"key":"%s","value":"' .. string.rep("eHh4", 42) .. 'eHg="}'
 local alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
-local count = 0
+local count = sentBefore or 0
 
 request = function()
   count = count + 1

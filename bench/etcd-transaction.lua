@@ -1,6 +1,6 @@
 -- As transaction.lua, in the base64 and JSON of etcd's gateway.
 local operation = '{"request_put":{"key":"dHhu%04d","value":"' .. string.rep("eHh4", 42) .. 'eHg="}}'
-local count = 0
+local count = 50 * (sentBefore or 0)
 
 request = function()
   local operations = {}

@@ -3,7 +3,7 @@
  *
  *     node scripts/run.mjs scripts/executable.ts /tmp/proconsul
  *     node scripts/run.mjs bench/footprint.ts /tmp/proconsul [--settle=60] [--seconds=60]
- *     node scripts/run.mjs bench/footprint.ts --release=0.6.0      beside that release; both run from their bundles
+ *     node scripts/run.mjs bench/footprint.ts --release=0.7.0      beside that release; both run from their bundles
  *
  * Uses CPU time instead of elapsed time, because the machine may be busy.
  */

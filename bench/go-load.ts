@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import type { Load, LoadRequest } from './load.ts'
+import type { Load, SliceRequest } from './load.ts'
 
 let program: string | undefined
 
@@ -18,8 +18,8 @@ function build(): string {
   return file
 }
 
-export async function goLoad({ url, connections, seconds }: LoadRequest): Promise<Load> {
+export async function goLoad({ url, connections, requests }: SliceRequest): Promise<Load> {
   program ??= build()
-  const { stdout } = await promisify(execFile)(program, [url, String(connections), String(seconds)])
+  const { stdout } = await promisify(execFile)(program, [url, String(connections), String(requests)])
   return JSON.parse(stdout) as Load
 }

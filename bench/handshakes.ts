@@ -1,12 +1,12 @@
 /** Load of one request for each TLS connection. `wrk` would resume its sessions, where a server lets it. */
 import { text } from 'node:stream/consumers'
 import { connect, createSecureContext } from 'node:tls'
-import type { Load, LoadRequest } from './load.ts'
+import type { Load, SliceRequest } from './load.ts'
 import { median } from './median.ts'
 
 const timeoutMs = 10_000
 
-export async function handshakes({ url, connections, seconds }: LoadRequest): Promise<Load> {
+export async function handshakes({ url, connections, requests }: SliceRequest): Promise<Load> {
   const { hostname: host, port, pathname, search } = new URL(url)
   // One group, so that all servers do the same work. Like `wrk`, it does not verify their certificates.
   const tls = { secureContext: createSecureContext({ ecdhCurve: 'X25519' }), rejectUnauthorized: false }
@@ -19,8 +19,9 @@ export async function handshakes({ url, connections, seconds }: LoadRequest): Pr
   const beganMs = performance.now()
   const timesMs: number[] = []
   let failed = 0
+  let sent = 0
   const repeat = async (): Promise<void> => {
-    while (performance.now() - beganMs < 1_000 * seconds) {
+    while (sent++ < requests) {
       const askedMs = performance.now()
       const answer = await ask().catch(() => '')
       if (answer.startsWith('HTTP/1.1 200')) timesMs.push(performance.now() - askedMs)

@@ -19,10 +19,41 @@ export interface LoadRequest {
   readonly script?: string
 }
 
-export async function load({ url, connections, seconds, script }: LoadRequest): Promise<Load> {
+/** A fixed number of requests instead of a duration. */
+export interface SliceRequest extends Omit<LoadRequest, 'seconds'> {
+  readonly requests: number
+  /** By earlier slices. The script continues its keys and values from there. */
+  readonly sentBefore: number
+}
+
+const sliceSecondsMax = 300
+
+export async function loadSlice({
+  url,
+  connections,
+  script,
+  requests,
+  sentBefore,
+}: SliceRequest): Promise<Load> {
+  const result = await load(
+    { url, connections, seconds: sliceSecondsMax, script: 'slice.lua' },
+    {
+      SLICE_REQUESTS: String(requests),
+      SLICE_CONNECTIONS: String(connections),
+      SLICE_SENT_BEFORE: String(sentBefore),
+      SLICE_SCRIPT: script && join(import.meta.dirname, script),
+    },
+  )
+  return { ...result, failed: Math.max(result.failed, requests - result.requests) }
+}
+
+export async function load(
+  { url, connections, seconds, script }: LoadRequest,
+  env: NodeJS.ProcessEnv = {},
+): Promise<Load> {
   const args = ['-t1', `-c${connections}`, `-d${seconds}s`, '--latency', '--timeout', '10s']
   if (script) args.push('-s', join(import.meta.dirname, script))
-  const output = await run('wrk', [...args, url])
+  const output = await run('wrk', [...args, url], env)
   const sum = (...patterns: readonly RegExp[]): number =>
     patterns.reduce((total, pattern) => total + Number(pattern.exec(output)?.[1] ?? 0), 0)
   return {
@@ -45,8 +76,11 @@ function milliseconds(match: RegExpExecArray | null): number {
   return Number(match?.[1]) * factor
 }
 
-function run(program: string, args: readonly string[]): Promise<string> {
-  const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
+function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
+  const child = spawn(program, args, {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    env: { ...process.env, ...env },
+  })
   let output = ''
   child.stdout.on('data', (chunk) => (output += String(chunk)))
   return new Promise((resolve, reject) => {

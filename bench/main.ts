@@ -4,22 +4,26 @@
  *
  *     npm run bench                       all; Consul and etcd are found in PATH or .peers, or by CONSUL=FILE
  *     npm run bench -- put-leader get     scenarios whose names contain one of the words; also dns, failover, applications
- *     npm run bench -- --release=0.6.0    also beside that release; both run from their bundles
+ *     npm run bench -- --release=0.7.0    also beside that release; both run from their bundles
  *     npm run bench -- --threads=2        ours with `http_threads` beside ours without, and the time of the main thread
  *     npm run bench -- --encryption       ours with a gossip key beside ours without
  *     npm run bench -- --access-control   ours with access control beside ours without
- *     npm run bench -- --seconds=10 --rounds=3 --warm-up=10 --seed=1 --kills=20
+ *     npm run bench -- --heap             the bytes that each agent allocates and promotes for a request, instead of rates
+ *
+ * Requests take --starts=3 --slices=28 --warm-up-slices=12, and --without=control,etcd leaves out columns. DNS takes
+ * --seconds=5 --rounds=3 --warm-up=10, and failover --kills=20.
  */
 import { chosenRelease, ourBundle } from './bundles.ts'
-import { BenchCluster } from './clusters.ts'
+import { withClusters } from './clusters.ts'
 import { measureDns } from './dns.ts'
 import { failover, failoverForApplications } from './failover.ts'
-import { option, planOf } from './option.ts'
+import { measureHeap } from './heap.ts'
+import { option, planOf, readWork, textOption } from './option.ts'
 import {
+  isOurs,
   products,
   withAndWithoutAccessControl,
   withAndWithoutKey,
-  withHttps,
   withAndWithoutThreads,
   type Product,
 } from './products.ts'
@@ -43,27 +47,29 @@ const comparisons: Readonly<Record<string, () => readonly Product[]>> = {
   '--access-control': withAndWithoutAccessControl,
 }
 const comparison = process.argv.find((argument) => argument in comparisons) ?? ''
-const compared = (comparisons[comparison] ?? bundledProducts)()
-const wanted = scenarios.filter(({ name }) => chosen(name))
-const needsClient = chosen('applications') || wanted.some(({ at }) => at === 'client')
-const needsEtcd = chosen('failover') || wanted.some(({ etcdScript }) => etcdScript)
-const needed = compared.filter(({ name }) => needsEtcd || name !== 'etcd')
-const clusters = (wanted.some(({ tls }) => tls) ? withHttps(needed) : needed).map(
-  (product, at) => new BenchCluster(product, 41 + at, needsClient && product.name !== 'etcd' ? 1 : 0),
-)
-// A frozen server would outlive Ctrl-C.
-const stop = (): Promise<unknown> => Promise.all(clusters.map((cluster) => cluster.stop()))
-process.once('SIGINT', () => void stop().finally(() => process.exit(130)))
-try {
-  await Promise.all(clusters.map((cluster) => cluster.start()))
-  if (wanted.length > 0 || chosen('dns')) await Promise.all(clusters.map(prepare))
-  if (wanted.length > 0) await measureRequests(wanted, clusters, plan, { showsMainThread: threads > 0 })
-  if (chosen('dns')) await measureDns(clusters, plan)
-  if (chosen('failover')) await failover(clusters, kills)
-  if (chosen('applications')) {
-    const withClient = clusters.filter(({ product }) => product.name !== 'etcd')
-    await failoverForApplications(withClient, plan.rounds)
+const omitted = textOption('without', '').split(',')
+const compared = (comparisons[comparison] ?? bundledProducts)().filter(({ name }) => !omitted.includes(name))
+const withoutEtcd = compared.filter(({ name }) => name !== 'etcd')
+
+async function measureRates(): Promise<void> {
+  const wanted = scenarios.filter(({ name }) => chosen(name))
+  // The first product once more. Its ratio shows what the run can resolve.
+  const control = omitted.includes('control') ? [] : [{ ...(compared[0] as Product), name: 'control' }]
+  const work = readWork({ slices: 28, warmUpSlices: 12 })
+  const options = { starts: option('starts', 3), showsMainThread: threads > 0 }
+  if (wanted.length > 0) await measureRequests(wanted, [...compared, ...control], work, options)
+  if (chosen('dns')) {
+    await withClusters(withoutEtcd, { hasClient: false }, async (clusters) => {
+      await Promise.all(clusters.map(prepare))
+      await measureDns(clusters, plan)
+    })
   }
-} finally {
-  await stop()
+  if (chosen('failover'))
+    await withClusters(compared, { hasClient: false }, (clusters) => failover(clusters, kills))
+  if (chosen('applications'))
+    await withClusters(withoutEtcd, { hasClient: true }, (clusters) =>
+      failoverForApplications(clusters, plan.rounds),
+    )
 }
+
+await (process.argv.includes('--heap') ? measureHeap(compared.filter(isOurs), chosen) : measureRates())

@@ -2,21 +2,22 @@
  * Measures the leader's memory after a mixed load: puts, registrations, reads and blocking queries. The result of an older
  * release follows the table.
  *
- *     node scripts/run.mjs bench/mixed-load.ts [--release=0.6.0] [--registrations=10000] [--watchers=4000]
- *                                              [--rounds=5] [--seconds=1] [--warm-up=4]
+ *     node scripts/run.mjs bench/mixed-load.ts [--release=0.7.0] [--registrations=10000] [--watchers=4000]
+ *                                              [--slices=8] [--warm-up-slices=8]
  */
 import { chosenRelease, ourBundle } from './bundles.ts'
 import { BenchCluster } from './clusters.ts'
+import { inAlternatingSlices } from './equal-work.ts'
 import { load } from './load.ts'
 import { memoryOf } from './memory.ts'
-import { option, planOf } from './option.ts'
+import { option, readWork } from './option.ts'
 import { products, titleOf } from './products.ts'
-import { cellOf, measureRun } from './requests.ts'
-import { inRandomOrder } from './rounds.ts'
-import { scenarios } from './scenarios.ts'
+import { cellOf } from './requests.ts'
+import { putAtLeader } from './scenarios.ts'
+import { measureSlice } from './slice.ts'
 import { register, wakeUps } from './wake-ups.ts'
 
-const plan = planOf({ rounds: 5, seconds: 1, warmUpSeconds: 5 })
+const work = readWork({ slices: 8, warmUpSlices: 8 })
 const [registrations, watchers] = [option('registrations', 10_000), option('watchers', 4_000)]
 const release = chosenRelease()
 const clusters = products(process.env['PROCONSUL'] ?? ourBundle(), release)
@@ -33,7 +34,7 @@ async function memoryAfterTheRest(cluster: BenchCluster): Promise<readonly strin
   }
   await Promise.all(Array.from({ length: 32 }, write))
   for (const path of ['/v1/kv/bench/1', '/v1/health/service/service-0'])
-    await load({ url: leader.url + path, connections: 64, seconds: plan.seconds })
+    await load({ url: leader.url + path, connections: 64, seconds: 1 })
   await wakeUps(leader, cluster.product.port, { watchers, rounds: 1 })
   const { resident, unshared } = memoryOf(leader.process?.pid)
   return [resident, unshared].map((megabytes) => `${megabytes.toFixed(0)} MB`)
@@ -41,8 +42,10 @@ async function memoryAfterTheRest(cluster: BenchCluster): Promise<readonly strin
 
 try {
   await Promise.all(clusters.map((cluster) => cluster.start()))
-  const wanted = scenarios.filter(({ name }) => name === 'Put, leader')
-  const puts = (await inRandomOrder(wanted, clusters, plan, measureRun)).flatMap(({ results }) => results)
+  const totals = await inAlternatingSlices(clusters, work, (cluster, slice) =>
+    measureSlice(putAtLeader, cluster, slice),
+  )
+  const puts = totals.map((total) => (total ? [total] : []))
   const table = ["| | The leader's memory | Of that unshared |", '| --- | --- | --- |']
   const notes: string[] = []
   for (const [at, cluster] of clusters.entries()) {

@@ -1,4 +1,6 @@
 import { randomInt } from 'node:crypto'
+import { seededRandom } from '../src/base/random.ts'
+import type { Work } from './equal-work.ts'
 import type { Plan } from './rounds.ts'
 
 /** Reads a number from the command line: `--minutes=60`. */
@@ -17,5 +19,14 @@ export function planOf(usual: Omit<Plan, 'seed'>): Plan {
     seconds: option('seconds', usual.seconds),
     warmUpSeconds: option('warm-up', usual.warmUpSeconds),
     seed: option('seed', randomInt(1_000_000)),
+  }
+}
+
+/** Reads `--slices`, `--warm-up-slices` and `--seed`. */
+export function readWork(usual: Omit<Work, 'random'>): Work {
+  return {
+    slices: option('slices', usual.slices),
+    warmUpSlices: option('warm-up-slices', usual.warmUpSlices),
+    random: seededRandom(option('seed', 1)),
   }
 }

@@ -1,7 +1,7 @@
 -- Registers nodes through the catalog, each with one service; every request changes something.
 -- The ports depend on the time, so that a run does not repeat what the last one has left.
 local began = os.time()
-local count = 0
+local count = sentBefore or 0
 local body = '{"Node":"bench-%d","Address":"10.0.0.1","Service":{"ID":"s-%d","Service":"registered","Port":%d}}'
 
 request = function()

@@ -6,6 +6,10 @@ export interface Scenario {
   readonly at: 'leader' | 'follower' | 'client'
   /** 64 unless given. */
   readonly connections?: number
+  /** In each slice; 2,500 unless given. */
+  readonly requests?: number
+  /** The table also shows the memory of the agent that got the requests. */
+  readonly showsMemory?: true
   /** A path of Consul's API, or a wrk script in this folder. */
   readonly path?: string
   readonly script?: string
@@ -15,13 +19,29 @@ export interface Scenario {
   readonly tls?: 'kept' | 'handshakes' | 'go'
 }
 
+export const putThroughClient: Scenario = {
+  name: 'Put through a client agent',
+  at: 'client',
+  script: 'put.lua',
+}
+export const putAtLeader: Scenario = {
+  name: 'Put, leader',
+  at: 'leader',
+  script: 'put.lua',
+  etcdScript: 'etcd-put.lua',
+  showsMemory: true,
+}
+
 export const scenarios: readonly Scenario[] = [
-  { name: 'Put, leader', at: 'leader', script: 'put.lua', etcdScript: 'etcd-put.lua' },
+  putThroughClient,
+  { name: 'Get through a client agent', at: 'client', script: 'get-distinct.lua', showsMemory: true },
   { name: 'Put, follower', at: 'follower', script: 'put.lua', etcdScript: 'etcd-put.lua' },
+  putAtLeader,
   {
     name: 'Put, one connection',
     at: 'leader',
     connections: 1,
+    requests: 200,
     script: 'put.lua',
     etcdScript: 'etcd-put.lua',
   },
@@ -29,6 +49,7 @@ export const scenarios: readonly Scenario[] = [
     name: 'Transaction of 50 keys, 8 connections',
     at: 'leader',
     connections: 8,
+    requests: 100,
     script: 'transaction.lua',
     etcdScript: 'etcd-transaction.lua',
   },
@@ -38,20 +59,25 @@ export const scenarios: readonly Scenario[] = [
     name: 'Get, default, one connection',
     at: 'leader',
     connections: 1,
+    requests: 500,
     path: '/v1/kv/read',
     etcdScript: 'etcd-get.lua',
   },
   { name: 'Get, stale, follower', at: 'follower', path: '/v1/kv/read?stale' },
   { name: 'Get, consistent, leader', at: 'leader', path: '/v1/kv/read?consistent' },
-  { name: 'Get, consistent, one connection', at: 'leader', connections: 1, path: '/v1/kv/read?consistent' },
+  {
+    name: 'Get, consistent, one connection',
+    at: 'leader',
+    connections: 1,
+    requests: 500,
+    path: '/v1/kv/read?consistent',
+  },
   { name: 'Health, 10 instances, leader', at: 'leader', path: '/v1/health/service/ten?passing' },
   { name: 'Health, 50 instances, leader', at: 'leader', path: '/v1/health/service/fifty?passing' },
-  { name: 'Catalog, list of 1,000 services', at: 'leader', path: '/v1/catalog/services' },
-  { name: 'Register', at: 'leader', script: 'register.lua' },
-  { name: 'Register with a check', at: 'leader', script: 'register-check.lua' },
-  { name: 'Register through a client agent', at: 'client', script: 'register.lua' },
-  { name: 'Put through a client agent', at: 'client', script: 'put.lua' },
-  { name: 'Get through a client agent', at: 'client', script: 'get-distinct.lua' },
+  { name: 'Catalog, list of 1,000 services', at: 'leader', requests: 500, path: '/v1/catalog/services' },
+  { name: 'Register', at: 'leader', requests: 1_000, script: 'register.lua' },
+  { name: 'Register with a check', at: 'leader', requests: 1_000, script: 'register-check.lua' },
+  { name: 'Register through a client agent', at: 'client', requests: 1_000, script: 'register.lua' },
   { name: 'TLS, stale key', at: 'follower', path: '/v1/kv/read?stale', tls: 'kept' },
   { name: 'TLS, stale key, from Go', at: 'follower', path: '/v1/kv/read?stale', tls: 'go' },
   { name: 'TLS, 50 instances', at: 'leader', path: '/v1/health/service/fifty?passing', tls: 'kept' },
@@ -59,6 +85,7 @@ export const scenarios: readonly Scenario[] = [
     name: 'TLS, handshake and stale key, 8 at a time',
     at: 'follower',
     connections: 8,
+    requests: 150,
     path: '/v1/kv/read?stale',
     tls: 'handshakes',
   },

@@ -1,6 +1,6 @@
 -- Like put.lua, with 50 keys in each request. The time and the count are digits, which are valid base64.
 local operation = '{"KV":{"Verb":"set","Key":"txn/%d","Value":"' .. os.time() .. "%010d" .. string.rep("eHh4", 37) .. 'eHg="}}'
-local count = 0
+local count = 50 * (sentBefore or 0)
 
 request = function()
   local operations = {}

@@ -4,7 +4,7 @@
  *
  *     node scripts/run.mjs bench/watchers.ts                   beside Consul, if it is found as for `npm run bench`
  *     node scripts/run.mjs bench/watchers.ts --watchers=4000 --rounds=5 --seconds=60
- *     node scripts/run.mjs bench/watchers.ts --release=0.6.0       also beside that release; both run from their bundles
+ *     node scripts/run.mjs bench/watchers.ts --release=0.7.0       also beside that release; both run from their bundles
  *     node scripts/run.mjs bench/watchers.ts --identities=1000     ours with access control, and as many service identities
  */
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,6 +1,6 @@
 // Reads one URL with Go's HTTP client, which chooses HTTP/2 where a server offers it, and prints the figures of `load.ts`.
 //
-//	go-client URL CONCURRENCY SECONDS
+//	go-client URL CONCURRENCY REQUESTS
 package main
 
 import (
@@ -12,13 +12,14 @@ import (
 	"sort"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 func main() {
 	url := os.Args[1]
 	concurrency, _ := strconv.Atoi(os.Args[2])
-	seconds, _ := strconv.ParseFloat(os.Args[3], 64)
+	requests, _ := strconv.ParseInt(os.Args[3], 10, 64)
 	// Like wrk, it does not verify the certificates of the servers that the benchmark has started.
 	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
 		TLSClientConfig:     &tls.Config{InsecureSkipVerify: true},
@@ -48,7 +49,7 @@ func main() {
 		readers.Add(1)
 		go func() {
 			defer readers.Done()
-			for time.Since(began).Seconds() < seconds {
+			for atomic.AddInt64(&requests, -1) >= 0 {
 				asked := time.Now()
 				isOK := get()
 				mutex.Lock()

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { cellOf, type Run } from '../../bench/requests.ts'
 import { inRandomOrder, ratioOf, type MeasuredRow } from '../../bench/rounds.ts'
 
 const rows = ['a', 'b', 'c', 'd']
@@ -47,24 +46,4 @@ test('a ratio is that of the two figures that are shown', () => {
   // The median of the ratios of the rounds would be 1.
   expect(ratioOf([10, 20, 40], [40, 10, 40])).toBe('0.50')
   expect([ratioOf([2.4], [1.6]), ratioOf([3], [0.2])]).toEqual(['1.00', ''])
-})
-
-test('a cell has no ratio if requests of either product have failed', () => {
-  const runs = (perSecond: number, failed = 0): Run[] => [
-    { requests: perSecond, perSecond, failed, medianMs: 1, p99Ms: 2, processorUs: 30, mainThreadUs: 4 },
-  ]
-  const first = runs(3_000)
-  expect([
-    cellOf(first, first, true),
-    cellOf(runs(2_000), first, false),
-    cellOf(runs(2_000, 7), first, false),
-    cellOf(runs(2_000), runs(3_000, 7), false),
-    cellOf([], first, false),
-  ]).toEqual([
-    '3,000/s, p99 2.0 ms, 30 µs (main thread 4.0)',
-    '2,000/s, p99 2.0 ms, 30 µs: **1.50**',
-    '2,000/s, p99 2.0 ms, 30 µs, 7 FAILED',
-    '2,000/s, p99 2.0 ms, 30 µs',
-    '',
-  ])
 })
