@@ -14,7 +14,6 @@ import { withRelayMark } from './relayed-replies.ts'
 import { linkService } from './service-definition.ts'
 import { StreamedBodies } from './streamed-bodies.ts'
 import type { Commit } from '../../ports/stamp.ts'
-import { gates } from '../../base/format-level.ts'
 
 /** After this time another server is tried. */
 const openTimeoutMs = 3_000
@@ -56,9 +55,6 @@ export class LinkConnection {
   #wasUsed = false
   /** The server is about to stop: it has declined a request, and handles none that follow. */
   #isStopping = false
-  /** The server's release would execute a retry as a new write. */
-  #ignoresStamps = false
-  #hasRetries = false
   #commit: Commit | undefined
   /** Increases whenever anything arrives from the server. */
   arrivals = 0
@@ -69,12 +65,7 @@ export class LinkConnection {
     const metadata = { datacenter: target.datacenter }
     const exchange = { ...target, credentials, metadata, method: linkService.Exchange, openTimeoutMs }
     this.#stream = new OutgoingStream<Frames, Frames__Output>(exchange, {
-      onOpen: (received) => {
-        this.#ignoresStamps = !(Number(received.get('format')[0]) >= gates.stamps)
-        if (this.#ignoresStamps && this.#hasRetries) {
-          onEnd('the server is too old for a retried write')
-          return this.close()
-        }
+      onOpen: () => {
         this.arrivals++
         this.#opened = true
         this.#outbox.open()
@@ -102,7 +93,6 @@ export class LinkConnection {
     // If the connection closed now, it would be unknown whether the server had handled the request.
     if (this.#isStopping) return Promise.reject(this.#declined())
     this.#wasUsed = true
-    if (stamp?.isRetry) this.#hasRetries = true
     return new Promise((resolve, reject) => {
       const id = this.#nextId()
       if (stream) {
@@ -131,10 +121,9 @@ export class LinkConnection {
     this.#loseAll()
   }
 
-  #refusal({ body, cancellation, stamp }: ApiRequest): Error | undefined {
+  #refusal({ body, cancellation }: ApiRequest): Error | undefined {
     const { requestsMax, bodyBytesMax, queueBytesMax } = this.#limits
     if (cancellation.cancelled) return failure('api.cancelled')
-    if (stamp && this.#ignoresStamps) return failure('raft.stamp-refused')
     if (body.length > bodyBytesMax) {
       return failure('api.too-large', { reason: `the body is longer than ${bodyBytesMax} bytes` })
     }

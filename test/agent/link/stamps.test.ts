@@ -1,9 +1,6 @@
-import { Metadata, Server, ServerCredentials } from '@grpc/grpc-js'
+import { Server, ServerCredentials } from '@grpc/grpc-js'
 import { expect, onTestFinished, test } from 'vitest'
 import { AgentLink, LinkService } from '../../../src/agent/link/index.ts'
-import { linkService } from '../../../src/agent/link/service-definition.ts'
-import type { IncomingStream } from '../../../src/agent/link/session.ts'
-import { codeOf } from '../../../src/base/error-code.ts'
 import { silentLogger as log } from '../../../src/base/logger.ts'
 import { apiRequest, type ApiRequest } from '../../../src/ports/request.ts'
 import { plainText } from '../../../src/rpc/credentials.ts'
@@ -42,22 +39,4 @@ test('the link carries stamps, and tells with every reply what to stamp the next
     commit: { cluster: 'ours', position: 2 },
   })
   expect(received).toEqual([undefined, stamp])
-})
-
-test('a retry never reaches a server whose release ignores stamps', async () => {
-  const server = new Server()
-  let count = 0
-  server.addService(linkService, {
-    Exchange(stream: IncomingStream) {
-      stream.sendMetadata(Metadata.fromHttp2Headers({ format: '5' }))
-      stream.on('data', ({ frames: [{ id }] }) => {
-        count++
-        stream.write({ frames: [{ id, reply: { status: 200 }, end: true }] })
-      })
-    },
-  })
-  const ask = await connect(server)
-  await expect(ask({ ...write, stamp })).rejects.toMatchObject({ unsent: true })
-  await ask(write)
-  expect([codeOf(await ask({ ...write, stamp })), count]).toEqual(['raft.stamp-refused', 1])
 })
