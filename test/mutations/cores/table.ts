@@ -11,7 +11,7 @@ export interface Core {
 export const cores: Readonly<Record<string, Core>> = {
   receipts: {
     sources: ['server/receipts/*', 'agent/link/attempts'],
-    tests: ['server/receipts/*', 'agent/link/attempts', 'server/handler'],
+    tests: ['server/receipts/*', 'agent/link/attempts', 'agent/client/delivery', 'server/handler'],
   },
   tickets: {
     sources: ['server/leader/{sync-tickets,inventory}', 'api/v1/agent-sync'],
