@@ -75,3 +75,15 @@ test('an authorizer that is in use stays shared, however many others follow', ()
 test('a token that is denied everything cannot read a whole list either', () => {
   expect([denied.allows('key', 'read', ''), denied.allowsAllBelow('key', 'read', '')]).toEqual([false, false])
 })
+
+test.each(['Shop', 'shop ', 'shop/'])(
+  'a token for the key %j shares no rights with one for "shop"',
+  (similar) => {
+    const authorizers = new Authorizers({ defaultPolicy: 'deny', hash: (text) => text })
+    const keys = ['shop', similar]
+    const readable = keys
+      .map((name) => authorizers.of([[{ resource: 'key', name, isPrefix: false, level: 'read' }]]))
+      .map((authorizer) => keys.filter((key) => authorizer.allows('key', 'read', key)))
+    expect(readable).toEqual([['shop'], [similar]])
+  },
+)

@@ -81,5 +81,5 @@ export function clientAgent({
     },
   )
   const lose = (address: string): void => lost.forEach((run) => run(address))
-  return { handle: classified(handle), clock, warnings, telemetry, lose }
+  return { handle: classified(handle), clock, warnings, telemetry, lose, members }
 }

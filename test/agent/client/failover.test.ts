@@ -247,3 +247,36 @@ test.each([
   await clock.advanceUntil(() => clock.nowMs() > 3_000, 10)
   expect(warnings).toHaveLength(Number(moves))
 })
+
+test('requests follow the usual server to its new address', async () => {
+  const asked: string[] = []
+  const { handle, members } = clientAgent({
+    servers: ['s1'],
+    ask: async (address) => (asked.push(address), done),
+  })
+  await handle(apiRequest('GET', '/v1/kv/a'))
+  members.splice(0, 1, ...members.map((member) => ({ ...member, address: 'moved:8300' })))
+  await handle(apiRequest('GET', '/v1/kv/a'))
+  expect(asked).toEqual(['s1:8300', 'moved:8300'])
+})
+
+test('an agent that has returned to a server leaves it again when it falls silent again', async () => {
+  let [usual, silent] = ['', '']
+  const { handle, clock } = clientAgent({
+    servers: ['s1', 's2'],
+    async ask(address, request) {
+      if (address === silent) return cancelled(request)
+      if (request.path !== probePath) usual = address
+      return done
+    },
+  })
+  await handle(apiRequest('GET', '/v1/kv/a'))
+  for (let move = 1; move <= 3; move++) {
+    silent = usual
+    const deadlineMs = clock.nowMs() + 2_000
+    let status: number | undefined
+    void handle(apiRequest('GET', '/v1/kv/a')).then((reply) => (status = reply.status))
+    await clock.advanceUntil(() => status !== undefined || clock.nowMs() > deadlineMs, 10)
+    expect(status, `move ${move}`).toBe(200)
+  }
+})

@@ -272,3 +272,15 @@ test('a server is no longer watched once it has replied or is lost', async () =>
   await reply
   expect(leaves.size).toBe(0)
 })
+
+test.each([
+  { unsent: true, reached: false, code: undefined },
+  { unsent: true, reached: true, code: undefined },
+  { unsent: false, reached: true, code: 'raft.outcome-unknown' },
+])('only a loss after a handler may have got the write leaves it in doubt: %j', async ({ code, ...loss }) => {
+  const { sent, lose, finish } = hop()
+  await lose(new LinkLost('s1', loss))
+  const reply = finish()
+  sent[1]?.resolve(plain)
+  expect(codeOf(await reply)).toBe(code)
+})

@@ -185,3 +185,15 @@ test.each([
     clock.advance(100)
   }
 })
+
+test('sessions that end in one log entry each keep their own lock delay', async () => {
+  repeatOn(registry.store, clock)(keeper.task())
+  registry.createSession({ id: first, lockDelayMs: 5_000 })
+  registry.createSession({ id: second, lockDelayMs: 1_000 })
+  registry.lock('a', 'x', { session: first })
+  registry.lock('b', 'x', { session: second })
+  registry.write({ type: 'end-sessions', ids: [first, second] })
+  registry.createSession()
+  await pass(3_000)
+  expect([registry.lock('a'), registry.lock('b')]).toEqual([{ done: false }, { done: true }])
+})
