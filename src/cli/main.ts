@@ -57,8 +57,9 @@ const cli: CliEnvironment = {
     collectGarbageWhenTight()
     const tuneAfter = config.server
       ? (await import('./agent/heap-growth.ts')).letHeapGrowAfter
-      : collectGarbageAfter
-    return tuneAfter(import('../boot.ts').then((boot) => boot.startAgent(config, ...others)))
+      : (await import('./agent/pretenuring.ts')).stopPretenuringAfter
+    const start = tuneAfter(import('../boot.ts').then((boot) => boot.startAgent(config, ...others)))
+    return config.server ? start : collectGarbageAfter(start)
   },
   recovery: {
     read: async (dataDir, datacenter) => (await import('../boot-server.ts')).readRemains(dataDir, datacenter),
