@@ -34,6 +34,9 @@ interface Load {
 }
 
 const followJitterMs = 1_000
+/** A transfer that starts on a full link needs about this many to deliver its first TLS record. */
+const congestedRoundTrips = 8
+const congestedMsMax = 4_000
 const pauseMsMin = 100
 const pauseMsMax = 2_000
 
@@ -122,6 +125,7 @@ export class ServerMonitor {
   async #findBetter(load: Load, beganAtMs: number): Promise<ServerMember | undefined> {
     const { clock, link, probes, alternativesTo, onNoLeader } = this.#parts
     const { server } = load
+    const probedAtMs = clock.nowMs()
     let own = await probes.probe(server)
     let arrivals = link.arrivalsFrom(server.address)
     const isSilent = (): boolean => own === 'silent' && link.arrivalsFrom(server.address) === arrivals
@@ -131,18 +135,13 @@ export class ServerMonitor {
       if (own === 'silent') void probes.probe(server).then((result) => (own = result))
       const others = alternativesTo(server)
       const other = others[turn % others.length]
-      const probedAtMs = clock.nowMs()
       const result = other && (await probes.probe(other))
       if (result !== 'has-leader') {
         if (own === 'no-leader' || result === 'no-leader') onNoLeader()
         // Without a quorum, all agents probe at once, and a move would not help.
         const isOutage = own === 'no-leader' && result === 'no-leader'
         await this.#pause(beganAtMs, pauseMsMin + (isOutage ? clock.nowMs() - beganAtMs : 0))
-      } else if (own === 'silent') {
-        // A congested link delays the data of both servers, and the other one may only have been lucky. So
-        // this one gets as long again as that probe took. On a LAN, that costs milliseconds.
-        await new Promise<void>((resolve) => clock.after(clock.nowMs() - probedAtMs, resolve))
-      }
+      } else if (other && own === 'silent') await this.#outwaitCongestion(other, probedAtMs)
       if (own === 'no-leader') {
         own = await probes.probe(server)
         arrivals = link.arrivalsFrom(server.address)
@@ -150,6 +149,21 @@ export class ServerMonitor {
       if (result === 'has-leader' && isSuspect()) return other
     }
     return undefined
+  }
+
+  /**
+   * If other agents fill a shared link, every packet waits in its queue, and some are lost. The one packet of
+   * another server's answer then arrives long before the first part of a large reply. So a second probe, which
+   * needs no handshake, measures that queue, and the silence must last for several such round trips. On a LAN,
+   * it has already.
+   */
+  async #outwaitCongestion(other: ServerMember, silentSinceMs: number): Promise<void> {
+    const { clock, probes } = this.#parts
+    const sentAtMs = clock.nowMs()
+    await probes.probe(other)
+    const nowMs = clock.nowMs()
+    const leftMs = silentSinceMs + Math.min(congestedMsMax, congestedRoundTrips * (nowMs - sentAtMs)) - nowMs
+    if (leftMs > 0) await new Promise<void>((resolve) => clock.after(leftMs, resolve))
   }
 
   /** Probes back off, so that they add little to an overload or an outage. */

@@ -228,8 +228,8 @@ test('concurrent callers share the probe of a server', async () => {
 test.each([
   { when: 'during its own probe', dataAtMs: 700, moves: false },
   { when: 'during the probe of the other', dataAtMs: 1_000, moves: false },
-  { when: 'within as long again as that probe took', dataAtMs: 1_500, moves: false },
-  { when: 'only later', dataAtMs: 1_800, moves: true },
+  { when: 'within eight round trips to the other', dataAtMs: 3_300, moves: false },
+  { when: 'only later', dataAtMs: 3_900, moves: true },
 ])('data of a server begins to arrive $when, so the agent moves: $moves', async ({ dataAtMs, moves }) => {
   let own: string | undefined
   const { handle, clock, warnings } = clientAgent({
@@ -244,7 +244,7 @@ test.each([
   })
   await handle(apiRequest('GET', '/v1/kv/small'))
   void handle(apiRequest('GET', '/v1/kv/large'))
-  await clock.advanceUntil(() => clock.nowMs() > 3_000, 10)
+  await clock.advanceUntil(() => clock.nowMs() > 5_000, 10)
   expect(warnings).toHaveLength(Number(moves))
 })
 
