@@ -26,5 +26,9 @@ export function withRemainingWait<Request extends ApiRequest>(
   return isBlocking(request) ? withWait(request, (waitMsOf(request) ?? defaultWaitMs) - elapsedMs) : request
 }
 
+/** Whether a server that gets the request now may hold it on purpose. */
+export const hasRemainingWait = (request: ApiRequest, elapsedMs: number, defaultWaitMs: number): boolean =>
+  isBlocking(request) && elapsedMs < (waitMsOf(request) ?? defaultWaitMs)
+
 /** If a server has held a blocking query for this long, what the query knew about other servers is outdated. */
 export const longHoldMs = 15_000

@@ -18,7 +18,7 @@ import type { Cluster } from '../agent/membership/duplicate-datacenters.ts'
 import type { ServerMember } from '../agent/membership/tags.ts'
 import type { Reachability } from './reachability.ts'
 import type { Commit } from '../ports/stamp.ts'
-import { isBlocking, longHoldMs, withRemainingWait } from '../ports/blocking-query.ts'
+import { hasRemainingWait, longHoldMs, withRemainingWait } from '../ports/blocking-query.ts'
 
 interface RouterParts {
   readonly datacenters: DatacenterDirectory
@@ -99,7 +99,7 @@ export class DatacenterRouter {
 
   /** Undefined if none of these servers can be reached. */
   async #ask(servers: readonly ServerMember[], routing: Routing): Promise<ApiReply | undefined> {
-    const { clock, reachability } = this.#parts
+    const { clock, reachability, defaultWaitMs } = this.#parts
     const { datacenter, request, attempts } = routing
     let left = [...servers]
     let isLost = false
@@ -114,9 +114,14 @@ export class DatacenterRouter {
       better = undefined
       const others = servers.filter((other) => other !== server)
       const askedAtMs = clock.nowMs()
+      const canBlock = hasRemainingWait(
+        request,
+        askedAtMs - (routing.firstSentAtMs ?? askedAtMs),
+        defaultWaitMs,
+      )
       // A blocking query can outlast several incidents, so the servers that it left long ago count again.
       const candidates = (): ServerMember[] =>
-        isBlocking(request) && clock.nowMs() - askedAtMs >= longHoldMs ? others : left
+        canBlock && clock.nowMs() - askedAtMs >= longHoldMs ? others : left
       const suspicion: Suspicion = (leave) =>
         reachability.watch(server, candidates, datacenter, (other) => {
           reachability.lost.add(server.address)

@@ -289,6 +289,20 @@ test.each([undefined, localStamp])(
   },
 )
 
+const routerWith = (link: AgentLink, probes: AgentLink) =>
+  new DatacenterRouter({
+    datacenters: {
+      clusters: () => [{ id: 'old', servers: [{ address: 'near' }, { address: 'far' }] }],
+    } as never,
+    link,
+    reachability: new Reachability({ link, probes, clock }),
+    clock,
+    defaultWaitMs: 300_000,
+    isLocalToken: () => false,
+    isCaughtUp: () => true,
+    elsewhere: () => 'dc2',
+  })
+
 test('a blocking query leaves each server that is cut off within 3 s, and keeps its deadline', async () => {
   const held: { address: string; endsAtMs: number }[] = []
   const link = {
@@ -300,17 +314,7 @@ test('a blocking query leaves each server that is cut off within 3 s, and keeps 
     },
   } as AgentLink
   const probes = { request: async (address: string) => text(address === leaderless ? '""' : '"leader"') }
-  const clusters = [{ id: 'old', servers: [{ address: 'near' }, { address: 'far' }] }]
-  void new DatacenterRouter({
-    datacenters: { clusters: () => clusters } as never,
-    link,
-    reachability: new Reachability({ link, probes: probes as never, clock }),
-    clock,
-    defaultWaitMs: 300_000,
-    isLocalToken: () => false,
-    isCaughtUp: () => true,
-    elsewhere: () => 'dc2',
-  }).send('dc2', classify(apiRequest('GET', '/v1/kv/a?index=1')))
+  void routerWith(link, probes as never).send('dc2', classify(apiRequest('GET', '/v1/kv/a?index=1')))
   for (const [atMs, cutOff, next] of [
     [20_000, 'near', 'far'],
     [60_000, 'far', 'near'],
@@ -320,4 +324,17 @@ test('a blocking query leaves each server that is cut off within 3 s, and keeps 
     await clock.advanceUntil(() => clock.nowMs() >= atMs + 3_000, 500)
     expect(held.at(-1)).toEqual({ address: next, endsAtMs: 300_000 })
   }
+})
+
+test('a blocking query that breaks every connection fails once its wait is over', async () => {
+  const request = async (address: string) => {
+    if (asked.push(address) < 10) await new Promise<void>((resolve) => clock.after(16_000, resolve))
+    throw new LinkLost(address, { unsent: false })
+  }
+  handler = routerWith(
+    { request } as never,
+    fakeLink(() => {}),
+  ).around(async () => text('here'))
+  expect(await askPatiently('GET /a?index=1&wait=10s')).toContain('no server currently reachable')
+  expect(asked).toEqual(['near', 'far'])
 })

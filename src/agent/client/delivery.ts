@@ -1,7 +1,13 @@
 /** Takes one request of a client agent from server to server, until one answers it or its time is up. */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
-import { isBlocking, isLongRunning, longHoldMs, withRemainingWait } from '../../ports/blocking-query.ts'
+import {
+  hasRemainingWait,
+  isBlocking,
+  isLongRunning,
+  longHoldMs,
+  withRemainingWait,
+} from '../../ports/blocking-query.ts'
 import { canTryAnotherServer, isInDoubt, replyOf, wasWithLeader, type ApiReply } from '../../ports/request.ts'
 import { needsLeader, type ClassifiedRequest } from '../../ports/route.ts'
 import type { Commit } from '../../ports/stamp.ts'
@@ -74,9 +80,7 @@ export class Delivery {
   async #next(last: ServerMember, askedAtMs: number, wasRefused: boolean): Promise<ServerMember | undefined> {
     const { choice, probes, holdMs } = this.#parts
     if (this.#request.route.failsFast) return this.#hasTime() && !wasRefused ? this.#choose() : undefined
-    // Servers hold any request for `holdMs` before they refuse it. If that counted, the search would never end.
-    const wasHeldLong =
-      isBlocking(this.#request) && this.#elapsedMs(askedAtMs) >= Math.max(longHoldMs, 2 * holdMs)
+    const wasHeldLong = this.#wasHeldLong(askedAtMs)
     if (wasHeldLong) this.#tried = [last.id]
     if (wasHeldLong && !wasRefused) this.#restartSearch()
     if (this.#hasTime()) return this.#choose() ?? this.#waitForServer()
@@ -88,6 +92,13 @@ export class Delivery {
     this.#isExtended = true
     if (wasHeldLong) this.#restartSearch()
     return server
+  }
+
+  /** Servers hold any request for `holdMs` before they refuse it. If that counted, the search would never end. */
+  #wasHeldLong(askedAtMs: number): boolean {
+    const { holdMs, defaultWaitMs } = this.#parts
+    const couldBlock = hasRemainingWait(this.#request, askedAtMs - this.#beganAtMs, defaultWaitMs)
+    return couldBlock && this.#elapsedMs(askedAtMs) >= Math.max(longHoldMs, 2 * holdMs)
   }
 
   #restartSearch(): void {

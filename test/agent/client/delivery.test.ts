@@ -56,6 +56,7 @@ test.each([
   [read, 'refuses 7, unreachable 0, unreachable 0', 'lead', 'agent.no-servers after 7 s'],
   // Servers that name a leader, but cannot reach it.
   [query, 'refuses 7, refuses 7, refuses 7', 'lead', 'raft.no-leader after 21 s'],
+  [`${read}?index=7&wait=10s`, 'refuses 15, refuses 15, refuses 15', 'lead', 'raft.no-leader after 45 s'],
   // A lock holder that is cut off waits for one round of probes at most.
   [query, 'refuses 60', 'leaderless', 'raft.no-leader after 60 s'],
   [query, 'refuses 60', 'silent', 'raft.no-leader after 63 s'],

@@ -153,7 +153,7 @@ export class RemoteCallers implements Callers {
     const headers = { 'x-consul-token': secret }
     const ask = (): Promise<ApiReply> => this.#parts.ask({ ...apiRequest('GET', target), headers })
     let reply = await ask()
-    // This route tries only one server, whose failure is not an outage. The next request goes to another one.
+    // This route may give up after one server, whose failure is not an outage. The next request goes to another one.
     if (mayRetry && (codeOf(reply) === 'agent.no-servers' || hadNoEffect(reply))) reply = await ask()
     const code = unknownTokenCodes.find((each) => each === codeOf(reply))
     if (code) throw isUnconfirmed(reply) ? new UnconfirmedError(failure(code)) : failure(code)
