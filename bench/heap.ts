@@ -47,8 +47,8 @@ const workloads: readonly Workload[] = [
 ]
 
 async function registerClusterService(cluster: BenchCluster): Promise<void> {
-  const { api, host } = await cluster.follower()
-  const body = JSON.stringify({ Name: 'beating', Address: host, Check: { TTL: '1h' } })
+  const { api } = await cluster.follower()
+  const body = JSON.stringify({ Name: 'beating', Address: '127.0.78.1', Check: { TTL: '1h' } })
   const isRegistered = async (): Promise<boolean> =>
     (await api.request('PUT', '/v1/agent/service/register', { body })).status === 200
   await eventually('the cluster service is registered', isRegistered)
@@ -81,7 +81,7 @@ export async function measureHeap(
 ): Promise<void> {
   process.env['PROCONSUL_NODE_OPTIONS'] = `${process.env['PROCONSUL_NODE_OPTIONS'] ?? ''} --trace-gc-nvp`
   const settings = [
-    'cluster_services { enabled = true, allowed_cidrs = ["127.0.0.0/8"] }',
+    'cluster_services { enabled = true, allowed_cidrs = ["127.0.78.0/24"] }',
     // An election would swap the columns.
     'performance { raft_multiplier = 5 }',
   ]

@@ -98,7 +98,9 @@ export class Http2Connections {
       const exchange = new Http2Exchange(stream, headers, connection)
       if (exchanges.size === 0 && !refusal) clearTimeout(idle)
       const remove = exchanges.add(exchange)
-      stream.on('close', () => {
+      stream.once('close', () => {
+        // Only a full collection frees a stream. Until then, its listeners would keep the whole request alive.
+        stream.removeAllListeners('timeout')
         remove()
         if (exchange.isPending) exchange.cancellation.cancel()
         if (exchanges.size === 0 && !refusal && !session.destroyed)
@@ -122,6 +124,8 @@ export class Http2Connections {
 /** Hop-by-hop headers describe an HTTP/1.1 connection and are an error in HTTP/2. An operator may have configured one. */
 const hopByHop = new Set(['connection', 'keep-alive', 'proxy-connection', 'upgrade', 'te', 'http2-settings'])
 
+const ignoreError = (): void => {}
+
 class Http2Exchange implements Exchange {
   readonly cancellation = new Cancellation()
   kind: Kind = 'read'
@@ -133,7 +137,7 @@ class Http2Exchange implements Exchange {
   readonly #connection: Connection
 
   constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, connection: Connection) {
-    this.body = stream.on('error', () => {}).on('timeout', () => this.abort())
+    this.body = stream.on('error', ignoreError).on('timeout', () => this.abort())
     this.headers = headers
     this.#connection = connection
     for (const name in headers) {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
-import { Listeners } from '../../base/listeners.ts'
+import { TransientList } from '../../base/transient-map.ts'
 import type { Stop } from '../../base/stop.ts'
 import { coreSettings, type RaftServer } from '../../raft/index.ts'
 
@@ -22,7 +22,8 @@ export class AgeMonitor {
   readonly #sources: Sources
   /** The time to notice a lost leader, plus the time that requests wait for the next. */
   readonly #limitMs: number
-  readonly #listeners = new Listeners()
+  /** One for each blocking query. */
+  readonly #listeners = new TransientList<() => void>()
   /** `lagging`: outdated although there is a leader. */
   #phase: 'current' | 'suspect' | 'leaderless' | 'lagging' = 'current'
   #cancelTimer: Stop
@@ -64,6 +65,6 @@ export class AgeMonitor {
     this.#phase = leader === undefined ? 'leaderless' : 'lagging'
     // Repeats, because stale queries can still begin.
     this.#cancelTimer = clock.after(this.#limitMs, this.#check)
-    this.#listeners.notify()
+    for (const run of this.#listeners) run()
   }
 }
