@@ -2,6 +2,7 @@
 import { failure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Meter, Metrics } from '../../../base/metrics.ts'
+import { TransientMap } from '../../../base/transient-map.ts'
 import type { ChecksConfig } from '../../../config/checks.ts'
 import type { RunResult } from '../../../ports/local-services.ts'
 import type { Registry } from '../../../ports/registry.ts'
@@ -38,7 +39,7 @@ const attemptsMax = 4
 
 export class StatusWriter {
   readonly #parts: WriterParts
-  readonly #turns = new Map<string, { last: Promise<unknown>; count: number }>()
+  readonly #turns = new TransientMap<string, { last: Promise<unknown>; count: number }>()
   readonly #changes: Meter
 
   constructor(parts: WriterParts) {
