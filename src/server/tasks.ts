@@ -131,7 +131,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
 function publishAgreement(agreement: RaftGroup['agreement'], pool: GossipPool): Stop {
   const publish = (): void => {
     publishTag(pool, yieldsTag, agreement.yields ? '1' : undefined)
-    const [other] = agreement.beside
+    const other = agreement.beside
     publishTag(pool, besideTag, other && `${other.cluster}@${other.address}`)
   }
   publish()

@@ -3,7 +3,7 @@ import { ServerDirectory } from '../../../src/agent/membership/server-directory.
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
 import type { RaftStatus } from '../../../src/raft/index.ts'
 import { ClusterCheck } from '../../../src/server/raft-group/agreement/cluster-check.ts'
-import type { GroupMember, Report } from '../../../src/server/raft-group/agreement/peers.ts'
+import type { GroupMember, NamedServer, Report } from '../../../src/server/raft-group/agreement/peers.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 
 /** The other cluster, with one lost member. */
@@ -13,10 +13,17 @@ const listing = (member: Partial<GroupMember>, hasLeader = true): Partial<Report
   group: [{ id: 'old', node: 's1', address: 'self:8300', voter: true, isSilent: true, ...member }],
 })
 
-const usual = { voters: ['self'], isRestored: false, isInRetryJoin: false, report: listing({}) }
+const usual = {
+  leader: 'self' as string | undefined,
+  by: 'refused' as 'refused' | 'namesakes' | 'question',
+  voters: ['self'],
+  isRestored: false,
+  isInRetryJoin: false,
+  report: listing({}),
+}
 const moved = { address: 'elsewhere:8300' }
 
-/** Gossip refuses the server `x` once. */
+/** The server `x` appears once. */
 async function meet(changes: Partial<typeof usual>) {
   const world = { ...usual, ...changes }
   const [clock, servers] = [new ManualClock(), new ServerDirectory()]
@@ -25,10 +32,18 @@ async function meet(changes: Partial<typeof usual>) {
     'cluster-id': 'ours',
     ...(world.isRestored && { restored: '1' }),
   }
+  const senders: (NamedServer | undefined)[] = []
+  const peers = {
+    onForeignServer(_: NamedServer): void {},
+    async askForeignServer(_id: string, _address: string, sender?: NamedServer) {
+      senders.push(sender)
+      return world.report as Report | undefined
+    },
+  }
   const check = new ClusterCheck({
-    raft: { status: () => ({ id: 'self', configuration }) as unknown as RaftStatus },
+    raft: { status: () => ({ id: 'self', leader: world.leader, configuration }) as unknown as RaftStatus },
     state: { metadata: (key) => metadata[key] },
-    peers: { askForeignServer: async () => world.report as Report | undefined },
+    peers,
     servers,
     clock,
     nodeName: 's1',
@@ -38,13 +53,14 @@ async function meet(changes: Partial<typeof usual>) {
   })
   const server = { id: 'x', node: 'x', address: 'x:8300', cluster: 'theirs' } as ServerMember
   if (world.isInRetryJoin) servers.reached.notify([server])
-  servers.refused.notify(server)
+  if (world.by === 'question') peers.onForeignServer(server)
+  else servers[world.by].notify(server)
   const after = async (ms: number): Promise<string> => {
     const untilMs = clock.nowMs() + ms
     await clock.advanceUntil(() => clock.nowMs() >= untilMs)
     return check.yields ? 'yields' : check.conditions().length > 0 ? 'reports' : 'nothing'
   }
-  return { world, after }
+  return { world, after, check, senders }
 }
 
 test.each<[string, Partial<typeof usual>, string]>([
@@ -89,6 +105,28 @@ test('it keeps yielding after the others have removed the lost member', async ()
   await after(4_000)
   world.report = { ...world.report, group: [] }
   expect(await after(700_000)).toBe('yields')
+})
+
+test('it identifies itself to a namesake', async () => {
+  const { after, senders } = await meet({ by: 'namesakes', report: listing(moved) })
+  expect(await after(4_000)).toBe('reports')
+  expect(senders[0]).toEqual({ id: 'self', node: 's1', address: 'self:8300', cluster: 'ours' })
+})
+
+test('a server that identifies itself is reported only while it asks, and is not reminded in return', async () => {
+  const { after, senders } = await meet({ by: 'question', report: listing(moved) })
+  expect([await after(4_000), await after(16_000)]).toEqual(['reports', 'nothing'])
+  expect(new Set(senders)).toEqual(new Set([undefined]))
+})
+
+test('its own leader counts through an election, but not through a loss of the quorum', async () => {
+  const { world, after, check } = await meet({ report: listing(moved) })
+  await after(4_000)
+  world.leader = undefined
+  await after(8_000)
+  expect(check.hasLeader).toBe(true)
+  await after(12_000)
+  expect(check.hasLeader).toBe(false)
 })
 
 test('a join to a wrong address is reported for ten minutes', async () => {

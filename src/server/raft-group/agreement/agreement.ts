@@ -89,10 +89,14 @@ export class Agreement {
     return this.#checks?.cluster.yields ?? false
   }
 
-  /** The servers that run beside this one with another leader: a copy of it, and those of other clusters. */
-  get beside(): readonly ClusterAddress[] {
+  /**
+   * A server that runs beside this one with another leader: a copy of it, or one of another cluster. Client agents ban it.
+   * So a survivor without a quorum names no cluster, which may be the one that replaces its own.
+   */
+  get beside(): ClusterAddress | undefined {
     const [address, cluster] = [this.#checks?.copy.copy, this.#parts.state.metadata('cluster-id')]
-    return [...(address && cluster ? [{ cluster, address }] : []), ...(this.#checks?.cluster.living ?? [])]
+    if (address && cluster) return { cluster, address }
+    return this.#checks?.cluster.hasLeader ? this.#checks.cluster.living[0] : undefined
   }
 
   /** The IDs of the other clusters that have a leader. Gossip may show them to another of our servers long before this one. */
@@ -100,7 +104,8 @@ export class Agreement {
     const { servers, state } = this.#parts
     const own = state.metadata('cluster-id')
     const reported = servers.alive().flatMap(({ cluster, beside }) => (cluster === own && beside) || [])
-    return [...this.beside, ...reported].flatMap(({ cluster }) => (cluster === own ? [] : cluster))
+    const living = this.#checks?.cluster.living ?? []
+    return [...living, ...reported].flatMap(({ cluster }) => (cluster === own ? [] : cluster))
   }
 
   /** Call after `start`. */

@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
-import type { ClusterAddress, ServerMember } from '../../../agent/membership/tags.ts'
+import type { ClusterAddress } from '../../../agent/membership/tags.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Condition } from '../../../base/condition.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
@@ -12,7 +12,7 @@ import { clusterHeader, type Layer } from '../../../ports/route.ts'
 import type { RaftServer } from '../../../raft/index.ts'
 import type { StateReader } from '../../../state/index.ts'
 import { noLeaderBecause } from '../../handler.ts'
-import type { GroupMember, Peers } from './peers.ts'
+import type { GroupMember, NamedServer, Peers } from './peers.ts'
 
 const askEveryMs = 2_000
 /** Outlasts an election or a restart in the other cluster. */
@@ -24,22 +24,25 @@ const foreignServersMax = 16
 export interface ClusterCheckParts {
   readonly raft: Pick<RaftServer, 'status'>
   readonly state: Pick<StateReader, 'metadata'>
-  readonly peers: Pick<Peers, 'askForeignServer'>
-  readonly servers: Pick<ServerDirectory, 'alive' | 'byId' | 'refused' | 'reached'>
+  readonly peers: Pick<Peers, 'askForeignServer' | 'onForeignServer'>
+  readonly servers: Pick<ServerDirectory, 'alive' | 'byId' | 'refused' | 'namesakes' | 'reached'>
   readonly clock: Clock
   readonly nodeName: string
   /** Where others reach this server. */
   readonly address: string
   /** This server has `bootstrap_expect = 1`. */
   readonly foundsAlone: boolean
-  /** Called in the turn in which `yields` or `living` changes. */
+  /** Called in the turn in which `yields`, `living` or `hasLeader` changes. */
   readonly onChange: () => void
 }
 
-/** A server that gossip has shown with another cluster's ID. Only its own response confirms that. */
+/** A server that has appeared with another cluster's ID. Only its own response confirms that. */
 interface ForeignServer {
-  readonly server: ServerMember
+  readonly server: NamedServer
+  /** When gossip last showed it. */
   seenAtMs: number
+  /** When it last identified itself in a question. */
+  askedAtMs: number
   answeredAtMs?: number
   /** When it last reported a leader. */
   ledAtMs?: number
@@ -55,11 +58,15 @@ export class ClusterCheck {
   #former: string | undefined
   #living: readonly ClusterAddress[] = []
   #yields = false
+  #hasLeader = false
+  #ownLedAtMs = -Infinity
   #cancelTimer: Stop
 
   constructor(parts: ClusterCheckParts) {
     this.#parts = parts
+    parts.peers.onForeignServer = (server) => this.#note(server, 'askedAtMs')
     this.#stopListening = stopAll([
+      parts.servers.namesakes.add((server) => this.#note(server)),
       parts.servers.refused.add((server) => this.#note(server)),
       parts.servers.reached.add(([server]) => server && this.#joined.add(server.cluster)),
     ])
@@ -73,6 +80,11 @@ export class ClusterCheck {
   /** The servers of other clusters that have a leader. */
   get living(): readonly ClusterAddress[] {
     return this.#living
+  }
+
+  /** Whether our own cluster has a leader, by the same measure as `living`. Only kept current while there is another cluster. */
+  get hasLeader(): boolean {
+    return this.#hasLeader
   }
 
   /** Also rejects a client agent that expects another cluster here, which this server may not have met yet. */
@@ -104,6 +116,11 @@ export class ClusterCheck {
     return this.#parts.state.metadata('cluster-id')
   }
 
+  #self(): NamedServer {
+    const { raft, nodeName: node, address } = this.#parts
+    return { id: raft.status().id, node, address, cluster: this.#ownId ?? '' }
+  }
+
   #isOther(cluster: string): boolean {
     return cluster !== '' && this.#ownId !== undefined && cluster !== this.#ownId
   }
@@ -117,14 +134,14 @@ export class ClusterCheck {
     )
   }
 
-  #note(server: ServerMember): void {
+  #note(server: NamedServer, event: 'seenAtMs' | 'askedAtMs' = 'seenAtMs'): void {
     if (!this.#isOther(server.cluster)) return
-    const seenAtMs = this.#parts.clock.nowMs()
+    const news = { server, [event]: this.#parts.clock.nowMs() }
     const key = `${server.id} ${server.address}`
     const known = this.#foreignServers.get(key)
-    if (known) Object.assign(known, { server, seenAtMs })
+    if (known) Object.assign(known, news)
     if (known || this.#foreignServers.size >= foreignServersMax) return
-    const foreign = { server, seenAtMs }
+    const foreign = { seenAtMs: -Infinity, askedAtMs: -Infinity, ...news }
     this.#foreignServers.set(key, foreign)
     void this.#ask(key, foreign)
   }
@@ -139,7 +156,10 @@ export class ClusterCheck {
   async #ask(key: string, foreign: ForeignServer): Promise<void> {
     const { peers, servers, clock } = this.#parts
     const { server } = foreign
-    const report = await peers.askForeignServer(server.id, server.address)
+    // A returning server often reaches only a client agent, which refuses it, so that client's servers would never hear of it.
+    // It therefore identifies itself. They do not do so in return, or the two would remind each other forever.
+    const isSeen = clock.nowMs() <= foreign.seenAtMs + unseenMsMax
+    const report = await peers.askForeignServer(server.id, server.address, isSeen ? this.#self() : undefined)
     const nowMs = clock.nowMs()
     if (report) foreign.answeredAtMs = nowMs
     if (report?.hasLeader && report.cluster === server.cluster) {
@@ -148,8 +168,9 @@ export class ClusterCheck {
         this.#former = server.cluster
     }
     const hasMoved = !this.#isOther(report?.cluster ?? (servers.byId(server.id)?.cluster || server.cluster))
-    const isSilent = nowMs > (foreign.answeredAtMs ?? foreign.seenAtMs) + silenceMsMax
-    const isOver = server.cluster !== this.#former && nowMs > foreign.seenAtMs + unseenMsMax
+    const isSilent =
+      nowMs > (foreign.answeredAtMs ?? Math.max(foreign.seenAtMs, foreign.askedAtMs)) + silenceMsMax
+    const isOver = server.cluster !== this.#former && !isSeen && nowMs > foreign.askedAtMs + silenceMsMax
     if (hasMoved || isSilent || isOver) this.#foreignServers.delete(key)
     this.#decide()
   }
@@ -163,11 +184,15 @@ export class ClusterCheck {
   }
 
   #decide(): void {
-    const sinceMs = this.#parts.clock.nowMs() - silenceMsMax
+    const { raft, clock } = this.#parts
+    if (raft.status().leader !== undefined) this.#ownLedAtMs = clock.nowMs()
+    const sinceMs = clock.nowMs() - silenceMsMax
+    const hasLeader = this.#ownLedAtMs >= sinceMs
     const led = [...this.#foreignServers.values()].filter(({ ledAtMs = -Infinity }) => ledAtMs >= sinceMs)
     const living = led.map(({ server: { cluster, address } }) => ({ cluster, address }))
     const yields = living.some(({ cluster }) => cluster === this.#former) && this.#isFoundedEmpty()
-    if (yields === this.#yields && isDeepStrictEqual(living, this.#living)) return
+    if (isDeepStrictEqual([yields, living, hasLeader], [this.#yields, this.#living, this.#hasLeader])) return
+    this.#hasLeader = hasLeader
     this.#yields = yields
     this.#living = living
     this.#parts.onChange()

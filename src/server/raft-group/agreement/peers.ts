@@ -1,15 +1,20 @@
 /** The status reports that the servers of a group exchange outside of Raft. */
 import { randomUUID } from 'node:crypto'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
+import type { ServerMember } from '../../../agent/membership/tags.ts'
 import type { GrpcPeerTransport, LogIndex, RaftServer, Server, ServerId } from '../../../raft/index.ts'
 
 /** The hash of the state after a log entry. */
 export type Sample = readonly [index: LogIndex, hash: string]
 
+export type NamedServer = Pick<ServerMember, 'id' | 'node' | 'address' | 'cluster'>
+
 interface Question {
   readonly from: ServerId
   /** Where the requesting server is. Only sent to a possible copy of itself. */
   readonly address?: string
+  /** Only sent to a server of another cluster. Release 0.7.0 ignores it. */
+  readonly sender?: NamedServer | undefined
   /** The requesting server's newest sample. */
   readonly sample?: Sample | undefined
 }
@@ -49,6 +54,8 @@ export class Peers {
   onSample = (_sample: Sample): void => {}
   /** Called when a server with our own ID asks. */
   onCopy = (_address: string): void => {}
+  /** Called when a server of another cluster identifies itself. */
+  onForeignServer = (_sender: NamedServer): void => {}
   readonly #parts: PeerParts
 
   constructor(parts: PeerParts) {
@@ -62,11 +69,11 @@ export class Peers {
     return transport.ask(id, address, encode({ from: raft.status().id, sample })).then(reportIn)
   }
 
-  /** Like `ask`, for a server of another cluster. */
-  askForeignServer(id: ServerId, address: string): Promise<Report | undefined> {
+  /** Like `ask`, for a server of another cluster, which thereby learns of `sender`. */
+  askForeignServer(id: ServerId, address: string, sender?: NamedServer): Promise<Report | undefined> {
     const { raft, transport } = this.#parts
     return transport
-      .ask(id, address, encode({ from: raft.status().id }), { ofAnyCluster: true })
+      .ask(id, address, encode({ from: raft.status().id, sender }), { ofAnyCluster: true })
       .then(reportIn)
   }
 
@@ -77,10 +84,11 @@ export class Peers {
     return transport.ask(id, address, encode({ from: id, address: ownAddress })).then(reportIn)
   }
 
-  #answer({ from, sample, address }: Partial<Question>): Report {
+  #answer({ from, sample, address, sender }: Partial<Question>): Report {
     const { raft, servers, samples, describe } = this.#parts
     if (isSample(sample)) this.onSample(sample)
     if (from === raft.status().id && typeof address === 'string') this.onCopy(address)
+    if (isNamedServer(sender)) this.onForeignServer(sender)
     return {
       process: this.process,
       askerAddress: servers.byId(String(from))?.address,
@@ -122,6 +130,10 @@ function parse<T>(bytes: Buffer | undefined): Partial<T> {
   } catch {
     return {} // no response, or none that this release understands
   }
+}
+
+function isNamedServer(value: Partial<NamedServer> | undefined): value is NamedServer {
+  return [value?.id, value?.node, value?.address, value?.cluster].every((each) => typeof each === 'string')
 }
 
 function isSample(value: unknown): value is Sample {
