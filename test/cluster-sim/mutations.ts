@@ -49,9 +49,9 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     effect: 'A first server that has lost its data serves an empty cluster beside the real one.',
   },
   'client-ignores-coexistence': {
-    file: 'src/agent/client/cluster/coexistence.ts',
-    find: `return choice.exclude(candidate.key)`,
-    replace: `return`,
+    file: 'src/agent/client/cluster/choice.ts',
+    find: `[...facts.bans, ...reported]`,
+    replace: `facts.bans`,
     effect: 'In a merged gossip pool, a client agent uses the other cluster once its servers are down.',
   },
   'leader-registers-other-cluster': {

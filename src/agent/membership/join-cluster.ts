@@ -30,7 +30,7 @@ export interface Joiners {
   start(): Stop
 }
 
-/** How long a client agent without a saved cluster waits for its join addresses. It covers one lost packet of a TCP handshake. */
+/** How long a client agent waits for its join addresses and saved members. It covers one lost packet of a TCP handshake. */
 const firstAnswerMsMax = 1_500
 
 export function createJoiners(parts: Parts): Joiners {

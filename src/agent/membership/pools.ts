@@ -117,7 +117,7 @@ function openLanPool(
         })
         const server = reason !== undefined && member.tags['dc'] === datacenter && serverOf(member)
         if (server) servers.refused.notify(server)
-        return reason ?? choice?.refuseCopy(member)
+        return reason ?? choice?.refuse(member)
       },
       refuseUnion: (theirs, ours) => refuseUnion(theirs, ours, choice?.needs(theirs)),
       onRejoin: (answer) => choice?.noteFormerPool(serversBehind(answer)),

@@ -1,24 +1,26 @@
 import { expect, test } from 'vitest'
 import { ClusterChoice, type SavedChoice } from '../../../src/agent/client/cluster/choice.ts'
-import { watchCoexistence } from '../../../src/agent/client/cluster/coexistence.ts'
 import type { ServerMember } from '../../../src/agent/membership/tags.ts'
-import { jsonReply } from '../../../src/api/replies.ts'
 import { Listeners } from '../../../src/base/listeners.ts'
-import type { ServerIdentity } from '../../../src/ports/operator.ts'
-import { ManualClock } from '../../support/manual-clock.ts'
 
-/** A name begins with the letter of its cluster, or with `-` for none, and ends with `!` if the server yields. */
+/** A name begins with the letter of its cluster, or with `-` for none, and ends with `!` if the server yields. `a1>b1` reports `b1` beside itself. */
 const serversOf = (names: string): ServerMember[] =>
-  names
-    .split(' ')
-    .map(
-      (id) =>
-        ({ id, address: id, cluster: id.replace(/[-\d!]/g, ''), yields: id.endsWith('!') }) as ServerMember,
-    )
+  names.split(' ').map((name) => {
+    const [id = '', other] = name.split('>')
+    const beside = other && { cluster: other[0], address: other }
+    return {
+      id,
+      address: id,
+      cluster: id.replace(/[-\d!]/g, ''),
+      yields: id.endsWith('!'),
+      beside,
+    } as ServerMember
+  })
 
 function client(saved?: Partial<SavedChoice>) {
   let alive: ServerMember[] = []
   const servers = {
+    all: () => alive,
     alive: () => alive,
     changes: new Listeners(),
     reached: new Listeners<[readonly ServerMember[]]>(),
@@ -45,7 +47,9 @@ test('a new client takes the cluster of its join address, and any other only unt
   choice.stopWaiting()
   expect([among('b1 b2'), choice.toSave]).toEqual(['b1 b2', undefined])
   reach('a1')
-  expect([among('b1 b2 a1'), choice.toSave?.cluster]).toEqual(['a1', 'a'])
+  expect([among('b1 b2 a1'), choice.toSave?.cluster]).toEqual(['a1', undefined])
+  choice.settle()
+  expect(choice.toSave?.cluster).toBe('a')
 })
 
 test.each([
@@ -97,11 +101,11 @@ test.each([
   expect(among('b1 c1')).toBe(chosen)
 })
 
-test('it moves to a rebuilt cluster, but not to one that it has seen beside its own', () => {
-  const { choice, among, reach } = client({ excluded: ['b'] })
+test('gossip moves it to a rebuilt cluster, but not to one that has run beside its own', () => {
+  const { choice, among } = client({ excluded: ['b'] })
+  choice.stopWaiting()
   choice.settle()
   expect(among('a1 -1')).toBe('a1 -1')
-  reach('b1')
   expect(among('b1 -1')).toBe('')
   expect(choice.conditions()).toMatchObject([{ code: 'cluster-unreachable' }])
   expect([among('b1 c1'), choice.conditions()]).toEqual(['c1', []])
@@ -139,19 +143,52 @@ test('join with a yielding server does not move it later', () => {
   expect(among('a1 b1')).toBe('a1')
 })
 
-test.each<[string, Record<string, Partial<ServerIdentity>>, boolean]>([
-  ['both have a leader', {}, true],
-  ['the other has no leader', { b1: { HasLeader: false } }, false],
-  ['its own has no leader', { a1: { HasLeader: false } }, false],
-  ['a rebuilt server answers at the old address', { a1: { Cluster: 'b' } }, false],
-  ['one process answers twice', { a1: { Process: 'b1' } }, false],
-])('gossip shows two clusters, and %s', async (_, answers, isExcluded) => {
-  const { choice, servers, among } = client({})
-  const clock = new ManualClock()
-  const request = async (address: string) =>
-    jsonReply({ Cluster: address[0], Process: address, HasLeader: true, ...answers[address] })
-  watchCoexistence({ choice, servers, clock, link: { request } })
-  among('a1 b1')
-  await clock.advanceUntil(() => clock.nowMs() > 1_000)
-  expect(choice.excludes('b')).toBe(isExcluded)
+test.each([
+  ['a1 b1', []],
+  ['a1>b1', ['b']],
+  ['a1 b1>a1', ['b']],
+  ['a1 b1>c1 b2>b3', []],
+  ['a1>a2', ['a1 a2']],
+  ['a1!>b1', []],
+])('among %s, a client of a bans %j', (names, bans) => {
+  const { choice, among } = client({})
+  choice.settle()
+  among(names)
+  expect(choice.toSave?.excluded).toEqual(bans)
+})
+
+test('a join address moves it to a banned cluster only while its own has no leader', () => {
+  const { choice, among, reach } = client({ excluded: ['b'] })
+  reach('b1')
+  choice.settle()
+  expect(among('b1')).toBe('')
+  expect(among('b1>a1')).toBe('')
+  choice.stopWaiting()
+  expect([among('b1>a1'), among('b1'), among('b1 a1')]).toEqual(['', 'b1', 'b1'])
+  expect(choice.returned()).toMatchObject([{ id: 'a1' }])
+  choice.noteLeader('a')
+  expect([among('b1 a1'), among('b1'), among('b1>a1 a1>b1')]).toEqual(['a1', 'b1', 'a1'])
+  expect(choice.toSave).toEqual({ cluster: 'a', joining: 'same', excluded: ['b'] })
+})
+
+test.each([
+  ['a copy', 'a2', 1],
+  ['a cluster that the latest attempt did not reach', 'b1', 2],
+])('a join answer lifts no ban on %s', (_, name, attempts) => {
+  const { choice, among, reach } = client({ excluded: ['b', 'a2 a2'] })
+  choice.stopWaiting()
+  reach(name)
+  for (let count = 0; count < attempts; count++) choice.settle()
+  expect(among(name)).toBe('')
+})
+
+test('changed join settings stay pending while its servers run, and then make the move final', () => {
+  const { choice, among, reach } = client({ joining: 'former' })
+  reach('b1')
+  choice.stopWaiting()
+  choice.settle()
+  expect([among('a1>b1'), choice.toSave?.joining]).toEqual(['a1', ''])
+  expect(choice.conditions()).toMatchObject([{ code: 'two-clusters' }])
+  expect([among('b1'), choice.conditions()]).toEqual(['b1', []])
+  expect(choice.toSave).toEqual({ cluster: 'b', joining: 'same', excluded: [] })
 })

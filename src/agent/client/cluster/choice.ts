@@ -1,68 +1,51 @@
-/** Decides which cluster a client agent uses, because a gossip pool can contain the servers of several. See src/agent/DESIGN.md. */
+/** Collects the facts for `chooseCluster`, and keeps its result. */
 import type { Condition } from '../../../base/condition.ts'
 import { Listeners } from '../../../base/listeners.ts'
 import type { PoolMember } from '../../../gossip/index.ts'
 import type { ServerDirectory } from '../../membership/server-directory.ts'
 import { clusterTag, serverOf, type ServerMember } from '../../membership/tags.ts'
+import { chooseCluster, copyKey, isProvisional, overridesBan, reportedBans, type Facts } from './choose.ts'
 
-/** What the agent keeps across restarts. */
 export interface SavedChoice {
   readonly cluster: string | undefined
-  /** A digest of the join settings. */
+  /** A digest of the join settings; empty while they lead only to another cluster. */
   readonly joining: string
-  /** What it has seen beside its own cluster: the IDs of other clusters, and the `copyKey` of copied servers. */
-  readonly excluded: readonly string[]
+  readonly excluded: Facts['bans']
 }
 
-export const copyKey = ({ id, address }: Pick<ServerMember, 'id' | 'address'>): string => `${id} ${address}`
+const bansMax = 64
 
-const excludedMax = 64
-
-type Directory = Pick<ServerDirectory, 'alive' | 'changes' | 'reached'>
+type Directory = Pick<ServerDirectory, 'all' | 'alive' | 'changes' | 'reached'>
 
 export class ClusterChoice {
   readonly changes = new Listeners()
   readonly #directory: Directory
   readonly #joining: string
-  #savedId: string | undefined
+  readonly #facts: { -readonly [Name in keyof Facts]: Facts[Name] }
+  /** One server for each answer to the running join attempt. */
+  #answers: ServerMember[] = []
   /** The server whose cluster stands in for a saved one. */
   #former: ServerMember | undefined
-  #id: string | undefined
-  #excluded: readonly string[]
   #servers: readonly ServerMember[] = []
-  /** The cluster behind the join address that answered last. */
-  #joined: string | undefined
-  /** The choice rests on a join address whose server bootstraps alone. */
-  #hasJoinedFounder = false
-  /** The cluster to take as soon as gossip has its servers, even if ours still runs. */
-  #requested: string | undefined
-  /**
-   * During the first attempt to join, gossip may have met only strangers.
-   * - `saved`: the agent uses no cluster but the saved one, or that of a join address.
-   * - `waiting`: it has no saved cluster for these join settings, and uses none.
-   * - `guessing`: it has waited long enough and uses any, but a join address still overrules that.
-   */
-  #phase: 'saved' | 'waiting' | 'guessing' | 'settled'
 
-  constructor(directory: Directory, joining: string, saved: SavedChoice | undefined) {
-    const isValid = saved?.cluster !== undefined && saved.joining === joining
+  constructor(directory: Directory, joining: string, file: SavedChoice | undefined) {
+    const isReconfigured = file?.joining !== joining
+    const known = { saved: file?.cluster, current: file?.cluster, bans: isReconfigured ? [] : file.excluded }
     this.#directory = directory
     this.#joining = joining
-    this.#id = this.#savedId = saved?.cluster
-    this.#excluded = isValid ? saved.excluded : []
-    this.#phase = isValid ? 'saved' : 'waiting'
+    this.#facts = { ...known, joined: [], isReconfigured, isFirstAttempt: true, hasWaited: false }
     directory.changes.add(() => this.#update())
     directory.reached.add((servers) => this.#noteConfiguredJoin(servers))
   }
 
   get clusterId(): string | undefined {
-    return this.#id
+    return this.#facts.current
   }
 
-  /** Undefined while the choice is provisional. */
   get toSave(): SavedChoice | undefined {
-    if (this.#isProvisional || this.#id === undefined) return undefined
-    return { cluster: this.#id, joining: this.#joining, excluded: this.#excluded }
+    const { saved, bans, isFirstAttempt } = this.#facts
+    if (isFirstAttempt || saved === undefined) return undefined
+    return { cluster: saved, joining: this.#isMovePending ? '' : this.#joining, excluded: bans }
   }
 
   /** The servers to send requests to. */
@@ -78,51 +61,52 @@ export class ClusterChoice {
     return this.#servers.some(({ yields }) => !yields)
   }
 
-  excludes(key: string): boolean {
-    return this.#excluded.includes(key)
+  /** After a provisional move, the servers of the saved cluster that are back. */
+  returned(): readonly ServerMember[] {
+    const facts = this.#facts
+    return isProvisional(facts) ? this.#allowed().filter(({ cluster }) => cluster === facts.saved) : []
   }
 
-  exclude(key: string): void {
-    if (key === this.#id || this.excludes(key)) return
-    this.#excluded = [...this.#excluded, key].slice(-excludedMax)
-    this.#update()
+  noteLeader(cluster: string): void {
+    if (cluster === this.#facts.saved) this.#update({ current: cluster })
   }
 
-  /** Gossip has one member of each name, so a copy that it admitted would hide the original. */
-  refuseCopy(member: PoolMember): string | undefined {
+  /** Gossip has one member of each name, so a copy or a namesake that it admitted would hide our server. */
+  refuse(member: PoolMember): string | undefined {
     const server = serverOf(member)
-    if (!server || !this.excludes(copyKey(server))) return undefined
-    return `Member '${member.name}' is a copy of this agent's server; to use it, run proconsul join ${member.host}`
+    if (!server) return undefined
+    const { bans, current } = this.#facts
+    const isBanned = bans.includes(server.cluster) && !overridesBan(this.#facts, server.cluster, [server])
+    const holder = [...this.#directory.all()].find(({ node }) => node === server.node)
+    const isNamesake = holder?.cluster === current && holder?.address !== server.address
+    if (!bans.includes(copyKey(server)) && !(isBanned && isNamesake)) return undefined
+    return `Member '${member.name}' is a copy or namesake of this agent's server; ${guide}`
   }
 
   /** Whether to join a pool with these members although ours has the servers of another cluster. */
   needs(members: readonly PoolMember[]): boolean {
+    const { saved, current, joined, isReconfigured } = this.#facts
     // Changed join settings must not merge the pool of the saved cluster with another.
-    const isAtHome = this.#id !== undefined && this.#id === this.#savedId
-    const wanted = isAtHome ? this.#id : (this.#requested ?? this.#id)
-    return (
-      !this.hasServers || (wanted !== undefined && members.some(({ tags }) => tags[clusterTag] === wanted))
-    )
+    const wanted = current === saved ? [saved] : [current, joined[0], !isReconfigured && saved]
+    return !this.hasServers || members.some(({ tags }) => wanted.includes(tags[clusterTag] ?? ''))
   }
 
   stopWaiting(): void {
-    if (this.#phase === 'waiting') this.#phase = 'guessing'
-    this.#update()
+    this.#update({ hasWaited: true })
   }
 
-  /** Call when the first attempt to join has ended. */
+  /** Call when an attempt to join has ended. */
   settle(): void {
-    this.#phase = 'settled'
-    this.#requested = undefined
-    this.#update()
+    this.#keepCurrent()
+    this.#update({ isFirstAttempt: false, joined: clustersOf(this.#answers.splice(0)) })
   }
 
   /** Release 0.6.0 saves no cluster, only its gossip members. Their cluster counts as saved, unless a join address has answered first. */
   noteFormerPool([server]: readonly ServerMember[]): void {
-    if (!server || server.yields || this.#savedId !== undefined || !this.#isProvisional) return
+    const { saved, joined, isFirstAttempt } = this.#facts
+    if (!server || server.yields || saved !== undefined || joined.length > 0 || !isFirstAttempt) return
+    this.#adopt(server.cluster)
     this.#former = server
-    this.#id = this.#savedId = server.cluster
-    this.#phase = 'saved'
     this.#update()
   }
 
@@ -131,77 +115,86 @@ export class ClusterChoice {
     const former = this.#former
     if (!former || !server || server.yields || server.cluster === former.cluster) return
     const mayBeWiped = server.expect === 1 && former.expect !== 1
-    if (mayBeWiped || this.#phase === 'settled') return
-    this.#former = this.#savedId = undefined
-    this.#phase = 'guessing'
+    if (mayBeWiped || !this.#facts.isFirstAttempt) return
+    this.#former = undefined
+    this.#update({ saved: undefined, bans: [], isReconfigured: true })
   }
 
   /** An operator's `join`. While our cluster runs, an address outside its pool is a mistake, which gossip refuses. */
   noteManualJoin(servers: readonly ServerMember[]): void {
     const cluster = servers[0]?.cluster
     const isInPool = this.#directory.alive().some((server) => server.cluster === cluster)
-    if (cluster === undefined || (this.hasServers && !isInPool)) return
-    // The request would stay open, and move the agent when that server stops yielding.
-    if (servers.some(({ yields }) => yields)) return
-    const released = [cluster, ...servers.map(copyKey)]
-    this.#excluded = this.#excluded.filter((key) => !released.includes(key))
-    this.#requested = cluster
+    if (!cluster || (this.hasServers && !isInPool) || servers.some(({ yields }) => yields)) return
+    this.#adopt(cluster, servers.map(copyKey))
     this.#update()
   }
 
   conditions(): readonly Condition[] {
-    if (this.hasServers) return []
-    const others = this.#directory.alive().filter(({ cluster }) => this.excludes(cluster))
-    const copies = this.#excluded.flatMap((key) => key.split(' ').slice(1))
-    const addresses = [...others.map(({ address }) => address), ...copies]
-    if (addresses.length === 0) return []
-    const message =
-      `the servers of this agent are gone, and it does not use ${addresses.toSorted().join(', ')}, which ran beside ` +
-      "them with other data; start its servers, or move it with 'proconsul join HOST'"
-    return [{ code: 'cluster-unreachable', message }]
+    if (this.hasServers) return this.#isMovePending ? [{ code: 'two-clusters', message: movePending }] : []
+    return this.#facts.bans.length > 0 ? [{ code: 'cluster-unreachable', message: stranded }] : []
   }
 
-  get #isProvisional(): boolean {
-    return this.#phase === 'waiting' || this.#phase === 'guessing'
+  get #isMovePending(): boolean {
+    const { isReconfigured, isFirstAttempt, joined } = this.#facts
+    return isReconfigured && !isFirstAttempt && joined.length > 0
   }
 
-  /** If the join addresses disagree, the saved cluster wins. Otherwise the first answer does, unless it may come from a wiped first server. */
   #noteConfiguredJoin([server]: readonly ServerMember[]): void {
     if (!server || server.yields) return
-    const isSaved = this.#phase !== 'settled' && server.cluster === this.#savedId
-    const isBetter = this.#phase !== 'settled' && this.#hasJoinedFounder && server.expect !== 1
-    this.#joined = server.cluster
-    if (this.#isProvisional || isSaved || isBetter) {
-      this.#hasJoinedFounder = server.expect === 1 && !isSaved
-      this.#excluded = this.#excluded.filter((key) => key !== server.cluster)
-      this.#requested = server.cluster
-      this.#phase = 'saved'
-    }
-    this.#update()
+    this.#answers.push(server)
+    if (server.cluster === this.#facts.saved) this.#facts.isReconfigured = false
+    this.#update({ joined: clustersOf(this.#answers) })
   }
 
-  #update(): void {
+  #adopt(cluster: string, copies: readonly string[] = []): void {
+    const facts = this.#facts
+    facts.bans = facts.bans.filter((ban) => ban !== cluster && !copies.includes(ban))
+    facts.joined = facts.joined.filter((each) => each === cluster)
+    facts.saved = facts.current = cluster
+    facts.isReconfigured = false
+    this.#former = undefined
+  }
+
+  /**
+   * After a power cut, a wiped first server may boot before the real cluster, and every join address leads to it.
+   * It would keep all clients. So a move to a banned cluster is saved only if the operator has changed the join settings.
+   */
+  #keepCurrent(): void {
+    const { current, saved, isReconfigured } = this.#facts
+    if (current && current !== saved && (isReconfigured || !isProvisional(this.#facts))) this.#adopt(current)
+  }
+
+  #allowed(): readonly ServerMember[] {
+    return this.#directory.alive().filter((server) => !this.#facts.bans.includes(copyKey(server)))
+  }
+
+  #update(news: Partial<Facts> = {}): void {
+    const facts = Object.assign(this.#facts, news)
     const alive = this.#directory.alive()
-    if (alive.some(({ cluster, yields }) => yields && cluster === this.#id)) this.#excluded = []
-    const allowed = alive.filter(
-      (server) => !this.excludes(server.cluster) && !this.excludes(copyKey(server)),
-    )
-    const open = allowed.filter(({ yields }) => !yields)
-    const chosen = this.#choose(open.flatMap(({ cluster }) => cluster || []))
-    if (chosen === this.#requested) this.#requested = undefined
-    this.#id = chosen ?? this.#id
+    const own = alive.filter(({ cluster }) => cluster === facts.saved)
+    const knowsOwn = !facts.isFirstAttempt || (own.length > 0 && !facts.isReconfigured)
+    const reported = knowsOwn ? reportedBans(facts, this.#allowed()) : []
+    const bans = [...new Set([...facts.bans, ...reported])].slice(-bansMax)
+    facts.bans = own.some(({ yields }) => yields) ? [] : bans
+    const open = this.#allowed().filter(({ yields }) => !yields)
+    const chosen = chooseCluster(facts, open)
+    facts.current = chosen ?? facts.current
+    if (!facts.isFirstAttempt) this.#keepCurrent()
     // A server without a cluster forwards requests to any other server.
     const isMixed = alive.some(({ cluster }) => cluster !== '' && cluster !== chosen)
     const usable = open.filter(({ cluster }) => (cluster === '' ? !isMixed : cluster === chosen))
     // The error of a yielding server explains what to do.
-    this.#servers = usable.length > 0 ? usable : allowed.filter(({ yields }) => yields)
+    this.#servers = usable.length > 0 ? usable : alive.filter(({ yields }) => yields)
     this.changes.notify()
   }
-
-  #choose(clusters: readonly string[]): string | undefined {
-    const waits = this.#phase === 'waiting'
-    const preferred = waits ? [this.#requested] : [this.#requested, this.#id, this.#joined]
-    const found = preferred.find((id) => id !== undefined && clusters.includes(id))
-    return found ?? (waits || this.#phase === 'saved' ? undefined : clusters[0])
-  }
 }
+
+/** A server that bootstraps alone ranks last, because it may be a wiped first server. */
+const clustersOf = (answers: readonly ServerMember[]): readonly string[] =>
+  answers.toSorted((a, b) => Number(a.expect === 1) - Number(b.expect === 1)).map(({ cluster }) => cluster)
+
+const guide = 'see "Two clusters" in docs/recovery.md'
+const movePending = `retry_join leads to another cluster, to which this agent moves when its servers stop; ${guide}`
+const stranded =
+  'the servers of this agent are gone, and it avoids others that ran beside them; start its servers, or ' +
+  'correct retry_join or delete serf/cluster.json in the data directory, and restart this agent'

@@ -1,16 +1,20 @@
 /** Connects the choice of a cluster with the disk, the link and gossip. */
 import { hash } from 'node:crypto'
 import { join } from 'node:path'
+import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
+import { poll } from '../../../base/poll.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
+import { withTimeout } from '../../../base/timeout.ts'
 import type { AgentConfig } from '../../../config/config.ts'
 import type { GossipPool } from '../../../gossip/index.ts'
+import type { ServerIdentity } from '../../../ports/operator.ts'
+import { apiRequest } from '../../../ports/request.ts'
 import type { AgentLink } from '../../link/index.ts'
 import type { ServerDirectory } from '../../membership/server-directory.ts'
 import { publishTag, shortId, usesTag } from '../../membership/tags.ts'
 import { ChoiceFile } from './choice-file.ts'
 import { ClusterChoice } from './choice.ts'
-import { watchCoexistence, type CoexistenceParts } from './coexistence.ts'
 
 export function openChoice(
   { dataDir, retryJoin }: AgentConfig,
@@ -25,7 +29,12 @@ export function openChoice(
   return choice
 }
 
-interface FollowParts extends CoexistenceParts {
+const askEveryMs = 2_000
+
+interface FollowParts {
+  readonly choice: ClusterChoice
+  readonly servers: ServerDirectory
+  readonly clock: Clock
   readonly link: Pick<AgentLink, 'request' | 'hangUp'>
   readonly pool: GossipPool
   readonly datacenter: string
@@ -46,5 +55,15 @@ export function followChoice(parts: FollowParts): Stop {
     for (const { cluster, address } of servers.alive())
       if (cluster === before) link.hangUp(address, datacenter)
   }
-  return stopAll([choice.changes.add(announceMove), watchCoexistence(parts)])
+  return stopAll([choice.changes.add(announceMove), poll(parts.clock, askEveryMs, () => askReturned(parts))])
+}
+
+async function askReturned({ choice, link, clock }: FollowParts): Promise<void> {
+  for (const { address } of choice.returned()) {
+    const request = apiRequest('GET', '/v1/internal/raft/identity')
+    const asking = link.request(address, request).then(({ body }): ServerIdentity => JSON.parse(String(body)))
+    const identity = await withTimeout(clock, askEveryMs, asking).catch(() => undefined)
+    request.cancellation.cancel()
+    if (identity?.HasLeader) return choice.noteLeader(identity.Cluster)
+  }
 }
