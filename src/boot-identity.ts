@@ -1,10 +1,9 @@
 /** Connects the node ID with the Raft log, which records it too. */
-import { join } from 'node:path'
 import type { AgentConfig } from './config/config.ts'
 import { settleNodeId } from './config/identity.ts'
 
 export function openNodeId(config: AgentConfig): Promise<string> {
   return settleNodeId(config, async (dataDir) =>
-    config.server ? (await import('./boot-server.ts')).readLogOwner(join(dataDir, 'raft')) : undefined,
+    config.server ? (await import('./boot-server.ts')).recoverNodeId(config, dataDir) : undefined,
   )
 }

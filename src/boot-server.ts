@@ -15,7 +15,7 @@ import type { Caller } from './ports/access.ts'
 import type { Registry } from './ports/registry.ts'
 import { openServer, type ServerApi } from './server/server.ts'
 
-export { readLogOwner } from './raft/index.ts'
+export { recoverNodeId } from './server/raft-group/origin.ts'
 export { readRemains, writePeersFile } from './server/raft-group/recovery.ts'
 
 export async function openServerRole(parts: RoleParts, shutdown: Shutdown): Promise<Role> {

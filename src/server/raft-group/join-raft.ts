@@ -22,6 +22,7 @@ import { saveRecording } from './evidence.ts'
 import { convertWhenPossible } from './log-format.ts'
 import { markLog, refuseLostLog } from './log-marker.ts'
 import { measuredMachine, measuredSnapshots, measuredTransport } from './measured-parts.ts'
+import { recordOrigin } from './origin.ts'
 import { MeasuredStore } from './raft-metrics.ts'
 import { checkRecovery } from './recovery-check.ts'
 import { finishRecovery, readPeersFile } from './recovery.ts'
@@ -103,6 +104,7 @@ export async function joinRaft(
   )
   agreement.start(raft, transport)
   if (dataDir !== undefined) await markLog({ dataDir, nodeId }, log)
+  await recordOrigin(config, nodeId, log)
   if (dataDir !== undefined && recovered) finishRecovery(raft, recovered, { dataDir, log })
   if (disk) convertWhenPossible(disk, state, raftLog)
   return raft

@@ -14,6 +14,7 @@ const listing = (member: Partial<GroupMember>, hasLeader = true): Partial<Report
 })
 
 const usual = {
+  firstAddress: 'self:8300',
   leader: 'self' as string | undefined,
   by: 'refused' as 'refused' | 'namesakes' | 'question',
   voters: ['self'],
@@ -48,6 +49,7 @@ async function meet(changes: Partial<typeof usual>) {
     clock,
     nodeName: 's1',
     address: 'self:8300',
+    firstAddress: world.firstAddress,
     foundsAlone: true,
     onChange: () => {},
   })
@@ -76,6 +78,7 @@ test.each<[string, Partial<typeof usual>, string]>([
     { report: listing({ ...moved, isSilent: false }), isInRetryJoin: true },
     'reports',
   ],
+  ['a cluster at whose address it did not begin', { firstAddress: 'first:8300' }, 'reports'],
   ['a cluster that lists only its name', { report: listing(moved) }, 'reports'],
   [
     'a cluster that lists only its address',

@@ -30,6 +30,8 @@ export interface ClusterCheckParts {
   readonly nodeName: string
   /** Where others reach this server. */
   readonly address: string
+  /** Where it first ran with this data directory. */
+  readonly firstAddress: string
   /** This server has `bootstrap_expect = 1`. */
   readonly foundsAlone: boolean
   /** Called in the turn in which `yields`, `living` or `hasLeader` changes. */
@@ -177,10 +179,13 @@ export class ClusterCheck {
 
   /** A member at our address is silent, because we answer there. */
   #isFormerSelf({ id, node, address, voter, isSilent }: GroupMember, cluster: string): boolean {
-    const { raft, nodeName, address: own } = this.#parts
+    const { raft, nodeName, address: own, firstAddress } = this.#parts
+    // Two StatefulSets have the same pod names, and a restarted pod may get the address of its namesake. It then looks like
+    // that voter, although its data is intact. A wiped server differs in that its data directory began at this address.
+    const beganThere = address === own && own === firstAddress
     // A leader that saw this server before it had a cluster has already replaced the voter with it.
     const wasVoter = voter || id === raft.status().id
-    return wasVoter && node === nodeName && (address === own || (isSilent && this.#joined.has(cluster)))
+    return wasVoter && node === nodeName && (beganThere || (isSilent && this.#joined.has(cluster)))
   }
 
   #decide(): void {
