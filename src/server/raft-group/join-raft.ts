@@ -52,7 +52,11 @@ export async function joinRaft(
   const identity = { node: nodeId, cluster: config.datacenter }
   const addressOf = (id: string, configured: string): string => servers.addressOf(id, configured)
   const clusterId = (): string | undefined => state.metadata('cluster-id')
-  const transport = new GrpcPeerTransport({ log: raftLog, addressOf, clusterId, credentials }, identity)
+  const { mayJoin } = agreement
+  const transport = new GrpcPeerTransport(
+    { log: raftLog, addressOf, clusterId, mayJoin, credentials },
+    identity,
+  )
   transport.addTo(grpc)
   const { dataDir } = config
   if (dataDir !== undefined) {

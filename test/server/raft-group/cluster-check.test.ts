@@ -14,6 +14,7 @@ const listing = (member: Partial<GroupMember>, hasLeader = true): Partial<Report
 })
 
 const usual = {
+  hasState: true,
   firstAddress: 'self:8300',
   leader: 'self' as string | undefined,
   by: 'refused' as 'refused' | 'namesakes' | 'question',
@@ -42,7 +43,10 @@ async function meet(changes: Partial<typeof usual>) {
     },
   }
   const check = new ClusterCheck({
-    raft: { status: () => ({ id: 'self', leader: world.leader, configuration }) as unknown as RaftStatus },
+    raft: {
+      hasState: () => world.hasState,
+      status: () => ({ id: 'self', leader: world.leader, configuration }) as unknown as RaftStatus,
+    },
     state: { metadata: (key) => metadata[key] },
     peers,
     servers,
@@ -62,7 +66,7 @@ async function meet(changes: Partial<typeof usual>) {
     await clock.advanceUntil(() => clock.nowMs() >= untilMs)
     return check.yields ? 'yields' : check.conditions().length > 0 ? 'reports' : 'nothing'
   }
-  return { world, after, check, senders }
+  return { world, after, check, senders, servers, server }
 }
 
 test.each<[string, Partial<typeof usual>, string]>([
@@ -131,6 +135,21 @@ test('its own leader counts through an election, but not through a loss of the q
   await after(12_000)
   expect(check.hasLeader).toBe(false)
 })
+
+test.each([
+  { hasState: false, isInRetryJoin: true, theirs: 'runs', accepted: ['theirs'] },
+  { hasState: false, isInRetryJoin: true, theirs: 'yields', accepted: ['theirs', 'third'] },
+  { hasState: false, isInRetryJoin: true, theirs: 'is gone', accepted: ['theirs', 'third'] },
+  { hasState: false, isInRetryJoin: false, theirs: 'runs', accepted: ['theirs', 'third'] },
+  { hasState: true, isInRetryJoin: true, theirs: 'runs', accepted: ['theirs', 'third'] },
+])(
+  'an empty server waits for the cluster of its join address: %o',
+  async ({ theirs, accepted, ...changes }) => {
+    const { check, servers, server } = await meet(changes)
+    servers.alive = () => (theirs === 'is gone' ? [] : [{ ...server, yields: theirs === 'yields' }])
+    expect(['theirs', 'third'].filter((cluster) => check.mayJoin(cluster))).toEqual(accepted)
+  },
+)
 
 test('a join to a wrong address is reported for ten minutes', async () => {
   const { after } = await meet({ report: listing(moved) })

@@ -110,6 +110,8 @@ export class Agreement {
     return [...living, ...reported].flatMap(({ cluster }) => (cluster === own ? [] : cluster))
   }
 
+  readonly mayJoin = (cluster: string): boolean => this.#checks?.cluster.mayJoin(cluster) ?? true
+
   /** Call after `start`. */
   readonly refuseForOtherCluster: Layer = (next) =>
     (this.#checks as Checks).cluster.refuseForOtherCluster(next)

@@ -22,7 +22,7 @@ const unseenMsMax = 600_000
 const foreignServersMax = 16
 
 export interface ClusterCheckParts {
-  readonly raft: Pick<RaftServer, 'status'>
+  readonly raft: Pick<RaftServer, 'status' | 'hasState'>
   readonly state: Pick<StateReader, 'metadata'>
   readonly peers: Pick<Peers, 'askForeignServer' | 'onForeignServer'>
   readonly servers: Pick<ServerDirectory, 'alive' | 'byId' | 'refused' | 'namesakes' | 'reached'>
@@ -95,6 +95,16 @@ export class ClusterCheck {
     const isUnexpected = expected !== undefined && expected !== this.#ownId && this.#isFoundedEmpty()
     if (!(this.#yields || isUnexpected) || request.route.needsNoState) return next(request)
     return Promise.resolve(noLeaderBecause(foundedEmpty))
+  }
+
+  /**
+   * In a merged pool, both leaders add an empty server, and the faster one would get it. So it waits for the cluster behind
+   * its join addresses while that runs. A server with a log already has a cluster, even before it has applied the ID.
+   */
+  mayJoin(cluster: string): boolean {
+    const { raft, servers } = this.#parts
+    const wanted = servers.alive().filter((server) => !server.yields && this.#joined.has(server.cluster))
+    return raft.hasState() || wanted.length === 0 || wanted.some((server) => server.cluster === cluster)
   }
 
   conditions(): readonly Condition[] {
