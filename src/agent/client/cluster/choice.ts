@@ -130,13 +130,13 @@ export class ClusterChoice {
   }
 
   conditions(): readonly Condition[] {
+    if (this.#facts.isFirstAttempt) return []
     if (this.hasServers) return this.#isMovePending ? [{ code: 'two-clusters', message: movePending }] : []
     return this.#facts.bans.length > 0 ? [{ code: 'cluster-unreachable', message: stranded }] : []
   }
 
   get #isMovePending(): boolean {
-    const { isReconfigured, isFirstAttempt, joined } = this.#facts
-    return isReconfigured && !isFirstAttempt && joined.length > 0
+    return this.#facts.isReconfigured && this.#facts.joined.length > 0
   }
 
   #noteConfiguredJoin([server]: readonly ServerMember[]): void {
@@ -193,7 +193,7 @@ export class ClusterChoice {
 const clustersOf = (answers: readonly ServerMember[]): readonly string[] =>
   answers.toSorted((a, b) => Number(a.expect === 1) - Number(b.expect === 1)).map(({ cluster }) => cluster)
 
-const guide = 'see "Two clusters" in docs/recovery.md'
+const guide = 'see docs/reference/recovery.md'
 const movePending = `retry_join leads to another cluster, to which this agent moves when its servers stop; ${guide}`
 const stranded =
   'the servers of this agent are gone, and it avoids others that ran beside them; start its servers, or ' +
