@@ -1,7 +1,6 @@
 import { lastRelease } from './host/world.ts'
-import { rebuilds } from './procedures/rebuilds.ts'
+import { clusterChoice } from './procedures/cluster-choice.ts'
 import { serverChanges } from './procedures/servers.ts'
 import { testProcedures } from './procedures/site.ts'
-import { twoClusters } from './procedures/two-clusters.ts'
 
-testProcedures({ ...twoClusters, ...serverChanges, ...rebuilds }, [1], ['current', lastRelease])
+testProcedures({ ...clusterChoice, ...serverChanges }, [1], ['current', lastRelease])

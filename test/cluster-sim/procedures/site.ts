@@ -8,7 +8,16 @@ import type { SimulatedDisk } from '../host/disk/disk.ts'
 import { Folder } from '../host/disk/folder.ts'
 import { send, until, type Reply } from '../host/sample-cluster.ts'
 import { simulate } from '../host/simulate.ts'
-import type { AgentProcess, Bundles, Machine, Release, Signal, Undo, World } from '../host/world.ts'
+import {
+  lastRelease,
+  type AgentProcess,
+  type Bundles,
+  type Machine,
+  type Release,
+  type Signal,
+  type Undo,
+  type World,
+} from '../host/world.ts'
 
 export const ip = (number: number): string => `10.1.0.${number}`
 
@@ -17,7 +26,7 @@ export class Agent {
   readonly #site: Site
   readonly #settings: { node_name: string }
   #process: AgentProcess | undefined
-  release: Release = 'current'
+  release: Release = process.env['ON_LAST_RELEASE'] === '1' ? lastRelease : 'current'
 
   constructor(site: Site, name: string, at: number, settings: object) {
     this.machine = site.world.addMachine(ip(at))

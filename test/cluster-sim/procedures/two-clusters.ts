@@ -3,7 +3,7 @@ import { expect } from 'vitest'
 import { ip, type Agent, type Procedure, type Site } from './site.ts'
 
 /** A host of the older cluster `test` dies, and a new host of `live` gets its address. */
-async function mergePools(site: Site): Promise<Record<'test' | 'tester' | 'live' | 'app', Agent>> {
+export async function mergePools(site: Site): Promise<Record<'test' | 'tester' | 'live' | 'app', Agent>> {
   const test = site.single('test', 1).start()
   const gone = site.client('gone', 3, [1]).start()
   await gone.write('test')

@@ -1,0 +1,82 @@
+/** Which cluster a server belongs to when names, addresses or disks are reused. */
+import { expect } from 'vitest'
+import { until } from '../host/sample-cluster.ts'
+import { ip, type Procedure, type Site } from './site.ts'
+import { mergePools } from './two-clusters.ts'
+
+const logs = (site: Site, text: string): Promise<void> =>
+  until(site.world, `an agent logs "${text}"`, () => site.log.some((line) => line.includes(text)))
+
+export const serverIdentity: Readonly<Record<string, Procedure>> = {
+  async 'a single server keeps serving at the address of a namesake in another cluster'(site) {
+    const single = site.single('s1', 10).start()
+    await single.write('mine')
+    const [namesake, second] = await site.threeServers()
+    await Promise.all([single.stop('SIGTERM'), namesake.stop('SIGTERM')])
+    namesake.moveTo(11)
+    await single.moveTo(1).start().reads('mine')
+    await second.ask('PUT', `agent/join/${ip(1)}`)
+    await single.raises('two-clusters')
+    await site.world.sleep(5_000)
+    expect(await single.read()).toBe('mine')
+  },
+
+  async 'a server without node-id stops if both its name and its address are new'(site) {
+    const original = site.single('s1', 1).start()
+    await original.write('kept')
+    const { NodeID } = (await original.json<{ Config: { NodeID: string } }>('agent/self')).Config
+    const clone = site.server(2, []).copyFrom(original)
+    await original.stop()
+    clone.machine.disk.remove('/data/node-id')
+    clone.start()
+    await logs(site, `write ${NodeID} to`)
+    await expect(clone.read()).rejects.toThrow('ECONNREFUSED')
+    clone.machine.disk.write('/data/node-id', NodeID)
+    await clone.start().reads('kept')
+  },
+
+  async 'a server recovers its node-id under a new name, or at a new address'(site) {
+    const server = site.single('s1', 1).start()
+    await server.write('kept')
+    for (const [node_name, at] of [
+      ['renamed', 1],
+      ['s1', 2],
+    ] as const) {
+      await server.stop()
+      server.moveTo(at).machine.disk.remove('/data/node-id')
+      await server.start({ node_name }).reads('kept')
+    }
+  },
+
+  async 'in a merged pool, a new server joins the cluster of its join address'(site) {
+    const { live } = await mergePools(site)
+    // It joins through a client of live, and the leader of test calls first.
+    const added = site.server(5, [3])
+    const mend = site.world.network.cut(live.machine, added.machine)
+    added.start()
+    await logs(site, 's5 joins as a non-voter')
+    await site.world.sleep(2_000)
+    mend()
+    await live.hasVoters('live s5')
+    expect(await added.read()).toBe('live')
+  },
+}
+
+export const rarerServerIdentity: Readonly<Record<string, Procedure>> = {
+  async 'an empty server with peers.json stops'(site) {
+    const [server, id] = [site.server(1, []), '55a061af-9a6d-9747-2c0a-19e778904ade']
+    server.machine.disk.write('/data/raft/peers.json', JSON.stringify([{ id, address: `${ip(1)}:8300` }]))
+    server.start({ node_id: id })
+    await logs(site, 'no Raft data')
+    await expect(server.read()).rejects.toThrow('ECONNREFUSED')
+  },
+
+  async 'a voter rejoins its cluster without saved members, also if its join address leads to another'(site) {
+    const [first, , third] = await site.threeServers()
+    await site.single('other', 4).start().write('other')
+    await third.stop()
+    await first.write('kept')
+    third.machine.disk.remove('/data/serf')
+    await third.start({ retry_join: [ip(4)] }).reads('kept')
+  },
+}
