@@ -56,8 +56,8 @@ export const conditionTable = {
     { followsOutage: true },
   ),
   'cluster-unreachable': action(
-    "The client agent's servers are gone. It does not use another cluster, or a copy of its server, that it has seen running beside them",
-    'Start its servers, or [move it](reference/recovery.md#which-cluster-a-client-agent-uses) with `proconsul join`',
+    "The client agent's servers are gone. It avoids a cluster, or a copy of its server, that has run beside them",
+    'Start its servers, or [move it](reference/recovery.md#which-cluster-a-client-agent-uses): correct `retry_join` or delete `serf/cluster.json`, and restart it',
     { followsOutage: true },
   ),
   'forwarding-fails': action(
@@ -191,8 +191,8 @@ export const conditionTable = {
     { followsOutage: true },
   ),
   'two-clusters': action(
-    "A server in this datacenter has another cluster's data. Both keep serving, unless one is a member of the other that has lost its data",
-    '[Separate the clusters, or stop the wrong one](recovery.md#two-clusters). Keep all data directories',
+    "A server in this datacenter has another cluster's data. Both keep serving, unless one is a member of the other that has lost its data. On a client agent: its new `retry_join` leads to another cluster than the one that it uses",
+    '[Separate the clusters, or stop the wrong one](recovery.md#two-clusters). Keep all data directories. On a client agent, correct `retry_join`, or run `proconsul leave` and start it again',
   ),
   'replication-stalled': action(
     'For 30 s, the leader has failed to [replicate](datacenters.md#replication) policies, roles, tokens or config entries from the primary datacenter. Token revocations and new deny rules have no effect here',
