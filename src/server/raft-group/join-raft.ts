@@ -52,11 +52,8 @@ export async function joinRaft(
   const identity = { node: nodeId, cluster: config.datacenter }
   const addressOf = (id: string, configured: string): string => servers.addressOf(id, configured)
   const clusterId = (): string | undefined => state.metadata('cluster-id')
-  const { mayJoin } = agreement
-  const transport = new GrpcPeerTransport(
-    { log: raftLog, addressOf, clusterId, mayJoin, credentials },
-    identity,
-  )
+  const transportParts = { log: raftLog, addressOf, clusterId, mayJoin: agreement.mayJoin, credentials }
+  const transport = new GrpcPeerTransport(transportParts, identity)
   transport.addTo(grpc)
   const { dataDir } = config
   if (dataDir !== undefined) {

@@ -36,7 +36,7 @@ async function meet(changes: Partial<typeof usual>) {
   }
   const senders: (NamedServer | undefined)[] = []
   const peers = {
-    onForeignServer(_: NamedServer): void {},
+    onForeignServer(_sender: NamedServer): void {},
     async askForeignServer(_id: string, _address: string, sender?: NamedServer) {
       senders.push(sender)
       return world.report as Report | undefined
