@@ -84,8 +84,12 @@ test('one that founds a second cluster gets no requests, refuses them once it kn
   const flags = ['-server', '-bootstrap-expect=1', `-data-dir=${second.dataDir}`]
   const joining = new AgentProcess(second.host, second.name, [...flags, `-retry-join=${first.host}`])
   const alone = new AgentProcess(second.host, second.name, flags)
-  // At its old address, the others might reach it first, and then it would join them.
-  const founder = new AgentProcess(cluster.host(20), second.name, flags)
+  // At its old gossip ports, the others might reach it first, and then it would join them.
+  const founder = new AgentProcess(second.host, second.name, [
+    ...flags,
+    '-serf-lan-port=8311',
+    '-serf-wan-port=8312',
+  ])
   onTestFinished(() => Promise.all([joining, alone, founder].map((each) => each.kill())).then(() => {}))
   await second.kill()
   rmSync(second.dataDir, { recursive: true })
