@@ -68,7 +68,7 @@ function lanJoiner({ config, tools, pools: { lan: pool }, network, server, onFat
   )
   // Restarted servers may not know this agent. Gossip only tries their old addresses, and not at all after they have left.
   if (choice)
-    joiner.add(() => (choice.hasServers || servers.foreign().length > 0 ? [] : [{ name: 'a server' }]))
+    joiner.add(() => (!choice.seeksServers || servers.foreign().length > 0 ? [] : [{ name: 'a server' }]))
   return joiner
 }
 

@@ -43,6 +43,14 @@ async function keepsReading(site: Site, client: Agent, value: string, forMs = 20
     expect(await client.read()).toBe(value)
 }
 
+async function joinedByHand(site: Site): Promise<Agent> {
+  const client = site.client('manual', 8, []).start()
+  await client.hasMembers('manual')
+  await client.ask('PUT', `agent/join/${ip(1)}`)
+  await client.reads('kept')
+  return client
+}
+
 const stopAll = (agents: readonly Agent[]): Promise<unknown> => Promise.all(agents.map((each) => each.stop()))
 
 const followsName =
@@ -141,6 +149,77 @@ export const joinAddresses: Readonly<Record<string, Procedure>> = {
     await keepsReading(site, app, 'green')
     blue[1].start()
     await app.reads('blue')
+  },
+
+  async 'a client that has moved provisionally finds its own cluster, although that has forgotten it'(site) {
+    const { blue, green, app } = await blueAndGreen(site)
+    await (await app.stop()).start({ retry_join: [1, 2].map(ip) }).reads('blue')
+    await meet(site, green, blue)
+    for (const agent of [app, blue, green]) {
+      await agent.stop('SIGTERM')
+      await site.world.sleep(3_000)
+    }
+    for (const agent of [green, app]) agent.start()
+    await site.world.sleep(30_000)
+    blue.start()
+    await app.reads('blue')
+  },
+
+  async 'a client that has left follows a new join address which resolves late'(site) {
+    const { blue, green, app } = await blueAndGreen(site)
+    await meet(site, green, blue)
+    await app.stop('SIGTERM')
+    await site.world.sleep(40_000)
+    app.start({ retry_join: ['green.example'] })
+    await site.world.sleep(3_000)
+    site.world.network.addressByName.set('green.example', ip(2))
+    await app.reads('green')
+  },
+
+  async 'in a merged pool whose servers cannot reach each other, a client outlasts a restart of its own'(
+    site,
+  ) {
+    const [test, live] = [site.single('test', 1).start(), site.single('live', 2).start()]
+    site.world.network.cut(test.machine, live.machine)
+    site.world.network.cut(live.machine, test.machine)
+    const gone = site.client('gone', 3, [1]).start()
+    await Promise.all([gone.write('test'), live.write('live')])
+    gone.machine.powerOff()
+    await test.hasNodes('test')
+    const app = site.client('app', 3, [2]).start()
+    await app.reads('live')
+    site.client('tester', 4, [1]).start()
+    await app.hasMembers('app live test tester')
+    await site.world.sleep(20_000)
+    await live.stop('SIGTERM')
+    await site.world.sleep(20_000)
+    live.start()
+    await app.reads('live')
+  },
+
+  async 'a client that was joined by hand follows servers that are wiped in turn'(site) {
+    const { first, others } = await growFromFirst(site)
+    const manual = await joinedByHand(site)
+    await first.stop()
+    await site.world.sleep(20_000)
+    await first.wipe().start().raises('two-clusters')
+    await site.world.sleep(40_000)
+    await stopAll(others)
+    for (const server of others) server.wipe().start()
+    await first.write('new')
+    await manual.reads('new')
+  },
+
+  async 'a survivor without a quorum does not get its replacement banned'(site) {
+    const [survivor, ...lost] = await site.threeServers()
+    await survivor.write('kept')
+    await stopAll(lost)
+    await site.world.sleep(20_000)
+    const replacement = site.single('new', 5).start()
+    await replacement.write('new')
+    await meet(site, replacement, survivor)
+    await survivor.raises('two-clusters')
+    expect(await survivor.json('agent/self')).not.toHaveProperty('Member.Tags.beside')
   },
 
   async 'one join tells the clients without a useful join address about a rebuild'(site) {

@@ -61,14 +61,30 @@ export class ClusterChoice {
     return this.#servers.some(({ yields }) => !yields)
   }
 
+  /** Also after a provisional move, because the saved cluster may return without knowing this agent. */
+  get seeksServers(): boolean {
+    return !this.hasServers || isProvisional(this.#facts)
+  }
+
   /** After a provisional move, the servers of the saved cluster that are back. */
   returned(): readonly ServerMember[] {
     const facts = this.#facts
     return isProvisional(facts) ? this.#allowed().filter(({ cluster }) => cluster === facts.saved) : []
   }
 
-  noteLeader(cluster: string): void {
-    if (cluster === this.#facts.saved) this.#update({ current: cluster })
+  noteLeader(cluster: string | undefined): void {
+    if (cluster && cluster === this.#facts.saved) this.#update({ current: cluster })
+  }
+
+  /** The servers of other clusters without a ban. */
+  unreported(): readonly ServerMember[] {
+    const known = ['', this.#facts.saved, ...this.#facts.bans]
+    const servers = this.hasServers && this.toSave ? this.#allowed() : []
+    return servers.filter(({ cluster, yields }) => !yields && !known.includes(cluster))
+  }
+
+  ban(cluster: string): void {
+    if (cluster !== this.#facts.saved) this.#update({ bans: [...this.#facts.bans, cluster] })
   }
 
   /** Gossip has one member of each name, so a copy or a namesake that it admitted would hide our server. */
@@ -172,7 +188,8 @@ export class ClusterChoice {
     const facts = Object.assign(this.#facts, news)
     const alive = this.#directory.alive()
     const own = alive.filter(({ cluster }) => cluster === facts.saved)
-    const knowsOwn = !facts.isFirstAttempt || (own.length > 0 && !facts.isReconfigured)
+    const knowsOwn =
+      (own.length > 0 || isProvisional(facts)) && !(facts.isFirstAttempt && facts.isReconfigured)
     const reported = knowsOwn ? reportedBans(facts, this.#allowed()) : []
     const bans = [...new Set([...facts.bans, ...reported])].slice(-bansMax)
     facts.bans = own.some(({ yields }) => yields) ? [] : bans

@@ -12,7 +12,7 @@ import type { ServerIdentity } from '../../../ports/operator.ts'
 import { apiRequest } from '../../../ports/request.ts'
 import type { AgentLink } from '../../link/index.ts'
 import type { ServerDirectory } from '../../membership/server-directory.ts'
-import { publishTag, shortId, usesTag } from '../../membership/tags.ts'
+import { publishTag, shortId, usesTag, type ServerMember } from '../../membership/tags.ts'
 import { ChoiceFile } from './choice-file.ts'
 import { ClusterChoice } from './choice.ts'
 
@@ -55,15 +55,29 @@ export function followChoice(parts: FollowParts): Stop {
     for (const { cluster, address } of servers.alive())
       if (cluster === before) link.hangUp(address, datacenter)
   }
-  return stopAll([choice.changes.add(announceMove), poll(parts.clock, askEveryMs, () => askReturned(parts))])
+  return stopAll([choice.changes.add(announceMove), poll(parts.clock, askEveryMs, () => askServers(parts))])
 }
 
-async function askReturned({ choice, link, clock }: FollowParts): Promise<void> {
-  for (const { address } of choice.returned()) {
+/** Sends nothing unless gossip shows two clusters. */
+async function askServers(parts: FollowParts): Promise<void> {
+  const { choice } = parts
+  choice.noteLeader(await clusterWithLeader(parts, choice.returned()))
+  // A firewall may keep the servers of two clusters from reporting each other. Ours are asked last, so that
+  // servers which the other cluster has replaced cannot answer.
+  const other = await clusterWithLeader(parts, choice.unreported())
+  if (other && (await clusterWithLeader(parts, choice.alive()))) choice.ban(other)
+}
+
+async function clusterWithLeader(
+  { link, clock }: FollowParts,
+  servers: readonly ServerMember[],
+): Promise<string | undefined> {
+  for (const { address, cluster } of servers) {
     const request = apiRequest('GET', '/v1/internal/raft/identity')
     const asking = link.request(address, request).then(({ body }): ServerIdentity => JSON.parse(String(body)))
     const identity = await withTimeout(clock, askEveryMs, asking).catch(() => undefined)
     request.cancellation.cancel()
-    if (identity?.HasLeader) return choice.noteLeader(identity.Cluster)
+    if (identity?.HasLeader && identity.Cluster === cluster) return cluster
   }
+  return undefined
 }
