@@ -155,7 +155,7 @@ test('the agent forgets the oldest leaf beyond its limit, and none for a name th
   expect(await world.leaf('first')).toEqual(first)
   for (let count = 0; count < leavesMax; count++) await add(`other-${count}`)
   expect(await world.leaf('first')).not.toEqual(first)
-}, 20_000)
+})
 
 test('bad requests for a leaf name the problem', async () => {
   const world = await CaWorld.founded()
