@@ -18,14 +18,17 @@ afterEach(async () => {
 
 const done: ApiReply = { status: 200, headers: { 'Content-Type': 'text/plain' }, body: Buffer.from('done') }
 
-async function serve(settings: ListenerSettings, ui = loadUiFiles()): Promise<ApiClient> {
+/** Each load runs the bundler. */
+const usualUi = loadUiFiles()
+
+async function serve(settings: ListenerSettings, ui = usualUi): Promise<ApiClient> {
   const listener = await startListener({ routes, handler: async () => done, ui: await ui }, settings)
   listeners.push(listener)
   const { host, port } = listener.address
   return new ApiClient({ address: port === 0 ? `unix://${host}` : `${host}:${port}` })
 }
 
-const ruled = (rules: Partial<HttpRules>, ui = loadUiFiles()): Promise<ApiClient> =>
+const ruled = (rules: Partial<HttpRules>, ui = usualUi): Promise<ApiClient> =>
   serve({ host: '127.0.66.3', port: 0, rules: { ...defaultRules, ...rules } }, ui)
 
 test('blocked paths are rejected, with all paths below them', async () => {
