@@ -923,6 +923,28 @@ export interface Endpoints {
     body: undefined
     response: KeyValue[] | KeyVersion[] | string[]
   }
+  /** List the changes below a prefix */
+  'GET /v1/kv-changes/{key}': {
+    path: {
+      /** The prefix. It may be empty, or contain slashes. */
+      key: string
+    }
+    query: {
+      /** How many changes to return, up to 1,000. Default: 20. */
+      limit?: number
+      /** Returns only this change, with values. The list is empty if no version of it is kept. */
+      change?: number
+      dc?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+    }
+    body: undefined
+    /** Newest first. */
+    response: KeyChangeSet[]
+  }
   /** Delete keys */
   'DELETE /v1/kv/{key}': {
     path: {
@@ -4631,6 +4653,42 @@ export interface KeyVersion {
   LockedAt?: string
   /** Needs `key:write` or `acl:read`. */
   Author?: Author
+}
+
+/** What a key contained. */
+export interface KeyContent {
+  /** Null if it is empty. */
+  Value: string | null
+  /** An unsigned 64-bit number of your own, stored with the value. */
+  Flags: number
+}
+
+/** What a change did to one key. */
+export interface ChangedKey {
+  /** The whole name. */
+  Key: string
+  /** What happened to it. */
+  Kind: 'created' | 'changed' | 'deleted'
+  /** With `change`, unless the key was created. */
+  Before?: KeyContent
+  /** With `change`, unless the key was deleted. */
+  After?: KeyContent
+}
+
+/** What one write or transaction did below a prefix. */
+export interface KeyChangeSet {
+  /** The number of the change: the `ModifyIndex` that it gave its keys. */
+  Index: number
+  /** When it was written. */
+  Time: string
+  /** Needs `key:write` on one of the keys, or `acl:read`. */
+  Author?: Author
+  /** Those whose versions are still kept, sorted by name. */
+  Keys: ChangedKey[]
+  /** With `change`: the versions prove that `Keys` lacks nothing. */
+  Complete?: boolean
+  /** With `change`: why it may be incomplete. `oldest-change`, `version-limit` or `outside-prefix`. */
+  Reasons?: string[]
 }
 
 /** A message to agents. */

@@ -160,6 +160,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     get: ['a/b'],
     history: ['a'],
     list: ['a/'],
+    changes: ['a'],
     names: [],
     set: ['a', 'b'],
     delete: ['a'],

@@ -46,6 +46,28 @@ const version = model('KeyVersion', 'A [version](../reference/http-api.md#key-ve
   'Author?': about(author, 'Needs `key:write` or `acl:read`.'),
 })
 
+const content = model('KeyContent', 'What a key contained.', {
+  ...membersOf(keyValue, 'Key', 'LockIndex', 'Session', 'Expire', 'CreateIndex', 'ModifyIndex'),
+})
+
+const changedKey = model('ChangedKey', 'What a change did to one key.', {
+  Key: 'The whole name.',
+  Kind: { ...text('What happened to it.'), enum: ['created', 'changed', 'deleted'] },
+  'Before?': about(content, 'With `change`, unless the key was created.'),
+  'After?': about(content, 'With `change`, unless the key was deleted.'),
+})
+
+const changeSet = model('KeyChangeSet', 'What one write or transaction did below a prefix.', {
+  Index: integer('The number of the change: the `ModifyIndex` that it gave its keys.'),
+  Time: time('When it was written.'),
+  'Author?': about(author, 'Needs `key:write` on one of the keys, or `acl:read`.'),
+  Keys: about(list(changedKey), 'Those whose versions are still kept, sorted by name.'),
+  'Complete?': flag('With `change`: the versions prove that `Keys` lacks nothing.'),
+  'Reasons?': texts(
+    'With `change`: why it may be [incomplete](../reference/keys.md#incomplete-changes). `oldest-change`, `version-limit` or `outside-prefix`.',
+  ),
+})
+
 export const ofKey = {
   key: 'The key, or a prefix with `recurse`. It may contain slashes, plain or as `%2F`.',
 }
@@ -97,6 +119,19 @@ export const keys: Topic = {
         },
       },
       examples: [{ target: '/v1/kv/config/shop/colour?raw' }, { target: '/v1/kv/config/?recurse' }],
+    }),
+    operation('listKeyChangeSets', 'GET /v1/kv-changes/{key}', 'List the changes below a prefix', {
+      needs: '`key:read` on everything below the prefix, and `key:list` with `acl.enable_key_list_policy`',
+      read: 'modes',
+      parameters: {
+        key: 'The prefix. It may be empty, or contain slashes.',
+        'limit?': integer('How many changes to return, up to 1,000. Default: 20.'),
+        'change?': integer(
+          'Returns only this change, with values. The list is empty if no version of it is kept.',
+        ),
+      },
+      returns: about(list(changeSet), 'Newest first.'),
+      examples: [{ target: '/v1/kv-changes/config/?limit=1' }],
     }),
     operation('deleteKey', 'DELETE /v1/kv/{key}', 'Delete keys', {
       needs: '`key:write`, with `recurse` on everything below the prefix',

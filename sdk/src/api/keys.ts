@@ -1,6 +1,7 @@
 import {
   KeyValue,
   KeyVersion,
+  type KeyChangeSet,
   type KeyRecord,
   type Operation,
   type OperationError,
@@ -53,6 +54,15 @@ export class Keys extends Endpoints {
         (row) => new KeyVersion(row),
       )
     return this.read(keyPath(key), { ...options, query }, { decode, absent: { data: [] } })
+  }
+
+  /** The latest changes below `prefix`, newest first; with `change`, only that one, with its values. Only in Proconsul. */
+  changes(
+    prefix = '',
+    { limit, change, ...options }: ReadOptions & { readonly limit?: number; readonly change?: number } = {},
+  ): Read<readonly KeyChangeSet[]> {
+    const query = { limit, change, ...options.query }
+    return this.read(keyPath(prefix).replace('/v1/kv/', '/v1/kv-changes/'), { ...options, query })
   }
 
   /** All keys that begin with `prefix`, with their values. */

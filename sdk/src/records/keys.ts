@@ -92,6 +92,26 @@ export class KeyVersion extends StoredValue implements Omit<VersionRecord, 'Valu
   }
 }
 
+/** What one write or transaction did below a prefix. */
+export interface KeyChangeSet {
+  /** The `ModifyIndex` that it gave its keys. */
+  readonly Index: number
+  readonly Time: string
+  readonly Author?: KeyAuthor
+  readonly Keys: readonly ChangedKey[]
+  /** With the option `change`: whether `Keys` is sure to lack nothing, and if not, why. */
+  readonly Complete?: boolean
+  readonly Reasons?: readonly string[]
+}
+
+export interface ChangedKey {
+  readonly Key: string
+  readonly Kind: 'created' | 'changed' | 'deleted'
+  /** With the option `change`, if the key existed. */
+  readonly Before?: Pick<KeyRecord, 'Value' | 'Flags'>
+  readonly After?: Pick<KeyRecord, 'Value' | 'Flags'>
+}
+
 export interface SessionDefinition {
   readonly Name?: string
   /** Default: the node of the agent that receives the request. */

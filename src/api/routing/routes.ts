@@ -27,6 +27,7 @@ import * as health from '../v1/health.ts'
 import * as internalUi from '../v1/internal-ui.ts'
 import { keyring } from '../v1/keyring.ts'
 import * as kv from '../v1/kv.ts'
+import { listChanges } from '../v1/kv-changes.ts'
 import * as peering from '../v1/peering.ts'
 import * as operator from '../v1/operator.ts'
 import * as registration from '../v1/registration.ts'
@@ -56,6 +57,7 @@ const discovery = { isDiscovery: true, hasAddresses: true } as const
 export const registryRoutes: readonly Route<RegistryContext>[] = [
   ...sharing({ isShareable: true, permission: 'by-record' }, [
     get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' }, isLeasable: true }),
+    get('/v1/kv-changes/', listChanges, { exposes: ['/v1/kv/*'] }),
     ...stamped(replayKeyWrite, [
       put('/v1/kv/', kv.writeKv, { permission: keyWrite, mayExpire: true }),
       del('/v1/kv/', kv.deleteKv, { isAllWithoutName: true }),

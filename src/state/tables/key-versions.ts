@@ -19,8 +19,8 @@ export interface KeyVersion {
   readonly lockedAt?: number
 }
 
-/** The fact that a key was changed, without its value. */
-export interface KeyEdit extends Pick<KeyVersion, 'key' | 'index' | 'writtenAt' | 'author'> {
+/** A kept change of one key. */
+export interface KeyEdit extends ContentChange, Pick<KeyVersion, 'writtenAt' | 'author'> {
   readonly kind: 'created' | 'changed' | 'deleted'
 }
 
@@ -220,7 +220,7 @@ function* editsOf(
     if (count >= perKey) continue
     counts.set(key, count + 1)
     const kind = !after ? 'deleted' : before ? 'changed' : 'created'
-    yield { key, index, kind, writtenAt: times[at] as number, author: authors[at] }
+    yield { key, index, kind, before, after, writtenAt: times[at] as number, author: authors[at] }
   }
 }
 
