@@ -21,6 +21,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/gen/': [],
   'src/records/': [],
   'src/state/': [],
+  'src/key-plan/': [],
   'src/ports/': ['src/state/'],
   'src/follow/': ['src/ports/', 'src/state/topics.ts'],
   'src/consul-json/': ['src/ports/', 'src/state/'],
@@ -69,8 +70,10 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/config/',
     'src/features/',
     'src/follow/',
+    'src/key-plan/',
     'src/log/',
     'src/ports/request.ts',
+    'src/ports/route.ts',
     'src/rpc/certificate.ts',
     'src/watch/',
   ],
@@ -110,6 +113,7 @@ const meshOrder = [
   'explain',
 ]
 const pure = [
+  'src/key-plan/',
   'src/records/',
   'src/base/',
   'src/archive/consul/',
@@ -196,6 +200,16 @@ test('the SDK is a package of its own, and needs gRPC only where it offers it', 
   expect(wrong).toEqual([])
   const versionOf = (file: string): unknown => (JSON.parse(read(file)) as { version: unknown }).version
   expect(versionOf('sdk/package.json')).toBe(versionOf('package.json'))
+})
+
+test('the web UI imports only the key plans from src/, which need nothing of Node.js and load parsers lazily', () => {
+  const fromUi = globSync('ui/**/*.{ts,tsx}', { cwd: root }).flatMap(importsOf)
+  expect(fromUi.filter((target) => /^src\/(?!key-plan\/)/.test(target))).toEqual([])
+  const used = new Set(sources.filter((file) => file.startsWith('src/key-plan/')))
+  for (const file of used)
+    for (const target of importsOf(file)) if (target.startsWith('src/')) used.add(target)
+  const wrong = /'node:|\bBuffer\b|\bprocess\.|from '(?:\.\/(?:json|yaml)\.ts|smol-toml|@rgrove)/
+  expect([...used].filter((file) => wrong.test(read(file)))).toEqual([])
 })
 
 test('no file imports itself through others, except for types', () => {

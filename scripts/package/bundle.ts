@@ -32,6 +32,8 @@ const replacements: Readonly<Record<string, (code: string) => string>> = {
   // Without that part, it would drop a byte-order mark at the start of long texts.
   'node_modules/msgpackr/unpack.js': (code) =>
     code.replace('new TextDecoder()', "new TextDecoder('utf-8', { ignoreBOM: true })"),
+  // Its main file hides its imports from bundlers.
+  'node_modules/jsonc-parser/lib/umd/main.js': () => "export * from '../esm/main.js'",
   'node_modules/classic-level/binding.js': () =>
     `module.exports = require(${JSON.stringify(join(import.meta.dirname, 'addon.ts'))}).default`,
 }

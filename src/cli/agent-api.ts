@@ -183,6 +183,11 @@ export class AgentApi {
     return response
   }
 
+  /** Resolves with any status, and streams the response body. */
+  open(method: string, path: string, { query, ...rest }: Omit<ApiCall, 'accept'>): Promise<OpenResponse> {
+    return this.#ask((scope) => this.#client.open(method, path, { query: scope(query), ...rest }))
+  }
+
   async #ask<T>(request: (scope: (query: Query | undefined) => string) => Promise<T>): Promise<T> {
     try {
       return await request((query) => encodeQuery({ ...this.#scope, ...query }))

@@ -12,6 +12,8 @@ export interface CliEnvironment {
   print(data: string | Uint8Array): void
   /** Writes a line to stderr. */
   printError(line: string): void
+  /** Replaces the status line, which an empty text removes. Undefined unless stderr is a terminal. */
+  readonly showStatus?: ((line: string) => void) | undefined
   /** Reads standard input to its end. */
   readInput(): Promise<Buffer>
   /** Calls `take` with each line of standard input, as soon as it is complete. */

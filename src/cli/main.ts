@@ -46,6 +46,9 @@ const cli: CliEnvironment = {
   binaryArguments: binaryArguments(process.argv.slice(2)),
   print,
   printError: (line) => printError(`${line}\n`),
+  showStatus: process.stderr.isTTY
+    ? (line) => printError(`\r${line.slice(0, (process.stderr.columns || 80) - 1)}\u001B[K`)
+    : undefined,
   readInput: () => buffer(process.stdin),
   readLines: (take) =>
     void import('node:readline').then(({ createInterface }) =>
@@ -70,8 +73,9 @@ const cli: CliEnvironment = {
   ...signalsOf(process, system, { ignoresHangup: process.argv[2] !== 'agent' && mayBeUnderNohup() }),
 }
 
-/** If `lock` exited, its program would continue without the lock. */
-const survivesOutput = isAgent || process.argv[2] === 'lock'
+/** If `lock` exited, its program would continue without the lock. For the two others, exit code 1 means that nothing was written. */
+const survivesOutput =
+  isAgent || process.argv[2] === 'lock' || /^kv (?:sync|revert)$/.test(process.argv.slice(2, 4).join(' '))
 
 process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
   if (survivesOutput) return

@@ -36,6 +36,8 @@ const elsewhere: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/last\.snap/, 'the command that saves it names another host'],
   [/^proconsul (leave|force-leave|reload|exec|keyring|rtt)/, 'the cluster is not made for it'],
   [/^proconsul acl .*=alerts/, 'it needs ACLs'],
+  [/kv sync .*-verify|kv revert/, 'it needs a service that reads the keys, or the number of a change'],
+  [/kv:(test|config)\/|test\.token/, 'it needs a test environment'],
   [/^curl -N/, 'it never ends'],
   [/-data-dir=rescue/, 'it needs the files of a diverged server; diverged.test.ts runs it'],
 ]
@@ -97,6 +99,8 @@ beforeAll(async () => {
   writeFileSync(join(folder, 'backup.sh'), '#!/bin/sh\n', { mode: 0o755 })
   writeFileSync(join(folder, 'health'), 'well')
   mkdirSync(join(folder, 'data'))
+  mkdirSync(join(folder, 'shop'))
+  writeFileSync(join(folder, 'shop/data.yaml'), 'basket:\n  limit: 20\n')
   for (const example of examplesOf('README.md').filter(staysOn)) start(example, tour)
   await eventually(
     'the cluster of README.md is complete',

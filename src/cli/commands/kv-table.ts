@@ -23,6 +23,26 @@ export const kvCommands: Readonly<Record<string, Entry>> = {
     purpose: 'Import keys from kv export',
     load: async () => (await import('./kv-transfer.ts')).kvImport,
   },
+  'kv diff': {
+    purpose: 'Compare files or keys with a prefix',
+    load: async () => (await import('./kv-sync.ts')).kvDiff,
+  },
+  'kv sync': {
+    purpose: 'Apply files or keys to a prefix, and verify the change',
+    load: async () => (await import('./kv-sync.ts')).kvSync,
+  },
+  'kv changes': {
+    purpose: 'List the changes below a prefix',
+    load: async () => (await import('./kv-changes.ts')).kvChanges,
+  },
+  'kv revert': {
+    purpose: 'Undo changes',
+    load: async () => (await import('./kv-revert.ts')).kvRevert,
+  },
+  'kv search': {
+    purpose: 'Find text in values',
+    load: async () => (await import('./kv-search.ts')).kvSearch,
+  },
   'kv list': {
     purpose: 'List keys with a prefix',
     load: async () => (await import('./kv-get.ts')).kvList,

@@ -6,10 +6,11 @@ import { parseDurationMs } from '../../base/duration.ts'
 import { expiryRange, isExpiry } from '../../base/rules/key-expiry.ts'
 import { keyPath } from '../../base/rules/key-path.ts'
 import { decodeText } from '../../base/text.ts'
+import { observerHeader } from '../../ports/route.ts'
 import { clusterFlags, type AgentApi, type ApiCall } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { describeJsonError } from '../json-error.ts'
-import { findKeys } from '../keys.ts'
+import { findKeysResponse, isAnonymousUnderAcls, isMarkedFiltered } from '../keys.ts'
 import { CliError } from '../cli-error.ts'
 import { decodeBase64, flagsAndExpiry, readValue } from './kv-put.ts'
 import type { Pair } from './kv-get.ts'
@@ -31,12 +32,16 @@ export const kvExport = agentCommand({
   async run({ args, api, cli }) {
     if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
     const prefix = (args[0] ?? '').replace(/^\//, '')
-    const found = await findKeys(api, prefix, { recurse: true })
-    const pairs = found ? api.read<readonly Pair[]>(found) : []
+    const found = await findKeysResponse(api, prefix, { recurse: true })
+    const pairs = found.status === 404 ? [] : api.read<readonly Pair[]>(found.body)
     const entries = pairs.map(({ Key: key, Flags: flags, Value, Expire: expire }): Entry => {
       return { key, flags, value: Value ?? '', ...(expire !== undefined && { expire }) }
     })
     cli.print(`${exactText(entries, '\t')}\n`)
+    if (isMarkedFiltered(found) || (await isAnonymousUnderAcls(api, 2_000).catch(() => false)))
+      cli.printError(
+        'Warning: ACLs may have hidden keys from this export; use a token that can read the whole prefix.',
+      )
   },
 })
 
@@ -131,10 +136,10 @@ const mayBeRefused = /^$|^[ /]| $|\.\.|%|\p{C}|(?! )\p{Z}/u
 const unprintable = /\p{C}|(?! )\p{Z}/u
 
 /** Only the agent knows its settings. It rejects the same names for reads and for writes. */
-async function checkName(api: AgentApi, name: string): Promise<void> {
+export async function checkName(api: AgentApi, name: string): Promise<void> {
   if (!mayBeRefused.test(name)) return
   try {
-    await sendFor(name, api, 'GET', { accept: 404 })
+    await sendFor(name, api, 'GET', { accept: 404, headers: { [observerHeader]: '1' } })
   } catch (error) {
     if (!(error instanceof CliError)) throw error
     const remedy = unprintable.test(name)

@@ -1,0 +1,38 @@
+import { finish } from '../../key-plan/content.ts'
+import { search, searchBytesMax } from '../../key-plan/search.ts'
+import { clusterFlags } from '../agent-api.ts'
+import { exit, keyCommand, prefixOf, refusal } from '../kv/report.ts'
+import { listKeys } from '../kv/requests.ts'
+
+export const kvSearch = keyCommand({
+  purpose:
+    'Prints the keys and line numbers where values contain a text, and exits with 2 if there are none.',
+  usage: '[flags] TEXT [PREFIX]',
+  argumentCount: [1, 2],
+  examples: [['Find who still uses a database', '-show-values db-old.internal config']],
+  flags: {
+    'ignore-case': { kind: 'boolean', help: 'Match upper and lower case alike' },
+    'show-values': { kind: 'boolean', help: 'Print the matching lines, which may contain secrets' },
+    stale: clusterFlags.stale,
+  },
+  async run({ flags, args: [text = '', prefix = '/'], api, report }) {
+    if (!/^[^\r\n]{1,4096}$/.test(text)) throw refusal('TEXT must be one line of 1 to 4096 characters')
+    const { keys, isFiltered } = await listKeys(api, prefixOf(prefix), {}, searchBytesMax)
+    const matches = finish(search(keys, text, { ignoresCase: flags['ignore-case'] })).flatMap(
+      ({ key, lines }) =>
+        lines.map((line) => ({
+          Key: key,
+          Line: line.number,
+          Text: flags['show-values'] ? line.text : undefined,
+        })),
+    )
+    report.show(
+      { Matches: matches },
+      matches.map(
+        ({ Key, Line, Text }) => `${Key}:${Line}${Text ? `: ${Text.replaceAll('\t', '    ')}` : ''}`,
+      ),
+    )
+    if (isFiltered) report.warn(`ACLs may hide keys below ${prefix}, which were not searched.`)
+    return matches.length > 0 ? exit.done : exit.noMatch
+  },
+})

@@ -1,0 +1,19 @@
+import { refusal } from './report.ts'
+
+export type Matcher = (name: string) => boolean
+
+/** As in `.gitignore`: a pattern without a slash matches at any depth, and a folder includes all that is below it. */
+export async function matcherOf(flag: string, globs: readonly string[] = []): Promise<Matcher> {
+  if (globs.length === 0) return () => false
+  const { default: picomatch } = await import('picomatch')
+  const matchers = globs.map((glob) => {
+    const pattern = glob.replace(/^\.?\//, '').replace(/\/$/, '')
+    if (pattern === '' || pattern.startsWith('!'))
+      throw refusal(`Invalid pattern "${glob}" in -${flag}; use one such as '*.md', without negation`)
+    const matches = picomatch(pattern, { dot: true, windows: false })
+    const isAnchored = /\/./.test(glob)
+    return (parts: readonly string[]): boolean =>
+      parts.some((part, at) => matches(isAnchored ? parts.slice(0, at + 1).join('/') : part))
+  })
+  return (name) => matchers.some((matches) => matches(name.split('/')))
+}

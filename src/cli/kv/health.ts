@@ -1,0 +1,92 @@
+/** Watches the services that a change may break. */
+import { performance } from 'node:perf_hooks'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { formatDurationMs } from '../../base/duration.ts'
+import { printable } from '../../base/syntax/printable.ts'
+import {
+  isHealthy,
+  observe,
+  verdict,
+  watch,
+  type InstanceJson,
+  type Timing,
+  type Verdict,
+  type Watched,
+} from '../../key-plan/verdict.ts'
+import type { AgentApi } from '../agent-api.ts'
+import { counted, refusal, type KeyCall } from './report.ts'
+import { request, rowsOf } from './requests.ts'
+
+export interface WantedService {
+  readonly service: string
+  readonly min: number | undefined
+}
+
+/** `consistent` keeps an agent from answering out of its cache. */
+async function healthyInstances(api: AgentApi, service: string, stop?: AbortSignal): Promise<InstanceJson[]> {
+  const path = `/v1/health/service/${encodeURIComponent(service)}`
+  const reply = await request(
+    api,
+    { method: 'GET', path, query: { consistent: true } },
+    { timeoutMs: 10_000, stop },
+  )
+  if (reply.isFiltered)
+    throw refusal(
+      `ACLs hide instances of ${service}; -verify needs service:read and node:read for all of them`,
+    )
+  return rowsOf<InstanceJson>(reply).filter(isHealthy)
+}
+
+/** Throws if the service's health could not tell a good change from a bad one. */
+export async function baseline(api: AgentApi, { service, min }: WantedService): Promise<Watched> {
+  const healthy = await healthyInstances(api, service)
+  if (healthy.length === 0)
+    throw refusal(`${service} has no healthy instance; check its name, or apply a repair without -verify`)
+  if (healthy.length < (min ?? 0))
+    throw refusal(
+      `${service} has ${counted(healthy.length, 'healthy instance')}, fewer than ${min}; lower the minimum, or apply a repair without -verify`,
+    )
+  if (!healthy.some(({ Checks }) => Checks.some(({ ServiceID }) => ServiceID)))
+    throw refusal(`${service} has no health checks, so it cannot fail; add one, or leave out -verify`)
+  return watch(service, min ?? healthy.length, healthy.length)
+}
+
+/** Rejects when `stop` is aborted. */
+export async function watchHealth(
+  { api, cli }: KeyCall,
+  start: readonly Watched[],
+  timing: Timing,
+  stop: AbortSignal,
+): Promise<Exclude<Verdict, { kind: 'watching' }>> {
+  const intervalMs = Math.min(
+    1_000,
+    Math.max(20, Math.min(timing.durationMs, timing.graceMs || Infinity) / 2),
+  )
+  const count = ({ service }: Watched): Promise<number | undefined> =>
+    healthyInstances(api, service, stop).then(
+      ({ length }) => length,
+      () => undefined,
+    )
+  try {
+    for (let all = start, lastMs = performance.now(); ;) {
+      const result = verdict(all, timing)
+      if (result.kind !== 'watching') return result
+      cli.showStatus?.(statusOf(all, result.leftMs))
+      await sleep(intervalMs, undefined, { signal: stop })
+      const counts = await Promise.all(all.map(count))
+      stop.throwIfAborted()
+      const gapMs = performance.now() - lastMs
+      lastMs += gapMs
+      all = all.map((each, at) => observe(each, counts[at], gapMs))
+    }
+  } finally {
+    cli.showStatus?.('')
+  }
+}
+
+function statusOf(all: readonly Watched[], leftMs: number): string {
+  const services = all.map(
+    ({ service, healthy, min }) => `${service}: ${healthy ?? '?'} healthy, ${min} needed`,
+  )
+  return printable(`${formatDurationMs(Math.ceil(leftMs / 1_000) * 1_000)} left; ${services.join('; ')}`)
+}

@@ -1,0 +1,128 @@
+/** The requests of the commands for configuration. Each has a limit in time and size. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { keyPath } from '../../base/rules/key-path.ts'
+import { parseExact } from '../../base/syntax/exact-json.ts'
+import type { KeyReply, KeyRequest, Send } from '../../key-plan/apply.ts'
+import { storedKeyOf, type KeyJson, type StoredKey } from '../../key-plan/content.ts'
+import type { RecordedChange } from '../../key-plan/revert.ts'
+import { observerHeader } from '../../ports/route.ts'
+import type { AgentApi, Query } from '../agent-api.ts'
+import { CliError } from '../cli-error.ts'
+import { isAnonymousUnderAcls, isMarkedFiltered } from '../keys.ts'
+import { checkSize, sideBytesMax, tooLarge } from './limits.ts'
+import { refusal } from './report.ts'
+
+export const requestMsMax = 120_000
+
+export interface Reply extends KeyReply {
+  readonly isFiltered: boolean
+}
+
+interface Bounds {
+  readonly timeoutMs?: number
+  readonly stop?: AbortSignal | undefined
+  /** Of the keys in the reply, whose JSON may be half as large again. */
+  readonly bytesMax?: number
+}
+
+export async function request(
+  api: AgentApi,
+  { method, path, ...rest }: KeyRequest,
+  { timeoutMs = requestMsMax, stop, bytesMax = sideBytesMax }: Bounds = {},
+): Promise<Reply> {
+  const timeout = AbortSignal.timeout(timeoutMs)
+  const signal = stop ? AbortSignal.any([stop, timeout]) : timeout
+  try {
+    // Without the header, the command would count as a consumer of its own change.
+    const response = await api.open(method, path, { ...rest, signal, headers: { [observerHeader]: '1' } })
+    const chunks: Buffer[] = []
+    let bytes = 0
+    for await (const chunk of response.body as AsyncIterable<Buffer>) {
+      if ((bytes += chunk.length) > 1.5 * bytesMax) throw tooLarge(`The reply to ${path}`, bytesMax)
+      chunks.push(chunk)
+    }
+    const index = Number(response.headers['x-consul-index']) || undefined
+    return {
+      status: response.status,
+      text: Buffer.concat(chunks).toString(),
+      index,
+      isFiltered: isMarkedFiltered(response),
+    }
+  } catch (error) {
+    if (stop?.aborted) throw refusal('The command was interrupted')
+    if (timeout.aborted) throw refusal(`No reply from ${api.address} within ${timeoutMs / 1_000}s`)
+    throw error instanceof CliError
+      ? error
+      : refusal(`The reply from ${api.address} broke off: ${(error as Error).message}`)
+  }
+}
+
+/** The list in a reply with status 200. */
+export function rowsOf<T>({ status, text }: Reply): T[] {
+  if (status !== 200) throw refusal(`Unexpected response code: ${status} (${text.trim().slice(0, 300)})`)
+  try {
+    const rows = parseExact(text)
+    if (Array.isArray(rows)) return rows as T[]
+  } catch {
+    // The parser's message would quote values.
+  }
+  throw refusal('The reply is not that of an agent; check -http-addr')
+}
+
+const retryDelaysMs = [250, 1_000, 3_000]
+
+/** Repeats only reads. They tell what became of a write, often during the election that lost its reply. */
+export function sender(api: AgentApi, stop?: AbortSignal): Send {
+  return async (wanted) => {
+    for (const delayMs of wanted.method === 'GET' ? retryDelaysMs : []) {
+      const reply = await request(api, wanted, { stop, timeoutMs: 15_000 }).catch(() => undefined)
+      if (reply && reply.status < 500 && reply.status !== 429) return reply
+      await sleep(delayMs, undefined, { signal: stop })
+    }
+    return request(api, wanted, { stop })
+  }
+}
+
+export interface Listing {
+  readonly keys: readonly StoredKey[]
+  /** ACLs have hidden keys, or may have. */
+  readonly isFiltered: boolean
+}
+
+/** Not with a transaction's `get-tree`, which omits hidden keys silently. */
+export async function listKeys(
+  api: AgentApi,
+  prefix: string,
+  query: Query,
+  bytesMax = sideBytesMax,
+): Promise<Listing> {
+  const path = `/v1/kv/${keyPath(prefix)}`
+  const reply = await request(api, { method: 'GET', path, query: { recurse: true, ...query } }, { bytesMax })
+  // Status 404 without an index comes from some other program.
+  const keys =
+    reply.status === 404 && reply.index !== undefined ? [] : rowsOf<KeyJson>(reply).map(storedKeyOf)
+  const bytes = keys.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
+  checkSize(`The prefix ${prefix || '/'}`, keys.length, bytes, bytesMax)
+  return { keys, isFiltered: reply.isFiltered || (await isAnonymousUnderAcls(api, requestMsMax)) }
+}
+
+export interface ListedChange extends RecordedChange {
+  readonly Time: string
+  readonly Author?: { readonly AccessorID: string; readonly Description: string }
+  readonly Keys: readonly (RecordedChange['Keys'][number] & {
+    readonly Kind: 'created' | 'changed' | 'deleted'
+  })[]
+}
+
+export async function listChanges(api: AgentApi, prefix: string, query: Query): Promise<ListedChange[]> {
+  const path = `/v1/kv-changes/${keyPath(prefix)}`
+  const reply = await request(api, { method: 'GET', path, query }, { timeoutMs: 30_000 })
+  if (reply.status !== 404) return rowsOf(reply)
+  throw refusal(
+    'This cluster does not list changes, which needs Proconsul 0.8.0 on the agent and the servers; to go back, sync the earlier files',
+  )
+}
+
+/** The message of an error, for use within another sentence. */
+export const reasonOf = (message: string): string =>
+  message.replace(/^Error(?:!| querying Consul agent:) /, '')

@@ -1,0 +1,103 @@
+/** Reads the SOURCE of `kv diff` and `kv sync`: a directory, an export, or another prefix. */
+import { statSync } from 'node:fs'
+import type { FlagTable } from '../../config/flags.ts'
+import { readExport } from '../../key-plan/export-file.ts'
+import type { SourceEntry } from '../../key-plan/plan.ts'
+import { readValue } from '../commands/kv-put.ts'
+import { readDirectory, reading, type RawSource } from './directory.ts'
+import type { Matcher } from './globs.ts'
+import { checkSize } from './limits.ts'
+import { refusalOf } from './problems.ts'
+import { prefixOf, refusal, type KeyCall } from './report.ts'
+import { listKeys } from './requests.ts'
+
+export const sourceFlags = {
+  'source-prefix': {
+    kind: 'text',
+    value: 'PREFIX',
+    help: 'Where the keys of an export lie (default: PREFIX)',
+  },
+  'source-datacenter': {
+    kind: 'text',
+    value: 'NAME',
+    help: "Datacenter of a kv: source (default: the target's)",
+  },
+} as const satisfies FlagTable
+
+type SourceCall = KeyCall<typeof sourceFlags>
+
+export function kindOf(source: string): 'export' | 'prefix' | 'directory' {
+  return source === '-' || source.startsWith('@')
+    ? 'export'
+    : source.startsWith('kv:')
+      ? 'prefix'
+      : 'directory'
+}
+
+export async function readSource(
+  call: SourceCall,
+  source: string,
+  target: string,
+  isExcluded: Matcher,
+): Promise<RawSource> {
+  const kind = kindOf(source)
+  if (call.flags['source-prefix'] !== undefined && kind !== 'export')
+    throw refusal('-source-prefix needs an export as the source: @FILE or -')
+  if (call.flags['source-datacenter'] !== undefined && kind !== 'prefix')
+    throw refusal('-source-datacenter needs a source such as kv:config/shop')
+  if (kind === 'directory') return readDirectory(source, isExcluded)
+  const all =
+    kind === 'export'
+      ? await fromExport(call, source, target)
+      : await fromPrefix(call, prefixOf(source.slice(3)), target)
+  return {
+    // The empty name is the folder key of the prefix itself.
+    entries: all.filter(({ name }) => name !== '' && !isExcluded(name)),
+    excluded: all.map(({ name }) => name).filter(isExcluded),
+  }
+}
+
+async function fromExport(
+  { flags, cli }: SourceCall,
+  source: string,
+  target: string,
+): Promise<SourceEntry[]> {
+  const prefix = flags['source-prefix'] === undefined ? target : prefixOf(flags['source-prefix'])
+  const file = source === '-' ? 'standard input' : source.slice(1)
+  if (source !== '-') checkSize(file, 0, reading(file, () => statSync(file)).size)
+  const bytes = await readValue(source, cli)
+  checkSize(file, 0, bytes.length)
+  const entries = await readExport(bytes)
+  if (!Array.isArray(entries)) throw refusalOf([{ ...entries, name: file }])
+  const outside = entries.find(({ name }) => !name.startsWith(prefix))
+  if (outside)
+    throw refusal(
+      `${file}: the key ${outside.name} is not below ${prefix}; name the export's prefix with -source-prefix`,
+    )
+  return entries.map((entry) => ({
+    ...entry,
+    name: entry.name.slice(prefix.length),
+    origin: `${file}, key ${entry.name}`,
+  }))
+}
+
+async function fromPrefix(call: SourceCall, prefix: string, target: string): Promise<SourceEntry[]> {
+  const dc = call.flags['source-datacenter']
+  const overlaps = prefix.startsWith(target) || target.startsWith(prefix)
+  if (overlaps && (!dc || dc.toLowerCase() === (await targetDatacenter(call)).toLowerCase()))
+    throw refusal(
+      `${prefix || '/'} and ${target || '/'} overlap; choose separate prefixes, or another -source-datacenter`,
+    )
+  const { keys, isFiltered } = await listKeys(call.api, prefix, { consistent: true, ...(dc && { dc }) })
+  if (isFiltered)
+    throw refusal(`ACLs may hide keys of the source ${prefix || '/'}; use a token that can read all of it`)
+  return keys.map((each) => ({ ...each, name: each.key.slice(prefix.length), origin: each.key }))
+}
+
+async function targetDatacenter({ flags, api }: SourceCall): Promise<string> {
+  if (flags.datacenter) return flags.datacenter
+  const { status, body } = await api.send('GET', '/v1/agent/self', { accept: 403 })
+  if (status === 403)
+    throw refusal("The token may not read the agent's datacenter; name the target's with -datacenter")
+  return api.read<{ Config: { Datacenter: string } }>(body).Config.Datacenter
+}

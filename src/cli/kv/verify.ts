@@ -1,0 +1,167 @@
+/** `kv sync -verify`: writes a change, watches services, and rolls the change back if one fails. */
+import { formatDurationMs } from '../../base/duration.ts'
+import { keyPath } from '../../base/rules/key-path.ts'
+import type { FlagTable, FlagValues } from '../../config/flags.ts'
+import type { Consumer } from '../../features/consumers/listing.ts'
+import { apply, readBack, type Applied } from '../../key-plan/apply.ts'
+import { batches, isFullyGuarded, operationsMax } from '../../key-plan/batches.ts'
+import { invert, type Edit } from '../../key-plan/plan.ts'
+import type { Timing } from '../../key-plan/verdict.ts'
+import type { AgentApi } from '../agent-api.ts'
+import { isAnonymousUnderAcls } from '../keys.ts'
+import { baseline, watchHealth, type WantedService } from './health.ts'
+import { counted, exit, refusal, type KeyCall } from './report.ts'
+import { reasonOf, request, requestMsMax, rowsOf, sender } from './requests.ts'
+import { describeFailure, listed, namesOf, write, type writeFlags } from './write.ts'
+
+export const verifyFlags = {
+  verify: {
+    kind: 'duration',
+    value: 'DURATION',
+    help: 'Watch the services for this long, and roll back if one fails',
+  },
+  service: {
+    kind: 'list',
+    value: 'NAME[:MIN]',
+    help: 'Service that must keep MIN healthy instances (default: as many as before); repeatable',
+  },
+  grace: {
+    kind: 'duration',
+    value: 'DURATION',
+    help: 'Total time that a service may spend below MIN (default 15s)',
+  },
+} as const satisfies FlagTable
+
+export interface Verification extends Timing {
+  readonly services: readonly WantedService[]
+}
+
+const consumersMsMax = 30_000
+
+export function verificationOf({
+  verify,
+  service,
+  grace,
+  split,
+}: FlagValues<typeof verifyFlags & typeof writeFlags>): Verification | undefined {
+  if (verify === undefined) {
+    if (service || grace !== undefined) throw refusal('-service and -grace need -verify=DURATION')
+    return undefined
+  }
+  if (verify <= 0 || (grace ?? 0) < 0)
+    throw refusal('-verify must be positive, such as 5m, and -grace must not be negative')
+  if (!service) throw refusal('-verify needs at least one -service=NAME')
+  if (split) throw refusal('-verify rolls back one transaction; remove -split, and sync fewer keys at a time')
+  const services = service.map((text) => {
+    const [, name, min] = /^(.+):([1-9]\d*)$/.exec(text) ?? /^([^:]+)$/.exec(text) ?? []
+    if (!name) throw refusal(`Invalid -service=${text}; write NAME or NAME:MIN, where MIN is at least 1`)
+    return { service: name, min: min === undefined ? undefined : Number(min) }
+  })
+  return { durationMs: verify, graceMs: grace ?? 15_000, services }
+}
+
+export async function writeAndVerify(
+  call: KeyCall<typeof writeFlags>,
+  prefix: string,
+  edits: readonly Edit[],
+  wanted: Verification,
+): Promise<number> {
+  const { api, report } = call
+  await checkVerifiable(api, edits)
+  const start = await Promise.all(wanted.services.map((each) => baseline(api, each)))
+  const { applied, undo, stop } = await write(call, prefix, edits)
+  const change = applied[0] as Applied
+  const grace = formatDurationMs(wanted.graceMs)
+  try {
+    const result = await watchHealth(call, start, wanted, stop)
+    if (result.kind === 'passed') return await confirm(call, change, wanted, stop)
+    const { service, min } = result.cause
+    if (result.kind === 'unreadable')
+      throw new Error(`The health of ${service} could not be read for ${grace}`)
+    report.say(`${service} had fewer than ${counted(min, 'healthy instance')} for ${grace}.`, {
+      FailedService: service,
+    })
+  } catch (error) {
+    const reason = stop.aborted ? 'The command was interrupted' : reasonOf((error as Error).message)
+    throw refusal(`${reason}. The change is unverified, and was not rolled back. ${undo}`, exit.unsettled)
+  }
+  return rollBack(call, change, undo)
+}
+
+async function checkVerifiable(api: AgentApi, edits: readonly Edit[]): Promise<void> {
+  if (!isFullyGuarded(edits) || batches(invert(edits, 0)).length > 1)
+    throw refusal(
+      `With -verify, the change and its rollback must each fit into one transaction (about 380 KiB, and ${operationsMax} keys, with deletions counting twice); sync fewer keys at a time`,
+    )
+  if (await isAnonymousUnderAcls(api, requestMsMax))
+    throw refusal('ACLs may hide instances; -verify needs a token')
+  await consumersOf(api, (edits[0] as Edit).key)
+}
+
+async function rollBack({ api, report }: KeyCall, { edits, index }: Applied, undo: string): Promise<number> {
+  if (index === undefined && edits.some(({ after }) => after))
+    throw refusal(
+      `Cannot roll back, because somebody else may have changed ${listed(edits.map(({ key }) => key))}. ${undo}`,
+      exit.unsettled,
+    )
+  const { applied, failure } = await apply(batches(invert(edits, index ?? 0)), sender(api))
+  if (failure) {
+    const remedy =
+      failure.kind === 'conflict' ? 'Nothing was rolled back; compare the keys with kv diff.' : undo
+    throw refusal(`The rollback failed. ${describeFailure(failure)} ${remedy}`, exit.unsettled)
+  }
+  report.say(`Rolled back as ${namesOf(applied)}. The source still contains the change.`, {
+    Rollback: applied[0]?.index ?? null,
+  })
+  if (edits.some(({ before }) => !before))
+    report.warn('The rollback deleted keys. Some applications keep a deleted value until they restart.')
+  return exit.rolledBack
+}
+
+/** Health proves something only if the change is still there, and somebody has read it. */
+async function confirm(
+  { api, report }: KeyCall,
+  { edits, index }: Applied,
+  wanted: Verification,
+  stop: AbortSignal,
+): Promise<number> {
+  const now = await readBack(edits, sender(api, stop))
+  if (now.differing.length > 0) throw new Error(`Somebody else has changed ${listed(now.differing)}`)
+  if (index !== undefined && now.index !== index && edits.some(({ after }) => after))
+    throw new Error('Somebody else has written the keys meanwhile')
+  const count = await countReceivers(api, edits, stop)
+  if (count === 0)
+    throw new Error('No consumer is known to have received the change, so health proves nothing')
+  const names = wanted.services.map(({ service }) => service).join(', ')
+  report.say(
+    `Verified ${names} for ${formatDurationMs(wanted.durationMs)}. ${counted(count, 'consumer')} received the change.`,
+    { Consumers: count },
+  )
+  return exit.done
+}
+
+/** Each key costs a gossip round, so they take turns. */
+async function countReceivers(api: AgentApi, edits: readonly Edit[], stop: AbortSignal): Promise<number> {
+  const timeout = AbortSignal.timeout(consumersMsMax)
+  const receivers = new Set<string>()
+  for (const { key } of edits) {
+    const consumers = await consumersOf(api, key, AbortSignal.any([stop, timeout])).catch(() => [])
+    for (const { UpToDate, Node, Address, AccessorID } of consumers)
+      if (UpToDate) receivers.add(`${Node} ${Address} ${AccessorID}`)
+    stop.throwIfAborted()
+    if (timeout.aborted) break
+  }
+  return receivers.size
+}
+
+async function consumersOf(api: AgentApi, key: string, stop?: AbortSignal): Promise<Consumer[]> {
+  const reply = await request(
+    api,
+    { method: 'GET', path: `/v1/catalog/key-consumers/${keyPath(key)}` },
+    { stop },
+  )
+  if (reply.status !== 404) return rowsOf(reply)
+  throw refusal(
+    'This cluster does not list the consumers of keys, which -verify needs and Consul lacks; sync without -verify',
+  )
+}

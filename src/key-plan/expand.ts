@@ -1,0 +1,45 @@
+/** Turns the maps of a JSON or YAML file into one key for each property. */
+import { bytesOf } from './content.ts'
+import { isGoodName } from './plan.ts'
+import { faultAt, type Fault } from './problem.ts'
+import { asTooDeep, checkSyntax, decode } from './syntax.ts'
+import type { Tree } from './tree.ts'
+
+export interface Property {
+  /** The names that lead to it, each after a slash. */
+  readonly path: string
+  readonly value: Uint8Array
+}
+
+export async function expand(
+  value: Uint8Array,
+  format: 'json' | 'jsonc' | 'yaml',
+): Promise<Property[] | Fault> {
+  return (
+    (await checkSyntax(value, format)) ??
+    expandText(decode(value) as string, format === 'yaml').catch(asTooDeep)
+  )
+}
+
+async function expandText(text: string, isYaml: boolean): Promise<Property[] | Fault> {
+  const root = isYaml
+    ? (await import('./yaml.ts')).yamlTree(text)
+    : (await import('./json.ts')).jsonTree(text)
+  if ('text' in root) return faultAt('not-a-map', text, 0)
+  const properties: Property[] = []
+  const collect = (tree: Tree, path: string): Fault | undefined => {
+    if ('refused' in tree) return faultAt(tree.refused, text, tree.offset)
+    if ('text' in tree) return void properties.push({ path, value: bytesOf(tree.text) })
+    const names = new Set<string>()
+    for (const { name, offset, value } of tree.members) {
+      if (!isGoodName(`${name}/`)) return faultAt('bad-name', text, offset)
+      const fault = names.has(name)
+        ? faultAt('duplicate-name', text, offset)
+        : collect(value, `${path}/${name}`)
+      if (fault) return fault
+      names.add(name)
+    }
+    return undefined
+  }
+  return collect(root, '') ?? properties
+}

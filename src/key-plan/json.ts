@@ -1,0 +1,44 @@
+/** JSON, also with comments and trailing commas. */
+import { parseTree, printParseErrorCode, visit, type Node } from 'jsonc-parser'
+import { faultAt, type Fault } from './problem.ts'
+import type { Tree } from './tree.ts'
+
+export function checkJson(text: string, format: 'json' | 'jsonc'): Fault | undefined {
+  const fault = firstFault(text, format === 'jsonc')
+  return fault && format === 'json' && !firstFault(text, true) ? { ...fault, code: 'needs-jsonc' } : fault
+}
+
+function firstFault(text: string, isLenient: boolean): Fault | undefined {
+  let fault: Fault | undefined
+  visit(
+    text,
+    {
+      onError: (code, offset) =>
+        void (fault ??= faultAt('syntax', text, offset, `JSON: ${printParseErrorCode(code)}`)),
+    },
+    { disallowComments: !isLenient, allowTrailingComma: isLenient },
+  )
+  return fault
+}
+
+/** For text that has passed the check. */
+export function jsonTree(text: string): Tree {
+  const treeOf = ({ type, offset, length, value, children = [] }: Node): Tree => {
+    if (type === 'array' || type === 'null') return { refused: type === 'array' ? 'list' : 'null', offset }
+    if (type !== 'object')
+      return { text: type === 'string' ? (value as string) : text.slice(offset, offset + length) }
+    const pairs = children.map((property) => property.children as [Node, Node])
+    return {
+      members: pairs.map(([name, inner]) => ({
+        name: name.value as string,
+        offset: name.offset,
+        value: treeOf(inner),
+      })),
+    }
+  }
+  return treeOf(parseTree(text, [], { allowTrailingComma: true }) as Node)
+}
+
+/** Where an item of the outermost list begins. */
+export const offsetOfItem = (text: string, item: number): number =>
+  parseTree(text)?.children?.[item]?.offset ?? 0
