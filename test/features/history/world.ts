@@ -21,6 +21,18 @@ export function check(fields: Partial<CheckData>, node = 'n1'): Command {
   return { type: 'register', node: aNode({ name: node }), skipNodeUpdate: false, service: undefined, checks }
 }
 
+/** What every released SDK writes before it deregisters. */
+export const sdkDrain = (serviceId: string, node = 'n1'): Command =>
+  check(
+    {
+      id: `_service_maintenance:${serviceId}`,
+      serviceId,
+      status: 'critical',
+      notes: 'the service is shutting down',
+    },
+    node,
+  )
+
 export function removal({ node = 'n1', serviceId = '', checkId = '' }): Command {
   return { type: 'deregister', node, serviceId, checkId }
 }

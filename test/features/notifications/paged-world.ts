@@ -1,36 +1,60 @@
+import { newestLevel } from '../../../src/base/format-level.ts'
+import { bodyOf } from '../../../src/features/notifications/deliver.ts'
 import type { Outgoing } from '../../../src/features/notifications/records.ts'
+import type { HealthWatch } from '../../../src/features/notifications/settings.ts'
 import { titleOf } from '../../../src/features/notifications/text.ts'
 import type { Command } from '../../../src/state/index.ts'
 import { atLevel, during, watchOf, World } from './world.ts'
 
-const pagerDuty = {
-  format: 'pagerduty',
-  secret: 'key',
-  args: undefined,
-  http_handler_config: { path: 'http://127.0.0.1/' },
+export const pagers = ['pagerduty', 'alertmanager'] as const
+
+interface Fields extends Readonly<Record<string, unknown>> {
+  readonly format?: (typeof pagers)[number]
 }
 
-/** A leader whose receiver has PagerDuty's state: an event for an open alert pages nobody. */
+const withReceiver = ({ format = 'pagerduty', ...fields }: Fields): object => ({
+  format,
+  ...(format === 'pagerduty' && { secret: 'key' }),
+  args: undefined,
+  http_handler_config: { path: 'http://127.0.0.1/' },
+  ...fields,
+})
+
+/** A leader whose receiver has state: PagerDuty pages nobody for a key that is open, and Alertmanager nobody for labels that are firing. */
 export class PagedWorld extends World {
   /** `at`: the second in which the leader decided to page. */
   readonly pages: { readonly at: number; readonly title: string }[] = []
+  /** The seconds in which a recovery left no alert open. */
+  readonly allClears: number[] = []
+  readonly watch: HealthWatch
   readonly #alerts = new Map<string, string>()
-  readonly #fields: object
   readonly #began = this.nowMs() / 1_000
 
-  constructor(fields: object = {}, level = 6) {
-    super({ ...pagerDuty, ...fields }, atLevel(level))
-    this.#fields = { ...pagerDuty, ...fields }
+  constructor(fields: Fields = {}, level = newestLevel) {
+    super(withReceiver(fields), atLevel(level))
+    this.watch = watchOf(withReceiver(fields))
   }
 
   override answer = (message: Outgoing): undefined => {
-    const key = String(message.alert)
-    if (message.event === 'recovery') this.#alerts.delete(key)
-    else if (!this.#alerts.has(key)) {
-      const title = titleOf(message, 'dc1')
-      this.#alerts.set(key, title)
-      this.pages.push({ at: message.time - this.#began, title })
+    const [at, title] = [message.time - this.#began, titleOf(message, 'dc1')]
+    const alerts = this.#alertsIn(message)
+    if (alerts.some(({ key, fires }) => fires && !this.#alerts.has(key))) this.pages.push({ at, title })
+    for (const { key, fires } of alerts) {
+      if (fires) this.#alerts.set(key, this.#alerts.get(key) ?? title)
+      else this.#alerts.delete(key)
     }
+    if (this.#alerts.size === 0 && message.changes.some(({ reason }) => reason)) this.allClears.push(at)
+  }
+
+  #alertsIn(message: Outgoing): readonly { key: string; fires: boolean }[] {
+    if (this.watch.format === 'pagerduty')
+      return [{ key: String(message.alert), fires: message.event !== 'recovery' }]
+    const nowMs = this.nowMs()
+    const body = bodyOf(this.watch, message, { datacenter: 'dc1', nowMs, isShort: false })
+    return (JSON.parse(body) as { labels: object; endsAt: string }[]).map(({ labels, endsAt }) => ({
+      key: JSON.stringify(labels),
+      fires: Date.parse(endsAt) > nowMs,
+    }))
   }
 
   get open(): string[] {
@@ -38,7 +62,7 @@ export class PagedWorld extends World {
   }
 
   override elect(): void {
-    super.elect([watchOf(this.#fields)])
+    super.elect([this.watch])
   }
 
   async pagesDuring(...steps: readonly (Command | number)[]): Promise<string[]> {

@@ -1,16 +1,18 @@
 /** A leader with a real state, a receiver in memory, and a clock that the test advances. */
 import { setImmediate } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
+import { newestLevel } from '../../../src/base/format-level.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
 import { historyTimelines } from '../../../src/features/history/tables.ts'
 import { Notifier } from '../../../src/features/notifications/notifier.ts'
 import type { Outgoing } from '../../../src/features/notifications/records.ts'
 import { readHealthWatch, type HealthWatch } from '../../../src/features/notifications/settings.ts'
+import { silenceTable, type Target } from '../../../src/features/notifications/silences/table.ts'
 import { textOf, titleOf } from '../../../src/features/notifications/text.ts'
 import type { Authorizer } from '../../../src/ports/access.ts'
 import type { ConditionGroup } from '../../../src/ports/conditions.ts'
-import type { CheckStatus, Command } from '../../../src/state/index.ts'
+import { changeTable, type CheckStatus, type Command } from '../../../src/state/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { newStore } from '../../support/new-store.ts'
 import { repeatOn } from '../../support/task-loop.ts'
@@ -21,6 +23,11 @@ export const watchOf = (fields: object = {}): HealthWatch =>
   readHealthWatch({ args: ['receiver'], ...fields })
 export const node = (status: CheckStatus, name = 'n1'): Command =>
   check({ id: 'serfHealth', serviceId: '', status }, name)
+
+export function silence({ service = '', node = '' }: Partial<Target>): Command {
+  const rest = { reason: 'repairs', setAt: 0, expiresAt: 1_900_000_000_000, accessorId: '', description: '' }
+  return changeTable(silenceTable, [{ put: { service, node, ...rest } }])
+}
 
 /** A test may go through many thousands of worlds. */
 const stopAfterTest = (world: WeakRef<World>): void => onTestFinished(() => world.deref()?.notifier.stop())
@@ -44,7 +51,7 @@ export class World {
   #index = 1
   #ids = 0
 
-  constructor(fields: object = {}, setup: readonly Command[] = atLevel(6)) {
+  constructor(fields: object = {}, setup: readonly Command[] = atLevel(newestLevel)) {
     this.write(...setup)
     this.notifier = this.#lead([watchOf(fields)])
     stopAfterTest(new WeakRef(this))
