@@ -5899,6 +5899,8 @@ export interface Timeline {
   State: 'passing' | 'starting' | 'degraded' | 'down' | 'gone' | 'flapping' | 'maintenance' | 'warning' | 'critical'
   /** When the state began. */
   StateSince: string
+  /** For a service in an outage: when that began. */
+  OutageSince?: string
   /** For a service: the number of its instances. */
   Instances?: {
     /** All. */

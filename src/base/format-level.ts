@@ -4,7 +4,7 @@
  * message layout increases `newestLevel`, at most once. See "Format levels" in src/state/DESIGN.md.
  */
 export const firstLevel = 1
-export const newestLevel = 6
+export const newestLevel = 7
 
 /**
  * Every behaviour that depends on the format level of the cluster, with the level that enables it. Code looks up a gate by its name. The
@@ -92,4 +92,10 @@ export const gates = {
   plainAclCopies: 6,
   /** The leader records the default for intentions, which trial mode keeps. Older leaders would let the record go stale. */
   trialIntentions: 6,
+
+  // Level 7
+  /** The history tells the SDK's drain from an operator's, keeps the labels of lost instances, and dismisses left-over sidecars. */
+  departures: 7,
+  /** An open row that reports a new outage gets a new identity at its receiver. */
+  outageLabels: 7,
 } as const

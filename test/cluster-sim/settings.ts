@@ -15,8 +15,8 @@ export interface Settings {
   readonly hasWestClient: boolean
   /** The hosts that start with the last release. */
   readonly oldRelease: 'none' | 'clients' | 'some' | 'all'
-  /** Servers start with `format_level = 5`. Otherwise they hold the level of the last release if one of them runs it. */
-  readonly holdsFormatLevel: boolean
+  /** Servers start with this `format_level`. Otherwise they hold the level of the last release if one of them runs it. */
+  readonly holdsFormatLevel: false | 5 | 6
   /** `limits.write_receipts` on servers that know it. */
   readonly writeReceipts: number | 'default'
   readonly leavesOnTerminate: boolean
@@ -112,9 +112,10 @@ export function drawSettings(dice: Dice): Settings {
 
 /** Drawn after the steps, so that a seed keeps those. */
 export function drawLateSettings(dice: Dice, { hasSecondDatacenter }: Settings): Partial<Settings> {
-  return {
+  const late: Partial<Settings> = {
     writeReceipts: dice.chance(0.25) ? dice.pick([2, 8, 8, 32]) : 'default',
-    holdsFormatLevel: dice.chance(0.1),
+    holdsFormatLevel: dice.chance(0.1) && 5,
     hasWestClient: dice.chance(0.6) && hasSecondDatacenter,
   }
+  return late.holdsFormatLevel ? { ...late, holdsFormatLevel: dice.pick([5, 6, 6]) } : late
 }

@@ -1,13 +1,17 @@
 /** Debian's Alertmanager accepts our notifications, and fires and resolves its own. */
 import { afterAll, expect, onTestFailed, test } from 'vitest'
-import { AgentProcess } from '../support/agent-process.ts'
+import { newestLevel } from '../../src/base/format-level.ts'
+import { AgentProcess, proconsul } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
+import { lastRelease, oldRelease } from '../support/old-release.ts'
 import { Receiver } from '../support/receiver.ts'
 import { Folder, Program } from './program.ts'
 
 interface Alert {
   readonly status: unknown
+  readonly fingerprint: string
+  readonly updatedAt: string
   readonly labels: Readonly<Record<string, string>>
   readonly annotations: Readonly<Record<string, string>>
 }
@@ -23,6 +27,12 @@ const watches = [
 const server = new AgentProcess(`${net}.1`, 'server-1', [
   '-dev',
   `-config-file=${folder.write('watches.json', JSON.stringify({ watches }))}`,
+])
+const upgraded = new AgentProcess(`${net}.3`, 'server-2', [
+  '-server',
+  '-bootstrap',
+  `-data-dir=${folder.path}/data`,
+  `-config-file=${folder.path}/watches.json`,
 ])
 const config = `
 route: { receiver: pager, group_by: [severity], group_wait: 0s, group_interval: 1s }
@@ -41,7 +51,7 @@ async function startAlertmanager(): Promise<void> {
 }
 
 afterAll(async () => {
-  await Promise.all([alertmanager?.stop(), server.kill()])
+  await Promise.all([alertmanager?.stop(), server.kill(), upgraded.kill()])
   pager.stop()
   folder.remove()
 })
@@ -55,9 +65,11 @@ const report = (Status: string): Promise<string> =>
     Check: { CheckID: 'http', Name: 'HTTP', ServiceID: 'shop-1', Status, Output },
   })
 
+const firing = async (): Promise<Alert[]> => (await (await fetch(http.path)).json()) as Alert[]
+
 const active = (severities: string): Promise<Alert[]> =>
   eventually(`the active alerts are [${severities}]`, async () => {
-    const alerts = (await (await fetch(http.path)).json()) as Alert[]
+    const alerts = await firing()
     return alerts.map(({ labels }) => labels['severity']).join() === severities && alerts
   })
 
@@ -101,4 +113,74 @@ test('an alert fires, returns after a restart of Alertmanager, changes its sever
   await report('passing')
   await active('')
   await paged('resolved', 'critical')
+})
+
+const notified = (what: string, isWanted: (alert: Alert) => boolean): Promise<unknown> =>
+  eventually(`Alertmanager notifies of ${what}`, () =>
+    pager.bodies<{ alerts: Alert[] }>().some(({ alerts }) => alerts.some(isWanted)),
+  )
+
+const register = (agent: AgentProcess, Service: string, Status = 'passing'): Promise<string> =>
+  agent.put('/v1/catalog/register', {
+    Node: 'host-2',
+    Address: '10.0.0.2',
+    Service: { Service },
+    Check: { Name: Service, ServiceID: Service, Status },
+  })
+
+const crash = (agent: AgentProcess, ServiceID: string): Promise<string> =>
+  agent.put('/v1/catalog/deregister?cause=crashed', { Node: 'host-2', ServiceID })
+
+test('an upgrade repeats no open alert, and later resolves them', async () => {
+  onTestFailed(() => console.log(upgraded.output))
+  upgraded.program = oldRelease(lastRelease)
+  await upgraded.start()
+  await eventually('the history has begun', () => upgraded.get('/v1/health/history'))
+  await register(upgraded, 'mail', 'critical')
+  await register(upgraded, 'jobs')
+  await crash(upgraded, 'jobs')
+  const before = (await active('critical,critical')).map(({ fingerprint }) => fingerprint)
+  for (const each of before) await notified('the failure', ({ fingerprint }) => fingerprint === each)
+
+  await upgraded.kill('SIGTERM')
+  upgraded.program = proconsul
+  await upgraded.start()
+  await eventually('the level has risen', async () => {
+    const { Stats } = await upgraded.get<{ Stats: { raft: Record<string, string> } }>('/v1/agent/self')
+    return Stats.raft['format_level'] === String(newestLevel)
+  })
+  const risenMs = Date.now()
+  await eventually('later reminders have arrived', async () =>
+    (await firing()).every(({ updatedAt }) => Date.parse(updatedAt) > risenMs + 2_000),
+  )
+  expect((await firing()).map(({ fingerprint }) => fingerprint)).toEqual(before)
+
+  for (const name of ['mail', 'jobs']) await register(upgraded, name)
+  await active('')
+  for (const each of before)
+    await notified('the recovery', ({ fingerprint, status }) => fingerprint === each && status === 'resolved')
+})
+
+test('the second outage of a flapping service notifies, and replaces the alert of the first', async () => {
+  onTestFailed(() => console.log(server.output, alertmanager?.output))
+  const gone = async (): Promise<Alert[]> =>
+    (await firing()).filter(({ labels }) => labels['check'] === '_gone')
+  for (let round = 0; round < 3; round++) {
+    await register(server, 'cart')
+    await crash(server, 'cart')
+  }
+  await eventually('the first outage fires', async () => (await gone()).length === 1)
+  await register(server, 'cart')
+  const repairedMs = Date.now()
+  await eventually('its alert is still repeated after the recovery time', async () =>
+    (await gone()).some(({ updatedAt }) => Date.parse(updatedAt) > repairedMs + 4_000),
+  )
+  await crash(server, 'cart')
+  await notified(
+    'the second outage',
+    ({ status, labels }) => status === 'firing' && Date.parse(labels['outage'] ?? '') > repairedMs,
+  )
+  expect(await gone()).toHaveLength(1)
+  await server.api.request('DELETE', '/v1/health/gone/cart')
+  await active('')
 })

@@ -1,5 +1,6 @@
 /** One server with access control and its tokens, without sockets. */
 import { builtInPolicies, managementPolicyId } from '../../src/access/built-in.ts'
+import type { Usage } from '../../src/access/usage.ts'
 import { StateCallers } from '../../src/features/acl/tokens/token-resolver.ts'
 import type { AclSettings } from '../../src/ports/acl.ts'
 import { anonymousAccessorId } from '../../src/base/failure.ts'
@@ -33,7 +34,8 @@ export interface AclWorld {
   ): Promise<Answered>
 }
 
-export function aclWorld(changes: Partial<AclSettings> = {}): AclWorld {
+/** With `trial`, it is in trial mode. */
+export function aclWorld(changes: Partial<AclSettings> = {}, trial?: Usage): AclWorld {
   const resets: number[] = []
   const acl: AclSettings = {
     primaryDatacenter: 'dc1',
@@ -47,7 +49,7 @@ export function aclWorld(changes: Partial<AclSettings> = {}): AclWorld {
   const late: { callers?: Callers } = {}
   const of: Callers['of'] = (secret) => late.callers?.of(secret) ?? Promise.reject(new Error('too early'))
   const access = {
-    callers: { of },
+    callers: { of: trial ? async (secret: string) => trial.observed(await of(secret)) : of },
     nodeName: 'n1',
     isListingRestricted: false,
     isSecondary: acl.primaryDatacenter !== 'dc1',

@@ -83,6 +83,7 @@ const timeline = model('Timeline', 'The status and the last day of a service, in
     "A service's [state](../history.md). For an instance or node, its status or `flapping`.",
   ),
   StateSince: time('When the state began.'),
+  'OutageSince?': time('For a service in an [outage](../reference/history.md#outages): when that began.'),
   'Instances?': object(
     {
       Total: integer('All.'),

@@ -65,6 +65,8 @@ export interface HealthTimeline extends StatusSince {
   /** For an instance or a node, its status or `flapping`. Servers before 0.5.0 send none of the following fields. */
   readonly State?: ServiceState | StatusSince['Status']
   readonly StateSince?: string
+  /** Only for a service in an outage, from servers of 0.8.0 or newer. */
+  readonly OutageSince?: string
   /** Only for a service. Instances that pass or have a warning are healthy. */
   readonly Instances?: Readonly<
     Record<'Total' | 'Healthy' | 'Passing' | 'Warning' | 'Critical' | 'Starting' | 'Maintenance', number>

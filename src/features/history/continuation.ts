@@ -13,6 +13,8 @@ export interface Observation extends Pick<
 > {
   /** The instance did not leave cleanly, so its absence counts as a failure. */
   readonly isLost?: boolean
+  /** From `gates.departures`: the instance has left, and no operator had drained it. */
+  readonly leftUndrained?: boolean
 }
 
 export interface EntryContext {
@@ -22,6 +24,8 @@ export interface EntryContext {
   readonly hasStates: boolean
   /** True from `gates.outages`. */
   readonly hasOutages?: boolean
+  /** True from `gates.departures`. */
+  readonly hasDepartures?: boolean
 }
 
 export interface Revision {

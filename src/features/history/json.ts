@@ -47,6 +47,7 @@ export function timelineJson(timeline: Timeline, { beganAt, now }: Period, count
     Since: timeOfSeconds(past(time)),
     SinceIsExact: time !== beganAt && past(time) === time,
   })
+  const outage = counts && outageOf(timeline)
   return {
     Node: timeline.node,
     ServiceID: timeline.serviceId,
@@ -61,6 +62,7 @@ export function timelineJson(timeline: Timeline, { beganAt, now }: Period, count
     })),
     State: counts ? serviceState(timeline) : memberState(timeline),
     StateSince: timeOfSeconds(past(stateSince(timeline))),
+    OutageSince: outage === undefined ? undefined : timeOfSeconds(past(outage)),
     Instances: counts && countsJson(counts),
     Gone: timeline.loss && isCausedByLoss(timeline, counts) ? lossJson(timeline.loss) : undefined,
   }

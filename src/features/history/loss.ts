@@ -3,6 +3,7 @@ import type { Departure } from '../../state/catalog/departures.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { EntryContext } from './continuation.ts'
 import { cut, type Loss, type Reason, type Timeline } from './records.ts'
+import { isShutdownMark } from './shutdown.ts'
 
 /** In characters. Longer tags and metadata are dropped, or one service could evict all other gone services. */
 const labelsLengthMax = 16_384
@@ -25,12 +26,13 @@ export function leavingOf(
   old: Timeline,
   node: Timeline | undefined,
   departure: Departure | undefined,
-  { time, index }: EntryContext,
+  { time, index, hasDepartures }: EntryContext,
 ): RemovalCause {
   const { ending, nodeChecks = [], checks = [] } = departure ?? {}
   const isStopping = ending?.cause === 'stopped' && time - old.since <= stoppingSeconds
   const fails = old.status === 'critical' && !isStopping
-  const critical = fails ? [...checks, ...nodeChecks].filter(({ status }) => status === 'critical') : []
+  const own = hasDepartures ? checks.filter((check) => !isShutdownMark(check)) : checks
+  const critical = fails ? [...own, ...nodeChecks].filter(({ status }) => status === 'critical') : []
   // An agent that owns its instances has removed the missing ones before its node returns.
   const isMissing = !fails && !ending && !departure?.service.isOwned && hasJustReturned(old, node, time)
   const gossip = (isMissing ? nodeChecks : critical).find(({ id }) => id === serfHealth)
@@ -68,7 +70,7 @@ function labelsOf(departure: Departure | undefined): Labels {
   return labelsLength(labels) <= labelsLengthMax ? labels : { tags: [], meta: {}, nodeMeta: {} }
 }
 
-function labelsLength({ tags, meta, nodeMeta }: Labels): number {
+export function labelsLength({ tags, meta, nodeMeta }: Labels): number {
   const texts = [...tags, ...Object.entries(meta).flat(), ...Object.entries(nodeMeta).flat()]
   return texts.reduce((sum, text) => sum + 16 + text.length, 0)
 }

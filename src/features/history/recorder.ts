@@ -1,11 +1,12 @@
 /** Compares an instance or a node with its timeline, and writes the difference to the history. */
+import type { Host } from '../../state/catalog/host.ts'
 import type { CheckRecord } from '../../state/index.ts'
 import type { StateWriter } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
 import { isDue, type EntryContext, type Observation, type Revision } from './continuation.ts'
 import type { EntryLog } from './entry-log.ts'
 import { entryOverheadBytes, hashOfCheck } from './eviction.ts'
-import { leavingOf } from './loss.ts'
+import { labelsLength, leavingOf } from './loss.ts'
 import {
   cut,
   worse,
@@ -17,10 +18,11 @@ import {
   type Timeline,
 } from './records.ts'
 import { undoneLoss } from './restore.ts'
+import { isPartOfFailure, isShutdownMark, wasDrainedByOperator } from './shutdown.ts'
 import { discardsOutput, startingUntil, contextOf, type StartupContext } from './starting.ts'
 import { isFlapping, isGone } from './states.ts'
 import type { Timelines } from './timelines.ts'
-import { sidecarsOf, usualSidecarId, withInheritedMaintenance } from './sidecars.ts'
+import { leftOverSidecar, sidecarsOf, usualSidecarId, withInheritedMaintenance } from './sidecars.ts'
 
 export interface Recording extends EntryContext {
   readonly catalog: StateWriter['catalog']
@@ -33,7 +35,16 @@ export interface Recording extends EntryContext {
 /** The part of an entry that describes what happened. */
 type Change = Pick<
   Entry,
-  'kind' | 'checkId' | 'checkName' | 'from' | 'to' | 'output' | 'isInherited' | 'cause' | 'exitCode'
+  | 'kind'
+  | 'checkId'
+  | 'checkName'
+  | 'from'
+  | 'to'
+  | 'output'
+  | 'isInherited'
+  | 'cause'
+  | 'exitCode'
+  | 'labels'
 >
 
 const noChecks: readonly CheckState[] = []
@@ -44,8 +55,7 @@ export function record(recording: Recording, node: string, serviceId: string): v
   const host = catalog.host(node)
   const service = host?.instance(serviceId)?.service
   const serviceName = serviceId === '' ? host && '' : service?.name
-  const onNode = timelines.on(node)
-  let old = onNode?.get(serviceId)
+  let old = timelines.on(node)?.get(serviceId)
   if (old && old.serviceName !== serviceName) {
     recordRemoval(recording, old)
     if (recording.hasOutages && host && !service && old.status === 'maintenance')
@@ -53,13 +63,7 @@ export function record(recording: Recording, node: string, serviceId: string): v
     old = undefined
   }
   if (!host || serviceName === undefined) return
-  const current = recording.hasOutages
-    ? withInheritedMaintenance(host, serviceId, old)
-    : host.shownChecksOf(serviceId)
-  const around = recording.hasStates ? contextOf(service, current, time) : undefined
-  const { checks, changes } = compare(old?.checks, current, { time, around })
-  let status: Status = (serviceId !== '' && onNode?.get('')?.status) || 'passing'
-  for (const check of checks) status = worse(status, check.status)
+  const { checks, changes, status } = observe(recording, host, serviceId, old)
   const isAsBefore = old?.status === status && changes.length === 0 && old.node === host.record.name
   if (old && isAsBefore && !isDue(old, time)) return
   const seen = { node: host.record.name, serviceId, serviceName, status, checks }
@@ -76,6 +80,36 @@ export function record(recording: Recording, node: string, serviceId: string): v
     for (const id of sidecarsOf(host, serviceId)) record(recording, node, id)
 }
 
+interface Comparison {
+  readonly checks: readonly CheckState[]
+  readonly changes: Change[]
+  readonly status: Status
+}
+
+/** Ignores the SDK's drain of an instance that was part of a failure before it, and still is. */
+function observe(recording: Recording, host: Host, serviceId: string, old: Timeline | undefined): Comparison {
+  const { timelines, time, hasStates, hasOutages, hasDepartures } = recording
+  const onNode = timelines.on(host.record.name)
+  const current = hasOutages ? withInheritedMaintenance(host, serviceId, old) : host.shownChecksOf(serviceId)
+  const around = hasStates ? contextOf(host.instance(serviceId)?.service, current, time) : undefined
+  const compareWith = (shown: readonly CheckRecord[]): Comparison => {
+    const { checks, changes } = compare(old?.checks, shown, { time, around })
+    let status: Status = (serviceId !== '' && onNode?.get('')?.status) || 'passing'
+    for (const check of checks) status = worse(status, check.status)
+    return { checks, changes, status }
+  }
+  const mark = hasDepartures && current.find(isShutdownMark)
+  if (!mark) return compareWith(current)
+  const unmarked = compareWith(current.filter((check) => check !== mark))
+  // A sidecar inherits the mark only if it counts for its instance.
+  const isIgnored =
+    mark.serviceId === serviceId
+      ? old &&
+        [old, unmarked].every(({ status }) => isPartOfFailure(status, timelines.service(old.serviceName)))
+      : onNode?.get(mark.serviceId)?.checks.every(({ id }) => id !== mark.id)
+  return isIgnored ? unmarked : compareWith(current)
+}
+
 /** Maintenance has begun or ended, or `registered` may replace an instance that has left its sidecar in maintenance. */
 function affectsSidecars(
   { timelines }: Recording,
@@ -90,12 +124,11 @@ function affectsSidecars(
 }
 
 function recordRemoval(recording: Recording, old: Timeline): void {
-  const { catalog, timelines, hasStates } = recording
+  const { catalog, timelines, hasStates, hasDepartures = false } = recording
   const { node, serviceId, serviceName } = old
+  const departure = catalog.departures.of(node, serviceId)
   const { reason, loss = undoneLoss(old, recording) } =
-    hasStates && serviceId !== ''
-      ? leavingOf(old, timelines.on(node)?.get(''), catalog.departures.of(node, serviceId), recording)
-      : {}
+    hasStates && serviceId !== '' ? leavingOf(old, timelines.on(node)?.get(''), departure, recording) : {}
   const seen = {
     node,
     serviceId,
@@ -103,9 +136,16 @@ function recordRemoval(recording: Recording, old: Timeline): void {
     status: '',
     checks: noChecks,
     isLost: loss !== undefined,
+    leftUndrained: hasDepartures && !wasDrainedByOperator(old, departure),
   } as const
-  append(recording, old, seen, plainChange('deregistration', old.status, '', reason))
+  const labels = hasDepartures && loss && { tags: loss.tags, meta: loss.meta, nodeMeta: loss.nodeMeta }
+  append(recording, old, seen, {
+    ...plainChange('deregistration', old.status, '', reason),
+    ...(labels && { labels }),
+  })
   for (const revision of timelines.update(old, seen, recording, loss)) announce(recording, revision)
+  const sidecar = hasDepartures && serviceId !== '' && leftOverSidecar(catalog, timelines, serviceName)
+  if (sidecar) dismiss(recording, sidecar, 'its service was shut down')
 }
 
 /** Writes the entries for a service that is gone now, and for flapping that begins or ends. */
@@ -119,7 +159,8 @@ export function announce(recording: Recording, { before, after }: Revision): voi
   if (isFlapping(before) !== isFlapping(after)) addEvent(isFlapping(after) ? 'flapping' : 'steady')
 }
 
-export function announceDismissal(recording: Recording, gone: Timeline, output: string): void {
+export function dismiss(recording: Recording, gone: Timeline, output: string): void {
+  recording.timelines.dismiss(gone, recording)
   append(recording, gone, gone, { ...plainChange('dismissal', '', ''), output })
 }
 
@@ -128,7 +169,7 @@ function compare(
   known: readonly CheckState[] | undefined,
   current: readonly CheckRecord[],
   { time, around }: { readonly time: number; readonly around: StartupContext | undefined },
-): { readonly checks: readonly CheckState[]; readonly changes: Change[] } {
+): Omit<Comparison, 'status'> {
   const changes: Change[] = []
   const before = known ?? noChecks
   let at = 0
@@ -215,9 +256,10 @@ function append(
   change: Change,
 ): void {
   if (!log) return
-  const { kind, checkId, checkName, from, to, output, isInherited } = change
+  const { kind, checkId, checkName, from, to, output, isInherited, labels } = change
   const id = Math.max(log.lastId, limit.lastId) + 1
   const names = node.length + serviceId.length + serviceName.length
+  const labelBytes = labels ? labelsLength(labels) : 0
   const statusBefore = old?.status ?? ''
   log.append(
     {
@@ -235,11 +277,12 @@ function append(
       statusBefore,
       status,
       isInherited,
-      bytes: entryOverheadBytes + names + checkId.length + checkName.length + output.length,
+      bytes: entryOverheadBytes + names + checkId.length + checkName.length + output.length + labelBytes,
       checkHash: hashOfCheck(node, checkId),
       createIndex: index,
       modifyIndex: index,
       ...(change.cause && causeOf(change)),
+      ...(labels && { labels }),
     },
     limit.bytesMax,
   )

@@ -22,6 +22,13 @@ const cause = choice('crashed', 'failing', 'node-failed', 'stopped')
 /** Entries of these kinds are derived from the other entries, and are only returned on request. */
 export const stateKinds = ['gone', 'dismissal', 'flapping', 'steady'] as const
 
+/** Notifications select and route by these. */
+const labelFields = {
+  tags: field('ServiceTags', texts),
+  meta: field('ServiceMeta', dictionary(text)),
+  nodeMeta: field('NodeMeta', dictionary(text)),
+}
+
 export const entry = record({
   /** Grows by one with each entry. */
   id: field('ID', count),
@@ -53,6 +60,8 @@ export const entry = record({
   /** Why an instance has left. */
   cause: optional(field('Cause', orNil(cause))),
   exitCode: optional(field('ExitCode', count)),
+  /** Those of a lost instance, from `gates.departures`. */
+  labels: optional(field('Labels', orNil(record(labelFields)))),
 })
 export type Entry = TypeOf<typeof entry>
 
@@ -81,10 +90,7 @@ const loss = record({
   checkId: field('CheckID', text),
   checkName: field('CheckName', text),
   notes: field('Notes', text),
-  /** Notifications select and route by these. */
-  tags: field('ServiceTags', texts),
-  meta: field('ServiceMeta', dictionary(text)),
-  nodeMeta: field('NodeMeta', dictionary(text)),
+  ...labelFields,
   /** The destination service, if the instance was a sidecar. */
   sidecarOf: field('SidecarOf', text),
 })
@@ -111,13 +117,15 @@ export const timeline = record({
   /** The most recent failures, oldest first. See flapping.ts. */
   failures: optional(field('Failures', list(failure))),
   flappingSince: optional(field('FlappingSince', count)),
-  /** Only services have the last four fields (but see restore.ts). A service with a loss and no instances is gone. */
+  /** Only services have the last five fields (but see restore.ts). A service with a loss and no instances is gone. */
   loss: optional(field('Loss', orNil(loss))),
   flappingInstance: optional(field('FlappingInstance', orNil(flappingInstance))),
   /** When a failure left the service without a healthy instance, unless it has been healthy or in maintenance since. Use `outageOf`. */
   outageSince: optional(field('OutageSince', count)),
   /** The losses that preceded `loss` on other nodes, newest first. */
   earlierLosses: optional(field('EarlierLosses', list(loss))),
+  /** The service is in maintenance only because an instance has left that no operator had drained. */
+  isUnplanned: optional(field('Unplanned', flag)),
 })
 export type Timeline = TypeOf<typeof timeline>
 

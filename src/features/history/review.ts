@@ -1,7 +1,6 @@
 /** Changes that are not caused by a catalog write: time-based transitions and dismissals. */
 import { goneSeconds } from './continuation.ts'
-import { announce, announceDismissal, record, type Recording } from './recorder.ts'
-import type { Timeline } from './records.ts'
+import { announce, dismiss, record, type Recording } from './recorder.ts'
 import { isGone } from './states.ts'
 
 /** One log entry reviews at most this many timelines, so that it stays short. */
@@ -22,9 +21,4 @@ function reviewService(recording: Recording, name: string): void {
   if (!service) return
   if (isGone(service) && time >= service.since + goneSeconds) dismiss(recording, service, 'a week has passed')
   else announce(recording, timelines.review(service, recording))
-}
-
-export function dismiss(recording: Recording, gone: Timeline, reason: string): void {
-  recording.timelines.dismiss(gone, recording)
-  announceDismissal(recording, gone, reason)
 }

@@ -10,6 +10,7 @@ export interface InstanceChange {
   readonly instance: Timeline
   /** Only set if the instance has left uncleanly. */
   readonly loss: Loss | undefined
+  readonly leftUndrained: boolean
 }
 
 const lossesMax = 8
@@ -40,12 +41,14 @@ export function serviceAfter(
   const flappingInstance = flappingInstanceAfter(old, change?.instance, moment)
   const outage = outageAfter(old, next, loss, moment)
   const earlierLosses = loss && moment.hasOutages ? lossesBefore(loss, old) : []
+  const isUnplanned = status === 'maintenance' && (old.isUnplanned || change?.leftUndrained)
   return {
     ...next,
     ...(loss && { loss }),
     ...(flappingInstance && { flappingInstance }),
     ...(outage !== undefined && { outageSince: outage }),
     ...(earlierLosses.length > 0 && { earlierLosses }),
+    ...(isUnplanned && { isUnplanned }),
   }
 }
 
@@ -82,7 +85,7 @@ function lossAfter(
 ): Loss | undefined {
   if (change.loss) return change.loss
   if (old.loss?.index === index) return old.loss
-  const isRetired = status === '' && change.from === 'maintenance'
+  const isRetired = status === '' && change.from === 'maintenance' && !change.leftUndrained
   const isDrained = status === 'maintenance' && change.from !== '' && change.instance.status === 'maintenance'
   return isHealthy(old) || isHealthy({ status }) || isRetired || isDrained ? undefined : old.loss
 }

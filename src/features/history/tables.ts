@@ -12,10 +12,10 @@ import { entryTable } from '../mesh/entries/table.ts'
 import type { OverrideRecord } from '../overrides/record.ts'
 import { isPresent, overrideTable } from '../overrides/table.ts'
 import { EntryLog } from './entry-log.ts'
-import { record, type Recording } from './recorder.ts'
+import { dismiss, record, type Recording } from './recorder.ts'
 import { entry, limit, stateKinds, timeline, type Entry, type Limit, type Timeline } from './records.ts'
 import { timelinesAfterRestore } from './restore.ts'
-import { dismiss, review } from './review.ts'
+import { review } from './review.ts'
 import { Timelines } from './timelines.ts'
 import { ChangeLog, changesMax, merged } from './traffic/change-log.ts'
 import { describeEntry, describeOverride } from './traffic/descriptions.ts'
@@ -121,6 +121,7 @@ export const historyEntries = customTable({
   snapshotKind: 86,
   decodedAs: 'HealthChange',
   levelOf: levelOfEntry,
+  dispensable: { labels: gates.departures },
   store: (report) => new EntryLog(report),
 })
 
@@ -131,7 +132,7 @@ export const historyTimelines = customTable({
   snapshotKind: 87,
   decodedAs: 'HealthTimeline',
   levelOf: levelOfTimeline,
-  dispensable: { earlierLosses: gates.outages },
+  dispensable: { earlierLosses: gates.outages, isUnplanned: gates.departures },
   store: (report) => new Timelines(report),
   afterRestore: timelinesAfterRestore,
   afterRestoreLevel: gates.historyStates,
@@ -203,7 +204,8 @@ function recordingOf(state: StateWriter, index: number): Recording | undefined {
   if (hasStates && !limit.hasStates)
     state.rows(historyLimit).put({ bytesMax, beganAt, lastId, hasStates }, index)
   const [hasOutages, time] = [state.formatLevel >= gates.outages, state.writtenAt ?? beganAt]
-  return { catalog: state.catalog, timelines, log, limit, index, hasStates, hasOutages, time }
+  const hasDepartures = state.formatLevel >= gates.departures
+  return { catalog: state.catalog, timelines, log, limit, index, hasStates, hasOutages, hasDepartures, time }
 }
 
 /** Resets the timelines: creates one for everything in the catalog, or none if the history is disabled. */

@@ -103,7 +103,12 @@ export class Timelines implements CustomStore {
     else this.#set(after)
     const revisions: Revision[] = [{ before, after }]
     if (seen.serviceId !== '' && old?.status !== seen.status)
-      revisions.push(this.#count({ from: old?.status ?? '', instance: after, loss }, moment))
+      revisions.push(
+        this.#count(
+          { from: old?.status ?? '', instance: after, loss, leftUndrained: seen.leftUndrained === true },
+          moment,
+        ),
+      )
     this.#report(moment.index, after.since)
     return revisions
   }
@@ -220,5 +225,5 @@ function countsOf({ passing, warning, starting, critical, maintenance }: Tally):
 }
 
 /** Included in the state hash, to detect servers that disagree about a service. */
-const digestOf = ({ since, loss, flappingSince = 0, flappingInstance }: Timeline): number =>
-  since + (loss?.time ?? 0) + flappingSince + (flappingInstance?.changedAt ?? 0)
+const digestOf = ({ since, loss, flappingSince = 0, flappingInstance, isUnplanned }: Timeline): number =>
+  since + (loss?.time ?? 0) + flappingSince + (flappingInstance?.changedAt ?? 0) + (isUnplanned ? 1 : 0)

@@ -4,6 +4,7 @@
  */
 import type { Ledger } from './ledger.ts'
 import { failureKey, failureOf, outageKey, ownerKey, serviceOf, subjectKey, triggersOf } from './records.ts'
+import { isRelapse, isWhole, reportsOutage } from './records.ts'
 import type { Announced, Change, Failure, Message, Outgoing } from './records.ts'
 import { alertOf } from './subject-alerts.ts'
 import type { QueueNotificationCommand } from './tables.ts'
@@ -36,7 +37,7 @@ export function withAlerts(
   const joined = alertsToJoin(message, rows, (change) => outageOf(serviceOf(change)) !== undefined)
   const changes = message.changes.map((change) => ({
     ...change,
-    alert: joined(change) ?? `${change.status} ${groupId}`,
+    alert: (needsNewAlert(change) ? undefined : joined(change)) ?? `${change.status} ${groupId}`,
   }))
   const changed = new Set(changes.map(failureKey))
   const { true: replaced = [], false: staying = [] } = Object.groupBy(
@@ -47,8 +48,8 @@ export function withAlerts(
   return { message: { ...message, changes, alerts: { page, resolves } }, outages }
 }
 
-const reportsOutage = ({ status, facts }: Change): boolean =>
-  status === 'critical' && (facts?.state === 'down' || facts?.state === 'gone')
+/** A service that was emptied without a failure has no outage that could hold the new alert, so its row does. */
+const needsNewAlert = (change: Change): boolean => isWhole(change, 'tooFew') && isRelapse(change)
 
 /** A row keeps its alert. A new one joins that of its service or node, or during an announced outage, any of its service. */
 function alertsToJoin(

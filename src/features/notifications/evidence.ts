@@ -2,6 +2,7 @@
 import { exitCodeBeside } from '../../base/rules/ending.ts'
 import type { StateReader } from '../../state/index.ts'
 import type { CheckState, Entry, Loss, Timeline } from '../history/records.ts'
+import { withoutSidecar } from '../history/sidecars.ts'
 import {
   isFlapping,
   isGone,
@@ -46,9 +47,6 @@ export function healthOf(state: StateReader, service: string): Health {
   const { healthy, total } = state.store(historyTimelines).current().counts(service)
   return { state: timeline ? momentaryState(timeline) : '', healthy, instances: total }
 }
-
-/** For sidecars that were not registered as proxies. */
-const withoutSidecar = (name: string): string => name.replace(/(?<=.)-sidecar-proxy$/, '')
 
 /** An instance or a node, without a check. */
 export function memberEvidence(state: StateReader, { node, serviceId, serviceName }: Timeline): Evidence {
@@ -106,11 +104,18 @@ export function lossEvidence(state: StateReader, serviceName: string, loss: Loss
   return { ...names, ...check, tags, meta, nodeMeta, ...healthOf(state, serviceName) }
 }
 
-/** Evidence for a removed instance. The history has none of its labels, so they come from `sample`, any other instance. */
+/** Evidence for a removed instance. An entry from below `gates.departures` has no labels, and borrows those of `sample`, any other instance. */
 export function departureEvidence(state: StateReader, sample: Timeline, entry: Entry): Evidence {
   const { node, serviceId } = entry
   const nodeMeta = state.catalog.nodeRecord(node)?.meta ?? {}
-  return { ...memberEvidence(state, sample), node, serviceId, nodeMeta, output: lossInWords(entry) }
+  return {
+    ...memberEvidence(state, sample),
+    node,
+    serviceId,
+    nodeMeta,
+    ...entry.labels,
+    output: lossInWords(entry),
+  }
 }
 
 /** The checks that have changed since the failures of an instance or node began. A crash changes none. */

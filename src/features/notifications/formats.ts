@@ -63,7 +63,10 @@ const escapeTags = (text: string): string => breakMarkup(text).replaceAll('<', '
 /** Cards replace `{{DATE(…)}}` and `{{TIME(…)}}` in any text. */
 const escapeCard = (text: string): string => escapeTags(text).replaceAll(/\{(?=\{)/g, `{${zeroWidthSpace}`)
 
-const alertLabels = (severity: string): string => `"labels": {
+const alertLabels = (
+  severity: string,
+  outage = 'Outage',
+): string => `"labels": { {{#${outage}}}"outage": "{{${outage}}}",{{/${outage}}}
     "alertname": "HealthCheckFailing", "severity": "{{${severity}}}", "datacenter": "{{Datacenter}}", "watch": "{{Watch}}",
     "node": "{{Node}}", "service": "{{ServiceName}}", "service_id": "{{ServiceID}}", "check": "{{CheckID}}",
     "team": "{{ServiceMeta.team}}{{^ServiceMeta.team}}{{NodeMeta.team}}{{/ServiceMeta.team}}" }`
@@ -71,6 +74,8 @@ const alertLabels = (severity: string): string => `"labels": {
 const alerts = `[{{#Checks}}
   {{#Previous}}{ ${alertLabels('Previous')},
     "startsAt": "{{Since}}", "endsAt": "{{Time}}" },{{/Previous}}
+  {{#IsRelapse}}{ ${alertLabels('Status', 'PreviousOutage')},
+    "startsAt": "{{Since}}", "endsAt": "{{Time}}" },{{/IsRelapse}}
   { ${alertLabels('Status')},
     "annotations": { "summary": "{{Summary}}", "description": "{{Output}}"{{#Notes}}, "notes": "{{Notes}}"{{/Notes}}
       {{#ServiceState}}, "health": "{{ServiceState}}, {{Healthy}} of {{Instances}} healthy"{{/ServiceState}} },

@@ -1,7 +1,13 @@
 /** The endpoint for open alerts. It reads only replicated records, so it works on any server, and without a leader. */
 import type { Call } from '../../api/call.ts'
 import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
-import { seesNode, seesNodes, seesService, type Visibility } from '../../api/reading/visibility.ts'
+import {
+  seesNode,
+  seesNodes,
+  seesNodeTotals,
+  seesService,
+  type Visibility,
+} from '../../api/reading/visibility.ts'
 import { forEachInSteps, runSteps } from '../../base/steps.ts'
 import { enclosed, encodeRows } from '../../consul-json/encode.ts'
 import type { Authorizer } from '../../ports/access.ts'
@@ -67,11 +73,11 @@ const visibleRecords: Visibility<AlertRecords> = {
 /** Rows were written with the watch's token. Those of conditions and whole services may quote any node. */
 function visiblePart(row: Announced, viewer: Authorizer): Announced | undefined {
   if (isCondition(row)) {
-    if (!seesNodes(viewer)) return undefined
-    return seesAgents(viewer) ? row : withoutDetails(row)
+    if (!seesNodeTotals(viewer)) return undefined
+    return (viewer.isTrial ?? seesAgents(viewer)) ? row : withoutDetails(row)
   }
   if (!seesService(viewer, row.serviceName)) return undefined
-  if (row.node === '') return seesNodes(viewer) ? row : withoutDetails(row)
+  if (row.node === '') return seesNodeTotals(viewer) ? row : withoutDetails(row)
   return seesNode(viewer, row.node) ? row : undefined
 }
 

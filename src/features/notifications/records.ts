@@ -62,6 +62,8 @@ const failureFields = {
   facts: optional(field('Facts', orNil(facts))),
   /** The key of the alert that covers it, from `gates.announcedOutages`. See alerts.ts. */
   alert: optional(field('Alert', text)),
+  /** The start of the last outage that the row reported while it was already open, from `gates.outageLabels`. See relapses.ts. */
+  outage: optional(field('Outage', count)),
 }
 const failure = record(failureFields)
 /** One failing check, as it affects one instance or node. */
@@ -77,6 +79,8 @@ const change = record({
   previous: field('Previous', choice('', 'warning', 'critical')),
   /** Why a failure has ended. `excluded` means that the filter or the token no longer selects it. */
   reason: field('Reason', choice('', 'passing', 'deregistered', 'maintenance', 'excluded')),
+  /** Only set if this message changes `outage`: the value until now, or 0 if the row had none. */
+  previousOutage: optional(field('PreviousOutage', count)),
 })
 export type Change = TypeOf<typeof change>
 
@@ -119,6 +123,11 @@ export const isReturn = ({ event, changes }: Outgoing): boolean =>
 /** The changes that report a problem. */
 export const triggersOf = (message: Outgoing): readonly Change[] =>
   message.event === 'recovery' || isReturn(message) ? [] : message.changes
+
+export const reportsOutage = ({ status, facts }: Change): boolean =>
+  status === 'critical' && (facts?.state === 'down' || facts?.state === 'gone')
+
+export const isRelapse = ({ previousOutage }: Change): boolean => previousOutage !== undefined
 
 export const isWhole = ({ serviceId, checkId }: Failure, kind: WholeKind): boolean =>
   serviceId === '' && checkId === wholeChecks[kind].id
@@ -173,9 +182,10 @@ export function failureOf(source: Failure): Failure {
     output,
     facts,
     alert,
+    outage,
   } = source
   const failure = { node, serviceId, serviceName, checkId, checkName, isInherited, status, since, output }
-  return { ...failure, ...(facts && { facts }), ...(alert && { alert }) }
+  return { ...failure, ...(facts && { facts }), ...(alert && { alert }), ...(outage && { outage }) }
 }
 
 export const changeOf = (source: Failure, { previous = '', reason = '' }: Partial<Change> = {}): Change => ({

@@ -19,6 +19,7 @@ import { gates } from '../../base/format-level.ts'
 import { unheld, withAlerts } from './alerts.ts'
 import { EndedOutages } from './ended-outages.ts'
 import { migrationOf } from './ledger.ts'
+import { withRelapses } from './relapses.ts'
 import { alertOf } from './subject-alerts.ts'
 
 export interface WatchParts extends SenderParts {
@@ -196,7 +197,8 @@ export class RunningWatch {
     )
     for (const { event, changes, isFirst } of portions) {
       if (!this.#isActive || this.#isQueueFull()) break
-      const message = this.#messageOf({ event, changes })
+      const plain = this.#messageOf({ event, changes })
+      const message = registry.state.formatLevel >= gates.outageLabels ? withRelapses(plain, ledger) : plain
       if (isFirst) groupId = message.id
       const added = event === 'recovery' ? 0 : changes.filter(({ previous }) => previous === '').length
       if (added > 0 && ledger.announced.where('watch', watch).length + added > limits.announced) {

@@ -100,6 +100,8 @@ export class Selection {
   readonly #failing: Failure[] = []
   readonly #fallbacks: Failure[] = []
   readonly #returns: Return[] = []
+  /** The `ownerKey` of each service for which this pass has offered a whole row. */
+  readonly #offered = new Set<string>()
 
   constructor(context: SelectionContext) {
     this.#at = context
@@ -213,6 +215,7 @@ export class Selection {
     const offer = (kind: WholeKind, since: number, all: readonly Evidence[]): boolean => {
       const row = this.#whole(kind, since, all)
       if (row) (kind === 'gone' && !has(kind) ? this.#failing : this.#fallbacks).push(row)
+      if (row) this.#offered.add(ownerKey(service))
       return row !== undefined
     }
     if (isAnnounced) {
@@ -248,8 +251,13 @@ export class Selection {
   #selectLosses(losses: ServiceLosses, sample: Timeline | undefined, lastId: number): void {
     const { state, filter, nowMs, forMs } = this.#at
     const service = timelineOf(state, losses.name)
-    if (!sample || !service || !isHealthy(service) || isFlapping(service)) return
+    if (!sample || !service || !isHealthy(service)) return
+    const hasLabels = state.formatLevel >= gates.departures
     const open = this.#criticalOf(service)
+    // Flapping covers the losses only for a watch that reports it. A restart loop in staging must not hide a crash in production.
+    const reportsFlapping = (): boolean =>
+      !hasLabels || open.length > 0 || this.#offered.has(ownerKey(service))
+    if (isFlapping(service) && reportsFlapping()) return
     const keeps = (kind: WholeKind): boolean => {
       const known = open.find((row) => isWhole(row, kind))
       return known !== undefined && this.#failing.push(known) > 0
@@ -257,7 +265,9 @@ export class Selection {
     const offer = (kind: WholeKind, since: number, evidence: Evidence): void => {
       // A sidecar fails whenever its service stops.
       const row = evidence.service === evidence.serviceName && this.#whole(kind, since, [evidence])
-      if (row) this.#fallbacks.push(row)
+      if (!row) return
+      this.#fallbacks.push(row)
+      this.#offered.add(ownerKey(service))
     }
     // The recovery message for an outage already reports what was lost during it.
     const outageEnd = service.failures?.at(-1)?.until ?? 0
@@ -269,16 +279,22 @@ export class Selection {
       !open.some((row) => this.#isOfFlapping(row))
     )
       offer('flapping', loop.since, { ...departureEvidence(state, sample, loop.last), state: 'flapping' })
-    const [first, ...others] = suddenLosses(losses, {
+    const lost = suddenLosses(losses, {
       after: outageEnd,
       time: nowMs / 1_000,
       failingSecondsMax: forMs / 1_000,
       remaining: () => instancesAsOf(state, losses.name, lastId),
     })
-    if (!first || keeps('lost') || loop || filter.countsHealthy) return
-    const evidence = departureEvidence(state, sample, first.loss)
-    const more = others.length > 0 ? `; ${others.length} more are lost` : ''
-    offer('lost', first.since, { ...evidence, state: 'degraded', output: evidence.output + more })
+      .map(({ loss, since }) => ({ ...departureEvidence(state, sample, loss), state: 'degraded', since }))
+      .filter((each) => !hasLabels || this.#selects(each))
+    if (lost.length === 0 || keeps('lost') || (loop && reportsFlapping()) || filter.countsHealthy) return
+    const first = lost.find((each) => !hasLabels || !isUnderSilence(state, each, nowMs))
+    const more = lost.length > 1 ? `; ${lost.length - 1} more are lost` : ''
+    if (first) offer('lost', first.since, { ...first, output: first.output + more })
+  }
+
+  #selects(evidence: Evidence): boolean {
+    return isVisible(this.#at.viewer, evidence) && this.#at.filter.matches(filterRow(evidence))
   }
 
   #knowsAllAbout({ checkId }: Failure): boolean {
@@ -309,7 +325,8 @@ export class Selection {
   #selectTooFew(serviceName: string, sample?: Timeline): void {
     const { state, filter, viewer } = this.#at
     const timeline = timelineOf(state, serviceName)
-    if (timeline?.status === 'maintenance' || (timeline && outageOf(timeline) !== undefined)) return
+    const isDrained = timeline?.status === 'maintenance' && !timeline.isUnplanned
+    if (isDrained || (timeline && outageOf(timeline) !== undefined)) return
     const absent = {
       serviceName,
       service: serviceName,
@@ -337,11 +354,8 @@ export class Selection {
 
   /** The row for a whole service, if the watch selects any of the evidence for it. */
   #whole(kind: WholeKind, since: number, evidence: readonly Evidence[]): Failure | undefined {
-    const { state, viewer, filter, nowMs } = this.#at
-    const chosen = evidence.find(
-      (each) =>
-        isVisible(viewer, each) && filter.matches(filterRow(each)) && !isUnderSilence(state, each, nowMs),
-    )
+    const { state, nowMs } = this.#at
+    const chosen = evidence.find((each) => this.#selects(each) && !isUnderSilence(state, each, nowMs))
     if (!chosen) return undefined
     const { id: checkId, name: checkName } = wholeChecks[kind]
     const where = chosen.serviceId === '' ? '' : `${chosen.serviceId} on ${chosen.node}`

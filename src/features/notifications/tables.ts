@@ -126,7 +126,7 @@ export const announcedTable: Table<Announced, never, 'watch'> = table<Announced,
   snapshotKind: 90,
   levelOf: ({ node, checkId }) =>
     node === '' || checkId === wholeChecks.flapping.id ? gates.notificationFacts : gates.notifications,
-  dispensable: { facts: gates.notificationFacts, alert: gates.announcedOutages },
+  dispensable: { facts: gates.notificationFacts, alert: gates.announcedOutages, outage: gates.outageLabels },
   decodedAs: 'AnnouncedFailure',
 })
 
@@ -136,12 +136,11 @@ export const queueTable: Table<Queued, never, 'watch'> = table<Queued, never, 'w
   record: queued,
   key: messageKey,
   snapshotKind: 91,
-  levelOf: ({ changes, alerts }) =>
-    alerts
-      ? gates.announcedOutages
-      : changes.some(({ facts }) => facts)
-        ? gates.notificationFacts
-        : gates.notifications,
+  levelOf({ changes, alerts }) {
+    if (changes.some(({ outage }) => outage)) return gates.outageLabels
+    if (alerts) return gates.announcedOutages
+    return changes.some(({ facts }) => facts) ? gates.notificationFacts : gates.notifications
+  },
   decodedAs: 'QueuedNotification',
 })
 
@@ -152,6 +151,7 @@ export const outageTable: Table<Announced, never, 'watch'> = table<Announced, ne
   record: announced,
   key: outageKey,
   snapshotKind: 93,
+  dispensable: { outage: gates.outageLabels },
   decodedAs: 'AnnouncedOutage',
 })
 

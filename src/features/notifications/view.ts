@@ -1,7 +1,7 @@
 /** A message as receivers and templates see it. */
 import { hash } from 'node:crypto'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
-import { changeOf, isOfNode, isReturn, serviceOf, subjectKey } from './records.ts'
+import { changeOf, isOfNode, isRelapse, isReturn, serviceOf, subjectKey } from './records.ts'
 import type { Change, Facts, Failure, Message, Outgoing } from './records.ts'
 import type { View } from './template.ts'
 import { byService, fitted, summaryOf, textOf, titleOf, worstOf, type TextLimit } from './text.ts'
@@ -91,6 +91,9 @@ function rowOf(change: Change): View {
     Status: change.status,
     Previous: change.previous === change.status ? '' : change.previous,
     Reason: change.reason,
+    Outage: change.outage ? timeOfSeconds(change.outage) : '',
+    IsRelapse: isRelapse(change),
+    PreviousOutage: change.previousOutage ? timeOfSeconds(change.previousOutage) : '',
     Output: change.output,
     Summary: summaryOf(change),
     Service: serviceOf(change),
@@ -143,6 +146,10 @@ export function exampleViews(): readonly [View, ...View[]] {
     view('failure', [changeOf(failure)], 'http://localhost/ui/'),
     view('failure', several),
     view('failure', [changeOf(failure), ...several]),
+    view(
+      'gone',
+      [0, 1].map((previousOutage) => ({ ...changeOf(failure), outage: 2, previousOutage })),
+    ),
     view('recovery', [changeOf(failure, { reason: 'passing' })]),
     view(
       'recovery',

@@ -97,7 +97,9 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     if (renewed.has(topic)) return add(kind, [topic, owner.position + offset] satisfies IndexRow)
     if (heldTopics.has(topic)) return
     const declared = schema.kind(kind)
-    if (declared && held.has(declared.table)) return void held.get(declared.table)?.push(body as Stamped)
+    const dispensable = declared?.table.dispensable
+    const kept = dispensable ? withoutLaterFields(body as object, dispensable, owner.formatLevel) : body
+    if (declared && held.has(declared.table)) return void held.get(declared.table)?.push(kept as Stamped)
     const ofRecord = declared && !declared.mark ? declared.table.levelOf?.(body as Stamped) : undefined
     const needed = ofRecord ?? schema.levelOfKind(kind) ?? Infinity
     if (needed > owner.formatLevel) {
@@ -113,8 +115,6 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     if (declared && !declared.mark && !declared.table.isHistory)
       footprint.bytes += recordBytes(body as Stamped)
     const adopt: Adopt = adopters.get(kind) ?? (declared?.mark ? markRow : stamped)
-    const dispensable = declared?.table.dispensable
-    const kept = dispensable ? withoutLaterFields(body as object, dispensable, owner.formatLevel) : body
     add(kind, adopt(kept as never, lower, owner, lose))
     if (kind === kinds.head && offset > 0) add(kinds.indexOffset, { offset } satisfies IndexOffset)
   })

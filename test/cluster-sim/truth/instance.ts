@@ -139,7 +139,7 @@ export class Instance {
     const past = this.fact.since(-Infinity)
     const { hasAccessControl, hasNarrowAgentTokens, holdsFormatLevel } = this.#run.settings
     // A state of level 5 does not mark the agent's entries as its own, and a narrow token cannot read them.
-    if (hasAccessControl && hasNarrowAgentTokens && holdsFormatLevel)
+    if (hasAccessControl && hasNarrowAgentTokens && holdsFormatLevel === 5)
       this.#leftovers = !this.#reality.isRegistered ? past : this.#wasInMaintenance ? ['failing'] : []
     this.recall(past)
   }

@@ -1,5 +1,6 @@
 /** The list of open alerts agrees with what receivers got, and hides what the token may not read. */
 import { expect, test } from 'vitest'
+import { Usage } from '../../../src/access/usage.ts'
 import { runSteps } from '../../../src/base/steps.ts'
 import { ledgerOf } from '../../../src/features/notifications/ledger.ts'
 import { openAlerts, type OpenAlert } from '../../../src/features/notifications/open-alerts.ts'
@@ -140,4 +141,15 @@ test('a token sees neither names nor output that it may not read', async () => {
   expect(namesIn(onCall).sort()).toEqual(['disk', 'secret-service', 'shop', 'shop-mail'])
   expect(onCall.text).not.toContain('/private')
   expect(JSON.stringify(onCall.headers)).not.toMatch(/Filtered-By-ACLs/i)
+})
+
+test('trial mode hides neither conditions nor details', async () => {
+  const world = aclWorld({}, new Usage(() => {}))
+  const whole = { node: '', serviceId: '' }
+  await queue(world, [
+    { ...whole, serviceName: '', checkId: '_condition:disk', output: '99% full' },
+    { ...whole, checkId: '_gone', output: 'out of memory' },
+  ])
+  const { text } = await world.ask(list)
+  for (const output of ['99% full', 'out of memory']) expect(text).toContain(output)
 })

@@ -44,7 +44,7 @@ test('a lost zone of 100 hosts pages once, and resolves with its last host', asy
   expect(world.open).toEqual([])
 })
 
-test.each([5, 6])(
+test.each([5, 6, 7])(
   'at level %i, a host that fails again pages although a job has kept its alert open',
   async (level) => {
     const world = new PagedWorld(quick, level)
@@ -64,7 +64,7 @@ test.each([5, 6])(
 test.each(['an upgrade', 'an election', 'a restore'])(
   '%s during an outage repeats no page, and hides no later one',
   async (event) => {
-    const world = new PagedWorld(quick, event === 'an upgrade' ? 5 : 6)
+    const world = new PagedWorld(quick, event === 'an upgrade' ? 5 : 7)
     world.write(up('web-1'), up('web-2'))
     const backup = [...world.state.snapshot()]
     expect(await world.pagesDuring(down('web-1'), 20, down('web-2'), 20)).toHaveLength(2)
@@ -147,7 +147,7 @@ test('a gradual scale-in pages nobody, although each instance fails before it le
   ).toEqual([])
 })
 
-test.each([5, 6])('at level %i, an outage that is down and gone in turn pages once', async (level) => {
+test.each([5, 6, 7])('at level %i, an outage that is down and gone in turn pages once', async (level) => {
   const rounds = times(6, (at) => [down(`web-${at}`), 15, leave(`web-${at}`), 15])
   expect(await new PagedWorld(quick, level).pagesDuring(...rounds)).toHaveLength(1)
 })

@@ -19,8 +19,17 @@ import { repeatOn } from '../../support/task-loop.ts'
 import { check, limitTo } from '../history/world.ts'
 
 export const atLevel = (level: number): Command[] => [{ type: 'raise-format-level', level }, limitTo(50_000)]
-export const watchOf = (fields: object = {}): HealthWatch =>
-  readHealthWatch({ args: ['receiver'], ...fields })
+
+/** Validating a template takes longer than a short life. */
+const watchesByFields = new Map<string, HealthWatch>()
+
+export function watchOf(fields: object = {}): HealthWatch {
+  const key = JSON.stringify(fields)
+  const watch = watchesByFields.get(key) ?? readHealthWatch({ args: ['receiver'], ...fields })
+  watchesByFields.set(key, watch)
+  return { ...watch }
+}
+
 export const node = (status: CheckStatus, name = 'n1'): Command =>
   check({ id: 'serfHealth', serviceId: '', status }, name)
 

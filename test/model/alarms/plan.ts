@@ -47,6 +47,10 @@ export function removals(fleet: Fleet): FleetOperation[] {
 }
 
 function isPossible(fleet: Fleet, operation: FleetOperation): boolean {
+  const stopping = Object.values(fleet.services)
+    .flatMap(({ members }) => members)
+    .find(({ isStopping }) => isStopping)
+  if (stopping) return operation.type === 'deregister' && operation.id === stopping.id
   if (!('service' in operation)) return true
   const watched = fleet.services[operation.service]
   const member = watched?.members.find(({ id }) => 'id' in operation && id === operation.id)
@@ -57,6 +61,8 @@ function isPossible(fleet: Fleet, operation: FleetOperation): boolean {
       return member?.node === 'host'
     case 'maintain':
       return member?.node === 'a' && member.health !== 'starting'
+    case 'drain':
+      return member?.node === 'a' && member.health !== 'starting' && !member.isInMaintenance
     case 'churn': {
       const isAlone = watched?.members.length === 1 && watched.members[0]?.node === 'host'
       return (
@@ -103,6 +109,8 @@ class Planner {
     const dice = this.#dice
     const maintain = (service: string, { id, isInMaintenance } = this.#member(service)): unknown =>
       this.#add({ type: 'maintain', service, id, enable: !isInMaintenance })
+    const stopWithSdk = (service: string, { id } = this.#member(service)): unknown =>
+      this.#add({ type: 'drain', service, id }) && this.#add({ type: 'deregister', service, id })
     const deploy = (service: string): void => {
       for (const { id } of this.#members(service)) {
         this.#start(service, 'passing')
@@ -121,6 +129,7 @@ class Planner {
       (service) => this.#members(service).length === 0 && this.#start(service),
       deploy,
       maintain,
+      stopWithSdk,
       (service) => dice.chance(0.3) && flap(service),
       (service) => dice.chance(0.4) && churn(service),
       (service) => this.#add({ type: 'dismiss', service }),

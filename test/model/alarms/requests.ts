@@ -55,6 +55,10 @@ export function requestOf(
     }
     case 'maintain':
       return { line: `PUT /v1/agent/service/maintenance/${ID}?enable=${operation.enable}` }
+    case 'drain':
+      return {
+        line: `PUT /v1/agent/service/maintenance/${ID}?enable=true&reason=the+service+is+shutting+down`,
+      }
     default: {
       if (isOfAgent) return { line: `PUT /v1/agent/service/deregister/${ID}` }
       const cause = operation.type === 'crash' ? '?cause=crashed&exit-code=137' : ''

@@ -11,6 +11,8 @@ export interface Member {
   readonly id: string
   health: Health
   isInMaintenance?: boolean
+  /** Its SDK has drained it, and deregisters it next. */
+  isStopping?: boolean
 }
 
 export interface Watched {
@@ -39,6 +41,8 @@ export type FleetOperation =
   /** `isRefused`: the receiver refuses every message with this output. */
   | { type: 'report'; service: string; id: string; health: Health; isRefused?: boolean }
   | { type: 'deregister' | 'crash'; service: string; id: string }
+  /** The maintenance that the SDK sets when it stops. */
+  | { type: 'drain'; service: string; id: string }
   | { type: 'maintain'; service: string; id: string; enable: boolean }
   /** Replaces the only, failing instance again and again, sooner than `for`, until the outage is announced. */
   | { type: 'churn'; service: string; id: string }
@@ -123,6 +127,9 @@ function change(fleet: Fleet, watched: Watched, operation: FleetOperation & { se
       if (operation.enable && watched.members.every((each) => (each === member) !== !!each.isInMaintenance))
         watched.hasLoss = false
       return void (member.isInMaintenance = operation.enable)
+    case 'drain':
+      member.isStopping = true
+      return void (member.isInMaintenance = statusOf(fleet, member) !== 'critical')
     case 'churn':
       watched.members = [{ node: 'host', id: operation.id, health: 'critical' }]
       watched.failures += 3

@@ -1,0 +1,206 @@
+/** What the way in which an instance leaves means for alerts, at format level 6 and from level 7. */
+import { expect, test } from 'vitest'
+import { historyEntries, historyTimelines } from '../../../src/features/history/tables.ts'
+import { ledgerOf } from '../../../src/features/notifications/ledger.ts'
+import type { CheckData, Command, ServiceData } from '../../../src/state/index.ts'
+import { aCheck, aNode, aService } from '../../state/builders.ts'
+import { check, crash, removal, sdkDrain } from '../history/world.ts'
+import { PagedWorld, pagers } from './paged-world.ts'
+import { silence, times } from './world.ts'
+
+type Steps = readonly (Command | number)[]
+
+/** Each instance has a node of the same name. Those that begin with `s` are for staging. */
+function register(node: string, result: Partial<CheckData>, fields: Partial<ServiceData> = {}): Command {
+  const service = aService({
+    id: node,
+    name: 'web',
+    tags: [node.startsWith('s') ? 'staging' : 'prod'],
+    ...fields,
+  })
+  const checks = [aCheck({ id: service.id, serviceId: service.id, type: 'http', ...result })]
+  return { type: 'register', node: aNode({ name: node }), skipNodeUpdate: false, service, checks }
+}
+
+const passing = { status: 'passing', output: 'ok' } as const
+const failing = { status: 'critical', output: 'refused' } as const
+const starting = { status: 'critical', output: '' } as const
+const up = (id: string): Command => register(id, passing)
+const down = (id: string): Command => register(id, failing)
+const start = (id: string): Command => register(id, starting)
+const leave = (id: string): Command => removal({ node: id, serviceId: id })
+const die = (id: string): Command => ({ ...crash(id), node: id }) as Command
+const drain = (id: string): Command => sdkDrain(id, id)
+const stop = (id: string): Steps => [drain(id), 1, leave(id)]
+const maintain = (id: string): Command =>
+  check({ id: `_service_maintenance:${id}`, serviceId: id, status: 'critical', notes: 'repairs' }, id)
+const maintainNode = (id: string): Command =>
+  check({ id: '_node_maintenance', serviceId: '', status: 'critical' }, id)
+const proxy = (result: Partial<CheckData>): Command =>
+  register('a', result, {
+    id: 'a-sidecar-proxy',
+    name: 'web-sidecar-proxy',
+    kind: 'connect-proxy',
+    proxy: { destinationServiceName: 'web', destinationServiceId: 'a' } as never,
+  })
+const proxyLeaves = removal({ node: 'a', serviceId: 'a-sidecar-proxy' })
+const proxyFails = [up('a'), proxy(passing), proxy(failing)]
+const meshStarts = [20, start('a'), proxy(starting), 3, up('a'), proxy(passing)]
+
+const prod = 'prod in ServiceTags'
+const below = (count: number): string => `ServiceName == web and Healthy < ${count}`
+
+// The results are the number of pages, and whether an alert is open in the end: first at level 6, then at level 7.
+test.each<[string, Steps, string, string, string?]>([
+  ['the SDK stops a failing instance', [down('a'), 15, ...stop('a')], '1', '1 open'],
+  ['it restarts one sooner than `for`', times(4, () => [down('a'), 2, ...stop('a')]), '0', '1 open'],
+  [
+    'it stops a replacement that is starting',
+    [up('a'), die('a'), 15, start('a'), ...stop('a')],
+    '1',
+    '1 open',
+  ],
+  [
+    'it stops a healthy instance while the other one crashes',
+    [up('a'), up('b'), drain('a'), die('b'), leave('a')],
+    '0',
+    '1 open',
+  ],
+  [
+    'it stops a healthy instance, whose check then fails',
+    [up('a'), drain('a'), down('a'), 15, leave('a')],
+    '0',
+    '0',
+  ],
+  ['it stops a new service that is starting', [start('a'), drain('a'), down('a'), 15, leave('a')], '0', '0'],
+  [
+    'it stops a failing instance on a drained node',
+    [down('a'), 15, maintainNode('a'), ...stop('a')],
+    '1',
+    '1',
+  ],
+  ['an operator retires a failing instance', [down('a'), 15, maintain('a'), leave('a')], '1', '1'],
+  ['production crashes', [up('a'), up('s'), die('a')], '0', '1 open', prod],
+  ['staging crashes', [up('a'), up('s'), die('s')], '1 open', '0', prod],
+  [
+    'production crashes while staging flaps',
+    [up('a'), ...times(3, () => [down('s'), up('s')]), die('a')],
+    '0',
+    '1 open',
+    prod,
+  ],
+  [
+    'production crashes while staging restarts with new IDs',
+    [up('a'), up('s'), ...times(3, (at) => [up(`s${at}`), die(`s${at}`)]), die('a')],
+    '0',
+    '1 open',
+    prod,
+  ],
+  [
+    'a crash follows one on a silenced node',
+    [silence({ node: 'a' }), up('a'), up('b'), up('c'), die('a'), die('b')],
+    '0',
+    '1 open',
+  ],
+  ['only a drained standby remains', [up('a'), up('b'), maintain('a'), leave('b')], '0', '1 open', below(1)],
+  [
+    'the SDK leaves only a drained standby',
+    [up('a'), up('b'), maintain('a'), ...stop('b')],
+    '0',
+    '1 open',
+    below(1),
+  ],
+  [
+    'an operator drains all, and one leaves',
+    [up('a'), up('b'), maintain('a'), maintainNode('b'), ...stop('b')],
+    '0',
+    '0',
+    below(1),
+  ],
+  [
+    'an operator drains a replacement',
+    [up('a'), up('b'), maintain('a'), leave('b'), up('b'), maintain('b')],
+    '0',
+    '0',
+    below(1),
+  ],
+  ['too few become none', [up('a'), 15, leave('a')], '1 open', '2 open', below(3)],
+  [
+    'too few become none twice, and then enough',
+    [...times(2, () => [up('a'), 15, leave('a'), 15]), up('a'), up('b')],
+    '1',
+    '3',
+    below(2),
+  ],
+  [
+    'a start follows a scale to zero, proxy first',
+    [...proxyFails, proxyLeaves, leave('a'), ...meshStarts],
+    '1',
+    '0',
+  ],
+  [
+    'a start follows a scale to zero, proxy last',
+    [...proxyFails, leave('a'), proxyLeaves, ...meshStarts],
+    '1',
+    '0',
+  ],
+  ['a running service loses its proxy', [...proxyFails, proxyLeaves], '1 open', '1 open'],
+])('%s', async (...[, steps, before, after, filter]) => {
+  const results: string[] = []
+  for (const level of [6, 7]) {
+    const world = new PagedWorld({ for: '5s', filter }, level)
+    const { length } = await world.pagesDuring(...steps, 25)
+    results.push(world.open.length > 0 ? `${length} open` : `${length}`)
+  }
+  expect(results).toEqual([before, after])
+})
+
+const flapsAndDies = [...times(3, () => [up('a'), 1, die('a')]), 15]
+const relapse = [up('a'), 20, die('a'), 15]
+
+test('Alertmanager gets new labels for each relapse, which last through elections and restores until the recovery', async () => {
+  const world = new PagedWorld({ format: 'alertmanager', for: '5s' })
+  await world.pagesDuring(...flapsAndDies)
+  for (let round = 0; round < 2; round++) {
+    await world.pagesDuring(up('a'), 20)
+    const { length } = world.open
+    expect(await world.pagesDuring(die('a'), 15)).toEqual(['[GONE] dc1: web has no instance'])
+    world.elect()
+    world.restore([...world.state.snapshot()])
+    expect(await world.pagesDuring(70)).toEqual([])
+    expect(world.open).toHaveLength(length)
+  }
+  await world.pagesDuring(up('a'), 320)
+  expect(world.open).toEqual([])
+})
+
+test.each(pagers)('the rise to level 7 repeats no alert at %s, and all resolve later', async (format) => {
+  const world = new PagedWorld({ format, for: '5s' }, 6)
+  await world.pagesDuring(...flapsAndDies, ...relapse)
+  expect(await world.pagesDuring({ type: 'raise-format-level', level: 7 }, 70)).toEqual([])
+  expect(world.open).not.toEqual([])
+  await world.pagesDuring(up('a'), 320)
+  expect(world.open).toEqual([])
+})
+
+test('a cluster at level 6 stores nothing of level 7, not even from a backup', async () => {
+  const newFieldsIn = ({ state }: PagedWorld): string[] => {
+    const { announced, outages, queue } = ledgerOf(state)
+    const history = [
+      state.store(historyEntries).current().copy(),
+      state.store(historyTimelines).current().copy(),
+    ]
+    const json = JSON.stringify([history, announced.all(), outages.all(), queue.all()])
+    return ['labels', 'isUnplanned', 'outage', 'previousOutage'].filter((name) => json.includes(`"${name}":`))
+  }
+  const [held, newest] = [new PagedWorld({ for: '5s' }, 6), new PagedWorld({ for: '5s' }, 7)]
+  for (const world of [held, newest]) {
+    world.isReceiverDown = true
+    await world.pagesDuring(...flapsAndDies, ...relapse, up('a'), up('b'), maintain('a'), leave('b'))
+  }
+  expect(newFieldsIn(held)).toEqual([])
+  const backup = [...newest.state.snapshot()]
+  for (const world of [held, newest]) world.restore(backup)
+  expect(newFieldsIn(held)).toEqual([])
+  expect(newFieldsIn(newest)).toHaveLength(4)
+})
