@@ -140,3 +140,26 @@ test('the overview leads to the alerts, which are accessible, fit a phone, and c
   await row('db-1').getByRole('link').click()
   await page.waitForURL('**/ui/nodes/db-1')
 })
+
+test('a victim folds under its likely cause, and a search still finds it', async () => {
+  const Proxy = {
+    DestinationServiceName: 'billing',
+    Upstreams: [{ DestinationName: 'ledger', LocalBindPort: 9_000 }],
+  }
+  await register({ Service: { Service: 'billing-sidecar-proxy', Kind: 'connect-proxy', Port: 80, Proxy } })
+  await report('ledger', 'critical', 'too many connections')
+  await report('billing', 'critical', 'upstream failed')
+  await logIn()
+  await open()
+  await page.locator('.open-alert').first().filter({ hasText: 'ledgerLikely cause' }).waitFor()
+  expect(await row('billing').count()).toBe(0)
+  await page.locator('summary', { hasText: '1 related alert: billing' }).press('Enter')
+  await row('billing').getByText('Sent to chat').waitFor()
+  await page.evaluate(axe)
+  expect(await page.evaluate('axe.run().then(({ violations }) => violations.map(({ id }) => id))')).toEqual(
+    [],
+  )
+  await page.getByRole('searchbox').fill('upstream')
+  await row('ledger').waitFor({ state: 'detached' })
+  await row('billing').waitFor()
+})

@@ -2,7 +2,7 @@
 import type { Browser, BrowserContext, Page } from 'playwright-core'
 import { loadUiFiles, uiReply } from '../../src/api/http/ui-files.ts'
 import { managementToken } from './day.ts'
-import type { incidents } from './incidents.ts'
+import type { incidents, misleadingIncidents } from './incidents.ts'
 
 export interface Shot {
   readonly file: string
@@ -15,7 +15,7 @@ export interface Shot {
   /** By path, changes what the agent answers. */
   readonly answers?: Readonly<Record<string, (json: object) => object>>
   /** Taken on an agent of its own, during this incident. */
-  readonly incident?: keyof typeof incidents
+  readonly incident?: keyof typeof incidents | keyof typeof misleadingIncidents
   readonly isAnonymous?: boolean
   readonly width?: number | undefined
   /** Without it, the whole page. */

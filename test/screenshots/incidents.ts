@@ -1,4 +1,4 @@
-/** 150 services with sidecars on 30 nodes in three zones, and three incidents that can happen to them. */
+/** 150 services with sidecars on 30 nodes in three zones, and incidents that can happen to them. */
 import type { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 
@@ -90,6 +90,17 @@ const report = (agent: AgentProcess, names: RegExp, failure?: string): Promise<v
     instances.filter(({ name }) => names.test(name)).map(({ Node, name }) => checkOf(Node, name, failure)),
   )
 
+const databases = instances.filter(({ name }) => name === 'payment-db')
+const fifteenVictims = /^payment-(core|api|admin|worker|web|sync)|^(billing|checkout|orders)-(api|web|admin)/
+
+async function failDatabases(agent: AgentProcess, count: number): Promise<void> {
+  await apply(
+    agent,
+    databases.slice(0, count).map(({ Node, name }) => checkOf(Node, name, 'FATAL: too many connections')),
+  )
+  await report(agent, fifteenVictims, '503 Service Unavailable')
+}
+
 /** Each starts its incident, and resolves with the repair. */
 export const incidents = {
   async database(agent) {
@@ -123,3 +134,29 @@ export const incidents = {
     return () => write('allow')
   },
 } satisfies Record<string, (agent: AgentProcess) => Promise<() => Promise<unknown>>>
+
+/** Incidents in which a victim could be blamed. They begin ten minutes ago, until `catchUp` corrects the agent's clock. */
+export const misleadingIncidents = {
+  async removal(agent, catchUp) {
+    await failDatabases(agent, 2)
+    catchUp()
+    for (const { Node, name } of databases)
+      for (const ServiceID of [name, `${name}-sidecar-proxy`])
+        await agent.put('/v1/catalog/deregister', { Node, ServiceID })
+  },
+  primary: (agent) => failDatabases(agent, 1),
+  async denial(agent) {
+    await agent.put('/v1/connect/intentions/exact?source=reviews-export&destination=reviews-db', {
+      Action: 'deny',
+    })
+    await report(agent, /^cart-(web|admin)/, 'connection refused')
+  },
+  async alerts(agent, catchUp) {
+    await failDatabases(agent, 2)
+    catchUp()
+    await eventually(
+      'all alerts are open',
+      async () => (await agent.get<{ Total: number }>('/v1/internal/ui/alerts')).Total === 16,
+    )
+  },
+} satisfies Record<string, (agent: AgentProcess, catchUp: () => void) => Promise<void>>

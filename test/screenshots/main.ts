@@ -1,5 +1,6 @@
 /** `npm run screenshots`: the web UI with the data of a company, to look at and for the manual. */
 import { once } from 'node:events'
+import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -7,8 +8,9 @@ import { startBrowser } from '../browser/chromium.ts'
 import { AgentProcess } from '../support/agent-process.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { lookWords, take, type Shot } from './camera.ts'
+import { ClockFile } from './clock-file.ts'
 import { managementToken } from './day.ts'
-import { incidents, startCompany } from './incidents.ts'
+import { incidents, misleadingIncidents, startCompany } from './incidents.ts'
 import { largeGraph } from './large-graph.ts'
 import { Servers } from './servers.ts'
 
@@ -32,6 +34,11 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   'lost-zone': { path: '', incident: 'zone', height: 800 },
   'failed-database': { path: '', incident: 'database', height: 800 },
   'wrong-intention': { path: '', incident: 'intention', height: 800 },
+  'removed-database': { path: '', incident: 'removal', height: 800 },
+  'failed-primary': { path: '', incident: 'primary', height: 800 },
+  'harmless-denial': { path: '', incident: 'denial', height: 800 },
+  'folded-alerts': { path: 'alerts', incident: 'alerts', height: 800 },
+  'unfolded-alerts': { path: 'alerts', incident: 'alerts', steps: ['.related-alerts summary'], height: 800 },
   condition: { path: '', answers: { '/v1/internal/conditions': () => conditions }, height: 600 },
   timeline: { path: 'timeline' },
   alerts: { path: 'alerts' },
@@ -157,13 +164,22 @@ function serve(host: string): Promise<never> {
 }
 
 async function takeIncidents(shots: readonly Shot[]): Promise<void> {
-  for (const [name, begin] of Object.entries(incidents)) {
+  for (const [name, begin] of Object.entries({ ...incidents, ...misleadingIncidents })) {
     const own = shots.filter(({ incident }) => incident === name)
     if (own.length === 0) continue
-    const agent = new AgentProcess(`${await claimNet()}.1`, 'server-1', ['-dev'])
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'proconsul-screenshots-'))
+    const watch = '-hcl=watches = [{ type = "health_changes", name = "on-call", args = ["cat"] }]'
+    const agent = new AgentProcess(`${await claimNet()}.1`, 'server-1', [
+      '-dev',
+      ...(name === 'alerts' ? [watch] : []),
+    ])
+    const clock = new ClockFile(folder.path)
+    agent.environment = clock.environment
+    clock.set(name in misleadingIncidents ? 10 : 0)
     try {
       await startCompany(agent)
-      await begin(agent)
+      await begin(agent, () => clock.set(0))
+      clock.set(0)
       await takeAll(agent.host, own)
     } finally {
       await agent.kill()

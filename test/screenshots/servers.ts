@@ -1,14 +1,13 @@
 /** The servers of the company, with its last day in their history. */
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { ClockFile } from './clock-file.ts'
 import { liveThroughDay, managementToken } from './day.ts'
 
-const clock = pathToFileURL(join(import.meta.dirname, 'earlier-clock.ts'))
 const access = `acl { enabled = true, default_policy = "deny", tokens { initial_management = "${managementToken}", default = "${managementToken}" } }`
 
 const chatPort = 8080
@@ -18,7 +17,7 @@ const watchOf = (host: string): string =>
 export class Servers {
   readonly #chat = createServer((request, response) => request.resume().on('end', () => response.end('ok')))
   readonly #folder = mkdtempSync(join(tmpdir(), 'proconsul-screenshots-'))
-  readonly #clockFile = join(this.#folder, 'behind')
+  readonly #clock = new ClockFile(this.#folder)
   readonly #agents: readonly AgentProcess[]
 
   constructor(net: string, count: number) {
@@ -34,10 +33,7 @@ export class Servers {
         `-hcl=${watchOf(`${net}.1`)}`,
         '-hcl=connect { enabled = true }',
       ])
-      agent.environment = {
-        PROCONSUL_NODE_OPTIONS: `--import=${clock.href}`,
-        CLOCK_BEHIND_FILE: this.#clockFile,
-      }
+      agent.environment = this.#clock.environment
       return agent
     })
   }
@@ -45,12 +41,12 @@ export class Servers {
   async start(): Promise<void> {
     const agent = this.#agents[0] as AgentProcess
     this.#chat.listen(chatPort, agent.host)
-    this.#at(30 * 60)
+    this.#clock.set(30 * 60)
     await Promise.all(this.#agents.map((each) => each.start()))
     await eventually('the history has begun', () => agent.get('/v1/health/history'))
     await liveThroughDay({
       agent,
-      at: (minutesAgo) => this.#at(minutesAgo),
+      at: (minutesAgo) => this.#clock.set(minutesAgo),
       changeLeader: async () => {
         if (this.#agents.length === 1) return
         await agent.api.request('POST', '/v1/operator/raft/transfer-leader')
@@ -63,11 +59,5 @@ export class Servers {
     await Promise.all(this.#agents.map((agent) => agent.kill()))
     this.#chat.close()
     rmSync(this.#folder, { recursive: true, force: true })
-  }
-
-  /** Renames, so that no agent reads half a file. */
-  #at(minutesAgo: number): void {
-    writeFileSync(`${this.#clockFile}.new`, String(minutesAgo * 60_000))
-    renameSync(`${this.#clockFile}.new`, this.#clockFile)
   }
 }

@@ -1,6 +1,16 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Check, Graph, KeyEdit, Node, ServiceSummary, Timeline, TrafficChange } from '../../ui/api.d.ts'
+import type {
+  Check,
+  Graph,
+  KeyEdit,
+  Node,
+  OpenAlert,
+  ServiceSummary,
+  Timeline,
+  TrafficChange,
+} from '../../ui/api.d.ts'
+import { folded } from '../../ui/alerts/folding.ts'
 import { causesOf } from '../../ui/catalog/causes.ts'
 import { clusterNodes } from '../../ui/catalog/cluster-nodes.ts'
 import { listedServices } from '../../ui/catalog/listed.ts'
@@ -13,6 +23,10 @@ import { failureOf } from '../../ui/incidents/suspect.ts'
 interface Scene {
   /** The minute at which a service or node began to fail. */
   failed?: Record<string, number>
+  /** Failed services that still have a healthy instance. */
+  degraded?: string[]
+  /** The minute at which a failed service was deregistered. */
+  gone?: Record<string, number>
   /** `web>db` is a call, `web?db` an inferred one, and `web!db` one that `* => db` denies. */
   calls?: string[]
   /** Moves services to other hosts. The letter of a host is its zone. */
@@ -25,7 +39,15 @@ const homes = { api: 'a1', cart: 'b1', db: 'c1', mail: 'a2', web: 'b2' }
 const hostNames = ['a1', 'a2', 'a3', 'b1', 'b2', 'c1']
 const timeAt = (minute = 0) => new Date(minute * 60_000).toISOString()
 
-function analyse({ failed = {}, calls = [], hosts, keys = {}, intentions = [] }: Scene) {
+function analyse({
+  failed = {},
+  degraded = [],
+  gone = {},
+  calls = [],
+  hosts,
+  keys = {},
+  intentions = [],
+}: Scene) {
   const placed: Record<string, string> = { ...homes, ...hosts }
   const since = (name: string) => failed[name] ?? failed[placed[name] ?? '']
   const timelineOf = (ServiceName: string) =>
@@ -33,6 +55,12 @@ function analyse({ failed = {}, calls = [], hosts, keys = {}, intentions = [] }:
       ServiceName,
       State: since(ServiceName) === undefined ? 'passing' : 'down',
       StateSince: timeAt(since(ServiceName)),
+      ...(degraded.includes(ServiceName) && { State: 'degraded' }),
+      ...(ServiceName in gone && {
+        State: 'gone',
+        StateSince: timeAt(gone[ServiceName]),
+        OutageSince: timeAt(since(ServiceName)),
+      }),
     }) as Timeline
   const failing = Object.keys(failed).map((name) => {
     const ServiceID = placed[name] ? name : ''
@@ -152,6 +180,41 @@ test.each<[string, Scene, string[]]>([
     { failed: { api: 6 }, calls: ['api!db', 'cart!db', 'web>api'], intentions: [[5, '*', 'db', '', 'deny']] },
     ['intention db: api / api web cart'],
   ],
+  [
+    'a cause stays the cause when it is deregistered',
+    { failed: { api: 1, db: 1 }, gone: { db: 11 }, calls: ['api>db'] },
+    ['failure db: api / api'],
+  ],
+  [
+    'a failed primary explains its callers, although its replica passes',
+    { failed: { api: 2, db: 1, web: 2 }, degraded: ['db'], calls: ['web>api', 'api>db', 'cart>db'] },
+    ['failure db: api web / api web'],
+  ],
+  [
+    "so does the primary's host",
+    { failed: { api: 2, c1: 1 }, degraded: ['db'], calls: ['api>db'] },
+    ['failure c1: api / api db'],
+  ],
+  [
+    'but not callers that had survived it',
+    { failed: { api: 10, db: 1 }, degraded: ['db'], calls: ['api>db'] },
+    ['failure api:  / ', 'failure db:  / '],
+  ],
+  [
+    'an upstream that is down is a better explanation',
+    { failed: { api: 1, db: 1, mail: 2 }, degraded: ['db'], calls: ['api>db', 'api>mail'] },
+    ['failure mail: api / api', 'failure db:  / '],
+  ],
+  [
+    'an outage outranks a denial that breaks nothing',
+    { failed: { web: 1 }, calls: ['mail!db'] },
+    ['failure web:  / ', 'intention db:  / mail'],
+  ],
+  [
+    'an empty host does not',
+    { failed: { a3: 1 }, calls: ['mail!db'] },
+    ['intention db:  / mail', 'failure a3:  / '],
+  ],
 ])('%s', (_, scene, expected) => {
   const lines = analyse(scene).incidents.map(
     ({ subject, name, victims, affected }) =>
@@ -209,4 +272,26 @@ test('every failure is in exactly one incident, and every failing call in at lea
     }),
     { seed: 93, numRuns: 300 },
   )
+})
+
+test.each([
+  ['mail web api db', ['service db: api web', 'service mail: ']],
+  ['mail web api', ['cause service db: api web', 'service mail: ']],
+  ['mail web', ['service mail: ', 'service web: ']],
+  ['mail api? db?', ['service mail: ', 'service db: api']],
+])('the alerts %s (? is a warning) fold into %j', (names, expected) => {
+  const { incidents } = analyse({ failed: { api: 1, db: 1, mail: 1, web: 1 }, calls: ['web>api', 'api>db'] })
+  const alerts = names.split(' ').map(
+    (name) =>
+      ({
+        Kind: 'service',
+        Name: name.replace('?', ''),
+        Status: name.endsWith('?') ? 'warning' : 'critical',
+      }) as OpenAlert,
+  )
+  expect(
+    folded(alerts, incidents).map(
+      ({ key, victims }) => `${key}: ${victims.map(({ Name }) => Name).join(' ')}`,
+    ),
+  ).toEqual(expected)
 })

@@ -11,37 +11,40 @@ import { StateMark } from '../parts/states.tsx'
 /** The overview explains conditions. */
 const links = { service: serviceLink, node: nodeLink, condition: (): string => viewLink() }
 
-export function AlertRow({ alert, actions }: { alert: OpenAlert; actions: Actions }): ComponentChildren {
+interface Props {
+  readonly alert: OpenAlert
+  readonly isCause?: boolean
+  readonly actions: Actions
+}
+
+export function AlertRow({ alert, isCause, actions }: Props): ComponentChildren {
   const { Kind: kind, Name: name, Status: status, Since: since } = alert
   const sameMessages = Map.groupBy(alert.Messages, ({ Title, Text }) => `${Title}\n${Text}`)
   return (
-    <li>
-      <div class="row cells open-alert">
-        <StateMark state={status} label="" />
-        <span class="name">
-          <a href={links[kind](name)}>
-            <b>{verbatim(name)}</b>
-          </a>
-          {kind !== 'service' && (
-            <span class="kind">{say(kind === 'node' ? 'node' : 'alertOfCondition')}</span>
-          )}
-          {kind !== 'condition' && <SilenceLabel kind={kind} name={name} />}
-        </span>
-        <time class={`past word ${status}`} dateTime={since} title={dateOf(new Date(since))}>
-          {say(status === 'critical' ? 'criticalAlert' : 'warningAlert', {
-            time: lengthOf(clusterNow() - Date.parse(since)),
-          })}
-        </time>
-        <div class="messages">
-          {[...sameMessages.values()].map((copies) => (
-            <Message copies={copies} />
-          ))}
-        </div>
-        <span class="amount">
-          {kind !== 'condition' && <SilenceAlertButton kind={kind} name={name} actions={actions} />}
-        </span>
+    <div class="row cells open-alert">
+      <StateMark state={status} label="" />
+      <span class="name">
+        <a href={links[kind](name)}>
+          <b>{verbatim(name)}</b>
+        </a>
+        {kind !== 'service' && <span class="kind">{say(kind === 'node' ? 'node' : 'alertOfCondition')}</span>}
+        {isCause && <span class="kind likely">{say('likelyCause')}</span>}
+        {kind !== 'condition' && <SilenceLabel kind={kind} name={name} />}
+      </span>
+      <time class={`past word ${status}`} dateTime={since} title={dateOf(new Date(since))}>
+        {say(status === 'critical' ? 'criticalAlert' : 'warningAlert', {
+          time: lengthOf(clusterNow() - Date.parse(since)),
+        })}
+      </time>
+      <div class="messages">
+        {[...sameMessages.values()].map((copies) => (
+          <Message copies={copies} />
+        ))}
       </div>
-    </li>
+      <span class="amount">
+        {kind !== 'condition' && <SilenceAlertButton kind={kind} name={name} actions={actions} />}
+      </span>
+    </div>
   )
 }
 

@@ -9,10 +9,9 @@ import { ActionOutlet, useActions, type Actions } from '../parts/actions.tsx'
 import { SearchField } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
 import { say, sentence, written } from '../parts/language.tsx'
-import { Listing } from '../parts/listing.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { Absence, LoginLink } from '../parts/visibility.tsx'
-import { AlertRow } from './alert-row.tsx'
+import { AlertGroups } from './alert-groups.tsx'
 
 const exampleWatch = `watches = [{
   type = "health_changes"
@@ -82,14 +81,7 @@ function AlertList({ alerts, actions }: { alerts: Live<OpenAlerts>; actions: Act
     )
   return (
     <>
-      <Listing
-        items={shown}
-        textOf={({ Name, Messages }) =>
-          [Name, ...Messages.flatMap(({ Watch, Title, Text }) => [Watch, Title, Text])].join(' ')
-        }
-        idOf={({ Kind, Name }) => `${Kind} ${Name}`}
-        row={(alert) => <AlertRow key={`${alert.Kind} ${alert.Name}`} alert={alert} actions={actions} />}
-      />
+      <AlertGroups alerts={shown} actions={actions} />
       {total > shown.length && <p class="empty">{say('alertsTruncated', { count: shown.length, total })}</p>}
       {alerts.isFiltered && <p class="empty">{say('alertsFiltered')}</p>}
     </>

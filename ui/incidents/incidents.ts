@@ -6,6 +6,7 @@ import type { Calls } from '../graph/calls.ts'
 import type { Event } from '../history/events.ts'
 import { isOutage } from '../parts/vocabulary.ts'
 import { explainByCalls } from './by-calls.ts'
+import { explainByDegradedUpstreams } from './by-degraded.ts'
 import { explainByLostNodes, explainBySharedPlace } from './by-place.ts'
 import { changeBefore } from './changes.ts'
 import { failureOf, rootOf, suspectOf, type Suspect } from './suspect.ts'
@@ -45,9 +46,13 @@ export function incidentsOf(
     ...(calls?.edges.length ? explainByCalls(own, calls, services, events) : []),
     ...explainBySharedPlace(own, nodes, services),
   ]
+  if (calls?.edges.length) explainByDegradedUpstreams(own, calls)
   const reach = ({ hasSpread, affected, victims, down }: Incident): number =>
     hasSpread ? affected.length + victims.length : down.length
-  const hurts = ({ subject, victims }: Incident): boolean => subject.kind !== 'upstream' || victims.length > 0
+  const isAnyServiceDown = failures.some((each) => (each.service ? takesNoTraffic(each) : each.down?.length))
+  // A call may be denied on purpose. While its callers pass their checks, a service that is down matters more.
+  const hurts = ({ subject: { kind }, victims }: Incident): boolean =>
+    victims.length > 0 || (kind === 'intention' ? !isAnyServiceDown : kind !== 'upstream')
   return [...Map.groupBy(suspects, rootOf)]
     .map(([root, tree]) => incidentOf(root, tree, events))
     .sort(

@@ -1,4 +1,5 @@
 /** Something that may be the cause of failures. Suspects that explain each other form a tree, whose root is an incident. */
+import type { Timeline } from '../api.d.ts'
 import type { Cause } from '../catalog/causes.ts'
 import type { Vertex } from '../graph/calls.ts'
 import type { TrafficEvent } from '../history/events.ts'
@@ -36,10 +37,14 @@ export interface Suspect {
   explainedBy?: Suspect
 }
 
+/** A failed service becomes gone when its instances are removed, minutes after its callers began to fail. Its outage is older. */
+const startOf = ({ StateSince, OutageSince = StateSince }: Timeline): number =>
+  Math.min(Date.parse(StateSince), Date.parse(OutageSince))
+
 export function suspectOf(failure: Cause): Suspect {
   const { kind, name, state, timeline } = failure
   // Gossip reports a failed node before the history does.
-  const since = timeline && isFailure(timeline.State) ? Date.parse(timeline.StateSince) : undefined
+  const since = timeline && isFailure(timeline.State) ? startOf(timeline) : undefined
   return {
     key: `${kind} ${name.toLowerCase()}`,
     name,
@@ -60,7 +65,7 @@ export function rootOf(suspect: Suspect): Suspect {
 }
 
 /** Checks have different intervals, so a victim may be noticed before its cause. */
-const leadMsMax = 5 * 60_000
+export const leadMsMax = 5 * 60_000
 const lagMsMax = 30 * 60_000
 
 /** An old fault does not explain a new failure, nor a new fault an old one. */

@@ -9,10 +9,14 @@ import { request } from '../data/request.ts'
 import { callsOf } from '../graph/calls.ts'
 import { useFailingCalls } from '../graph/failing-calls.ts'
 import type { Event } from '../history/events.ts'
-import type { Timelines } from '../history/timelines.ts'
+import { useTimelines, type Timelines } from '../history/timelines.ts'
 import { mayOmit } from '../parts/visibility.tsx'
 import type { Facts } from './verdict.ts'
 import type { AllConditions } from './warnings.tsx'
+
+const notAlwaysWell = 'Strip matches "[cws]" or Status != passing'
+
+export const useNodeTimelines = (): Timelines => useTimelines({ of: 'nodes', filter: notAlwaysWell }, 2_000)
 
 const hasFailed = ({ status, isUnanswered }: Live<unknown>): boolean => isUnanswered || status === 'failed'
 

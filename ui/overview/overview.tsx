@@ -3,7 +3,6 @@ import { useMemo } from 'preact/hooks'
 import { MissingServices } from '../catalog/consumers.tsx'
 import { SilenceList } from '../catalog/silences.tsx'
 import { useFeed } from '../history/feed.ts'
-import { useTimelines } from '../history/timelines.ts'
 import { IncidentList } from '../incidents/incident-list.tsx'
 import { ActionOutlet, useActions } from '../parts/actions.tsx'
 import { otherDatacenter } from '../parts/addresses.ts'
@@ -11,7 +10,7 @@ import { say, sentence } from '../parts/language.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { StateMark } from '../parts/states.tsx'
 import { loginAddress } from '../parts/visibility.tsx'
-import { useFacts } from './facts.ts'
+import { useFacts, useNodeTimelines } from './facts.ts'
 import { Headline } from './headline.tsx'
 import { LastDayFailures } from './last-day.tsx'
 import { Leaders } from './leaders.tsx'
@@ -22,13 +21,11 @@ import { verdictOf } from './verdict.ts'
 import { Warnings, useAllConditions } from './warnings.tsx'
 import { Watches } from './watches.tsx'
 
-const notAlwaysWell = 'Strip matches "[cws]" or Status != passing'
-
 export function Overview(): ComponentChildren {
   useTitle(say('overview'))
   const actions = useActions()
   const conditions = useAllConditions()
-  const ofNodes = useTimelines({ of: 'nodes', filter: notAlwaysWell }, 2_000)
+  const ofNodes = useNodeTimelines()
   const feed = useFeed(200)
   const facts = useFacts(conditions, ofNodes, feed.uncut)
   const verdict = useMemo(() => typeof facts === 'object' && verdictOf(facts), [facts])

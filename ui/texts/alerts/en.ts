@@ -8,6 +8,7 @@ export const texts = {
   alertOfCondition: 'Condition',
   alertSent: 'Sent to {watches}',
   alertPending: 'Not yet delivered to {watches}',
+  relatedAlerts: { one: '1 related alert: {names}', other: '{count} related alerts: {names}' },
   changeSilence: 'Change silence',
   noAlerts: 'No alerts are open. A failure appears here once a watch reports it.',
   noAlertsVisible: 'No alerts are open for the services and nodes that you may read.',

@@ -11,6 +11,7 @@ export const texts: Translation<typeof english> = {
   alertOfCondition: '运行状况',
   alertSent: '已发送至 {watches}',
   alertPending: '尚未送达 {watches}',
+  relatedAlerts: '{count} 条相关告警：{names}',
   changeSilence: '修改静默',
   noAlerts: '没有未恢复的告警。故障触发通知后会显示在这里。',
   noAlertsVisible: '你有权查看的服务和节点没有未恢复的告警。',
