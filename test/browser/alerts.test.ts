@@ -147,6 +147,9 @@ test('a victim folds under its likely cause, and a search still finds it', async
     Upstreams: [{ DestinationName: 'ledger', LocalBindPort: 9_000 }],
   }
   await register({ Service: { Service: 'billing-sidecar-proxy', Kind: 'connect-proxy', Port: 80, Proxy } })
+  await agent.put(`/v1/connect/intentions/exact?source=billing&destination=ledger&token=${token}`, {
+    Action: 'allow',
+  })
   await report('ledger', 'critical', 'too many connections')
   await report('billing', 'critical', 'upstream failed')
   await logIn()

@@ -131,7 +131,7 @@ const register = (agent: AgentProcess, Service: string, Status = 'passing'): Pro
 const crash = (agent: AgentProcess, ServiceID: string): Promise<string> =>
   agent.put('/v1/catalog/deregister?cause=crashed', { Node: 'host-2', ServiceID })
 
-test('an upgrade repeats no open alert, and later resolves them', async () => {
+test('an upgrade repeats no open alert, and later resolves them', { tags: 'full' }, async () => {
   onTestFailed(() => console.log(upgraded.output))
   upgraded.program = oldRelease(lastRelease)
   await upgraded.start()
