@@ -22,6 +22,8 @@ export interface TicketRequest {
 export interface IssuedTicket {
   readonly ticket: string
   readonly standing: NodeStanding
+  /** The node's entries were written under another node ID. A leader of 0.7.0 does not tell. */
+  readonly isReplaced?: boolean
 }
 
 /** Everything that an agent has, including what the catalog has refused. */

@@ -4,6 +4,7 @@
  */
 import { membersOf, text } from '../../records/decode.ts'
 import type { ServiceData } from '../../state/records.ts'
+import type { LocalService } from './sidecars.ts'
 import { same } from './sync/core/compare.ts'
 
 type Tags = readonly string[]
@@ -13,20 +14,30 @@ export interface DefinedTags {
   readonly id: string
   readonly inFile: Tags
   readonly isPending: boolean
+  /** The catalog's tags come from the host that had this node's name before. */
+  readonly isInherited?: boolean | undefined
 }
+
+export const withRegisteredTags = (service: LocalService): LocalService =>
+  service.enableTagOverride ? { ...service, registeredTags: service.tags } : service
 
 export class OwnTags {
   /** The IDs of the services whose changed tags the catalog has not acknowledged. */
   readonly pending: Set<string>
+  /** The IDs of the services from files that had no saved record. Other tags in the catalog may be an override, or an older file's. */
+  readonly unrecorded = new Set<string>()
+  /** The IDs of the services whose next reload sets their tags. */
+  readonly inherited: Set<string>
   readonly #inFiles: Map<string, Tags>
 
   constructor(registered: readonly string[], defined: readonly DefinedTags[]) {
     this.pending = new Set([...registered, ...defined.flatMap(({ id, isPending }) => (isPending ? id : []))])
+    this.inherited = new Set(defined.flatMap(({ id, isInherited }) => (isInherited ? id : [])))
     this.#inFiles = new Map(defined.map(({ id, inFile }) => [id, inFile]))
   }
 
   register({ id, name, tags, enableTagOverride }: ServiceData, before: ServiceData | undefined): void {
-    this.#inFiles.delete(id)
+    this.#forgetFile(id)
     if (!enableTagOverride) this.pending.delete(id)
     else if (!before?.enableTagOverride || before.name !== name || !same(before.tags, tags))
       this.pending.add(id)
@@ -42,23 +53,49 @@ export class OwnTags {
     }
     this.#inFiles.set(id, tags)
     if (copy && before && same(before, tags)) return { ...service, tags: copy }
+    this.inherited.delete(id)
     if (copy) this.pending.add(id)
+    else this.unrecorded.add(id)
     return service
+  }
+
+  /**
+   * Makes the files of inherited tags count as edited. A start must not do that: an agent's container can lose its data directory while the
+   * promoted database beside it keeps running, and the file would demote that.
+   */
+  beginReload(): void {
+    for (const id of this.inherited) this.#inFiles.delete(id)
   }
 
   forget(id: string): void {
     this.pending.delete(id)
-    this.#inFiles.delete(id)
+    this.#forgetFile(id)
+  }
+
+  #forgetFile(id: string): void {
+    for (const each of [this.#inFiles, this.unrecorded, this.inherited]) each.delete(id)
   }
 
   recordOf(id: string): DefinedTags | undefined {
     const inFile = this.#inFiles.get(id)
-    return inFile && { id, inFile, isPending: this.pending.has(id) }
+    return (
+      inFile && {
+        id,
+        inFile,
+        isPending: this.pending.has(id),
+        isInherited: this.inherited.has(id) || undefined,
+      }
+    )
   }
 }
 
 export function readDefinedTags(json: unknown): DefinedTags | undefined {
-  const { id, inFile, isPending } = membersOf(json)
+  const { id, inFile, isPending, isInherited } = membersOf(json)
   if (typeof id !== 'string' || !Array.isArray(inFile)) return undefined
-  return { id, inFile: inFile.map((tag) => text(tag)), isPending: isPending === true }
+  return {
+    id,
+    inFile: inFile.map((tag) => text(tag)),
+    isPending: isPending === true,
+    isInherited: isInherited === true,
+  }
 }

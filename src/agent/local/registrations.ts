@@ -10,7 +10,7 @@ import type { Definitions } from '../../config/definitions.ts'
 import type { CheckDefinition, ServiceRegistration } from '../../ports/local-services.ts'
 import { ownerOf } from '../../state/container-marks.ts'
 import type { CheckData, NodeData } from '../../state/records.ts'
-import { adviseOnChecks, adviseOnService } from './advice.ts'
+import { adviseOnChecks, adviseOnService, adviseOnTags } from './advice.ts'
 import { givenUp } from './checks/check-output.ts'
 import { CheckTable } from './checks/check-table.ts'
 import { type HeldCheck, holdCheck, holdServiceChecks } from './checks/held-check.ts'
@@ -26,13 +26,13 @@ import {
   serviceRecord,
 } from './files/registration-files.ts'
 import { type Changed, type Folder, RegistrationSaver } from './files/registration-saver.ts'
-import { OwnTags } from './own-tags.ts'
+import { OwnTags, withRegisteredTags } from './own-tags.ts'
 import { keyOf, type Kind, RegistrationTokens, type SavedToken } from './registration-tokens.ts'
 import { ServiceTable } from './service-table.ts'
 import { type LocalAgentParts, type LocalAgentSettings, type LocalAgentTerms, nodeOf } from './settings.ts'
 import { returningSidecar, sidecarOf } from './sidecars.ts'
 import { type NodeContents, same } from './sync/core/compare.ts'
-import type { Removal } from './sync/core/types.ts'
+import type { FirstRead, Removal } from './sync/core/types.ts'
 
 /** The methods that change something resolve when the change is on disk. */
 export class Registrations {
@@ -117,6 +117,7 @@ export class Registrations {
     this.checks.settings = settings
     this.#node = { ...this.#node, meta: nodeMeta }
     for (const id of services) this.expired.delete(id)
+    this.tags.beginReload()
     const changed = this.#define(definitions, next, this.table.registered)
     for (const check of next.checks.values()) this.checks.set(check, { isSignOfLife: false })
     this.table.notify()
@@ -147,7 +148,7 @@ export class Registrations {
     for (const id of kept) this.#own('check', id, '')
     // The copy of tags that the agent cannot read says nothing about the catalog.
     this.tags.register(service, mayBeHidden ? undefined : before)
-    this.table.set(service)
+    this.table.set(withRegisteredTags(service))
     this.table.notify()
     for (const check of checks) this.checks.set(check, { isSignOfLife: true })
     // An operator enabled maintenance mode, so only an operator ends it.
@@ -184,7 +185,24 @@ export class Registrations {
     return this.#save({ dropped: [id] })
   }
 
-  /** Others have set these tags in the catalog. */
+  /** Corrects what the agent assumed about tags at its start. Call it before adopting any. */
+  reviewTags({ services, provesAbsence, isReplaced }: FirstRead): void {
+    for (const { id, tags, registeredTags } of this.table.registered.values()) {
+      const found = services.get(id)?.tags
+      if (!found && provesAbsence) {
+        // While a former primary was out of the catalog, a tool may have promoted another instance. It had no entry to demote, so the
+        // saved override would bring back a second primary.
+        if (registeredTags && !same(tags, registeredTags)) this.adoptTags(id, registeredTags)
+      } else if (this.tags.unrecorded.has(id) && !this.tags.pending.has(id)) {
+        if (found && same(found, tags)) continue
+        if (found) adviseOnTags(this.#parts.log, id, { isReplaced })
+        if (isReplaced) this.tags.inherited.add(id)
+        this.#saver.saveLater('service', id)
+      }
+    }
+  }
+
+  /** Replaces the copy of the catalog's tags. */
   adoptTags(id: string, tags: readonly string[]): void {
     this.table.setTags(id, tags)
     this.#saver.saveLater('service', id)

@@ -92,7 +92,8 @@ export class ServiceTable implements ProxyProgress {
   }
 
   #show(registered: LocalService): void {
-    const service = registered.isSidecar ? withoutFlag(registered) : registered
+    const service =
+      registered.isSidecar || registered.registeredTags ? withoutLocalFields(registered) : registered
     const completed = (isProxy(service) && this.#completer?.complete(service)) || service
     if (typeof completed === 'string') this.#incomplete.set(service.id, completed)
     else this.#incomplete.delete(service.id)
@@ -129,7 +130,7 @@ export class ServiceTable implements ProxyProgress {
   }
 }
 
-function withoutFlag(registered: LocalService): ServiceData {
-  const { isSidecar: _, ...service } = registered
+function withoutLocalFields(registered: LocalService): ServiceData {
+  const { isSidecar: _, registeredTags: _tags, ...service } = registered
   return service
 }

@@ -13,6 +13,8 @@ import { type HeldCheck, holdServiceChecks } from './checks/held-check.ts'
 export interface LocalService extends ServiceData {
   /** The service came from another service's `Connect.SidecarService`, and is deregistered with that service. */
   readonly isSidecar?: true
+  /** With `EnableTagOverride`, the tags of the last API registration, while `tags` follow the catalog. Release 0.7.0 did not save them. */
+  readonly registeredTags?: readonly string[]
 }
 
 /** The ID of the sidecar that is deregistered with this service, if there is one. */

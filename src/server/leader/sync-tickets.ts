@@ -66,7 +66,11 @@ export class SyncTickets implements AgentSync {
     await raft.readBarrier(this.#holdMs)
     await raft.waitApplied(lastIndex, this.#holdMs)
     this.noteNodeId(node, nodeId)
-    return { ticket, standing: standingOf(registry.state, node) }
+    return {
+      ticket,
+      standing: standingOf(registry.state, node),
+      isReplaced: this.#replaced.has(foldCase(node)),
+    }
   }
 
   requireTicket(node: string, ticket: string): void {

@@ -85,6 +85,7 @@ export async function aWorld(
     readonly memory?: MemoryCatalog
     readonly checks?: Partial<ChecksConfig>
     readonly definitions?: Definitions
+    readonly nodeId?: string
   } = {},
 ): Promise<World> {
   const clock = new ManualClock()
@@ -100,7 +101,7 @@ export async function aWorld(
   }
   const agent = await openLocalAgent(parts, {
     nodeName: 'web-1',
-    nodeId: '5f0c0000-0000-0000-0000-00000000009a',
+    nodeId: changes.nodeId ?? '5f0c0000-0000-0000-0000-00000000009a',
     datacenter: 'dc1',
     address: '127.0.14.1',
     taggedAddresses: { lan: '127.0.14.1' },

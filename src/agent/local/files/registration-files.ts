@@ -14,7 +14,7 @@ import { RemovalFiles } from '../sync/removal-files.ts'
 import { RecordFolder } from './record-folder.ts'
 import { type CheckState, StateJournal } from './state-journal.ts'
 import type { ExpiredInstance } from '../expired-instances.ts'
-import { readDefinedTags, type DefinedTags } from '../own-tags.ts'
+import { readDefinedTags, withRegisteredTags, type DefinedTags } from '../own-tags.ts'
 
 export interface Registered {
   readonly services: readonly LocalService[]
@@ -90,7 +90,9 @@ export class RegistrationFiles {
       }),
       ...consuls.services.map((service) => () => {
         const { id } = service
-        return this.services.save(id, () => serviceRecord(service, tokenOf('service', id)))
+        return this.services.save(id, () =>
+          serviceRecord(withRegisteredTags(service), tokenOf('service', id)),
+        )
       }),
     ].values()
     const some = Array.from({ length: savesAtOnce }, async () => {
@@ -131,6 +133,7 @@ export function serviceRecord(service: LocalService, token?: SavedToken, hasPend
   return {
     Service: serviceJson(service),
     LocallyRegisteredAsSidecar: service.isSidecar,
+    RegisteredTags: service.registeredTags,
     HasPendingTags: hasPendingTags || undefined,
     ...tokenFields(token),
   }
@@ -162,7 +165,10 @@ function readExpired(json: unknown): ExpiredInstance | undefined {
 function serviceIn(json: unknown, tokens: Map<string, SavedToken>): LocalService | undefined {
   const service = readSavedService(membersOf(json))
   if (service) noteToken(tokens, keyOf('service', service.id), json)
-  return service
+  const tags = membersOf(json)['RegisteredTags']
+  return service && Array.isArray(tags)
+    ? { ...service, registeredTags: tags.map((tag) => text(tag)) }
+    : service
 }
 
 function checkIn(json: unknown, tokens: Map<string, SavedToken>): HeldCheck | undefined {

@@ -183,6 +183,8 @@ export class AntiEntropy implements CatalogSync {
         return
       case 'inherit-result':
         return registrations.checks.inherit(effect.check)
+      case 'first-read':
+        return registrations.reviewTags(effect)
       case 'adopt-tags':
         return registrations.adoptTags(effect.serviceId, effect.tags)
       case 'tags-acknowledged':

@@ -61,9 +61,10 @@ export class NodeCatalog {
       body: { Node: node.name, ID: node.id },
       headers: { [processHeader]: processSecret },
     })
-    return decoded(reply, ({ Ticket, Standing }) => ({
+    return decoded(reply, ({ Ticket, Standing, IsReplaced }) => ({
       ticket: text(Ticket),
       standing: Standing === 'failed' || Standing === 'unlisted' ? Standing : 'serving',
+      isReplaced: IsReplaced === true,
     }))
   }
 

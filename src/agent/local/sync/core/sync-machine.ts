@@ -233,9 +233,10 @@ export class SyncMachine {
         isDenial(result) &&
         (before !== undefined || this.#schedule.isDenialLasting || this.#ticket.isNodeFailed)
       if (!goesOn) return this.#endPass({ isAnswered: false, refusal: result })
+      if (!before) this.#takeOver(undefined)
       this.#known ??= { node: undefined, services: new Map(), checks: new Map() }
     } else {
-      if (!before) this.#takeOver(result.contents)
+      if (!before) this.#takeOver(result)
       tagsAfterRead(result.contents, this.#inputs).forEach(this.#emit)
       this.#removals.noteReading(result)
       this.#known = result.contents
@@ -250,10 +251,13 @@ export class SyncMachine {
     })
   }
 
-  /** With another node ID, the results are those of another host that had this name. */
-  #takeOver(found: NodeContents): void {
+  /** `reading`: undefined if the first read was denied. */
+  #takeOver(reading: Reading | undefined): void {
     const { node, services, checks } = this.#inputs.local()
-    if (found.node?.id !== node?.id) return
+    this.#emit({ kind: 'first-read', ...this.#ticket.firstRead(reading, node?.id) })
+    const found = reading?.contents
+    // With another node ID, the results are those of another host that had this name.
+    if (!found || found.node?.id !== node?.id) return
     // With a fixed node ID, the node may never have failed, and these services would appear to have stopped normally.
     for (const id of this.#hasLostData ? found.services.keys() : [])
       if (!services.has(id)) this.#removals.add({ kind: 'service', id, ending: wiped }, this.#nowMs)

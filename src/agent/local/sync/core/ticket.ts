@@ -1,7 +1,7 @@
 /** The agent's ticket, when it needs another, and when the leader needs its inventory. */
 import type { IssuedTicket, NodeStanding } from '../../../../ports/agent-sync.ts'
 import { ofLeader } from './compare.ts'
-import type { Reading } from './types.ts'
+import type { FirstRead, Reading } from './types.ts'
 
 /** An election and the node's return can void two tickets in a row. Any more count as failures, so that they back off. */
 const freeVoids = 2
@@ -13,6 +13,7 @@ export class Ticket {
   isDue = true
   needsInventory = false
   #standing: NodeStanding | undefined
+  #isReplaced = false
   #voids = 0
 
   get isNodeFailed(): boolean {
@@ -22,6 +23,7 @@ export class Ticket {
   receive(issued: IssuedTicket | undefined): void {
     this.value = issued?.ticket
     this.#standing = issued?.standing
+    this.#isReplaced ||= issued?.isReplaced === true
     this.needsInventory = issued !== undefined
   }
 
@@ -33,6 +35,16 @@ export class Ticket {
 
   noteCompletePass(): void {
     this.#voids = 0
+  }
+
+  /** The ticket adds what a read cannot show: the token may see nothing, and the leader may already have stored the new node ID. */
+  firstRead(reading: Reading | undefined, nodeId: string | undefined): FirstRead {
+    const storedId = reading?.contents.node?.id || nodeId
+    return {
+      services: reading?.contents.services ?? new Map(),
+      provesAbsence: reading?.isPartial === false || this.#standing === 'unlisted',
+      isReplaced: this.#isReplaced || storedId !== nodeId,
+    }
   }
 
   /** Without a new ticket, the read tells as much as the agent's token may see. */

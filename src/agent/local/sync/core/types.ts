@@ -69,6 +69,8 @@ export type SyncEffect =
   | { readonly kind: 'settled'; readonly version: number }
   /** The catalog has this check from an earlier process with the same node ID. Comes before anything is sent. */
   | { readonly kind: 'inherit-result'; readonly check: CheckData }
+  /** Comes once, before any tags are adopted. */
+  | ({ readonly kind: 'first-read' } & FirstRead)
   /** The tags were changed in the catalog, and the service allows that. */
   | { readonly kind: 'adopt-tags'; readonly serviceId: string; readonly tags: readonly string[] }
   /** The catalog has these tags, which were pending. */
@@ -98,6 +100,15 @@ export interface Reading {
   readonly contents: KnownContents
   /** The token may not see some entries, so what is missing is unknown, not absent. */
   readonly isPartial: boolean
+}
+
+/** What the catalog had when this process began to sync. */
+export interface FirstRead {
+  readonly services: NodeContents['services']
+  /** A service that is not listed is absent, not hidden. */
+  readonly provesAbsence: boolean
+  /** The entries were written under another node ID. */
+  readonly isReplaced: boolean
 }
 
 export type RefusalCode =

@@ -130,6 +130,7 @@ export class World {
       case 'write':
         this.#inFlight.push(effect)
         return this.#say(describe(effect))
+      case 'first-read':
       case 'settled':
         return
       case 'inherit-result':
