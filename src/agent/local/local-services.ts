@@ -161,9 +161,15 @@ export class LocalServices implements LocalAgent {
     return this.#checks.sharersOf(id)
   }
 
-  updateCheck(id: string, status: CheckStatus, output: string, only?: readonly string[]): UpdateOutcome {
+  updateCheck(
+    id: string,
+    status: CheckStatus,
+    output: string,
+    only?: readonly string[],
+    sender = '',
+  ): UpdateOutcome {
     const ids = only ?? this.#checks.sharersOf(id).map((check) => check.id)
-    const outcomes = ids.map((each) => this.#checks.report(each, status, output))
+    const outcomes = ids.map((each) => this.#checks.report(each, status, output, sender))
     return updateOutcomes.find((outcome) => outcomes.includes(outcome)) ?? 'unknown'
   }
 
@@ -180,6 +186,7 @@ export class LocalServices implements LocalAgent {
     return found.map((instance) => ({
       services: instance.services,
       checkIds: instance.checks.map(({ data }) => data.id),
+      ownSender: instance.ownSender,
       restore: (secret) => registrations.restore(instance, secret),
       forget: () => registrations.forgetExpired(instance.services[0].id),
     }))

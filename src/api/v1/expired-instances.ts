@@ -1,8 +1,10 @@
 /** Requests about an instance that was deregistered because its TTL had expired. Callers without permission learn nothing of it. */
 import { isFailure } from '../../base/failure.ts'
+import { isSuccessor } from '../../base/rules/expired-instances.ts'
 import type { RestorableInstance } from '../../ports/local-services.ts'
 import type { OwnerContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
+import { callerOf } from '../caller-address.ts'
 import { tokenOf, type Rights } from '../rights.ts'
 import { requireOwnNames } from './catalog-rights.ts'
 import { requireOwner } from './check-rights.ts'
@@ -14,6 +16,8 @@ export function restoreByHeartbeat(
 ): Promise<unknown> | undefined {
   const found = context.local.restorable?.('check', rest).filter((each) => mayRegister(context, rights, each))
   if (!found?.length) return undefined
+  // Instances that share the check ID return together, because one that is registered takes all later heartbeats.
+  if (found.every(({ ownSender }) => isSuccessor(callerOf(request), ownSender))) return undefined
   // An operator's token must not end up in a registration.
   const secret = rights.allows('acl', 'write') ? undefined : tokenOf(request)
   return Promise.all(found.map(async (each) => each.restore(secret)))

@@ -1,6 +1,7 @@
 /** Runs on every server: the agent's read endpoints show cluster services alongside this server's own services. */
 import type { AgentContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
+import { callerOf } from '../../api/caller-address.ts'
 import { agentServiceFields, checkFields } from '../../api/filter/fields.ts'
 import { filterOf } from '../../api/filter/filter.ts'
 import { agentRoutes } from '../../api/routing/agent-routes.ts'
@@ -19,7 +20,7 @@ import type { ServiceRecord } from '../../state/records.ts'
 import { reach, refusalOf, type Target } from './claims.ts'
 import { checksOf } from './instances.ts'
 import { instanceOf, instanceTable, type View } from './tables.ts'
-import { callerOf, isClustersCaller } from './targets.ts'
+import { isClustersCaller } from './targets.ts'
 
 export interface ReadParts {
   readonly registry: RegistryReader

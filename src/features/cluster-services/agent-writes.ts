@@ -1,6 +1,7 @@
 /** Runs on every server: forwards writes on the agent's routes to the leader, unless they concern this server's own services. */
 import type { AgentContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
+import { callerOf } from '../../api/caller-address.ts'
 import { tokenHeaders } from '../../api/rights.ts'
 import { agentRoutes } from '../../api/routing/agent-routes.ts'
 import type { BoundRoute } from '../../api/routing/route.ts'
@@ -18,7 +19,7 @@ import { hostHeader, ownerHeader } from './leader-handlers.ts'
 import { chooseHost, resolveHost } from './placement.ts'
 import { agentPrefix, ownerPrefix, ownerRoutes } from './routes.ts'
 import { instanceOf, instanceTable, isClusterNode, nodeNamesOf, type View } from './tables.ts'
-import { callerOf, isClustersCaller, targetOf } from './targets.ts'
+import { isClustersCaller, targetOf } from './targets.ts'
 
 export interface WriteParts {
   readonly view: View

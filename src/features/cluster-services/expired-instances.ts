@@ -3,7 +3,7 @@ import type { HeldCheck } from '../../agent/local/checks/held-check.ts'
 import { masked, needsConfirmation } from '../../agent/local/checks/masks.ts'
 import { gates } from '../../base/format-level.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
-import { endpointOf, restorableMs } from '../../base/rules/expired-instances.ts'
+import { endpointOf, ownSenderOf, restorableMs } from '../../base/rules/expired-instances.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { CheckData, ServiceData } from '../../state/records.ts'
@@ -36,13 +36,15 @@ interface Definition {
   readonly service: ServiceData
   readonly checks: readonly HeldCheck[]
   readonly maintenance: CheckData | undefined
+  /** The instance's IP address, if its last heartbeat came from there. */
+  readonly ownSender: string | undefined
 }
 
 export function definitionOf(row: ExpiredRow): Definition {
-  const { service, checks, maintenance } = JSON.parse(row.definition) as Definition
+  const { service, ...others } = JSON.parse(row.definition) as Definition
   // JSON drops undefined fields, and the catalog tells them from missing ones.
   const { meta, taggedAddresses } = service
-  return { service: { ...service, meta, taggedAddresses }, checks, maintenance }
+  return { service: { ...service, meta, taggedAddresses }, ...others }
 }
 
 /** Removes the instance of a check whose TTL has expired. */
@@ -50,6 +52,7 @@ export function planExpiry(
   state: View,
   { id: checkId, serviceId: id }: CheckData,
   nowMs: number,
+  lastSender?: string,
 ): ExpireCommand | ChangeCommand {
   const [change, instance] = [planEviction(state, id), instanceOf(state, id)]
   if (!instance || state.formatLevel < gates.expiredClusterServices) return change
@@ -61,12 +64,13 @@ export function planExpiry(
       return result ? { ...parseTerms(row.terms), data: { ...checkDataOf(result), output: '' } } : []
     })
   const maintenance = checkOf(state, maintenanceCheckId(id))
+  const claim = claimOf(state, instance)
   const definition: Definition = {
     service: serviceDataOf(instance),
     checks,
     maintenance: maintenance && checkDataOf(maintenance),
+    ownSender: ownSenderOf(instance.address || claim.host, lastSender),
   }
-  const claim = claimOf(state, instance)
   const endpoint = endpointOf(instance, claim.host) ?? ''
   const row = { id, checkId, ...claim, endpoint, removedAtMs: nowMs, definition: JSON.stringify(definition) }
   return { type: 'expire-cluster-service', change, row, version: versionOf(state, id) }

@@ -3,8 +3,8 @@ import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { lookupTarget } from '../../agent/local/probes/dial.ts'
 import { taggedAddressesOf } from '../../agent/membership/tagged-addresses.ts'
+import { normalIp } from '../../api/caller-address.ts'
 import type { Clock } from '../../base/clock.ts'
-import { formatIp, parseIp } from '../../base/net/ip.ts'
 import { withTimeout } from '../../base/timeout.ts'
 import { compareText } from '../../base/order.ts'
 import type { AgentConfig } from '../../config/config.ts'
@@ -13,13 +13,6 @@ import { guardOf } from './guard.ts'
 
 /** The maximum time that a registration waits for a DNS lookup. */
 const lookupMsMax = 3_000
-
-/** Returns the canonical form of an IP address, because nodes are named after it. Undefined for a hostname. */
-export function normalIp(text: string): string | undefined {
-  const bytes = isIP(text) ? parseIp(text) : undefined
-  const isMapped = bytes?.length === 16 && bytes.toString('hex').startsWith('00000000000000000000ffff')
-  return bytes && formatIp(isMapped ? bytes.subarray(12) : bytes)
-}
 
 /** Loopback addresses are this server's own, unless the whole cluster runs on them. */
 export function ownAddresses(config: AgentConfig): AddressGuard {

@@ -1,4 +1,5 @@
 /** Runs on the leader: places a session that names a cluster service's checks on that service's node. */
+import { callerOf } from '../../api/caller-address.ts'
 import type { Call } from '../../api/call.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import type { BoundRoute } from '../../api/routing/route.ts'
@@ -11,7 +12,6 @@ import { checksOf } from '../../state/tables/session-table.ts'
 import { callersClaims, claimsOn, reach, refusalOf, type Target } from './claims.ts'
 import { checkOf } from './instances.ts'
 import { isClusterNode, type View } from './tables.ts'
-import { callerOf } from './targets.ts'
 
 export function sessionHandlers(view: View, core: RegistryContext): readonly BoundRoute[] {
   return registryRoutes

@@ -1,22 +1,14 @@
 /** Extracts the sender and the target ID from a request to the agent's routes. */
 import type { Call } from '../../api/call.ts'
-import { parseAddress } from '../../base/net/address.ts'
+import { callerOf } from '../../api/caller-address.ts'
 import { reservedFor } from '../../base/rules/check-ids.ts'
 import { readCheckBody } from '../../consul-json/check-body.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
 import type { ApiRequest } from '../../ports/request.ts'
 import { decodeBody } from '../../records/decode.ts'
 import { callersClaims, claimsOn, type Target } from './claims.ts'
-import { normalIp } from './placement.ts'
 import { agentPrefix, ownerPrefix } from './routes.ts'
 import type { Subject, View } from './tables.ts'
-
-/** Returns the caller's IP address. Empty for a Unix socket. */
-export function callerOf({ headers }: ApiRequest): string {
-  const first = headers['x-forwarded-for']?.split(',')[0]?.trim() ?? ''
-  // Some load balancers add the port.
-  return normalIp(first) ?? normalIp(parseAddress(first, 0)?.host ?? '') ?? ''
-}
 
 /** For an ID that is also registered locally on this server: whether the caller means the cluster service instead. */
 export function isClustersCaller(

@@ -8,18 +8,21 @@ const heartbeat = aDefinition(ttl(10_000), {
   status: 'passing',
   deregisterCriticalAfterMs: 60_000,
 })
+const address = '127.0.14.1'
 const restorable = ({ agent }: World, id = 'beat') => agent.restorable('check', id)
 
 async function expired(dataDir?: string): Promise<World> {
   const world = await started(aWorld(dataDir))
-  const other = aDefinition(ttl(3_600_000), { id: 'other', status: 'passing' })
-  await world.agent.registerService(aService('web'), [heartbeat, other], false, 'secret')
+  const other = aDefinition(ttl(300_000), { id: 'other', status: 'passing' })
+  const daily = aDefinition(ttl(26 * 3_600_000), { id: 'daily', status: 'passing' })
+  await world.agent.registerService(aService('web', { address }), [heartbeat, other, daily], false, 'secret')
+  world.agent.updateCheck('beat', 'passing', '', undefined, address)
   await world.agent.setMaintenance('web', 'patching')
   await world.clock.advanceUntil(() => world.catalog.services.size === 0, 10_000)
   return world
 }
 
-test('after a restart, the instance returns with its token and maintenance, and with its other checks masked', async () => {
+test('after a restart, the instance returns with its token and maintenance, and with its other heartbeats masked', async () => {
   const dataDir = await aDataDir()
   await (await expired(dataDir)).agent.stop()
   const world = await started(aWorld(dataDir))
@@ -28,8 +31,19 @@ test('after a restart, the instance returns with its token and maintenance, and 
   world.agent.updateCheck('beat', 'passing', '')
   await world.agent.settled()
   const statuses = Object.fromEntries([...world.catalog.checks].map(([id, { Status }]) => [id, Status]))
-  expect(statuses).toEqual({ beat: 'passing', other: 'critical', '_service_maintenance:web': 'critical' })
+  expect(statuses).toEqual({
+    beat: 'passing',
+    other: 'critical',
+    daily: 'passing',
+    '_service_maintenance:web': 'critical',
+  })
   expect(world.agent.tokens.forService('web')).toBe('secret')
+})
+
+test('the sender of its heartbeats is known after a restart', async () => {
+  const dataDir = await aDataDir()
+  await (await expired(dataDir)).agent.stop()
+  expect(restorable(await started(aWorld(dataDir)))).toMatchObject([{ ownSender: address }])
 })
 
 const replaceBy =

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { expiredMax, planExpiry } from '../../../src/features/cluster-services/expired-instances.ts'
 import { expiredTable } from '../../../src/features/cluster-services/expired-table.ts'
 import { viewOf } from '../../../src/features/cluster-services/instances.ts'
@@ -181,4 +181,63 @@ test("a successor in the cluster gets the heartbeats of a server's own expired i
   const world = await expired(usual, { address: server })
   await world.register('a', host, usual)
   expect([await beat(world), world.local.services().has('a')]).toEqual([200, false])
+})
+
+const from = (sender: string) => ({ 'x-forwarded-for': sender })
+
+describe.each([
+  ['a cluster service', host],
+  ["an agent's service", server],
+])('%s', (_, own) => {
+  /** An agent's reply waits for its sync, which needs the clock. */
+  const beatFrom = async (world: World, sender: string): Promise<number> =>
+    (await Promise.all([beat(world, from(sender)), world.pass(3_000)]))[0]
+
+  async function expiredAfter(senders: readonly string[]): Promise<World> {
+    const world = await clusterWorld({ level: 6 })
+    await world.register('a', own, usual)
+    for (const sender of senders) expect(await beat(world, from(sender))).toBe(200)
+    if (own === server) world.local.start()
+    await world.pass(removalMs)
+    expect([world.checks(), world.local.services().size]).toEqual([[], 0])
+    return world
+  }
+
+  test.each([
+    [[own], own, 200],
+    [[own], `::ffff:${own}`, 200],
+    [[own], other, 404],
+    [[own], '127.0.0.2', 404],
+    [[own], '127.0.0.1', 200],
+    [[own], 'fd00::8', 200],
+    [[own], '', 200],
+    [[], other, 200],
+    [['10.9.0.1'], '10.9.0.2', 200],
+    [[own, '10.9.0.1'], other, 200],
+    [[own, ''], other, 200],
+  ])('that expired after heartbeats from %j answers one from %j with %i', async (senders, sender, status) => {
+    const world = await expiredAfter(senders)
+    expect([await beatFrom(world, sender), await beatFrom(world, own)]).toEqual([status, 200])
+  })
+
+  test('that has expired can be deregistered from anywhere', async () => {
+    const world = await expiredAfter([own])
+    await world.send('PUT service/deregister/a', '', from(other))
+    expect(await beatFrom(world, own)).toBe(404)
+  })
+})
+
+test.each([
+  ['is at 127.0.0.1', ['127.0.0.1'], '127.0.0.1'],
+  ['has no address of its own', [''], server],
+  ['shares its check ID with one at the sender', ['10.9.0.1', '10.9.0.2'], '10.9.0.1'],
+])("another sender restores an agent's instance that %s", async (_, addresses, sender) => {
+  const world = await clusterWorld({ level: 6 })
+  for (const [at, address] of addresses.entries()) await world.register(`a${at}`, address, usual)
+  await beat(world, from(sender))
+  world.local.start()
+  await world.pass(removalMs)
+  expect(world.local.services().size).toBe(0)
+  await Promise.all([beat(world, from('10.9.0.2')), world.pass(3_000)])
+  expect(world.local.services().size).toBe(addresses.length)
 })

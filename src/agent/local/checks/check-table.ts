@@ -84,6 +84,10 @@ export class CheckTable {
     return this.#live.get(id)?.hasResult ?? false
   }
 
+  lastSenderOf(id: string): string | undefined {
+    return this.#live.get(id)?.lastSender
+  }
+
   idsOf(serviceId: string): string[] {
     return [...this.#results.values()].filter((check) => check.serviceId === serviceId).map(({ id }) => id)
   }
@@ -146,7 +150,7 @@ export class CheckTable {
   restore(checks: readonly HeldCheck[]): void {
     for (const held of checks) {
       this.#insert(held, held.data).resume(held.data.status)
-      this.#mask(held)
+      if (needsConfirmation(held)) this.#mask(held)
       this.#parts.services.completer?.checksChanged(held.data.serviceId)
       this.#start(held.data.id)
     }
@@ -167,11 +171,12 @@ export class CheckTable {
   }
 
   /** A heartbeat. */
-  report(id: string, status: CheckStatus, output: string): UpdateOutcome {
+  report(id: string, status: CheckStatus, output: string, sender: string): UpdateOutcome {
     const live = this.#live.get(id)
     if (!live) return 'unknown'
     if (live.held.action?.kind !== 'ttl') return 'not-ttl'
     live.noteReport()
+    live.lastSender = sender
     const isNews = this.#note(id, {
       status,
       output: cutOutput(output, outputLimit(this.settings, live.held)),

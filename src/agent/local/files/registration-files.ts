@@ -152,14 +152,21 @@ export function expiredRecord({ services, checks, tokens, ...others }: ExpiredIn
 }
 
 function readExpired(json: unknown): ExpiredInstance | undefined {
-  const { removedAtMs, checkId, services, checks } = membersOf(json)
+  const { removedAtMs, checkId, ownSender, services, checks } = membersOf(json)
   if (typeof removedAtMs !== 'number' || !Array.isArray(services) || !Array.isArray(checks)) return undefined
   const tokens = new Map<string, SavedToken>()
   const [service, ...sidecars] = services.flatMap((each) => serviceIn(each, tokens) ?? [])
   const held = checks.flatMap((each) => checkIn(each, tokens) ?? [])
   // An instance without one of its checks could count as healthy.
   if (!service || held.length < checks.length) return undefined
-  return { removedAtMs, checkId: text(checkId), services: [service, ...sidecars], checks: held, tokens }
+  return {
+    removedAtMs,
+    checkId: text(checkId),
+    ownSender: text(ownSender) || undefined,
+    services: [service, ...sidecars],
+    checks: held,
+    tokens,
+  }
 }
 
 function serviceIn(json: unknown, tokens: Map<string, SavedToken>): LocalService | undefined {
