@@ -326,3 +326,13 @@ test('an unconfirmed check that has failed needs SuccessBeforePassing successes'
   ])
   await agent.stop()
 })
+
+test.each([
+  ['an application confirms', {}, 'passing'],
+  ['a container, which the agent repeats, does not confirm', { [ownerKey]: 'c1' }, 'critical'],
+])('the registration of %s its TTL check', async (_, meta, status) => {
+  const { agent, catalog } = await returned(await running(ttl(30_000)))
+  await agent.registerService(aService('web', { meta }), [aDefinition(ttl(30_000))], false)
+  expect(statusIn(catalog)).toBe(status)
+  await agent.stop()
+})

@@ -344,16 +344,22 @@ test('an agent that is renamed by case does not inherit the failure of its old n
 })
 
 test.each([
-  [{}, ['server']],
-  [{ 'external-node': 'true' }, ['one', 'server']],
-])('a node with %j that is written after its agent has left leaves %j', async (meta, expected) => {
-  const log = lead(new FakePool(serverMember('server', 'dc1'), { ...client('one'), status: 'left' }))
-  log.register({
-    node: aNode({ id: 'one', name: 'one', address: 'one-host', meta }),
-    service: aService(),
-    checks: [],
-  })
-  start()
-  await settled(log)
-  expect(nodesIn(log)).toEqual(expected)
-})
+  ['one-host', {}, ['server']],
+  ['', {}, ['server']],
+  ['elsewhere', {}, ['one', 'server']],
+  ['one-host', { 'external-node': 'true' }, ['one', 'server']],
+  ['', { 'external-node': 'true' }, ['one', 'server']],
+])(
+  'a node at %j with %j that is written after its agent has left leaves %j',
+  async (address, meta, expected) => {
+    const log = lead(new FakePool(serverMember('server', 'dc1'), { ...client('one'), status: 'left' }))
+    log.register({
+      node: aNode({ id: 'one', name: 'one', address, meta }),
+      service: aService(),
+      checks: [],
+    })
+    start()
+    await settled(log)
+    expect(nodesIn(log)).toEqual(expected)
+  },
+)

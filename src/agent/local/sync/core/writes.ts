@@ -39,7 +39,8 @@ export class WriteBatch {
 
   constructor(parts: BatchParts, changes: readonly SentChange[]) {
     this.#parts = parts
-    this.#changes = changes
+    const isEarly = ({ change }: SentChange): boolean => change.kind === 'register-node' || failsNode(change)
+    this.#changes = [...changes.filter(isEarly), ...changes.filter((each) => !isEarly(each))]
     this.#fill()
   }
 
@@ -82,9 +83,18 @@ export class WriteBatch {
     const inFlightMax = this.#begun === 0 && this.#hasNode ? 1 : requestsMax
     while (this.#inFlight.size < inFlightMax && this.#failures.length < requestsMax) {
       const wanted = this.#changes[this.#begun]
-      if (!wanted) return
+      if (!wanted || this.#mustWait(wanted.change)) return
       this.#send(this.#begun++, { wanted, sent: wanted })
     }
+  }
+
+  /**
+   * A host in maintenance that returns from a leave registers everything anew. Services that overtook the maintenance check would get
+   * traffic until it arrives. Any answer ends the wait, because an agent without a token must still register its services.
+   */
+  #mustWait(change: CatalogChange): boolean {
+    if (change.kind !== 'register' || !change.service) return false
+    return this.#inFlight.values().some(({ wanted }) => failsNode(wanted.change))
   }
 
   #send(id: number, write: Write): void {
@@ -93,6 +103,10 @@ export class WriteBatch {
     this.#parts.emit({ kind: 'write', id, sent: write.sent, ticket: this.#parts.ticket })
   }
 }
+
+const failsNode = (change: CatalogChange): boolean =>
+  change.kind === 'register' &&
+  change.checks.some(({ serviceId, status }) => serviceId === '' && status === 'critical')
 
 function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write | undefined {
   const { sent } = write

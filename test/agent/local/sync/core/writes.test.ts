@@ -13,6 +13,11 @@ const node: CatalogChange = { kind: 'register-node', node: aNode() }
 const web = { kind: 'register', service: aService('web'), checks: [] } as const
 const many = Array.from({ length: 200 }, () => web)
 const [alive, disk] = [aCheck('alive', { serviceId: 'web' }), aCheck('disk')]
+const diskIs = (status: 'passing' | 'critical'): CatalogChange => ({
+  kind: 'register',
+  service: undefined,
+  checks: [aCheck('new-disk', { status })],
+})
 
 /** Answers the requests in order. The reason of a refusal is the number of its request. */
 function send(
@@ -45,6 +50,17 @@ test.each<[string, CatalogChange[], (RefusalCode | undefined)[], number]>([
   ['64 writes are in flight at a time', many, [], 64],
   ['they wait for the node', [node, ...many], [], 1],
   ['they follow the node', [node, ...many], [undefined], 65],
+  ['services wait for a critical node check', [node, ...many, diskIs('critical')], [undefined], 2],
+  ['they follow it', [diskIs('critical'), ...many], [undefined], 65],
+  ['they follow its denial', [diskIs('critical'), ...many], ['bad-token'], 65],
+  ['they follow its failure', [diskIs('critical'), ...many], ['failed'], 65],
+  ['they wait for no passing one', [diskIs('passing'), ...many], [], 64],
+  [
+    'results do not wait for it',
+    [diskIs('critical'), { ...web, service: undefined, checks: [alive] }],
+    [],
+    2,
+  ],
   ['none follows a node that failed', [node, ...many], ['failed'], 1],
   ['one failure stops nothing', many, ['failed'], 65],
   ['one failure after the node stops nothing', [node, ...many], [undefined, 'failed'], 66],
