@@ -169,10 +169,10 @@ export interface LocalAgent {
    */
   runCheck(id: string): Promise<RunResult | undefined>
   /**
-   * An undefined `reason` ends maintenance. An undefined `serviceId` means the whole node.
+   * An undefined `reason` ends maintenance. An undefined `serviceId` means the whole node, for which `token` stands in if the agent's is rejected.
    * Resolves with false if the service does not exist.
    */
-  setMaintenance(serviceId: string | undefined, reason: string | undefined): Promise<boolean>
+  setMaintenance(serviceId: string | undefined, reason: string | undefined, token?: string): Promise<boolean>
   /**
    * Resolves when all changes so far are on disk and in the catalog. If the cluster does not respond, it resolves after a short wait, and
    * the catalog is updated later. Await it after `updateCheck`, before replying.

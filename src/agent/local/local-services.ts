@@ -15,7 +15,7 @@ import type { CheckTable } from './checks/check-table.ts'
 import { refuseScripts } from './checks/check-terms.ts'
 import { type HeldCheck, holdMaintenance } from './checks/held-check.ts'
 import type { Memory } from './files/registration-files.ts'
-import type { RegistrationTokens } from './registration-tokens.ts'
+import { keyOf, type RegistrationTokens } from './registration-tokens.ts'
 import { Registrations } from './registrations.ts'
 import type { ServiceTable } from './service-table.ts'
 import { type LocalAgentParts, type LocalAgentSettings, type LocalAgentTerms, nodeOf } from './settings.ts'
@@ -198,13 +198,21 @@ export class LocalServices implements LocalAgent {
     return result
   }
 
-  async setMaintenance(serviceId: string | undefined, reason: string | undefined): Promise<boolean> {
+  async setMaintenance(
+    serviceId: string | undefined,
+    reason: string | undefined,
+    token = '',
+  ): Promise<boolean> {
     if (serviceId !== undefined && !this.table.shown.has(serviceId)) return false
     const id = maintenanceCheckId(serviceId)
-    if (reason === undefined) await this.deregisterCheck(id)
+    const isEnabled = this.#checks.shown.has(id)
+    if (serviceId === undefined) this.tokens.ofMaintenance = token
+    if (reason === undefined && isEnabled) return this.deregisterCheck(id)
     // The first reason is kept until maintenance ends.
-    else if (!this.#checks.shown.has(id))
-      await this.#published(this.#registrations.addHeldCheck(holdMaintenance(serviceId, reason)))
+    if (reason !== undefined && !isEnabled)
+      return this.#published(this.#registrations.addHeldCheck(holdMaintenance(serviceId, reason)))
+    // A repeated request may bring the token that the catalog accepts.
+    if (serviceId === undefined && this.#sync.denials().has(keyOf('check', id))) await this.#sync.syncAll()
     return true
   }
 

@@ -24,6 +24,8 @@ type Check = Pick<CheckData, 'id' | 'serviceId'>
 export class RegistrationTokens {
   /** Notified when a registration has another token, which must be saved and sent. */
   readonly changes = new Listeners<[kind: Kind, id: string]>()
+  /** The token of the last request that started or ended node maintenance. It is an operator's, so it is never saved. */
+  ofMaintenance = ''
   readonly #parts: TokenParts
   readonly #saved: Map<string, SavedToken>
   /** The tokens that no longer exist. */

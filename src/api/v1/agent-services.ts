@@ -176,8 +176,8 @@ function unknownService(id: string): RegistryError {
   return failure('api.not-found', { reason: `Unknown service ID ${JSON.stringify(id)}. ${hint}` })
 }
 
-export function setNodeMaintenance({ local }: OwnerContext, { query }: Call): Promise<ApiReply> {
-  return maintain(local, query, undefined)
+export function setNodeMaintenance({ local }: OwnerContext, { query, request }: Call): Promise<ApiReply> {
+  return maintain(local, query, undefined, tokenOf(request))
 }
 
 export function setMaintenance(
@@ -193,6 +193,7 @@ async function maintain(
   local: ServiceOwner,
   query: QueryString,
   serviceId: string | undefined,
+  token?: string,
 ): Promise<ApiReply> {
   const enable = query.first('enable')
   if (enable === undefined) throw failure('api.bad-request', { reason: 'Missing value for enable' })
@@ -201,7 +202,7 @@ async function maintain(
     throw failure('api.bad-request', { reason: `Invalid value for enable: ${JSON.stringify(enable)}` })
   }
   const reason = enabled ? (query.first('reason') ?? '') : undefined
-  if (await local.setMaintenance(serviceId, reason)) return emptyReply
+  if (await local.setMaintenance(serviceId, reason, token)) return emptyReply
   throw unknownService(serviceId ?? '')
 }
 

@@ -26,24 +26,33 @@ export function requireRegistration(rights: Rights, state: StateReader, asked: R
 }
 
 /**
- * Whether the write only changes check results or starts maintenance, on a node that the token may write (and could therefore
+ * Returns the checks to store if the write only reports results or starts maintenance, on a node that the token may write (and could therefore
  * empty). This lets an agent keep a service's health current after the registration's token has expired.
  */
-export function mayReportResults(rights: Rights, state: StateReader, asked: Registration): boolean {
+export function permittedResults(
+  rights: Rights,
+  state: StateReader,
+  asked: Registration,
+): readonly CheckData[] | undefined {
   const { node, skipNodeUpdate, service, checks } = asked
-  const isResult = ({ status, output: _output, ...rest }: CheckData): boolean => {
-    const before = state.catalog.check(node.name, rest.id)
-    if (rest.type === 'maintenance' && status !== 'critical') return false
-    if (!before) {
-      const isPlain = rest.type === 'maintenance' && sameContent(rest.definition, {})
-      return (
-        isOwnMaintenance(rest) && isPlain && state.catalog.service(node.name, rest.serviceId) !== undefined
-      )
-    }
-    return Object.entries(rest).every(([key, value]) => sameContent(value, before[key as keyof CheckData]))
+  const results = checks.flatMap((check) => resultOf(state, node.name, check) ?? [])
+  const areResults = skipNodeUpdate && !service && checks.length > 0 && results.length === checks.length
+  return areResults && rights.allows('node', 'write', nodeNameIn(state, node.name)) ? results : undefined
+}
+
+/** An agent that may not read a check cannot repeat its stored fields, so only the status and the output are taken from the request. */
+function resultOf({ catalog }: StateReader, node: string, sent: CheckData): CheckData | undefined {
+  const { id, serviceId, status, output } = sent
+  const before = catalog.check(node, id)
+  if ((before ?? sent).type === 'maintenance' && status !== 'critical') return undefined
+  if (!before) {
+    const isPlain = sent.type === 'maintenance' && sameContent(sent.definition, {})
+    return isOwnMaintenance(sent) && isPlain && catalog.service(node, serviceId) ? sent : undefined
   }
-  const areResults = skipNodeUpdate && !service && checks.length > 0 && checks.every(isResult)
-  return areResults && rights.allows('node', 'write', nodeNameIn(state, node.name))
+  const stored = Object.keys(sent).map((key) => [key, before[key as keyof CheckData]] as const)
+  return before.serviceId === serviceId
+    ? { ...sent, ...Object.fromEntries(stored), status, output }
+    : undefined
 }
 
 function isUnchanged(

@@ -35,7 +35,7 @@ import { endingOf } from './ending.ts'
 import { notingChanges, type NodeEntry } from './foreign-changes.ts'
 import { askingNode } from './session.ts'
 import { write, type RegistryContext } from '../reading/registry-context.ts'
-import { mayReportResults, requireDeregistration, requireRegistration } from './catalog-rights.ts'
+import { permittedResults, requireDeregistration, requireRegistration } from './catalog-rights.ts'
 import { keepTagsHeader, ticketHeader } from '../../ports/agent-sync.ts'
 import { withStoredTags } from '../../state/catalog/ownership.ts'
 
@@ -133,9 +133,13 @@ export function register(context: RegistryContext, { request, query, rights }: C
   }
   const command = withAsSent(registration, body, state.formatLevel)
   const asked = { ...command, service: sent }
-  if (!query.has('results') || !mayReportResults(rights, state, asked))
-    requireRegistration(rights, state, asked)
-  return writeOnNode(context, request, asSynced(command, request, state))
+  const results = query.has('results') && permittedResults(rights, state, asked)
+  if (!results) requireRegistration(rights, state, asked)
+  return writeOnNode(
+    context,
+    request,
+    asSynced(results ? { ...command, checks: results } : command, request, state),
+  )
 }
 
 /** Without ownership, tags are kept as they are now, and another write in flight may lose its tags. */

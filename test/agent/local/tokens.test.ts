@@ -126,16 +126,21 @@ test("the right to a node allows only new results for its services' checks, and 
   expect(await send('node', '', { Check })).toBe(403)
   expect(await send('other', '?results', { Check })).toBe(403)
   expect(await send('node', '?results', { Service, Check })).toBe(403)
-  for (const change of [{ CheckID: 'new' }, { Name: 'new' }, { ServiceID: '' }])
+  for (const change of [{ CheckID: 'new' }, { ServiceID: '' }])
     expect(await send('node', '?results', { Check: { ...Check, ...change } })).toBe(403)
   expect(await healthOfWeb()).toEqual(['passing'])
-  expect(await send('node', '?results', { Check })).toBe(200)
+  expect(await send('node', '?results', { Check: { ...Check, Name: 'new', Interval: '9s' } })).toBe(200)
+  expect(registry.registry.state.catalog.check('web-1', 'alive')).toMatchObject({
+    name: 'alive',
+    interval: '',
+  })
   expect(await healthOfWeb()).toEqual(['critical'])
   const start = { ...Check, CheckID: '_service_maintenance:web', Type: 'maintenance' }
   for (const change of [{ Status: 'passing' }, { Type: 'ttl' }, { Definition: { TCP: '10.0.0.1:80' } }])
     expect(await send('node', '?results', { Check: { ...start, ...change } })).toBe(403)
   expect(await send('node', '?results', { Check: start })).toBe(200)
-  expect(await send('node', '?results', { Check: { ...start, Status: 'passing' } })).toBe(403)
+  for (const Type of ['maintenance', 'ttl'])
+    expect(await send('node', '?results', { Check: { ...start, Type, Status: 'passing' } })).toBe(403)
 })
 
 test('tokens survive a restart, in files that only their owner can read', async () => {

@@ -1,6 +1,7 @@
 /** Changes that the catalog rejects because their token lacks a permission, or because its quota is exceeded. */
 import type { Condition } from '../../../../base/condition.ts'
-import { isOwnMaintenance } from '../../../../base/rules/check-ids.ts'
+import { isOwnMaintenance, nodeMaintenanceId } from '../../../../base/rules/check-ids.ts'
+import type { CheckData } from '../../../../state/records.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
 import { namesOf } from './foreign-changes.ts'
 import { type ChangeTokens, isDenial, type Refusal, type SentChange, type SyncLog } from './types.ts'
@@ -30,6 +31,22 @@ export function withTokens(changes: readonly CatalogChange[], tokens: ChangeToke
   })
 }
 
+/** Gives node maintenance a request of its own, so that the caller's token writes nothing else. */
+export function withCallerToken(sent: SentChange, callerToken: string | undefined): SentChange[] {
+  const { change } = sent
+  if (!callerToken) return [sent]
+  if (change.kind === 'deregister-check' && change.id === nodeMaintenanceId) return [{ ...sent, callerToken }]
+  if (change.kind !== 'register' || change.service) return [sent]
+  return Array.from(
+    Map.groupBy(change.checks, ({ id, type }) => id === nodeMaintenanceId && type === 'maintenance'),
+    ([isMaintenance, checks]) => ({
+      ...sent,
+      change: { ...change, checks },
+      ...(isMaintenance && { callerToken }),
+    }),
+  )
+}
+
 /** The part of a change that the agent's own token may send: new results, and the start of maintenance. */
 export function resultsIn(change: CatalogChange, known: NodeContents): SentChange | undefined {
   if (change.kind !== 'register') return undefined
@@ -40,12 +57,16 @@ export function resultsIn(change: CatalogChange, known: NodeContents): SentChang
     const isNew = before.serviceId === serviceId && (before.status !== status || before.output !== output)
     return isNew ? { ...before, status, output } : []
   })
-  if (checks.length === 0) return undefined
+  return checks.length > 0 ? asResults(checks) : undefined
+}
+
+export function asResults(checks: readonly CheckData[]): SentChange {
   return { change: { kind: 'register', service: undefined, checks }, token: '', isResults: true }
 }
 
 interface Denial extends Refusal {
   readonly token: string
+  readonly callerToken: string | undefined
   /** The service is definitely not in the catalog, so the catalog cannot show a wrong health status for it. */
   readonly isUnlisted: boolean
   /** The token did not exist at the first attempt. */
@@ -94,18 +115,24 @@ export class Denials {
   }
 
   /** Whether the change was rejected with the same token, and there is no sign that its permissions have changed. */
-  has({ change, token }: SentChange, known: NodeContents): boolean {
+  has({ change, token, callerToken }: SentChange, known: NodeContents): boolean {
     if (resultsIn(change, known)) return false
     // Results of registered checks are accepted even when the quota is exceeded.
     const hasResults = change.kind === 'register' && change.checks.some(({ id }) => known.checks.has(id))
     return namesOf(change).some((name) => {
       const denial = this.#denied.get(name)
-      return denial?.token === token && !(isOverQuota(denial) && hasResults)
+      return (
+        denial?.token === token && denial.callerToken === callerToken && !(isOverQuota(denial) && hasResults)
+      )
     })
   }
 
   /** `refusal`: undefined if the catalog accepted the change. Returns true if the token may simply not have propagated yet. */
-  note({ change, token }: SentChange, refusal: Refusal | undefined, isUnlisted = false): boolean {
+  note(
+    { change, token, callerToken }: SentChange,
+    refusal: Refusal | undefined,
+    isUnlisted = false,
+  ): boolean {
     let mayBeLate = false
     const remedy = isOverQuota(refusal) ? 'this agent will retry later' : remedyFor(change)
     for (const name of namesOf(change)) {
@@ -119,7 +146,7 @@ export class Denials {
       if (!isKnown)
         this.#log.warn(`the catalog rejects this change; ${remedy}`, { change: name, reason: refusal.reason })
       mayBeLate = isUnlisted && refusal.code === 'bad-token' && !before
-      this.#denied.set(name, { ...refusal, token, isUnlisted, mayBeLate })
+      this.#denied.set(name, { ...refusal, token, callerToken, isUnlisted, mayBeLate })
     }
     return mayBeLate
   }

@@ -3,8 +3,9 @@ import { invariant } from '../../../../base/invariant.ts'
 import type { Fields } from '../../../../base/logger.ts'
 import { shuffle } from '../../../../base/random.ts'
 import { type CatalogChange, compare, type NodeContents, withoutServices } from './compare.ts'
-import { Denials, withTokens } from './denials.ts'
+import { Denials, withCallerToken, withTokens } from './denials.ts'
 import { reportForeign } from './foreign-changes.ts'
+import { HiddenResults } from './hidden-results.ts'
 import { keyOf, Removals } from './removals.ts'
 import { type PassOutcome, Schedule } from './schedule.ts'
 import {
@@ -70,6 +71,8 @@ export class SyncMachine {
   #known: KnownContents | undefined
   /** What may be missing from `#known`: nothing, entries hidden from the token, or the effects of an unanswered request. */
   #gaps: 'none' | 'hidden' | 'unanswered' = 'unanswered'
+  /** Set if the last read was partial. */
+  #hidden: HiddenResults | undefined
   #hasLostData: boolean
   #isFirstInventory = true
   #version = 0
@@ -242,6 +245,7 @@ export class SyncMachine {
       this.#known = result.contents
       this.#gaps = result.isPartial ? 'hidden' : 'none'
     }
+    this.#hidden = 'code' in result || !result.isPartial ? undefined : new HiddenResults()
     // A restore may have revived entries that this read does not show.
     if ('code' in result || result.isPartial) this.#ticket.needsInventory = true
     this.#phase = { is: 'preparing', before }
@@ -276,16 +280,24 @@ export class SyncMachine {
       reportForeign(this.#log, { local, before: read.before, changes })
     }
     const isExact = this.#gaps === 'none'
-    const all = withTokens(this.#removals.complete(differences, { local, known, isExact }), tokens)
+    const all = withTokens(this.#removals.complete(differences, { local, known, isExact }), tokens).flatMap(
+      (each) => withCallerToken(each, tokens.ofMaintenance),
+    )
     assertPass(local, all)
     if (read) this.#denials.keepOnly(all)
-    const changes = read ? all : all.filter((each) => !this.#denials.has(each, known))
+    const hidden = this.#hidden
+    const changes = read
+      ? all
+      : all.filter((each) => !this.#denials.has(each, known) || hidden?.nextIn(each.change, known))
     const node = changes.splice(0, changes[0]?.change.kind === 'register-node' ? 1 : 0)
     // Changes that are always rejected must not delay the others each time.
     shuffle(changes, random)
     const onDecided = (write: Write, refusal: Refusal | undefined): void => this.#onDecided(write, refusal)
     const sent = [...node, ...changes].map((each) => withTagIntent(each, this.#inputs))
-    const batch = new WriteBatch({ known, emit: this.#emit, onDecided, ticket: this.#ticket.value }, sent)
+    const batch = new WriteBatch(
+      { known, hidden, emit: this.#emit, onDecided, ticket: this.#ticket.value },
+      sent,
+    )
     const inventory = read && {
       serviceIds: [...local.services.keys()],
       checkIds: [...local.checks.keys()],
@@ -326,6 +338,7 @@ export class SyncMachine {
     if (refusal) return
     this.#removals.confirm(sent)
     tagsAfterWrite(sent).forEach(this.#emit)
+    if (change.kind === 'deregister-check') this.#hidden?.forget(change.id)
     if (change.kind === 'deregister-service') {
       this.#reduced.delete(change.id)
       // The instance that replaces this one need not wait for the next read.

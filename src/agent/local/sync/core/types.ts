@@ -30,6 +30,8 @@ export interface ChangeTokens {
   forCheck(check: CheckData): string
   /** Another token to try if the catalog rejects the usual one. */
   formerOf?(kind: 'service' | 'check', id: string): string | undefined
+  /** The token of the last request that started or ended node maintenance. */
+  readonly ofMaintenance?: string
 }
 
 export type SyncEvent =
@@ -143,6 +145,8 @@ export interface SentChange {
   /** The token to send. If empty, the agent's token is used. */
   readonly token: string
   readonly formerToken?: string
+  /** For node maintenance: the last token to try. */
+  readonly callerToken?: string | undefined
   /** The change only contains new check results, for which write permission on the node is enough. */
   readonly isResults?: boolean
   /** The catalog keeps the tags that it has for the service. */

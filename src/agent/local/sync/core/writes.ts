@@ -2,8 +2,10 @@
 import { anonymousSecret } from '../../../../access/built-in.ts'
 import { invariant } from '../../../../base/invariant.ts'
 import { hasLevel4Fields, withoutLevel4Fields } from '../../../../records/service.ts'
+import type { CheckData } from '../../../../state/records.ts'
 import { type CatalogChange, same } from './compare.ts'
-import { resultsIn } from './denials.ts'
+import { asResults, resultsIn } from './denials.ts'
+import type { HiddenResults } from './hidden-results.ts'
 import type { PassOutcome } from './schedule.ts'
 import { type Emit, isDenial, type KnownContents, type Refusal, type SentChange } from './types.ts'
 
@@ -18,10 +20,14 @@ export interface Write {
   readonly denial?: Refusal | undefined
   /** Why the service is sent without named ports, `Proxy` and `Connect`, which a cluster below format level 4 rejects. */
   readonly reducedFor?: Refusal | undefined
+  /** `sent` has only the result of this check, which the agent cannot see in the catalog. */
+  readonly hiddenCheck?: CheckData
 }
 
 interface BatchParts {
   readonly known: KnownContents
+  /** Set after a partial read. */
+  readonly hidden?: HiddenResults | undefined
   readonly emit: Emit
   readonly ticket: string | undefined
   /** Called when the catalog has accepted the change or rejected it permanently. */
@@ -62,8 +68,8 @@ export class WriteBatch {
     const write = this.#inFlight.get(id)
     invariant(write, 'a write of the sync is answered once')
     const isGone = result?.code === 'absent' && write.sent.change.kind.startsWith('deregister')
-    const refusal = isGone ? undefined : result
-    const next = refusal && nextForm(write, refusal, known)
+    const refusal = isGone ? undefined : this.#noteHidden(write, result)
+    const next = refusal && (nextForm(write, refusal, known) ?? this.#lastResort(write, refusal))
     if (next) return this.#send(id, next)
     this.#inFlight.delete(id)
     if (!refusal) onDecided(write, accept(write, known))
@@ -72,6 +78,25 @@ export class WriteBatch {
     else this.#failures.push(refusal)
     // Nothing can be registered without the node.
     if (!(id === 0 && this.#hasNode && this.#failures.length > 0)) this.#fill()
+  }
+
+  /** Returns the refusal that applies to the whole change. That stays denied, whether or not the catalog has the hidden check. */
+  #noteHidden({ hiddenCheck, denial }: Write, result: Refusal | undefined): Refusal | undefined {
+    // The check of an unknown service is a conflict.
+    const isDecided = !result || isDenial(result) || result.code === 'conflict'
+    if (!hiddenCheck || !isDecided) return result
+    this.#parts.hidden?.note(hiddenCheck, { isAccepted: !result })
+    return denial
+  }
+
+  /** For a change that was denied in every usual form. */
+  #lastResort({ wanted, sent, denial: first }: Write, refusal: Refusal): Write | undefined {
+    if (!isDenial(refusal)) return undefined
+    const { hidden, known } = this.#parts
+    const denial = first ?? refusal
+    if (sent.callerToken) return { wanted, sent: { change: sent.change, token: sent.callerToken }, denial }
+    const hiddenCheck = hidden?.nextIn(wanted.change, known)
+    return hiddenCheck && { wanted, sent: asResults([hiddenCheck]), denial, hiddenCheck }
   }
 
   get #hasNode(): boolean {
