@@ -7,7 +7,10 @@ import { http2Over } from '../tls/http2.ts'
 
 /** A response in any version of HTTP. */
 export type ResponseStream = Readable &
-  Pick<IncomingMessage, 'statusCode' | 'statusMessage' | 'headers' | 'complete' | 'socket'>
+  Pick<
+    IncomingMessage,
+    'httpVersionMajor' | 'statusCode' | 'statusMessage' | 'headers' | 'complete' | 'socket'
+  >
 
 /** These describe an HTTP/1.1 connection, and are an error in HTTP/2. */
 const hopByHop =
@@ -62,6 +65,7 @@ function responseOf(
   headers: ResponseStream['headers'],
 ): ResponseStream {
   const head = {
+    httpVersionMajor: 2,
     statusCode,
     statusMessage: STATUS_CODES[statusCode] ?? '',
     headers,

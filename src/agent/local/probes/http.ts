@@ -35,12 +35,33 @@ export function httpProbe(action: HttpAction, bodyBytesMax: number): Probe {
   const request = requestOf(action, url)
   return (done) => {
     const run = new AbortController()
-    client.open({ ...request, signal: run.signal }).then(
-      ({ body }) => collect(body, action, bodyBytesMax, done),
-      (error: HttpError) => done(resultOfFailure(error)),
-    )
+    const send = (
+      asked: HttpRequest,
+      onEnd: (result: ProbeResult, response?: ResponseStream) => void,
+    ): void =>
+      void client.open({ ...asked, signal: run.signal }).then(
+        ({ body }) => collect(body, action, bodyBytesMax, (result) => onEnd(result, body)),
+        (error: HttpError) => onEnd(resultOfFailure(error)),
+      )
+    send(request, (first, response) => {
+      if (!response || !mayNeedHttp1(action, response)) return done(first)
+      send({ ...request, offersHttp2: false }, (second) => done(second.status === 'passing' ? second : first))
+    })
     return () => run.abort()
   }
+}
+
+/**
+ * A server with gRPC and HTTP on one port may give every HTTP/2 request to gRPC, which answers 415. Others serve only HTTP/2, so no single
+ * offer suits all. A status that blames the request therefore gets a second attempt, if the method is safe to repeat.
+ */
+function mayNeedHttp1(
+  { method, passingStatuses }: HttpAction,
+  { httpVersionMajor, statusCode = 0 }: ResponseStream,
+): boolean {
+  const blamesRequest = statusCode === 505 || (statusCode >= 400 && statusCode < 500)
+  const fails = statusOf(statusCode, passingStatuses) === 'critical'
+  return httpVersionMajor === 2 && blamesRequest && fails && /^(?:GET|HEAD)$/i.test(method)
 }
 
 function requestOf(

@@ -39,6 +39,7 @@ const aServer = (allowHTTP1 = false): Server =>
 test.each<[string, Partial<HttpAction>, string, string]>([
   ['/', {}, 'passing', '200 OK Output: 2.0 GET'],
   ['/', { method: 'HEAD' }, 'passing', '200 OK'],
+  ['/404', {}, 'critical', '404 Not Found'],
   ['/503', {}, 'critical', '503 Service Unavailable'],
   ['/307', { method: 'POST', body: 'ping' }, 'passing', '2.0 POST ping'],
   ['/', { headers: { Host: ['shop'], Connection: ['close'] } }, 'passing', 'GET shop Basic YTpi'],
@@ -93,3 +94,40 @@ function failing(fail: (stream: Http2ServerRequest['stream']) => void): Server {
     httpVersion === '2.0' ? fail(stream) : response.end('1.1'),
   )
 }
+
+test.each<[number, number, Partial<HttpAction>, string, number, string]>([
+  [200, 500, {}, 'passing', 200, '2.0'],
+  [415, 200, {}, 'passing', 200, '2.0 1.1'],
+  [400, 200, { method: 'HEAD' }, 'passing', 200, '2.0 1.1'],
+  [505, 200, {}, 'passing', 200, '2.0 1.1'],
+  [404, 400, {}, 'critical', 404, '2.0 1.1'],
+  [404, 429, {}, 'critical', 404, '2.0 1.1'],
+  [415, 200, { bodyContains: 'other' }, 'critical', 415, '2.0 1.1'],
+  [415, 200, { method: 'POST' }, 'critical', 415, '2.0'],
+  [429, 200, {}, 'warning', 429, '2.0'],
+  [503, 200, {}, 'critical', 503, '2.0'],
+  [401, 200, { passingStatuses: [401] }, 'passing', 401, '2.0'],
+  [401, 401, { passingStatuses: [401], bodyContains: '1.1' }, 'critical', 401, '2.0'],
+  [200, 404, { headers: { Upgrade: ['none'] } }, 'critical', 404, '1.1'],
+])(
+  '%i over HTTP/2 and %i over HTTP/1.1, with %j, is %s',
+  async (newer, older, changes, status, shown, versions) => {
+    const asked: string[] = []
+    const server = createSecureServer({ cert, key, allowHTTP1: true }, ({ httpVersion }, response) => {
+      asked.push(httpVersion)
+      response.writeHead(httpVersion === '2.0' ? newer : older).end(httpVersion)
+    })
+    const result = await resultOf(httpCheck(await urlOf(server), { tls, ...changes }))
+    expect(result).toMatchObject({ status, output: expect.stringContaining(`: ${shown} `) })
+    expect(asked.join(' ')).toBe(versions)
+  },
+)
+
+test('the timeout of a check also ends its second request, and the first result stands', async () => {
+  const repeated = Promise.withResolvers<void>()
+  const server = createSecureServer({ cert, key, allowHTTP1: true }, ({ httpVersion }, response) =>
+    httpVersion === '2.0' ? response.writeHead(415).end() : repeated.resolve(),
+  )
+  const result = await resultOf(httpCheck(await urlOf(server), { tls }), 4_096, repeated.promise)
+  expect(result).toMatchObject({ status: 'critical', output: expect.stringContaining('415 Unsupported') })
+})
