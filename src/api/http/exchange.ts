@@ -34,12 +34,14 @@ export interface Exchange extends PendingRequest {
    * small.
    */
   readonly extraBytes: number
+  /** So many short requests are pending on its connection that even a small body counts until the response. */
+  readonly isInBurst?: boolean
   readonly hasBody: boolean
   readonly body: Readable
   /** False after the end of a body that the client has aborted. */
   readonly isBodyComplete: boolean
 
-  /** Sets `extraBytes`. Watches and short requests are counted separately, so that watches never crowd out a heartbeat. */
+  /** Sets `extraBytes` and `isInBurst`. Watches and short requests are counted separately, so that watches never crowd out a heartbeat. */
   classify?(isWatch: boolean): void
   /**
    * From now on, the request is cancelled if the client disconnects. Returns a rejection, or a promise if it must wait for earlier

@@ -33,6 +33,8 @@ export const streamsMax = 16_384
 const rejectedMax = 1_000
 /** A connection has this many watches, and as many short requests, outside of the memory account. */
 const freeStreams = 8
+/** Short requests beyond this many on a connection are a burst. */
+const burstStreams = 1_000
 const streamBytes = 8_192
 /** A body is written in slices, so that it uses little of its connection's memory, and a slow client shows progress. */
 const sliceBytes = 65_536
@@ -134,6 +136,7 @@ class Http2Exchange implements Exchange {
   readonly headers: IncomingHttpHeaders
   readonly headBytes: number = 0
   extraBytes = 0
+  isInBurst = false
   readonly #connection: Connection
 
   constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, connection: Connection) {
@@ -148,7 +151,9 @@ class Http2Exchange implements Exchange {
   }
 
   classify(isWatch: boolean): void {
-    if (this.#count(isWatch ? 'watches' : 'short') > freeStreams) this.extraBytes = streamBytes
+    const count = this.#count(isWatch ? 'watches' : 'short')
+    if (count > freeStreams) this.extraBytes = streamBytes
+    this.isInBurst = !isWatch && count > burstStreams
   }
 
   /** Counts this stream until it closes, and returns the new count. */

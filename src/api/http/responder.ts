@@ -6,7 +6,7 @@ import {
   type ClassifiedRequest,
   type RouteFacts,
 } from '../../ports/route.ts'
-import { holdRequest, parsedFactor } from '../../base/system/held-requests.ts'
+import { holdRequest, parsedFactor, smallBodyBytesMax } from '../../base/system/held-requests.ts'
 import type { Release } from '../../base/system/memory.ts'
 import { RegistryError, failure, failures } from '../../base/failure.ts'
 import { ownPart } from '../../base/own-text.ts'
@@ -178,7 +178,11 @@ export class Responder {
 
   async #handleBody(asked: RequestContext, route: RouteFacts): Promise<ApiReply> {
     const body = await this.#bodies.read(asked.exchange)
-    return Buffer.isBuffer(body) ? await this.#parts.handler(requestOf(asked, route, body)) : body
+    if (!Buffer.isBuffer(body)) return body
+    const noRoom = asked.exchange.headers['content-length']
+      ? undefined
+      : holdBody(asked.exchange, body.length)
+    return noRoom ?? (await this.#parts.handler(requestOf(asked, route, body)))
   }
 
   async #handleFile(asked: RequestContext, route: RouteFacts): Promise<ApiReply> {
@@ -199,8 +203,18 @@ function hold({ exchange, path, route, query }: RequestContext): ApiReply | unde
   exchange.classify(isWatch)
   return (
     keep(exchange, holdRequest(headBytes)) ??
-    keep(exchange, holdRequest(0, exchange.extraBytes, isWatch ? 'requests' : 'streams'))
+    keep(exchange, holdRequest(0, exchange.extraBytes, isWatch ? 'requests' : 'streams')) ??
+    holdBody(exchange, Number(exchange.headers['content-length'] ?? 0))
   )
+}
+
+/**
+ * A small body usually counts only while it arrives, so that no heartbeat is rejected. But one HTTP/2 connection can deliver 10,000 of
+ * them faster than they are committed, and together they would exceed the memory limit.
+ */
+function holdBody(exchange: Exchange, bytes: number): ApiReply | undefined {
+  if (!exchange.isInBurst) return undefined
+  return keep(exchange, holdRequest(0, Math.min(bytes, smallBodyBytesMax), 'streams'))
 }
 
 function keep(exchange: Exchange, held: ReturnType<typeof holdRequest>): ApiReply | undefined {

@@ -14,6 +14,7 @@ import { startListener, type ListenerSettings } from '../../../src/api/index.ts'
 import { tokenHeader } from '../../../src/api/rights.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { ClientConnections } from '../../../src/base/net/client-connections.ts'
+import { memory } from '../../../src/base/system/memory.ts'
 import { exhaustMemory } from '../../support/memory-account.ts'
 import type { ApiHandler, ApiReply, ApiRequest } from '../../../src/ports/request.ts'
 import type { TlsSettings } from '../../../src/ports/tls.ts'
@@ -296,4 +297,23 @@ test('a client that stalls loses its stream, and one that stays silent its conne
   )
   const silent = connect({ ...listener.address, ...trust, ALPNProtocols: ['h2'] }).on('error', () => {})
   await new Promise((closed) => silent.resume().on('close', closed))
+})
+
+test.each([
+  [999, 'slow', { 'content-length': 30_000 }, 8_192],
+  [1_000, 'slow', { 'content-length': 30_000 }, 38_192],
+  [1_000, 'slow', {}, 38_192],
+  [1_000, 'index=1', { 'content-length': 30_000 }, 0],
+])('behind %i requests with ?%s, a write with %j holds %i bytes', async (count, query, headers, bytes) => {
+  let waiting = 0
+  const { client } = await serve((request) => (waiting++, cancelled(request).then(() => reply(''))))
+  await eventually('earlier streams are closed', () => memory.heldBy('streams') === 0)
+  for (let at = 0; at < count; at++) client.begin('GET', `/v1/kv/a?${query}`).end()
+  await eventually('all wait', () => waiting === count)
+  const before = memory.heldBy('streams')
+  client.begin('PUT', '/v1/kv/a', headers).end(Buffer.alloc(30_000))
+  await eventually('the write waits', () => waiting > count)
+  expect(memory.heldBy('streams') - before).toBe(bytes)
+  client.close()
+  await eventually('all is released', () => memory.heldBy('streams') === 0)
 })
