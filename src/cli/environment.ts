@@ -25,6 +25,8 @@ export interface CliEnvironment {
   startProgram(program: Program): RunningProgram
   /** Resolves at the next Ctrl-C or `kill`. Until this is called, those signals end the process. */
   nextStop(): Promise<'SIGINT' | 'SIGTERM'>
+  /** Calls `run` at every Ctrl-C or `kill`, which then never end the process. */
+  onStop(run: (name: 'SIGINT' | 'SIGTERM') => void): void
   /** After this call the signal no longer ends the process. */
   onSignal(name: NodeJS.Signals, run: () => void): void
 }

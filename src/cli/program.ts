@@ -26,8 +26,8 @@ export interface RunningProgram {
   terminateOrphans(): void
   /** Whether it or any of its descendants is running. */
   isRunning(): boolean
-  /** Whether it died of a signal. */
-  wasKilled(): boolean
+  /** Whether it died of this signal, or of any. */
+  wasKilled(by?: NodeJS.Signals): boolean
 }
 
 interface SpawnSettings {
@@ -51,11 +51,11 @@ const passedSignals = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const
  * Forwards our signals to the program, so that it never outlives us. While no program runs, each signal calls `stop`;
  * Ctrl-C and `kill` always do.
  */
-export async function passSignals(
-  cli: Pick<CliEnvironment, 'nextStop' | 'onSignal'>,
+export function passSignals(
+  cli: Pick<CliEnvironment, 'onStop' | 'onSignal'>,
   running: () => RunningProgram | undefined,
   stop: (passed?: NodeJS.Signals) => void,
-): Promise<never> {
+): void {
   for (const name of passedSignals) {
     cli.onSignal(name, () => {
       const program = running()
@@ -63,11 +63,12 @@ export async function passSignals(
       else stop()
     })
   }
-  for (;;) {
-    const name = await cli.nextStop()
+  // `timeout` and forwarding wrappers deliver a signal twice. If the second found no listener, it would kill us before we pass on the
+  // first, and the program would keep running beside the next holder of its lock.
+  cli.onStop((name) => {
     stop(name)
     running()?.signal(name)
-  }
+  })
 }
 
 /** Inherits our standard output and error. */
@@ -149,7 +150,7 @@ function follow(
     pid: child.pid,
     ended,
     isRunning: () => tree.scan().length > 0 || !hasExited(),
-    wasKilled: () => child.signalCode !== null,
+    wasKilled: (by) => (by ? child.signalCode === by : child.signalCode !== null),
     signal(name) {
       // Any signal may end a parent, so the scan comes first.
       const members = tree.scan()

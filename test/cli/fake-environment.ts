@@ -33,6 +33,7 @@ export async function runWith(
       throw new Error('no programs in this test')
     },
     nextStop: () => new Promise(() => {}),
+    onStop: () => {},
     onSignal: () => {},
     ...changes,
   }

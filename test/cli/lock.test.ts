@@ -235,9 +235,7 @@ test('if the session cannot be renewed for its whole TTL, the program ends befor
 
 test('a request to stop ends the program and frees the lock at once', async () => {
   const stop = Promise.withResolvers<'SIGINT'>()
-  const stops = [stop.promise]
-  const nextStop = (): Promise<'SIGINT'> => stops.pop() ?? new Promise(() => {})
-  const { program, outcome } = start('a work', { nextStop })
+  const { program, outcome } = start('a work', { onStop: (run) => void stop.promise.then(run) })
   const running = await program()
   stop.resolve('SIGINT')
   expect((await outcome).code).toBe(0)

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { RecordedAgent, runWith } from '../cli/fake-environment.ts'
 import { AgentProcess, proconsul } from '../support/agent-process.ts'
@@ -95,6 +96,22 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
       expect([await exited, notes()]).toEqual([0, 'SIGTERM saved'])
     },
   )
+
+  test.each(['SIGTERM', 'SIGINT'] as const)(
+    'lock outlives its program, however often it gets %s',
+    async (name) => {
+      const { child, exited, notes, isRunning } = await start('./consul lock -shell=false $JOB $WORKER')
+      const again = setInterval(() => notes().includes('saved') || child.kill(name), 1)
+      await exited.finally(() => clearInterval(again))
+      expect([notes().includes('saved'), isRunning()]).toEqual([true, false])
+    },
+  )
+
+  test('lock gives advice when SIGHUP ends the shell in front of its program', async () => {
+    const { child } = await start('./consul lock $JOB "$WORKER; true"', { detached: true })
+    child.kill('SIGHUP')
+    expect(await text(child.stderr)).toContain('-shell=false')
+  })
 
   test.each(['lock', 'lock -pass-stdin'])('%s lets a supervisor stop its own children', async (lock) => {
     const { child, exited, notes } = await start(`./consul ${lock} -shell=false $JOB sh supervisor.sh`)

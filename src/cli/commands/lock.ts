@@ -148,7 +148,7 @@ class LockRunner {
   async run(): Promise<boolean> {
     const { api, contest, name, terms } = this.#plan
     const stop = (passed?: NodeJS.Signals): void => this.#stop.abort(passed)
-    void passSignals(this.#plan.cli, () => this.#program, stop)
+    passSignals(this.#plan.cli, () => this.#program, stop)
     this.#report(contest.title)
     const session = await HeldSession.create(api, { name, behavior: contest.behavior, ...terms })
     try {
@@ -203,6 +203,10 @@ class LockRunner {
       await this.#end(running, graceMs)
     } else if (running.wasKilled() && running.isRunning()) {
       // Only a shell in front of the program may have died.
+      if (running.wasKilled('SIGHUP'))
+        cli.printError(
+          "SIGHUP ended the shell, so its program is stopped too; to allow reloads, start the program with 'exec', or use -shell=false",
+        )
       await this.#end(running, graceMs)
     }
     return outcome

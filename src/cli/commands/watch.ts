@@ -127,7 +127,7 @@ class Handlers {
     const stopped = new AbortController()
     this.#cancellation.onCancel(() => stopped.abort())
     const stop = (): void => this.#cancellation.cancel()
-    void passSignals(this.#cli, () => this.#running, stop)
+    passSignals(this.#cli, () => this.#running, stop)
     await followWatch(query, {
       follow: createFollow({ handler: (request) => ask(api, request, stopped.signal) }),
       cancellation: this.#cancellation,
