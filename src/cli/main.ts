@@ -1,6 +1,7 @@
 /** Connects the command line to this process. Started by `bin/proconsul`. */
 import { buffer } from 'node:stream/consumers'
 import { readLater, setAside } from '../base/application-variables.ts'
+import { isLookingUp } from '../base/dial/lookup.ts'
 import { flushLogs, flushLogsSync } from '../base/files/line-writer.ts'
 import {
   binaryArguments,
@@ -8,6 +9,7 @@ import {
   correctHeapLimit,
   mayBeUnderNohup,
   nameProcess,
+  skipThreadsAtExit,
 } from './own-process.ts'
 import { startProgram } from './program.ts'
 import { runCommandLine } from './run.ts'
@@ -90,6 +92,7 @@ process.stderr.on('error', () => {}) // There is no other place to report it.
 const exitCode = await runCommandLine(process.argv.slice(2), cli)
 if (isAgent) {
   await flushLogs(flushMsMax)
+  if (isLookingUp()) skipThreadsAtExit()
   process.exit(exitCode)
 }
 // Written data may still be in transit to a slow pipe, or fail, which changes the exit code; see above.

@@ -2,6 +2,7 @@
 import { fstatSync, writeFileSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import { defaultHeapOption } from '../base/application-variables.ts'
+import { loadExit } from '../base/node-internals/libc.ts'
 import { heapOption } from '../base/system/host-memory.ts'
 import { ownProcess, readOfProcess } from '../base/system/process-table.ts'
 import type { CliEnvironment } from './environment.ts'
@@ -33,6 +34,18 @@ export function correctHeapLimit(): void {
   if (!execArgv.includes(defaultHeapOption) || heapOption() === defaultHeapOption) return
   const options = execArgv.map((option) => (option === defaultHeapOption ? heapOption() : option))
   process.execve?.(execPath, [execPath, ...options, '--', ...argv.slice(1)], env)
+}
+
+/**
+ * `process.exit` waits for the thread pool, where a lookup takes 40 s if the name servers are silent. A restart would last so long that the
+ * node fails. SIGKILL would be quick too, but a service manager takes it for a crash.
+ */
+export function skipThreadsAtExit(): void {
+  try {
+    process.on('exit', loadExit())
+  } catch {
+    // Without `node:ffi`, the exit waits.
+  }
 }
 
 /** Node.js ignores a short write to a file, which is how a disk fills up. */

@@ -19,9 +19,19 @@ export type Lookup = (host: string) => Promise<Addresses>
 const hintsFor = (name: string): number =>
   process.platform === 'win32' || /^localhost\.?$/i.test(name) ? 0 : ADDRCONFIG
 
+const own = processLocal(() => ({ running: 0 }))
+
+/** Whether a thread of this process is in `getaddrinfo`, which cannot be cancelled. */
+export const isLookingUp = (): boolean => own.running > 0
+
 async function ask({ name, hints }: LookupQuestion): Promise<readonly string[]> {
-  const found = await getaddrinfo(name, { all: true, hints })
-  return found.map(({ address }) => address)
+  own.running += 1
+  try {
+    const found = await getaddrinfo(name, { all: true, hints })
+    return found.map(({ address }) => address)
+  } finally {
+    own.running -= 1
+  }
 }
 
 const reporting = processLocal(() => ({ logs: new Set<Logger>() }))

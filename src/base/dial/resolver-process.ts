@@ -1,4 +1,5 @@
 /** A child process that calls `getaddrinfo` in a thread pool of its own. */
+import { existsSync } from 'node:fs'
 import { readAtStart } from '../application-variables.ts'
 import { childProcess } from '../system/child-process.ts'
 import { resolverVariable, serveLookups, type LookupAnswer, type LookupQuestion } from './serve-lookups.ts'
@@ -12,11 +13,15 @@ export interface ResolverProcess {
 
 const startMsMax = 30_000
 
+/** An upgrade may have removed the file. Linux still has it while we run. */
+const ownExecutable = (): string =>
+  process.platform === 'linux' && !existsSync(process.execPath) ? '/proc/self/exe' : process.execPath
+
 /** Resolves when the process can run `capacity` lookups concurrently. */
 export async function startResolver(capacity: number): Promise<ResolverProcess> {
   const inherited = Object.entries(process.env).filter(([name]) => !readAtStart.includes(name))
   const child = childProcess().spawn(
-    process.execPath,
+    ownExecutable(),
     ['--disable-sigusr1', '-e', `(${String(serveLookups)})()`],
     {
       // libuv gives half of its threads to lookups.
@@ -31,13 +36,15 @@ export async function startResolver(capacity: number): Promise<ResolverProcess> 
     },
   )
   const stop = (): void => void child.kill('SIGKILL')
-  const exited = new Promise<void>((resolve) =>
-    child.on('error', () => resolve()).on('exit', () => resolve()),
+  const ending = new Promise<string>((resolve) =>
+    child
+      .on('error', ({ message }) => resolve(message))
+      .on('exit', (code, signal) => resolve(signal ?? `exit status ${code}`)),
   )
   const late = setTimeout(stop, startMsMax)
-  const first = await Promise.race([new Promise((resolve) => child.once('message', resolve)), exited])
+  const first = await Promise.race([new Promise((resolve) => child.once('message', resolve)), ending])
   clearTimeout(late)
-  if (first !== 'ready') throw new Error('the resolver process did not start')
+  if (first !== 'ready') throw new Error(`the resolver process did not start: ${String(first)}`)
 
   const pending = new Map<string, PromiseWithResolvers<readonly string[]>>()
   child.on('message', (answer: LookupAnswer) => {
@@ -57,5 +64,5 @@ export async function startResolver(capacity: number): Promise<ResolverProcess> 
     child.send(question, (error) => error && stop())
     return caller.promise
   }
-  return { ask, exited, stop }
+  return { ask, exited: ending.then(() => {}), stop }
 }

@@ -48,3 +48,9 @@ export function loadFcntl(): (file: number, command: number, value: number) => n
   const library = getBuiltinModule('node:ffi').dlopen(null, { fcntl })
   return (file, command, value) => library.functions.fcntl(file, command, value)
 }
+
+/** Ends the process without waiting for its threads. */
+export function loadExit(): (code: number) => void {
+  const library = getBuiltinModule('node:ffi').dlopen(null, { _exit: { arguments: ['i32'], return: 'void' } })
+  return (code) => library.functions['_exit'](code)
+}

@@ -104,3 +104,21 @@ test('a real process returns the addresses and errors of the system', async () =
   })
   expect(await child.ask({ name: 'localhost', hints: 0 })).toContain('127.0.0.1')
 })
+
+function useExecutable(path: string): void {
+  const { execPath } = process
+  onTestFinished(() => void (process.execPath = execPath))
+  process.execPath = path
+}
+
+test.runIf(process.platform === 'linux')('a process starts after the executable was removed', async () => {
+  useExecutable('/removed/node')
+  const child = await startResolver(2)
+  onTestFinished(() => (child.stop(), child.exited))
+  expect(await child.ask({ name: 'localhost', hints: 0 })).toContain('127.0.0.1')
+})
+
+test('a failed start tells its cause', async () => {
+  useExecutable(import.meta.dirname)
+  await expect(startResolver(2)).rejects.toThrow(/did not start: spawn .* E[A-Z]+/)
+})
