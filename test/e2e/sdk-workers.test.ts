@@ -74,6 +74,17 @@ test('a worker that starts during a drain keeps the instance', async () => {
   expect([await healthIndex(), (await healthy()).length]).toEqual([before, 1])
 })
 
+test("a new worker ends the drain of one that cannot see it, but not an operator's maintenance", async () => {
+  const id = `cart-${env.HOST}-8080`
+  const worker = await fork()
+  await client.agent.setServiceMaintenance(id, true, { reason: 'the service is shutting down' })
+  await eventually('the drain ends', async () => !(await isDraining()))
+  await client.agent.setServiceMaintenance(id, true, { reason: 'repair' })
+  const next = await fork()
+  expect(await isDraining()).toBe(true)
+  await Promise.all([stop(worker), stop(next)])
+})
+
 test.each(['first', 'last'])('a process drains and exits if signal-exit listens %s', async (PASSIVE) => {
   await expectDrain(stop(await fork({ PASSIVE })))
   expect(await client.agent.services()).toEqual({})

@@ -1,4 +1,5 @@
 /** Keeps a service registered until it is closed. */
+import cluster from 'node:cluster'
 import type { Client } from '../client.ts'
 import type { Metadata, NamedPort, ServiceRegistration } from '../records/catalog.ts'
 import { ApiError } from '../transport/errors.ts'
@@ -44,6 +45,8 @@ export interface ServiceOptions {
 const requestTimeoutMs = 5_000
 /** How long busy connections get to move to another worker. PM2 kills a worker after 1.6 s. */
 const handOverMsMax = 500
+/** How long a new worker looks for the drain of the one that it replaces. */
+const takeOverMs = 60_000
 const leaving = 'the service is shutting down'
 
 export class Registration {
@@ -56,6 +59,7 @@ export class Registration {
   readonly #service: ServiceRegistration
   readonly #end = new AbortController()
   #kept: Promise<void> | undefined
+  #takenOver: Promise<void> | undefined
   #retired: Promise<void> | undefined
   #closed: Promise<void> | undefined
   /** The agent updates the catalog with the token that the service was registered with. */
@@ -90,6 +94,7 @@ export class Registration {
       throw error
     }
     registration.#kept = registration.#keep()
+    if (cluster.isWorker) registration.#takenOver = registration.#takeOver()
     void registration.#keepReporting()
     if (options.signals ?? server !== undefined) registration.#forget = onStop(() => registration.close())
     return registration
@@ -155,6 +160,8 @@ export class Registration {
   async #retire(): Promise<void> {
     const { server, drainMs = 2_000 } = this.#options
     this.#end.abort()
+    // A request that is still under way would end the drain that begins here.
+    await this.#takenOver
     this.#isHandedOver = await this.#workers.othersRemain()
     if (this.#isHandedOver) {
       if (server && !server.sendClientsAway) sendClientsAway(server)
@@ -168,6 +175,27 @@ export class Registration {
     if (await this.#workers.othersRemain())
       await this.#endDrain(AbortSignal.timeout(requestTimeoutMs)).catch(this.#client.problem)
     await pause(drainMs)
+  }
+
+  /**
+   * An old worker cannot see this one if a reload has changed the agent's address, or the version of Node.js or of this package. It then
+   * drains the instance that both serve, and PM2 kills it before it deregisters. Nobody else would end that maintenance.
+   */
+  async #takeOver(): Promise<void> {
+    const { signal } = this.#end
+    const { agent } = this.#client
+    const id = `_service_maintenance:${this.id}`
+    const options = { filter: `CheckID == ${JSON.stringify(id)}`, signal, unref: true }
+    const endMs = performance.now() + takeOverMs
+    while (!signal.aborted && performance.now() < endMs) {
+      try {
+        await pause(1_000, signal, true)
+        if ((await agent.checks(options))[id]?.Notes === leaving)
+          await agent.setServiceMaintenance(this.id, false, { signal: AbortSignal.timeout(requestTimeoutMs) })
+      } catch {
+        // `#keep` reports an agent that fails.
+      }
+    }
   }
 
   /** Leaves an operator's maintenance alone. */
