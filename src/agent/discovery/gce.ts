@@ -3,20 +3,18 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { importPKCS8, SignJWT } from 'jose'
 import { compilePattern } from '../../base/pattern.ts'
-import type { CloudSearch } from '../../config/clouds.ts'
-import { jsonFrom, textFrom, type CloudContext } from './ask.ts'
+import { jsonFrom, textFrom, type CloudContext, type CloudRequest } from './ask.ts'
 import type { FindAddresses } from './discover.ts'
 import { system } from '../../base/system/system.ts'
 
 interface Page {
-  readonly items?: Readonly<
-    Record<string, { readonly instances?: readonly { readonly networkInterfaces?: readonly Interface[] }[] }>
-  >
+  readonly items?: Readonly<Record<string, { readonly instances?: readonly Instance[] }>>
   readonly nextPageToken?: string
 }
 
-interface Interface {
-  readonly networkIP?: string
+interface Instance {
+  readonly networkInterfaces?: readonly { readonly networkIP?: string }[]
+  readonly tags?: { readonly items?: readonly string[] }
 }
 
 export const findAddresses: FindAddresses = async (options, cloud) => {
@@ -24,30 +22,41 @@ export const findAddresses: FindAddresses = async (options, cloud) => {
   const project = options['project_name'] ?? (await metadata(cloud, 'project/project-id'))
   const headers = { Authorization: `Bearer ${await accessToken(options['credentials_file'], cloud)}` }
   const isWanted = compilePattern(`^zones/(?:${zones})$`)
-  const found: string[] = []
+  const url = `${endpoint}/compute/v1/projects/${encodeURIComponent(project)}/aggregated/instances`
+  const list = async (filters: readonly string[], matches = (_: Instance) => true): Promise<string[]> => {
+    const found: string[] = []
+    for await (const [zone, instance] of instancesAt(cloud, { url, headers }, filters.join(' AND '))) {
+      const address = instance.networkInterfaces?.[0]?.networkIP
+      if (address && isWanted.foundIn(zone) && matches(instance)) found.push(address)
+    }
+    return found
+  }
+  const { tag_value: tag, label_key, label_value } = options
+  const byLabel = label_key ? [`(labels.${label_key}=${JSON.stringify(label_value)})`] : []
+  if (!tag) return list(byLabel)
+  // Users report that Google's API cannot filter by network tags. Any other cause of a failure shows in the second request too.
+  const filtered = await list([`(tags.items:${JSON.stringify(tag)})`, ...byLabel]).catch(() => [])
+  return filtered.length > 0 ? filtered : list(byLabel, ({ tags }) => tags?.items?.includes(tag) === true)
+}
+
+async function* instancesAt(
+  cloud: CloudContext,
+  request: CloudRequest,
+  filter: string,
+): AsyncGenerator<readonly [zone: string, Instance]> {
   let pageToken = ''
   do {
     const query = new URLSearchParams({
-      filter: filterOf(options),
+      ...(filter && { filter }),
       // Otherwise one zone in trouble fails the whole list.
       returnPartialSuccess: 'true',
       ...(pageToken && { pageToken }),
     })
-    const path = `/compute/v1/projects/${encodeURIComponent(project)}/aggregated/instances`
-    const page = await jsonFrom<Page>(cloud, { url: `${endpoint}${path}?${query}`, headers })
-    for (const [zone, { instances = [] }] of Object.entries(page.items ?? {})) {
-      if (!isWanted.foundIn(zone)) continue
-      found.push(...instances.flatMap(({ networkInterfaces: [first] = [] }) => first?.networkIP || []))
-    }
+    const page = await jsonFrom<Page>(cloud, { ...request, url: `${request.url}?${query}` })
+    for (const [zone, { instances = [] }] of Object.entries(page.items ?? {}))
+      for (const instance of instances) yield [zone, instance]
     pageToken = page.nextPageToken ?? ''
   } while (pageToken !== '')
-  return found
-}
-
-function filterOf({ tag_value, label_key, label_value }: CloudSearch['options']): string {
-  const tag = tag_value ? [`(tags.items:${JSON.stringify(tag_value)})`] : []
-  const label = label_key ? [`(labels.${label_key}=${JSON.stringify(label_value)})`] : []
-  return [...tag, ...label].join(' AND ')
 }
 
 function metadata(cloud: CloudContext, path: string): Promise<string> {

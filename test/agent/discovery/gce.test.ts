@@ -80,3 +80,28 @@ test('empty answers, throttling and revoked credentials are reported with their 
     '/token returned status 400: invalid_grant: Token has been expired or revoked.',
   )
 })
+
+const [byTag, byLabel] = ['(tags.items:"a")', '(labels.env="prod")']
+const label = 'label_key=env label_value=prod'
+
+test.each([
+  ['works', 'tag_value=a', { items: { 'zones/a': instancesAt('10.0.0.9') } }, ['10.0.0.9'], [byTag]],
+  ['is rejected', 'tag_value=a', { status: 400, body: {} }, ['10.0.0.1'], [byTag, null]],
+  ['finds nothing', 'tag_value=a', {}, ['10.0.0.1'], [byTag, null]],
+  ['finds nothing', `tag_value=a ${label}`, {}, ['10.0.0.1'], [`${byTag} AND ${byLabel}`, byLabel]],
+  ['finds nothing', label, {}, [], [byLabel]],
+])('a filter that %s, for %s', async (_, search, filtered, addresses, filters) => {
+  const instances = [{ items: ['b', 'a'] }, { items: ['ab'] }, {}, undefined].map((tags, at) => ({
+    tags,
+    networkInterfaces: [{ networkIP: `10.0.0.${at + 1}` }],
+  }))
+  const cloud = await MockCloud.start(host, (asked) => {
+    if (isMetadata(asked)) return { access_token: 't' }
+    return asked.query.get('filter') === filters[0] ? filtered : { items: { 'zones/a': { instances } } }
+  })
+  const found = await cloud.find(`provider=gce project_name=shop ${search} endpoint=${cloud.origin}`, {
+    GCE_METADATA_HOST: new URL(cloud.origin).host,
+  })
+  expect(found.addresses).toEqual(addresses)
+  expect(cloud.asked.slice(1).map(({ query }) => query.get('filter'))).toEqual(filters)
+})
