@@ -41,7 +41,7 @@ export function readPolicy(text: string, source: PolicySource): readonly Rule[] 
 /** Keeps repeated names, because every block counts, in JSON as in HCL. */
 function parse(text: string, isStrict: boolean): Members {
   if (!text.trimStart().startsWith('{')) {
-    return buildHcl(text, keepMembers, { refusesRepeats: isStrict }) as Members
+    return buildHcl(text, keepMembers, { refusesRepeats: isStrict, refusesHiddenLines: isStrict }) as Members
   }
   const json = withoutTrailingCommas(text)
   parseJson(json)

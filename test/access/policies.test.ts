@@ -385,3 +385,20 @@ test.each([
 ])('a list hides no mistake: %s', (text, message) => {
   expect(() => readPolicy(text, 'request')).toThrow(message)
 })
+
+test.each([
+  ['# note\racl = "read"\r', 0, true],
+  ['acl = "read" // note\r\r  mesh = "deny"', 1, true],
+  ['# one\r# two\racl = "read"\nmesh = "read"', 1, true],
+  ['acl = "read"\rmesh = "read"\r', 2, false],
+  ['acl = "read"\r# one\r\r // two\r', 1, false],
+  ['# note\r\nacl = "read"\r\n', 1, false],
+  ['# note\r\r\nacl = "read"', 1, false],
+  ['/* # one\rtwo */\racl = "read"', 1, false],
+  ['key "a#b" {\rpolicy = "read"\r}', 1, false],
+])('%j has %i rules when stored; a write of it is rejected: %s', (text, count, isRejected) => {
+  expect(readPolicy(text, 'state')).toHaveLength(count)
+  const write = () => readPolicy(text, 'request')
+  if (isRejected) expect(write).toThrow(/^At 1:\d+: .* use LF or CRLF/)
+  else expect(write()).toHaveLength(count)
+})

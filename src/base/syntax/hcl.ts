@@ -11,6 +11,8 @@ type HclObject = Readonly<Record<string, unknown>>
 interface HclRules {
   /** Reject a second `name = value` with the same name. Blocks can always be repeated. */
   readonly refusesRepeats?: boolean
+  /** Reject a comment that hides further lines, because only LF ends it and they end with a bare CR. */
+  readonly refusesHiddenLines?: boolean
 }
 
 /** Throws a `SyntaxError` for invalid HCL, which starts with the position, as in `At 3:7: …`. */
@@ -220,7 +222,13 @@ class Parser {
   }
 
   #skipBlanks(): void {
-    while (this.#match(blank));
+    for (let found; (found = this.#match(blank));) {
+      if (!this.#rules.refusesHiddenLines || !hidesLines(found[0])) continue
+      this.#at = found.index
+      this.#fail(
+        'this comment hides the lines after it, because a bare CR does not end it; use LF or CRLF line ends',
+      )
+    }
     if (this.#text.startsWith('/*', this.#at)) this.#fail('the end of this comment is missing')
   }
 
@@ -248,6 +256,11 @@ class Parser {
   #fail(reason: string): never {
     throw new SyntaxError(`${placeAt(this.#text, this.#at)}: ${reason}`)
   }
+}
+
+function hidesLines(skipped: string): boolean {
+  const isComment = (line: string): boolean => /^\s*(?:#|\/\/)/.test(line)
+  return isComment(skipped) && skipped.split('\r').some((line) => line.trim() !== '' && !isComment(line))
 }
 
 function joinMembers(members: readonly Member[]): HclObject {
