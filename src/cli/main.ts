@@ -1,7 +1,6 @@
 /** Connects the command line to this process. Started by `bin/proconsul`. */
 import { buffer } from 'node:stream/consumers'
 import { readLater, setAside } from '../base/application-variables.ts'
-import { isLookingUp } from '../base/dial/lookup.ts'
 import { flushLogs, flushLogsSync } from '../base/files/line-writer.ts'
 import {
   binaryArguments,
@@ -92,6 +91,7 @@ process.stderr.on('error', () => {}) // There is no other place to report it.
 const exitCode = await runCommandLine(process.argv.slice(2), cli)
 if (isAgent) {
   await flushLogs(flushMsMax)
+  const { isLookingUp } = await import('../base/dial/lookup.ts')
   if (isLookingUp()) skipThreadsAtExit()
   process.exit(exitCode)
 }

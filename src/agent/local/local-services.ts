@@ -15,7 +15,7 @@ import type { CheckTable } from './checks/check-table.ts'
 import { refuseScripts } from './checks/check-terms.ts'
 import { type HeldCheck, holdMaintenance } from './checks/held-check.ts'
 import type { Memory } from './files/registration-files.ts'
-import { keyOf, type RegistrationTokens } from './registration-tokens.ts'
+import type { RegistrationTokens } from './registration-tokens.ts'
 import { Registrations } from './registrations.ts'
 import type { ServiceTable } from './service-table.ts'
 import { type LocalAgentParts, type LocalAgentSettings, type LocalAgentTerms, nodeOf } from './settings.ts'
@@ -212,7 +212,7 @@ export class LocalServices implements LocalAgent {
     if (reason !== undefined && !isEnabled)
       return this.#published(this.#registrations.addHeldCheck(holdMaintenance(serviceId, reason)))
     // A repeated request may bring the token that the catalog accepts.
-    if (serviceId === undefined && this.#sync.denials().has(keyOf('check', id))) await this.#sync.syncAll()
+    if (serviceId === undefined && token !== '' && this.#sync.denials().size > 0) await this.#sync.syncAll()
     return true
   }
 

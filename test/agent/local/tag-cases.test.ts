@@ -30,7 +30,7 @@ async function play(story: string): Promise<{ tags: unknown; warnings: string[] 
   const { registry, api } = registryWorld({}, tokens(rules).access)
   registry.apply({ type: 'raise-format-level', level: newestLevel })
   const warnings: string[] = []
-  const log = { ...silentLogger, warn: (text: string) => void (text.includes('tags') && warnings.push(text)) }
+  const log = { ...silentLogger, child: () => log, warn: (text: string) => void (text.includes('tags') && warnings.push(text)) }
   let [dataDir, nodeId, token, inFile] = [await aDataDir(), firstId, 'wide', '']
   let [world, backup] = [undefined as unknown as World, [] as Buffer[]]
   const definitions = () => ({

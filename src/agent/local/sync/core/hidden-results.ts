@@ -14,8 +14,7 @@ export class HiddenResults {
 
   /** The next check of a denied change to send. Failures go first, so that the instance is not healthy in between. */
   nextIn(change: CatalogChange, known: NodeContents): CheckData | undefined {
-    // A token that may write the node can also see it.
-    if (change.kind !== 'register' || !known.node) return undefined
+    if (change.kind !== 'register') return undefined
     const isHidden = ({ serviceId }: CheckData): boolean => serviceId !== '' && !known.services.has(serviceId)
     const due = change.checks.filter((check) => isHidden(check) && this.#isNews(check))
     return due.find(({ status }) => status === 'critical') ?? due[0]

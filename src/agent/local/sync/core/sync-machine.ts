@@ -229,6 +229,7 @@ export class SyncMachine {
 
   #onRead(result: Reading | Refusal): void {
     const before = this.#known
+    this.#hidden = undefined
     this.#schedule.noteRead('code' in result ? result : undefined, this.#nowMs)
     if ('code' in result) {
       // Services with tokens of their own must still report their health. At startup, the token may simply not have propagated yet.
@@ -244,8 +245,9 @@ export class SyncMachine {
       this.#removals.noteReading(result)
       this.#known = result.contents
       this.#gaps = result.isPartial ? 'hidden' : 'none'
+      // A token that cannot even see the node may not report results either.
+      if (result.isPartial && result.contents.node) this.#hidden = new HiddenResults()
     }
-    this.#hidden = 'code' in result || !result.isPartial ? undefined : new HiddenResults()
     // A restore may have revived entries that this read does not show.
     if ('code' in result || result.isPartial) this.#ticket.needsInventory = true
     this.#phase = { is: 'preparing', before }

@@ -82,8 +82,7 @@ export class WriteBatch {
 
   /** Returns the refusal that applies to the whole change. That stays denied, whether or not the catalog has the hidden check. */
   #noteHidden({ hiddenCheck, denial }: Write, result: Refusal | undefined): Refusal | undefined {
-    // The check of an unknown service is a conflict.
-    const isDecided = !result || isDenial(result) || result.code === 'conflict'
+    const isDecided = !result || isDenial(result) || result.code === 'absent'
     if (!hiddenCheck || !isDecided) return result
     this.#parts.hidden?.note(hiddenCheck, { isAccepted: !result })
     return denial
