@@ -23,7 +23,10 @@ export const findAddresses: FindAddresses = async (options, cloud) => {
   const headers = { Authorization: `Bearer ${await accessToken(options['credentials_file'], cloud)}` }
   const isWanted = compilePattern(`^zones/(?:${zones})$`)
   const url = `${endpoint}/compute/v1/projects/${encodeURIComponent(project)}/aggregated/instances`
-  const list = async (filters: readonly string[], matches = (_: Instance) => true): Promise<string[]> => {
+  const list = async (
+    filters: readonly string[],
+    matches: (instance: Instance) => boolean = () => true,
+  ): Promise<string[]> => {
     const found: string[] = []
     for await (const [zone, instance] of instancesAt(cloud, { url, headers }, filters.join(' AND '))) {
       const address = instance.networkInterfaces?.[0]?.networkIP

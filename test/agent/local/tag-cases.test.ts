@@ -30,7 +30,11 @@ async function play(story: string): Promise<{ tags: unknown; warnings: string[] 
   const { registry, api } = registryWorld({}, tokens(rules).access)
   registry.apply({ type: 'raise-format-level', level: newestLevel })
   const warnings: string[] = []
-  const log = { ...silentLogger, child: () => log, warn: (text: string) => void (text.includes('tags') && warnings.push(text)) }
+  const log = {
+    ...silentLogger,
+    child: () => log,
+    warn: (text: string) => void warnings.push(text),
+  }
   let [dataDir, nodeId, token, inFile] = [await aDataDir(), firstId, 'wide', '']
   let [world, backup] = [undefined as unknown as World, [] as Buffer[]]
   const definitions = () => ({
@@ -84,7 +88,10 @@ async function play(story: string): Promise<{ tags: unknown; warnings: string[] 
     const [verb = '', word = ''] = step.split(' ')
     await steps[verb]!(word)
   }
-  return { tags: registry.state.catalog.service(name, 'db')?.tags, warnings }
+  return {
+    tags: registry.state.catalog.service(name, 'db')?.tags,
+    warnings: warnings.filter((text) => text.includes('tags')),
+  }
 }
 
 function forgetRegisteredTags(folder: string): void {

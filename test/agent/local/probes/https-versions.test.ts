@@ -34,7 +34,10 @@ async function answer(request: Http2ServerRequest, response: Http2ServerResponse
       )
 }
 const aServer = (allowHTTP1 = false): Server =>
-  createSecureServer({ cert, key, allowHTTP1 }, (request, response) => void answer(request, response)).on('unknownProtocol', (socket) => socket.destroy())
+  createSecureServer({ cert, key, allowHTTP1 }, (request, response) => void answer(request, response)).on(
+    'unknownProtocol',
+    (socket) => socket.destroy(),
+  )
 
 test.each<[string, Partial<HttpAction>, string, string]>([
   ['/', {}, 'passing', '200 OK Output: 2.0 GET'],
