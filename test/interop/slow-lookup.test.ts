@@ -36,5 +36,6 @@ test('an agent exits with its usual code while a lookup is running', async () =>
   await eventually('it serves', async () => (await fetch(`http://${host}:8500/v1/catalog/nodes`)).ok)
   agent.kill('SIGUSR2')
   await eventually('it exits', () => (agent.exitCode ?? agent.signalCode) !== null)
-  expect(agent.exitCode).toBe(0)
+  // As after every stop without a leave.
+  expect([agent.exitCode, agent.signalCode]).toEqual([1, null])
 })
