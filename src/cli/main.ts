@@ -74,9 +74,10 @@ const cli: CliEnvironment = {
   ...signalsOf(process, system, { ignoresHangup: process.argv[2] !== 'agent' && mayBeUnderNohup() }),
 }
 
-/** If `lock` exited, its program would continue without the lock. For the two others, exit code 1 means that nothing was written. */
-const survivesOutput =
-  isAgent || process.argv[2] === 'lock' || /^kv (?:sync|revert)$/.test(process.argv.slice(2, 4).join(' '))
+/** If `lock` exited, its program would continue without the lock. */
+const survivesOutput = isAgent || process.argv[2] === 'lock'
+/** Their exit code 1 promises that nothing was written, and a rollback may still be due. */
+const writesPlan = /^kv (?:sync|revert)$/.test(process.argv.slice(2, 4).join(' '))
 
 process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
   if (survivesOutput) return
@@ -84,7 +85,7 @@ process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
   // writes, and only `monitor` would never end.
   if (code === 'EPIPE') return process.argv[2] === 'monitor' ? process.exit(0) : undefined
   cli.printError(`Error writing the output: ${message}`)
-  process.exit(1)
+  if (!writesPlan) process.exit(1)
 })
 process.stderr.on('error', () => {}) // There is no other place to report it.
 
@@ -97,5 +98,5 @@ if (isAgent) {
 }
 // Written data may still be in transit to a slow pipe, or fail, which changes the exit code; see above.
 process.stdout.write('', (error?: NodeJS.ErrnoException | null) => {
-  if (!error || error.code === 'EPIPE' || survivesOutput) process.exit(exitCode)
+  if (!error || error.code === 'EPIPE' || survivesOutput || writesPlan) process.exit(exitCode)
 })

@@ -198,6 +198,15 @@ test('an export that is cut short fails', async () => {
   })
 })
 
+test('a sync whose output fails still exits with what it wrote', async () => {
+  await agent.put('/v1/kv/staged/a', '1')
+  expect(shell('./consul kv sync kv:staged live > /dev/full')).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining('Error writing the output'),
+  })
+  expect(await agent.get('/v1/kv/live/a?raw')).toBe(1)
+})
+
 test('an import finishes without a reader, and puts one slash after its prefix', async () => {
   const names = Array.from({ length: 100 }, (_, at) => `/${100 + at}`)
   writeFileSync(join(cwd, 'keys.json'), JSON.stringify(names.map((key) => ({ key }))))

@@ -36,7 +36,8 @@ const sentences: Readonly<Record<ProblemCode, string | ((detail: string) => stri
   'merge-key': `a merge key cannot be expanded; write out its properties, ${keepWhole}`,
   alias: `an alias cannot be expanded; write out its value, ${keepWhole}`,
   'several-documents': `several documents cannot be expanded; give each its own file, ${keepWhole}`,
-  'not-an-export': 'expected the JSON of kv export, such as [{"key": "a", "flags": 0, "value": "aGk="}]',
+  'not-an-export': (syntax) =>
+    `${syntax && `invalid ${syntax}; `}expected the JSON of kv export, such as [{"key": "a", "flags": 0, "value": "aGk="}]`,
   'bad-entry': (member) => `"${member}" of this entry must be ${expectedMembers[member]}`,
 }
 

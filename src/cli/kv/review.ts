@@ -15,6 +15,7 @@ import { showEdits, showFlags, summaryOf } from './show-edits.ts'
 import { kindOf, readSource, sourceFlags } from './source.ts'
 
 const usualDeletesMax = 10
+const usualValueBytesMax = 524_288
 
 export const reviewFlags = {
   prune: { kind: 'boolean', help: 'Delete keys that the source lacks' },
@@ -57,6 +58,10 @@ export async function review(call: ReviewCall, source: string, prefix: string): 
       `Plan ${id}: ${summaryOf(edits)}, ${unchanged} unchanged.`,
     ],
   )
+  for (const { key } of edits.filter(({ after }) => after && after.value.length > usualValueBytesMax))
+    report.warn(
+      `${key} has more than 512 KiB; unless limits.kv_max_value_size allows that, leave it out with -exclude.`,
+    )
   if (flags.expect !== undefined && flags.expect !== id)
     throw refusal(
       `The plan is ${id}, not "${flags.expect}"; review it again with kv diff. Nothing was written.`,

@@ -110,7 +110,7 @@ test.each([
   ['sync kv:p a/../b', 'Invalid prefix'],
   ['sync kv:p q -prune', 'Flags must come before'],
   ['sync -prune - p', 'pass its plan with -expect'],
-  ['sync - p', 'standard input:1:1: expected the JSON of kv export'],
+  ['sync - p', 'standard input:1:1: invalid JSON: InvalidSymbol; expected the JSON of kv export'],
 ])('%s is refused', async (line, message) => {
   expect(await (await keyWorld({ a: '1' })).kv(line)).toMatchObject(saying(1, message))
 })
@@ -125,6 +125,11 @@ test('at most ten keys are deleted by default, and each side has a limit', async
   expect(() => checkSize('a', 1, sideBytesMax + 1)).toThrow('more than 256 MiB')
   world.intercept = () => textReply(200, ' '.repeat(51_000_000))
   expect(await world.kv('search a')).toMatchObject(saying(1, 'more than 32 MiB; choose a narrower prefix'))
+})
+
+test('a review warns of a value that servers refuse by default', async () => {
+  const outcome = await (await keyWorld()).from('diff', { a: 'x'.repeat(524_289) })
+  expect(outcome).toMatchObject(saying(2, 'p/a has more than 512 KiB'))
 })
 
 test('a symbolic link stops the command unless it is excluded', async () => {
