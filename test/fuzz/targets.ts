@@ -5,6 +5,7 @@ import { conditionTargets } from './condition-targets.ts'
 import { consulTargets } from './consul-targets.ts'
 import { consumerTargets } from './consumer-targets.ts'
 import { gossipTargets } from './gossip-targets.ts'
+import { keyPlanTargets } from './key-plan-targets.ts'
 import { xdsTargets } from './xds-targets.ts'
 
 export interface Target {
@@ -25,5 +26,6 @@ export const targets: readonly Target[] = [
   ...consulTargets,
   ...consumerTargets,
   ...certificateTargets,
+  ...keyPlanTargets,
   ...xdsTargets,
 ]

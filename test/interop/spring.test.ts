@@ -1,7 +1,8 @@
 /** A Spring Boot application registers, finds itself, and hears of changed configuration at once. */
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
-import { AgentProcess } from '../support/agent-process.ts'
+import { directoryOf } from '../cli/kv/world.ts'
+import { AgentProcess, run } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { exclusively } from '../support/port-lock.ts'
@@ -59,4 +60,29 @@ test('a change arrives while most of the folders that the application watches do
     await agent.put('/v1/kv/config/orders/greeting', greeting)
     await eventually(`"${greeting}" arrives`, async () => (await get('/greeting')) === greeting, 45_000)
   }
+})
+
+test('kv sync keeps a harmless change and rolls back a bad one, and the application recovers', async () => {
+  showOutput()
+  const sync = (limit: string, duration: string) => {
+    const flags = ['-expand=*.yml', '-strip-extension', `-verify=${duration}`, '-grace=5s', '-service=orders']
+    const source = directoryOf({ 'orders.yml': `basket:\n  limit: ${limit}\n` })
+    return run(['kv', 'sync', `-http-addr=${agent.host}:8500`, ...flags, source, 'config'])
+  }
+  const untilHealthy = () =>
+    eventually(
+      'its check passes',
+      async () => (await agent.get<unknown[]>('/v1/health/service/orders?passing')).length === 1,
+    )
+  await untilHealthy()
+  expect(await sync('20', '20s')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('1 consumer received'),
+  })
+  expect(await sync('twenty', '5m')).toMatchObject({
+    code: 4,
+    stdout: expect.stringContaining('Rolled back'),
+  })
+  await untilHealthy()
+  expect(await get('/health')).toBe('takes 20 items')
 })

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, beforeEach, onTestFailed, test } from 'vitest'
 import * as clusterServices from './cluster-services.ts'
 import * as history from './history.ts'
+import * as keySync from './key-sync.ts'
 import * as notifications from './notifications.ts'
 import * as overrides from './overrides.ts'
 import * as protection from './protection.ts'
@@ -13,7 +14,8 @@ beforeAll(async () => {
   try {
     await start()
     // The first needs a quiet log, and the time of the last runs out soon.
-    for (const feature of [clusterServices, history, protection, notifications]) await feature.prepare()
+    for (const feature of [clusterServices, keySync, history, protection, notifications])
+      await feature.prepare()
     const leader = await cluster.leader()
     await overrides.prepare()
     election = await replaceLeader(leader)
@@ -42,6 +44,8 @@ test('failed instances stay in use until the time of their protection is over', 
 
 test('the history, authors and metrics are the same on every server, also on the old leader', () =>
   history.expectComplete(election))
+
+test('kv sync keeps watching, and rolls back what the old leader wrote', () => keySync.expectRollback())
 
 test('the receiver hears that an outage outlasts a restore', () => notifications.expectRestore(election))
 

@@ -36,6 +36,6 @@ public class Orders {
 
   @GetMapping("/health")
   String health() {
-    return "well";
+    return "takes " + environment.getProperty("basket.limit", Integer.class, 10) + " items";
   }
 }
