@@ -29,7 +29,7 @@ function run(name: TopicName, seed: number, bundles: Bundles, stepsMax?: number)
 
 const edited = (edit: SourceEdit): Promise<Bundles> => buildBundles(folder, { releases: ['current'], edit })
 
-test.each([['alarms', 2, 8], ['tokens', 1, 1], ...ifFull(['tokens', 2, 1], ['registry', 1, 80])] as const)(
+test.each([['alarms', 3, 8], ['tokens', 1, 1], ...ifFull(['tokens', 2, 1], ['registry', 1, 80])] as const)(
   'every reader agrees with the model of %s in the run with seed %i',
   async (name, seed, answersPerStep) => {
     const { differences, answers, steps, isComplete } = await run(name, seed, unedited)
