@@ -25,7 +25,7 @@ interface GrpcPeerTransportParts {
   /** ID of the cluster whose data this server holds. Undefined while it has no data. */
   readonly clusterId: () => string | undefined
   /** Whether this server may become a member of that cluster, while it has none. By default the first caller wins. */
-  readonly mayJoin?: (clusterId: string) => boolean
+  readonly mayJoin?: (clusterId: string, caller: ServerId) => boolean
   readonly credentials: PeerCredentials
 }
 
@@ -215,8 +215,8 @@ export class GrpcPeerTransport implements PeerTransport {
     const { node, cluster: ownCluster } = this.#settings
     if (!from || to !== node || cluster !== ownCluster) return `this is server ${node} of ${ownCluster}`
     const ownId = this.#clusterId()
-    if (ownId === undefined && clusterId !== undefined && this.#parts.mayJoin?.(clusterId) === false)
-      return 'the join addresses of this server lead to another cluster'
+    if (ownId === undefined && clusterId !== undefined && this.#parts.mayJoin?.(clusterId, from) === false)
+      return 'this server is forming or joining another cluster'
     // Otherwise the leaders of two clusters would overwrite each other's entries in the log of a new server.
     if (clusterId === undefined || ownId === undefined || clusterId === ownId) return undefined
     return `this server belongs to another cluster with the same name, ${cluster}`

@@ -138,11 +138,13 @@ export class BootstrapSnapshot {
 
   async #restoreWhenPossible(registry: Restorer, leading: Cancellation): Promise<void> {
     const { clock, servers } = this.#parts
+    // A server with a cluster ID belongs to another cluster, and must not hold up the restore.
+    const founders = { alive: () => servers.alive().filter(({ cluster }) => cluster === '') }
     for (let failures = 0; this.isAwaited() && !leading.cancelled;) {
       const file = this.#file
       let delayMs = lookEveryMs
       try {
-        if (file && describeSnapshots(servers) === undefined && this.#hasItsLevel())
+        if (file && describeSnapshots(founders) === undefined && this.#hasItsLevel())
           await this.#restore(file, registry, leading)
       } catch (error) {
         if (!leaderMoved(error) && !leading.cancelled) {

@@ -154,6 +154,7 @@ export class Autopilot implements GroupOperator {
       nowMs,
       barred: new Set(this.#barredUntilMs.keys()),
       formatLevel: state.formatLevel,
+      cluster: state.metadata('cluster-id'),
     })
     if (!change) {
       // Never together with another change: an added server must be able to read the new level.

@@ -21,6 +21,8 @@ export interface GroupView {
   readonly nowMs: number
   /** Format level of the cluster. Servers that cannot read it are not added. */
   readonly formatLevel: number
+  /** The ID of the leader's cluster; undefined until it is founded or restored. */
+  readonly cluster: string | undefined
   /** Recently removed by an operator: not to be added again immediately. */
   readonly barred: ReadonlySet<ServerId>
 }
@@ -54,9 +56,13 @@ class Group {
     this.#servers = view.configuration.servers
     this.#voters = this.#servers.filter(({ voter }) => voter)
     this.#known = new Map([...view.servers].map((server) => [server.id, server]))
+    // Until our cluster has an ID, gossip admits the servers of any other, and they cannot tell that our
+    // messages are foreign. If we added one, it would get entries from two leaders.
+    const isForeign = (cluster: string): boolean => cluster !== '' && cluster !== view.cluster
     this.#newcomers = [...this.#known.values()].filter(
-      ({ id, status, stopping, formatLevel }) =>
+      ({ id, status, stopping, formatLevel, cluster }) =>
         status === 'alive' &&
+        !isForeign(cluster) &&
         stopping === undefined &&
         formatLevel >= view.formatLevel &&
         !view.barred.has(id) &&

@@ -7,7 +7,24 @@ import { mergePools } from './two-clusters.ts'
 const logs = (site: Site, text: string): Promise<void> =>
   until(site.world, `an agent logs "${text}"`, () => site.log.some((line) => line.includes(text)))
 
+/** Green has a leader, but gets its cluster ID only with the restore. Until then, gossip cannot tell it from an empty server. */
+const meetDuringRestore: Procedure = async (site) => {
+  const [blue, green] = [site.single('blue', 1).start(), site.single('green', 2)]
+  await blue.write('saved')
+  green.machine.disk.write('/backup', (await blue.ask('GET', 'snapshot')).body)
+  await blue.write('later')
+  const from = site.log.length
+  green.start({ bootstrap_snapshot: '/backup' })
+  while (!site.log.slice(from).some((line) => line.includes('cluster formed'))) await site.world.sleep(5)
+  await blue.ask('PUT', `agent/join/${ip(2)}`)
+  await site.world.sleep(10_000)
+  expect([await blue.read(), await green.read()]).toEqual(['later', 'saved'])
+  for (const server of [blue, green]) await server.raises('two-clusters')
+}
+
 export const serverIdentity: Readonly<Record<string, Procedure>> = {
+  'two clusters survive if they meet while one restores its snapshot': meetDuringRestore,
+
   async 'a single server keeps serving at the address of a namesake in another cluster'(site) {
     const single = site.single('s1', 10).start()
     await single.write('mine')

@@ -145,11 +145,20 @@ test.each([
 ])(
   'an empty server waits for the cluster of its join address: %o',
   async ({ theirs, accepted, ...changes }) => {
-    const { check, servers, server } = await meet(changes)
+    const { check, servers, server } = await meet({ ...changes, leader: undefined })
     servers.alive = () => (theirs === 'is gone' ? [] : [{ ...server, yields: theirs === 'yields' }])
-    expect(['theirs', 'third'].filter((cluster) => check.mayJoin(cluster))).toEqual(accepted)
+    expect(['theirs', 'third'].filter((cluster) => check.mayJoin(cluster, 'x'))).toEqual(accepted)
   },
 )
+
+test.each([
+  { leader: 'self', voters: ['self'], isAccepted: false },
+  { leader: 'self', voters: ['self', 'x'], isAccepted: true },
+  { leader: 'x', voters: [], isAccepted: true },
+  { leader: undefined, voters: ['self'], isAccepted: true },
+])('a server with a leader accepts only its own group: %o', async ({ isAccepted, ...changes }) => {
+  expect((await meet(changes)).check.mayJoin('theirs', 'x')).toBe(isAccepted)
+})
 
 test('a join to a wrong address is reported for ten minutes', async () => {
   const { after } = await meet({ report: listing(moved) })

@@ -62,9 +62,21 @@ function next(configured: readonly Server[], servers: readonly ServerMember[], s
     nowMs,
     barred: new Set(),
     formatLevel: 1,
+    cluster: 'c',
     ...more,
   })?.configuration.servers
 }
+
+test.each([
+  ['', undefined, true],
+  ['', 'c', true],
+  ['c', 'c', true],
+  ['other', undefined, false],
+  ['other', 'c', false],
+])('a server of cluster "%s" is added to cluster %s: %s', (theirs, cluster, isAdded) => {
+  const group = next([voter('a')], [member('a'), member('b', { cluster: theirs })], { cluster })
+  expect(group).toEqual(isAdded ? [voter('a'), nonVoter('b')] : undefined)
+})
 
 test('a group that gossip confirms stays as it is', () => {
   expect(next(three, [member('a'), member('b'), member('c')])).toBeUndefined()

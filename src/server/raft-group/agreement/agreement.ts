@@ -110,7 +110,8 @@ export class Agreement {
     return [...living, ...reported].flatMap(({ cluster }) => (cluster === own ? [] : cluster))
   }
 
-  readonly mayJoin = (cluster: string): boolean => this.#checks?.cluster.mayJoin(cluster) ?? true
+  readonly mayJoin = (cluster: string, caller: string): boolean =>
+    this.#checks?.cluster.mayJoin(cluster, caller) ?? true
 
   /** Call after `start`. */
   readonly refuseForOtherCluster: Layer = (next) =>

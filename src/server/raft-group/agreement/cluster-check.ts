@@ -101,8 +101,11 @@ export class ClusterCheck {
    * In a merged pool, both leaders add an empty server, and the faster one would get it. So it waits for the cluster behind
    * its join addresses while that runs. A server with a log already has a cluster, even before it has applied the ID.
    */
-  mayJoin(cluster: string): boolean {
+  mayJoin(cluster: string, caller: string): boolean {
     const { raft, servers } = this.#parts
+    // A cluster that is restoring its `bootstrap_snapshot` has a leader, but no ID yet. Another cluster takes
+    // its servers for empty and adds them, so they would have two leaders.
+    if (raft.status().leader !== undefined && this.#isStranger(caller)) return false
     const wanted = servers.alive().filter((server) => !server.yields && this.#joined.has(server.cluster))
     return raft.hasState() || wanted.length === 0 || wanted.some((server) => server.cluster === cluster)
   }
@@ -131,6 +134,12 @@ export class ClusterCheck {
   #self(): NamedServer {
     const { raft, nodeName: node, address } = this.#parts
     return { id: raft.status().id, node, address, cluster: this.#ownId ?? '' }
+  }
+
+  /** A server without a configuration is still waiting for its first entries, and knows nobody. */
+  #isStranger(caller: string): boolean {
+    const { servers } = this.#parts.raft.status().configuration
+    return servers.length > 0 && !servers.some(({ id }) => id === caller)
   }
 
   #isOther(cluster: string): boolean {
