@@ -68,5 +68,10 @@ function fileSecret(field: string, paths: Readonly<Record<string, string>>): Res
   const directory = first.slice(0, Math.max(first.lastIndexOf('/'), first.lastIndexOf('\\')) + 1)
   const secret = (path: string): Resource =>
     resource('secret', `files:${JSON.stringify(all)}`, { [field]: { ...files, watched_directory: { path } } })
-  return { ...secret(`${directory}.`), variant: () => secret(`${directory}./.`).json }
+  const watching = (path: string): Resource => ({
+    ...secret(`${path}.`),
+    variant: () => secret(`${path}./.`).json,
+  })
+  // Without `watched_directory`, Envoy would watch the directory of each file. The root is listable and quiet.
+  return { ...watching(directory), unwatched: watching('/') }
 }

@@ -25,6 +25,8 @@ export interface Resource {
   readonly fallback?: Fallback | undefined
   /** Returns `json` with a mark that changes its bytes but not its meaning. */
   readonly variant?: (mark: string) => EnvoyJson
+  /** For a secret that names files: the same secret without a watch on their directory. */
+  readonly unwatched?: Pick<Resource, 'json' | 'variant'>
 }
 
 /** `by-host` is for routes with one virtual host per service: only the rejected virtual hosts keep their old version. */

@@ -3,17 +3,19 @@
  * bytes but keeps its old rules. Where that may have happened, it is sent different bytes with the same meaning. Pure.
  */
 import { encodeResource, type EncodedResource } from '../encode.ts'
-import type { Protocol, Request, Response } from '../protocol.ts'
+import type { Protocol, Request, Response, Versioned } from '../protocol.ts'
 import type { Resource } from '../../envoy/resource.ts'
 import type { SharedEncoder } from '../shared-encoder.ts'
 
 export class Variants {
-  readonly #protocol: Pick<Protocol, 'heldVersionOf'>
+  readonly #protocol: Pick<Protocol, 'heldVersionOf' | 'offerAgain'>
   readonly #encoder: SharedEncoder
   #resources: readonly Resource[] = []
   #hasRejectedRules = false
   /** The secrets with files, and whether each was last sent in its plain form. It alternates with the variant. */
   #wasPlain = new Map<string, boolean>()
+  /** The secrets with files that this stream has rejected at least once. */
+  readonly #unwatched = new Set<string>()
 
   constructor(protocol: Protocol, encoder: SharedEncoder) {
     this.#protocol = protocol
@@ -24,10 +26,25 @@ export class Variants {
     this.#resources = resources.filter(({ variant }) => variant)
     const files = this.#resources.filter(({ fallback }) => fallback?.kind === 'reread')
     this.#wasPlain = new Map(files.map(({ name }) => [name, this.#wasPlain.get(name) ?? false]))
+    for (const name of this.#unwatched) if (!this.#wasPlain.has(name)) this.#unwatched.delete(name)
   }
 
   noteRequest({ type, error }: Request): void {
     this.#hasRejectedRules ||= type === 'extension' && error !== undefined
+  }
+
+  /**
+   * Envoy 1.36 watches a secret's directory before it reads the files, and attaches the callback afterwards.
+   * If a file is missing, the watch stays without a callback, and moving the file into place aborts Envoy.
+   * Every version also rejects a directory that it may not list. So a rejected secret is replaced at once by
+   * one without that watch, and the periodic resends load its files.
+   */
+  noteRejectedSecrets(secrets: readonly Versioned[]): void {
+    for (const { name } of secrets) {
+      if (!this.#wasPlain.has(name) || this.#unwatched.has(name)) continue
+      this.#unwatched.add(name)
+      this.#protocol.offerAgain('secret', name)
+    }
   }
 
   /** `mark` must differ from the mark of every earlier response to this client. */
@@ -43,10 +60,13 @@ export class Variants {
     const isFromEarlierStream = held !== undefined && !('bytes' in held)
     const wasPlain = this.#wasPlain.get(name)
     if (wasPlain !== undefined) this.#wasPlain.set(name, !wasPlain)
-    if (!(wasPlain ?? (isFromEarlierStream || (type === 'extension' && this.#hasRejectedRules))))
-      return encoded
+    const needsVariant = wasPlain ?? (isFromEarlierStream || (type === 'extension' && this.#hasRejectedRules))
+    const isUnwatched = this.#unwatched.has(name)
+    if (!needsVariant && !isUnwatched) return encoded
     const resource = this.#resources.find((each) => each.type === type && each.name === name)
-    if (!resource?.variant || !this.#encoder.isEncodingOf(resource, encoded)) return encoded
-    return { ...encodeResource({ type, name, json: resource.variant(mark) }), version }
+    if (!resource || !this.#encoder.isEncodingOf(resource, encoded)) return encoded
+    const form = (isUnwatched && resource.unwatched) || resource
+    const json = (needsVariant && form.variant?.(mark)) || form.json
+    return { ...encodeResource({ type, name, json }), version }
   }
 }
