@@ -61,7 +61,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const opened = await openAgentFeatures({ config, tools, conditions }, () => conditions.current())
   const { access, dnsObserver, xdsObserver, selfFields } = opened
   const tokens = access?.tokens
-  conditions.add(() => followMonitor.conditions())
+  conditions.add(() => [...followMonitor.conditions(), ...certificates.conditions()])
   tokens?.onChange(followMonitor.notifyInputChange)
 
   const role = await openRole(

@@ -69,6 +69,14 @@ export const conditionTable = {
     'A client agent cannot save its cache, so it would restart with an empty one',
     'Free up disk space',
   ),
+  'certificate-expiring': action(
+    "The agent's own certificate has expired, or has less than 30 days and less than a thirtieth of its lifetime left. After its end, open connections keep working, but new ones fail",
+    'Replace the file that the message names, and run `proconsul reload`',
+  ),
+  'certificate-missing': action(
+    'The certificate for `ports.grpc_tls` was missing or unusable when the agent started, so that port is closed',
+    'Provide the files, and restart the agent; a reload does not open the port',
+  ),
   'certificate-not-valid': action(
     'The `auto_encrypt` certificate was issued while a clock was wrong. The agent replaces it once the clocks agree',
     'Correct the clock of this host or of the servers',

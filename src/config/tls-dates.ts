@@ -18,7 +18,7 @@ export type Stage = 'not yet valid' | 'expired' | (typeof warningDays)[number]
 
 const dayMs = 86_400_000
 
-/** The certificates that this agent presents to others, and the CAs that issued them. */
+/** The certificates that this agent presents to others, and the CAs that issued them. The leaf comes first. */
 export function datedCertificates(
   { certFile = '', caFile, caPath }: TlsRules,
   { certificate = '', authorities }: TlsSettings,
@@ -42,6 +42,11 @@ export function stageOf({ startMs, endMs }: DatedCertificate, wallNowMs: number)
   if (wallNowMs < startMs) return 'not yet valid'
   if (wallNowMs >= endMs) return 'expired'
   return warningDays.find((days) => endMs - wallNowMs <= days * dayMs)
+}
+
+/** True in the last thirtieth of its lifetime, at most 30 days, and after its end. Tools that renew certificates act earlier. */
+export function isRenewalOverdue({ startMs, endMs }: DatedCertificate, wallNowMs: number): boolean {
+  return endMs - wallNowMs <= Math.min((endMs - startMs) / 30, 30 * dayMs)
 }
 
 /** A warning with its remedy; undefined if there is none. */

@@ -1,11 +1,18 @@
 /** The certificates in use. A reload of the configuration replaces them. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../base/clock.ts'
+import type { Condition } from '../../base/condition.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { TlsSettings, TlsSource } from '../../ports/tls.ts'
-import { datedCertificates, dateWarning, stageOf, type DatedCertificate } from '../../config/tls-dates.ts'
+import {
+  datedCertificates,
+  dateWarning,
+  isRenewalOverdue,
+  stageOf,
+  type DatedCertificate,
+} from '../../config/tls-dates.ts'
 import { readTlsFiles, type TlsFiles } from '../../config/tls-files.ts'
 import { trustWarnings } from '../../config/tls-trust.ts'
 import type { GrpcTls, TlsConfig, TlsRules } from '../../config/tls.ts'
@@ -21,6 +28,8 @@ interface Section extends TlsFiles {
   readonly dated: readonly DatedCertificate[]
   /** When a certificate that was rejected as too new becomes valid. */
   readonly validAtMs?: number
+  /** Why the gRPC port was not opened at the start. */
+  readonly closedBecause?: string
 }
 
 /** Frequent enough to warn one day before a certificate expires. */
@@ -34,6 +43,7 @@ export class Certificates {
   /** What the gRPC port uses. Undefined until the files were first read. */
   #grpcSection: Section | undefined
   #dated: readonly DatedCertificate[] = []
+  #leaves: readonly DatedCertificate[] = []
   /** The last warning about each file, to log each only once. */
   #warned = new Map<string, string>()
   #config: TlsConfig
@@ -80,6 +90,21 @@ export class Certificates {
     return this.#dated.flatMap((each) => dateWarning(each, now) ?? [])
   }
 
+  conditions(): readonly Condition[] {
+    const nowMs = this.#parts.wallNowMs()
+    const overdue = this.#leaves.filter((leaf) => isRenewalOverdue(leaf, nowMs))
+    const warnings = new Set(overdue.map((leaf) => dateWarning(leaf, nowMs)))
+    const conditions: Condition[] = []
+    if (warnings.size > 0)
+      conditions.push({ code: 'certificate-expiring', message: [...warnings].join('; ') })
+    const reason = this.#grpcSection?.closedBecause
+    if (reason !== undefined) {
+      const message = `ports.grpc_tls stays closed until this agent restarts with usable files: ${reason}`
+      conditions.push({ code: 'certificate-missing', message })
+    }
+    return conditions
+  }
+
   /**
    * Reads all files again and returns a function that applies them. If a file is unusable, throws `agent.cannot-start`
    * and changes nothing.
@@ -99,6 +124,7 @@ export class Certificates {
       const before = new Set(this.#dated.map(keyOf))
       if (before.size > 0) for (const [key, each] of dated) if (!before.has(key)) this.#logNew(each)
       this.#dated = [...dated.values()]
+      this.#leaves = found.flatMap((section) => section.dated.slice(0, 1))
       this.#config = config
       if (this.#internalRpc.set(found[0].settings)) void this.#checkTrust()
       this.#https.set(found[1].settings)
@@ -146,7 +172,7 @@ export class Certificates {
     if (inUse || section.settings) return section
     for (const error of section.problems)
       this.#parts.log.error('cannot use the certificate for ports.grpc_tls', { error })
-    return closed
+    return { ...closed, closedBecause: section.problems.join('; ') }
   }
 
   #readSection(rules: TlsRules, current: TlsSettings | undefined, { isIssued = false } = {}): Section {

@@ -68,6 +68,36 @@ function open() {
   return { clock, logged, replaced, metrics, certificates, subject }
 }
 
+test.each([
+  { days: 3, hoursLeft: 2.4 },
+  { days: 365, hoursLeft: 292 },
+  { days: 1_200, hoursLeft: 720 },
+])(
+  'a certificate of $days days raises a condition $hoursLeft hours before its end',
+  ({ days, hoursLeft }) => {
+    install(authority.issue(`days-${days}`, { days, startDays: 0 }))
+    const { clock, certificates } = open()
+    clock.advance(days * dayMs - (hoursLeft + 1) * 3_600_000)
+    expect(certificates.conditions()).toEqual([])
+    clock.advance(2 * 3_600_000)
+    expect(certificates.conditions()).toEqual([
+      {
+        code: 'certificate-expiring',
+        message: expect.stringMatching(/^[^;]+in-use.pem expires [^;]+; [^;]+$/),
+      },
+    ])
+  },
+)
+
+test('an expired certificate raises a condition until it is renewed', () => {
+  install(expired)
+  const { certificates } = open()
+  expect(certificates.conditions()).toMatchObject([{ message: expect.stringContaining('expired on') }])
+  install(renewed)
+  certificates.read(config)()
+  expect(certificates.conditions()).toEqual([])
+})
+
 test('a certificate is announced 30, 7 and 1 days before it expires, and when it has', () => {
   const { clock, logged, metrics, certificates } = open()
   const days = (): number => Math.round((metrics.get('agent.tls.cert.expiry')?.() ?? 0) / 86_400)

@@ -115,6 +115,9 @@ test('unusable files close the port, and stop neither the start nor a reload', a
   const { listeners, errors, certificates } = await open(config)
   certificates.read(tlsOf(config))()
   expect([listeners.ports.TLS, errors]).toEqual([-1, ['cannot use the certificate for ports.grpc_tls']])
+  expect(certificates.conditions()).toEqual([
+    { code: 'certificate-missing', message: expect.stringContaining(first.key) },
+  ])
 })
 
 test('verify_incoming refuses clients without a certificate', async () => {
