@@ -46,8 +46,8 @@ export const isOld = ({ Config }: AgentSelf): boolean => /^(?:0|1\.[0-7])\./.tes
 
 /** Whether datacenters share ACLs or a mesh. A primary cannot tell who follows it, so any other datacenter counts. */
 export function movesWithOthers({ consul, datacenters, survey }: Facts): boolean {
-  if (primaryOf(consul) !== consul.Config.Datacenter) return true
-  return datacenters.length > 1 && (aclOf(consul).ACLsEnabled === true || survey.hasProxies)
+  const isFederated = datacenters.length > 1 || primaryOf(consul) !== consul.Config.Datacenter
+  return isFederated && (aclOf(consul).ACLsEnabled === true || survey.hasProxies)
 }
 
 function primaryOf({ Config, DebugConfig = {} }: AgentSelf): string {
@@ -63,7 +63,7 @@ function* aboutFederation(facts: Facts): Iterable<Finding> {
     yield find('solve', text, datacenters)
   } else if (datacenters.length > 1) {
     const text =
-      'Move one datacenter at a time. Requests and DNS names of other datacenters only work between servers of the same product'
+      'Move one datacenter at a time, unless another one has mesh proxies. Requests and DNS names of other datacenters only work between servers of the same product'
     yield find('different', text, datacenters)
   }
 }

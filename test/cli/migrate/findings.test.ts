@@ -218,7 +218,13 @@ test('entries and the authority are copied and compared', async () => {
 })
 
 test.each([
-  ['a secondary, even if it is cut off', { PrimaryDatacenter: 'dc0' }, ['dc1'], ['solve']],
+  [
+    'a secondary with ACLs, even if it is cut off',
+    { PrimaryDatacenter: 'dc0', ACLsEnabled: true },
+    ['dc1'],
+    ['solve'],
+  ],
+  ['a secondary that shares nothing', { PrimaryDatacenter: 'dc0' }, ['dc0', 'dc1'], ['different']],
   ['a primary with ACLs', { PrimaryDatacenter: 'dc1', ACLsEnabled: true }, ['dc1', 'dc2'], ['solve']],
   ['datacenters that share nothing', { PrimaryDatacenter: 'dc1' }, ['dc1', 'dc2'], ['different']],
   ['a single datacenter', { ACLsEnabled: true }, ['dc1'], []],
