@@ -1,4 +1,5 @@
 /** What a client agent has learned about each server from its own connections, by address. */
+import { BoundedMap } from '../../base/bounded-map.ts'
 import type { Clock } from '../../base/clock.ts'
 
 /** How long to avoid a lost or lagging server. Gossip detects a failure faster than this. */
@@ -20,7 +21,7 @@ interface Health {
 
 export class ServerHealth {
   readonly #clock: Clock
-  readonly #byAddress = new Map<string, Health>()
+  readonly #byAddress = new BoundedMap<string, Health>({ countMax: serversMax })
   /** The estimate for servers that have not replied yet. */
   #lastRoundTripMs = roundTripMsMax
 
@@ -69,8 +70,6 @@ export class ServerHealth {
   #entry(address: string): Health {
     const known = this.#byAddress.get(address)
     if (known) return known
-    const [oldest = ''] = this.#byAddress.keys()
-    if (this.#byAddress.size === serversMax) this.#byAddress.delete(oldest)
     const health = { avoidedAtMs: -Infinity, brokenAtMs: -Infinity }
     this.#byAddress.set(address, health)
     return health
