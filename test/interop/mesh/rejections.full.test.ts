@@ -1,5 +1,5 @@
 /** Real Envoy rejects something. Writes refuse such patterns now, so they come from snapshots, as those of 0.4.0 may have them. */
-import { copyFileSync } from 'node:fs'
+import { copyFileSync, renameSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
@@ -221,6 +221,19 @@ describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
     await answers({ c: 200, d: 503 })
     copyFileSync(new OpensslAuthority(join(mesh.folder, 'outside')).file, CAFile)
     await shows('exit', { State: 'following', Closed: [] })
+  })
+
+  test('a gateway survives a client certificate that is moved into place late', async () => {
+    const authority = new OpensslAuthority(join(mesh.folder, 'late'))
+    const { cert, key } = authority.issue('exit')
+    const [CertFile, KeyFile] = [`${cert}.late`, `${key}.late`]
+    await link({ CAFile: authority.file, CertFile, KeyFile })
+    await shows('exit', { State: 'outdated', Closed: ['d'] })
+    await answers({ c: 200, d: 503 })
+    renameSync(key, KeyFile)
+    renameSync(cert, CertFile)
+    await shows('exit', { State: 'following', Closed: [] })
+    await answers({ c: 200 })
   })
 
   test('a listener whose certificate does not arrive does not stay open in plain text', async () => {
