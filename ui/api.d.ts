@@ -722,7 +722,7 @@ export interface Endpoints {
     }
     body: undefined
     /** Those that match all parameters. */
-    response: Override[]
+    response: CatalogOverride[]
   }
   /** Remove an override */
   'DELETE /v1/catalog/override': {
@@ -6524,7 +6524,7 @@ export interface GossipKey {
 }
 
 /** What is overridden for one instance or node. */
-export interface Override {
+export interface CatalogOverride {
   /** The node's name. */
   Node: string
   /** The instance. Empty for the node itself. */

@@ -10,8 +10,9 @@ import {
   topics,
   type Endpoint,
 } from './endpoints.ts'
+import { forGenerators, presence } from './for-generators.ts'
 import { json, type Reply } from './operation.ts'
-import { components, flag, text, type Schema } from './schema.ts'
+import { components, namesIn, text, type Schema } from './schema.ts'
 
 const reference = (kind: string, name: string): object => ({ $ref: `#/components/${kind}/${name}` })
 
@@ -32,21 +33,30 @@ function parameter(
   required = false,
 ): object {
   const common = { name, in: place, ...(required && { required }) }
-  if (schema.format !== 'presence') return { ...common, description, schema }
-  return { ...common, description: `${description} Any value turns it on, even \`false\`.`, schema: flag() }
+  if (schema.format !== 'presence') return { ...common, description, schema: forGenerators(schema) }
+  return {
+    ...common,
+    description: `${description} Omit it to turn it off.`,
+    schema: reference('schemas', 'Presence'),
+  }
 }
 
 function response({ description, content }: Reply, headers: object): object {
   return {
     description,
     ...(Object.keys(headers).length > 0 && { headers }),
-    ...(Object.keys(content).length > 0 && { content: mapValues(content, (schema) => ({ schema })) }),
+    ...(Object.keys(content).length > 0 && {
+      content: mapValues(content, (schema) => ({ schema: forGenerators(schema) })),
+    }),
   }
 }
 
 function requestBody(schema: Schema, { isBodyOptional, examples }: Endpoint): object {
   const type = schema.format === 'binary' ? 'application/octet-stream' : json
-  return { required: !isBodyOptional, content: { [type]: { schema, example: examples?.[0]?.body } } }
+  return {
+    required: !isBodyOptional,
+    content: { [type]: { schema: forGenerators(schema, { isSent: true }), example: examples?.[0]?.body } },
+  }
 }
 
 function operationOf(endpoint: Endpoint): object {
@@ -79,6 +89,8 @@ function operationOf(endpoint: Endpoint): object {
   }
 }
 
+const sentSchemas = new Set(endpoints.flatMap(({ body = {} }) => namesIn(body)))
+
 export const openApi = {
   openapi: '3.1.0',
   info: {
@@ -105,6 +117,11 @@ export const openApi = {
       header,
     ),
     responses: mapValues(sharedErrors, (meaning) => response(errorReply(meaning), errorHeaders)),
-    schemas: Object.fromEntries(components),
+    schemas: {
+      ...mapValues(Object.fromEntries(components), (schema, name) =>
+        forGenerators(schema, { isSent: sentSchemas.has(name) }),
+      ),
+      Presence: presence,
+    },
   },
 }

@@ -51,7 +51,6 @@ const ajv = new Ajv2020({
   validateSchema: false,
   formats: {
     int64: true,
-    uint64: true,
     byte: /^[\w+/]*={0,2}$/,
     'date-time': /^\d{4}-\d\d-\d\dT/,
     'go-duration': /^-?([\d.]+(h|m|[mµun]?s))+$/,

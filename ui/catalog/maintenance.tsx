@@ -1,6 +1,6 @@
 /** Maintenance mode, and the removal of dead nodes and instances. */
 import type { ComponentChildren } from 'preact'
-import type { Check, Override } from '../api.d.ts'
+import type { Check, CatalogOverride } from '../api.d.ts'
 import { Outage, send } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import type { Action, Actions } from '../parts/actions.tsx'
@@ -14,7 +14,7 @@ import { removeOverride, setOverrides, type Target } from './overrides.tsx'
 interface MaintenanceProps {
   readonly target: Target
   readonly checks: readonly Check[]
-  readonly override: Override | undefined
+  readonly override: CatalogOverride | undefined
   readonly actions: Actions
 }
 

@@ -1,11 +1,11 @@
 /** Who set an override or a silence, why, and for how long. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { Override } from '../api.d.ts'
+import type { CatalogOverride } from '../api.d.ts'
 import { facts } from '../history/names.tsx'
 import { dateOf, lengthOf, say, sentence, verbatim } from '../parts/language.tsx'
 
-export function OriginLine({ origin }: { origin: Override['Origins'][string] }): ComponentChildren {
+export function OriginLine({ origin }: { origin: CatalogOverride['Origins'][string] }): ComponentChildren {
   const { AccessorID, Description, Reason, SetAt, ExpiresAt } = origin
   const time = [dateOf(new Date(SetAt))]
   const who = Description || AccessorID

@@ -1,7 +1,7 @@
 /** The overrides of a service or a node: what they change, who set them and why. */
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { Override, OverrideChange, Service } from '../api.d.ts'
+import type { CatalogOverride, OverrideChange, Service } from '../api.d.ts'
 import { send } from '../data/client.ts'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'
@@ -11,7 +11,7 @@ import { classes } from '../parts/classes.ts'
 import { list, say, sentence, verbatim } from '../parts/language.tsx'
 import { OriginLine } from './origin.tsx'
 
-export type Target = Pick<Override, 'Node' | 'ServiceID' | 'ServiceName'>
+export type Target = Pick<CatalogOverride, 'Node' | 'ServiceID' | 'ServiceName'>
 
 const parts = ['Maintenance', 'Weights', 'Tags', 'Meta'] as const
 type Part = (typeof parts)[number]
@@ -29,8 +29,8 @@ export const targetOf = (node: string, service?: Service): Target => ({
 })
 
 export interface Overrides {
-  readonly all: readonly Override[]
-  readonly of: (target: Target) => Override | undefined
+  readonly all: readonly CatalogOverride[]
+  readonly of: (target: Target) => CatalogOverride | undefined
 }
 
 /** The view works without overrides. The node view polls, because it has no connection left for a blocking query. */
@@ -51,7 +51,7 @@ export function OverrideList({
   actions,
   isCard,
 }: {
-  override: Override | undefined
+  override: CatalogOverride | undefined
   actions: Actions
   isCard?: boolean
 }): ComponentChildren {
@@ -117,7 +117,7 @@ export function AbsentOverrides({
 }
 
 function partText(
-  { Maintenance = '', Weights, Tags = [], Meta = {} }: Override,
+  { Maintenance = '', Weights, Tags = [], Meta = {} }: CatalogOverride,
   part: Part,
 ): ComponentChildren {
   if (part === 'Maintenance') return sentence('overriddenMaintenance', { reason: Maintenance })

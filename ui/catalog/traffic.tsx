@@ -2,7 +2,7 @@
 import type { Signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
-import type { Instance, Override, ServiceSplitterEntry } from '../api.d.ts'
+import type { Instance, CatalogOverride, ServiceSplitterEntry } from '../api.d.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import type { Actions } from '../parts/actions.tsx'
@@ -86,7 +86,7 @@ export function WeightButton({ traffic, instance }: InstanceProps): ComponentChi
 
 interface CardProps {
   readonly traffic: Traffic
-  readonly overrides: readonly Override[]
+  readonly overrides: readonly CatalogOverride[]
 }
 
 export function TrafficCards({ traffic, overrides }: CardProps): ComponentChildren {

@@ -24,7 +24,8 @@ const notes = {
   Meta: 'Adds or replaces metadata. An empty value hides its key.',
 }
 
-const override = returned('Override', 'What is overridden for one instance or node.', record, {
+// In Java, a class named `Override` would hide the annotation.
+const override = returned('CatalogOverride', 'What is overridden for one instance or node.', record, {
   ...notes,
   Node: "The node's name.",
   ServiceID: 'The instance. Empty for the node itself.',
