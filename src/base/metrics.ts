@@ -130,10 +130,13 @@ export const coreMetrics = {
   },
   'server.isLeader': { kind: 'gauge', help: '1 on the leader, 0 on other servers' },
 
-  'autopilot.healthy': { kind: 'gauge', help: '1 while all servers are healthy, 0 otherwise; on the leader' },
+  'autopilot.healthy': {
+    kind: 'gauge',
+    help: '1 while all servers are healthy, 0 otherwise; on the leader, and 0 on servers without one',
+  },
   'autopilot.failure_tolerance': {
     kind: 'gauge',
-    help: 'How many more servers can fail before the cluster stops working; on the leader',
+    help: 'How many more servers can fail before the cluster stops working; on the leader, and 0 on servers without one',
   },
   'session_ttl.active': {
     kind: 'gauge',
@@ -144,6 +147,10 @@ export const coreMetrics = {
   'serf.member.failed': { kind: 'counter', help: 'Members that stopped responding' },
   'serf.member.left': { kind: 'counter', help: 'Members that left gracefully' },
   'serf.events': { kind: 'counter', help: 'User events received, including those of Consul itself' },
+  'memberlist.health.score': {
+    kind: 'gauge',
+    help: '0 while this agent keeps up with LAN gossip; it rises when its own probes and replies are late',
+  },
   'members.servers': { kind: 'gauge', help: 'Servers that this agent considers alive' },
   'members.clients': { kind: 'gauge', help: 'Client agents that this agent considers alive' },
   'members.consul': { kind: 'gauge', help: 'Agents that still run Consul, among those that are alive' },
@@ -234,6 +241,7 @@ export const coreMetrics = {
   },
   'runtime.sys_bytes': { kind: 'gauge', help: 'Process memory, excluding shared files' },
   'runtime.gc_pause_ns': { kind: 'sample', help: 'Garbage collection pauses' },
+  'runtime.total_gc_runs': { kind: 'gauge', help: 'Garbage collections since startup' },
   'runtime.total_gc_pause_ns': {
     kind: 'gauge',
     help: 'Total time of all garbage collection pauses since startup',

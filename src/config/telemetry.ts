@@ -1,7 +1,21 @@
 /** Settings for metrics: their names, and their destinations besides the API. */
-import { parseAddress, type Address } from '../base/net/address.ts'
+import { formatAddress, parseAddress, type Address } from '../base/net/address.ts'
 import type { Resolver } from './resolver.ts'
-import { setting, type Resolved } from './setting.ts'
+import { rule, setting, type DebugFields, type Resolved } from './setting.ts'
+
+const retentionMs = setting('telemetry.prometheus_retention_time', {
+  kind: 'duration',
+  default: '0s',
+  help: 'Above 0s, /v1/agent/metrics also supports the Prometheus format',
+  example: '"60s"',
+  debug: 'Telemetry.PrometheusOpts.Expiration',
+})
+
+const debugAddress =
+  (name: string) =>
+  (address: Address | undefined): DebugFields => ({
+    [`Telemetry.${name}`]: address ? formatAddress(address) : '',
+  })
 
 export const telemetrySettings = {
   prefix: setting('telemetry.metrics_prefix', {
@@ -9,19 +23,16 @@ export const telemetrySettings = {
     default: 'consul',
     help: 'Prefix of all metric names',
     example: '"registry"',
+    debug: (prefix) => ({ 'Telemetry.MetricsPrefix': prefix, 'Telemetry.PrometheusOpts.Name': prefix }),
   }),
   disableHostName: setting('telemetry.disable_hostname', {
     kind: 'boolean',
     help: 'Omit the host name from gauge names',
+    debug: 'Telemetry.DisableHostname',
   }),
   /** Whether the API supports the Prometheus format. */
-  prometheus: setting('telemetry.prometheus_retention_time', {
-    kind: 'duration',
-    default: '0s',
-    help: 'Above 0s, /v1/agent/metrics also supports the Prometheus format',
-    example: '"60s"',
-    convert: (ms) => ms > 0,
-  }),
+  prometheus: rule({ retentionMs }, (values) => values.retentionMs > 0),
+  retentionMs,
   filter: {
     rules: setting('telemetry.prefix_filter', {
       kind: 'list',
@@ -34,6 +45,7 @@ export const telemetrySettings = {
       kind: 'boolean',
       default: true,
       help: 'Report metrics that match no prefix filter',
+      debug: 'Telemetry.FilterDefault',
       reloads: true,
     }),
   },
@@ -42,18 +54,21 @@ export const telemetrySettings = {
     help: 'Send metrics to this statsd daemon, HOST:PORT',
     example: '"127.0.0.1:8125"',
     convert: daemon,
+    debug: debugAddress('StatsdAddr'),
   }),
   statsite: setting('telemetry.statsite_address', {
     kind: 'text',
     help: 'Send metrics to this statsite daemon over TCP, HOST:PORT',
     example: '"127.0.0.1:8125"',
     convert: daemon,
+    debug: debugAddress('StatsiteAddr'),
   }),
   dogstatsd: setting('telemetry.dogstatsd_addr', {
     kind: 'text',
     help: 'Send metrics to this DogStatsD daemon, HOST:PORT',
     example: '"127.0.0.1:8125"',
     convert: daemon,
+    debug: debugAddress('DogstatsdAddr'),
   }),
   dogstatsdTags: setting('telemetry.dogstatsd_tags', {
     kind: 'list',

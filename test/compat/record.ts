@@ -10,6 +10,7 @@ import { askOmissions, omissionSettings } from './omissions/ask.ts'
 import type { Picture } from './picture.ts'
 import { readRecording, writeRecording } from './recorded.ts'
 import { askRights } from './rights.ts'
+import { recordSelfDescription } from './self-description/cluster.ts'
 
 const asking =
   (all: readonly Case[]) =>
@@ -30,6 +31,7 @@ const recordings = [
   { name: 'mesh-rights', settings: withAccessControl, ask: askWithTokens },
   { name: 'omissions', settings: omissionSettings, ask: askOmissions },
   { name: 'mesh-commands', settings: [], ask: () => askCommands('consul') },
+  { name: 'self-description', settings: [], ask: recordSelfDescription },
 ]
 
 const names = recordings.map(({ name }) => name)

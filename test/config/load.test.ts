@@ -136,6 +136,7 @@ describe('defaults', () => {
           prefix: 'consul',
           disableHostName: false,
           prometheus: false,
+          retentionMs: 0,
           statsd: undefined,
           statsite: undefined,
           filter: { usual: true, rules: [] },

@@ -13,6 +13,7 @@ export function measureMembers(metrics: Metrics, pool: GossipPool): void {
     pool
       .members()
       .filter(({ status, tags }) => status === 'alive' && (tags['role'] === 'consul') === areServers).length
+  metrics.gauge('memberlist.health.score', () => Number(pool.stats()['health_score']))
   metrics.gauge('members.servers', () => alive(true))
   metrics.gauge('members.clients', () => alive(false))
   metrics.gauge(

@@ -18,13 +18,16 @@ export function measureRuntime(metrics: Metrics, clock: Clock): () => void {
 
   const pauses = metrics.meter('runtime.gc_pause_ns')
   let pausedNs = 0
+  let runs = 0
   const collections = new PerformanceObserver((seen) => {
     for (const { duration } of seen.getEntries()) {
       pauses.add(duration * 1e6)
       pausedNs += duration * 1e6
+      runs++
     }
   })
   metrics.gauge('runtime.total_gc_pause_ns', () => Math.round(pausedNs))
+  metrics.gauge('runtime.total_gc_runs', () => runs)
   collections.observe({ entryTypes: ['gc'] })
 
   const delays = metrics.meter('runtime.event_loop_delay')

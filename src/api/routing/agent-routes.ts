@@ -7,6 +7,7 @@ import * as localHealth from '../v1/agent-health.ts'
 import * as members from '../v1/agent-members.ts'
 import * as metrics from '../v1/agent-metrics.ts'
 import { monitor } from '../v1/agent-monitor.ts'
+import { readHost } from '../v1/agent-host.ts'
 import * as self from '../v1/agent-self.ts'
 import * as services from '../v1/agent-services.ts'
 import * as events from '../v1/events.ts'
@@ -16,7 +17,7 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
   ...sharing({ scope: 'cluster', permission: agentRead }, [
     get('/v1/agent/self', self.readSelf, { isLivenessProbe: true }),
     get('/v1/agent/version', self.readVersion, { permission: 'none' }),
-    get('/v1/agent/host', self.readHost, { permission: operatorRead }),
+    get('/v1/agent/host', readHost, { permission: operatorRead }),
     get('/v1/agent/metrics', metrics.read),
     get('/v1/agent/metrics/stream', metrics.stream, { isEndless: true }),
     get('/v1/agent/monitor', monitor, { isEndless: true }),

@@ -6,12 +6,14 @@ import type { AgentContext } from '../agent-context.ts'
 import type { Call } from '../call.ts'
 import { jsonReply, textReply } from '../replies.ts'
 import { whileAllowed } from '../rights.ts'
+import { renderProcessMetrics } from './process-metrics.ts'
 
 const prometheusType = { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8' }
 
 export function read({ telemetry }: AgentContext, call: Call): ApiReply {
   if (!asksForPrometheus(call)) return jsonReply(summary(telemetry.report()))
-  if (telemetry.prometheus) return textReply(200, exposition(telemetry.report()), prometheusType)
+  if (telemetry.prometheus)
+    return textReply(200, exposition(telemetry.report()) + renderProcessMetrics(), prometheusType)
   const reason = 'Prometheus is not enabled since its retention time is not positive'
   // Return a comment, so that scraping all agents causes no error, and readers learn which setting is missing.
   const comment = `# ${reason}; see telemetry.prometheus_retention_time\n`

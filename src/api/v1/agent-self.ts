@@ -1,5 +1,3 @@
-import { statfs } from 'node:fs/promises'
-import * as os from 'node:os'
 import type { ApiReply } from '../../ports/request.ts'
 import { consulVersion, version } from '../../base/version.ts'
 import type { AgentContext } from '../agent-context.ts'
@@ -53,35 +51,4 @@ export async function leave({ self }: AgentContext, { query }: Call): Promise<Ap
 export async function reload({ self }: AgentContext): Promise<ApiReply> {
   await self.reload()
   return emptyReply
-}
-
-export async function readHost(): Promise<ApiReply> {
-  const { bsize, blocks, bfree, bavail, files, ffree } = await statfs('/')
-  const [total, free] = [os.totalmem(), os.freemem()]
-  const uptime = Math.floor(os.uptime())
-  const nowMs = Date.now()
-  return jsonReply({
-    Memory: { total, available: free, used: total - free, usedPercent: (100 * (total - free)) / total, free },
-    CPU: os.cpus().map(({ model, speed }, cpu) => ({ cpu, modelName: model, mhz: speed, cores: 1 })),
-    Host: {
-      hostname: os.hostname(),
-      uptime,
-      bootTime: Math.floor(nowMs / 1_000) - uptime,
-      os: os.platform(),
-      kernelVersion: os.release(),
-      kernelArch: os.machine(),
-    },
-    Disk: {
-      path: '/',
-      total: blocks * bsize,
-      free: bavail * bsize,
-      used: (blocks - bfree) * bsize,
-      usedPercent: (100 * (blocks - bfree)) / (blocks - bfree + bavail),
-      inodesTotal: files,
-      inodesUsed: files - ffree,
-      inodesFree: ffree,
-    },
-    CollectionTime: nowMs * 1e6,
-    Errors: null,
-  })
 }

@@ -97,6 +97,11 @@ export class DescriptorBudget {
     return this.#count.limit
   }
 
+  /** The last count, which is a few seconds old at most. */
+  get counted(): DescriptorCount {
+    return { limit: this.limit, open: this.#count?.open }
+  }
+
   #hasRoom(kind: SocketKind): boolean {
     const { limit } = this
     const reserve = Math.min(2_048, Math.max(limit / 8, Math.min(64, limit / 3)))

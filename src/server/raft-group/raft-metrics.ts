@@ -94,13 +94,19 @@ export function measureRaft(raft: RaftServer, { metrics, clock }: Tools): () => 
   }
 }
 
-/** Only the leader knows the health of the servers. */
+/**
+ * Only the leader knows the health of the servers, so its followers report nothing. A server without a leader
+ * reports 0. If the series vanished instead, an alert on it would resolve just when the quorum is lost.
+ */
 export function measureGroup(
   operator: GroupOperator,
   { raft, metrics }: { readonly raft: RaftServer; readonly metrics: Metrics },
 ): void {
-  const judged = (): GroupHealth | undefined =>
-    raft.status().role === 'leader' ? operator.health() : undefined
+  const judged = (): Pick<GroupHealth, 'healthy' | 'failureTolerance'> | undefined => {
+    const { role, leader } = raft.status()
+    if (role === 'leader') return operator.health()
+    return leader === undefined ? { healthy: false, failureTolerance: 0 } : undefined
+  }
   metrics.gauge('autopilot.failure_tolerance', () => judged()?.failureTolerance)
   metrics.gauge('autopilot.healthy', () => {
     const health = judged()
