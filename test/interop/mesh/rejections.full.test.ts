@@ -48,7 +48,7 @@ async function startRelay(mesh: EnvoyMesh, port: number): Promise<() => void> {
 }
 
 describe.skipIf(!findProgram('envoy'))('what Envoy rejects', () => {
-  const [PathRegex, badRegex] = ['/users/[a-z]+', String.raw`/users/[\x{4e00}-\x{9fa5}]+`]
+  const [PathRegex, badRegex] = ['/users/[a-z]+', String.raw`/users/[\x{4e00}-\x{110000}]+`]
   const outside = ['a', 'b', 'c', 'd', 'e']
   let mesh: EnvoyMesh
   let snapshot: Buffer
