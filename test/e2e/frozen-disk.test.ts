@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFailed, test } from 'vitest'
 import { AgentProcess } from '../support/agent-process.ts'
+import { expectAgreement } from '../support/agreement.ts'
 import { DnsClient } from '../support/dns-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
@@ -17,7 +18,7 @@ const mount = 'truncate -s 400M disk.img && mkfs.ext4 -q disk.img && mount -o lo
 const isMounted = spawnSync('sh', ['-c', mount], { cwd: folder }).status === 0
 const servers = [1, 2, 3].map((number) => {
   const flags = ['-server', '-bootstrap-expect=3', `-data-dir=${disk}/${number}`, `-retry-join=${net}.1`]
-  return new AgentProcess(`${net}.${number}`, `server-${number}`, flags)
+  return new AgentProcess(`${net}.${number}`, `server-${number}`, [...flags, '-raft-multiplier=5'])
 })
 
 afterAll(async () => {
@@ -35,20 +36,29 @@ test.skipIf(!isMounted)(
     const [first, ...others] = servers as [AgentProcess, ...AgentProcess[]]
     await first.start()
     await Promise.all(others.map((server) => server.start()))
+    // Only a server with a write to make notices the freeze. If that interrupted the first writes of a new
+    // cluster, the leader could step down before ours arrives, and the fastest follower would have none.
+    for (const server of servers)
+      await eventually('the cluster has settled', () => expectAgreement(server, servers).then(() => true))
     const instance = { Node: 'host', Address: '10.0.0.1', Service: { Service: 'web' } }
     await eventually('there is a leader', () => first.put('/v1/catalog/register', instance))
     for (const server of servers)
       await eventually('all have it', () => server.get('/v1/catalog/service/web?consistent'))
 
     execFileSync('fsfreeze', ['-f', disk])
-    first.put('/v1/kv/during').catch(() => {})
+    for (const server of servers) server.put('/v1/kv/during').catch(() => {})
     for (const server of servers) {
-      await eventually('it says why', async () => server.output.includes('condition=disk-stalled'))
+      await eventually('it says why', () => {
+        if (server.output.includes('condition=disk-stalled')) return true
+        throw new Error(`${server.name} has only logged: ${server.output.slice(-1_500)}`)
+      })
     }
     for (const server of servers) {
       await eventually('nobody leads', async () => (await server.get('/v1/status/leader')) === '')
-      await expect(server.put('/v1/kv/refused')).rejects.toThrow(
-        /a write to the Raft log has not completed for/,
+      await eventually('it refuses writes with the reason', () =>
+        expect(server.put('/v1/kv/refused'))
+          .rejects.toThrow(/a write to the Raft log has not completed for/)
+          .then(() => true),
       )
     }
     for (const { host } of servers) {
