@@ -307,6 +307,10 @@ test('every source file is reached from an entry point', () => {
   expect(sources.filter((file) => !reached.has(file))).toEqual([])
 })
 
+test('the exit loads no module, because an upgrade may have removed it', () => {
+  expect(read('src/cli/main.ts').split('await runCommandLine(')[1]).not.toMatch('import(')
+})
+
 test('the changelog has a heading for every release, and one for the version in the making', () => {
   const captured = (file: string, pattern: RegExp): string[] =>
     [...read(file).matchAll(pattern)].map(([, text = '']) => text)

@@ -89,11 +89,12 @@ process.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
 })
 process.stderr.on('error', () => {}) // There is no other place to report it.
 
+// Loaded now, because an upgrade may have removed or replaced our files by the time that the agent stops.
+const lookups = isAgent ? await import('../base/dial/lookup.ts') : undefined
 const exitCode = await runCommandLine(process.argv.slice(2), cli)
 if (isAgent) {
   await flushLogs(flushMsMax)
-  const { isLookingUp } = await import('../base/dial/lookup.ts')
-  if (isLookingUp()) skipThreadsAtExit()
+  if (lookups?.isLookingUp()) skipThreadsAtExit()
   process.exit(exitCode)
 }
 // Written data may still be in transit to a slow pipe, or fail, which changes the exit code; see above.
