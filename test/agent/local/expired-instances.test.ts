@@ -87,3 +87,19 @@ test('only the last 1,024 instances are kept', async () => {
   world.clock.advance(70_000)
   expect(['beat-0', 'beat-1'].map((id) => restorable(world, id).length)).toEqual([0, 1])
 })
+
+test.each([
+  [300_000, 'passing'],
+  [660_000, 'critical'],
+])('after an absence of %i ms, a second check with a TTL of ten minutes is %s', async (absentMs, status) => {
+  const world = await started(aWorld())
+  const { agent, catalog, clock } = world
+  const job = aDefinition(ttl(600_000), { id: 'job', status: 'passing' })
+  await agent.registerService(aService('web'), [heartbeat, job], false)
+  await clock.advanceUntil(() => catalog.services.size === 0, 10_000)
+  const returnMs = clock.nowMs() + absentMs
+  await clock.advanceUntil(() => clock.nowMs() >= returnMs, 10_000)
+  await restorable(world)[0]?.restore(undefined)
+  await agent.settled()
+  expect(catalog.checks.get('job')?.Status).toBe(status)
+})

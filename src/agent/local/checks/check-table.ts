@@ -147,10 +147,11 @@ export class CheckTable {
   }
 
   /** Takes the checks of a restored instance, whose results are old. */
-  restore(checks: readonly HeldCheck[]): void {
+  restore(checks: readonly HeldCheck[], absentMs: number): void {
     for (const held of checks) {
       this.#insert(held, held.data).resume(held.data.status)
-      if (needsConfirmation(held)) this.#mask(held)
+      const hasExpired = held.action?.kind === 'ttl' && absentMs >= held.action.ttlMs
+      if (needsConfirmation(held) || hasExpired) this.#mask(held)
       this.#parts.services.completer?.checksChanged(held.data.serviceId)
       this.#start(held.data.id)
     }
