@@ -118,3 +118,35 @@ test.each([
   expect(borrowed.map(({ body }) => body.includes('disk'))).toEqual(needsCaller ? [false, false, false] : [])
   expect(agent.tokens.saved('check', '_node_maintenance')).toBeUndefined()
 })
+
+test.each([
+  ['has no rights', ''],
+  ['is deleted', undefined],
+])(
+  "node maintenance ends after a restart and a failed attempt, if the agent's token %s",
+  async (_, rules) => {
+    const { agent, start, setRules, statusOf } = await aHost(ofNode)
+    await agent.setMaintenance(undefined, 'repair', 'operator')
+    await agent.stop()
+    const restarted = await start()
+    setRules('agent', rules)
+    await restarted.syncAll()
+    await restarted.setMaintenance(undefined, undefined, 'web')
+    expect(statusOf('_node_maintenance')).toBe('critical')
+    await restarted.setMaintenance(undefined, undefined, 'operator')
+    expect(statusOf('_node_maintenance')).toBeUndefined()
+  },
+)
+
+test('a hidden failure is sent before a hidden recovery, so that the instance is never healthy', async () => {
+  const { agent, requests, setRules } = await aHost(ofNode)
+  agent.updateCheck('a', 'critical', '')
+  setRules('web')
+  await agent.syncAll()
+  requests.length = 0
+  agent.updateCheck('a', 'passing', '')
+  agent.updateCheck('b', 'critical', '')
+  await agent.settled()
+  const results = requests.filter(({ headers }) => headers['x-consul-token'] === 'agent')
+  expect(results.map(({ body }) => body.includes('critical'))).toEqual([true, false])
+})
