@@ -162,6 +162,7 @@ const expressionShape =
   /^(?:not |\()*(?:[\w.[\]"/-]+ ?(?:==|!=) ?\S|[A-Z][\w.]* [<>]=? \d|[\w.]+ (?:not )?(?:matches|contains) \S|[\w.]+ is (?:not )?empty|\S+ (?:not )?in (?:[A-Z]|value|list))/
 const isExpression = ({ form, label, text }: Snippet): boolean =>
   form === 'argument' ? /^-?(filter|selector)$/i.test(label) : form === 'inline' && expressionShape.test(text)
+const isPromQl = ({ text }: Snippet): boolean => /^(?:consul_\w+|up) /.test(text)
 const ruleShape =
   /^(?:(?:agent|event|key|node|query|service|session)(?:_prefix)? "[^"]*" \{|(?:acl|keyring|mesh|operator) = ")/
 
@@ -182,7 +183,7 @@ const kinds: Readonly<Record<string, Kind>> = {
       (/selector/i.test(each.label) || /\b(value|list|serviceaccount)\b/.test(each.text)),
     check: checkSelector,
   },
-  filters: { countMin: 30, is: isExpression, check: checkFilter },
+  filters: { countMin: 30, is: (each) => isExpression(each) && !isPromQl(each), check: checkFilter },
   policies: {
     countMin: 20,
     is: (each) => each.label === '-rules' || (isText(each) && ruleShape.test(withoutComments(each.text))),
