@@ -31,9 +31,9 @@ class StoredValue {
     return Buffer.from(this.#base64, 'base64')
   }
 
-  /** The value parsed as JSON. */
+  /** The value parsed as JSON. A byte-order mark is ignored. */
   json<T = unknown>(): T {
-    return JSON.parse(this.text) as T
+    return JSON.parse(this.text.replace(/^\uFEFF/, '')) as T
   }
 }
 
