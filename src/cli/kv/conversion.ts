@@ -41,6 +41,7 @@ export interface Converted {
 export async function convert(
   source: RawSource,
   flags: FlagValues<typeof conversionFlags>,
+  excludes: readonly string[] = [],
 ): Promise<Converted> {
   const [formatFor, isExpanded] = [await formatChooser(flags.syntax), await matcherOf('expand', flags.expand)]
   const keyName = (name: string): string =>
@@ -65,9 +66,13 @@ export async function convert(
     )
   const names = new Set(source.excluded.map(keyName))
   const folders = source.excluded.filter(isExpanded).map((name) => `${keyName(name)}/`)
+  // A file with secrets is often missing from a checkout. Without its extension, `*.md` would match every key.
+  const stems = excludes.map(keyName).filter((stem) => !/(?:^|\/)\*+$/.test(stem))
+  const isNamed = await matcherOf('exclude', stems)
   return {
     entries,
-    isLeftOut: (name) => names.has(name) || folders.some((folder) => name.startsWith(folder)),
+    isLeftOut: (name) =>
+      names.has(name) || isNamed(name) || folders.some((folder) => name.startsWith(folder)),
   }
 }
 

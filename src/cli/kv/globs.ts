@@ -1,3 +1,4 @@
+import { posix } from 'node:path'
 import { refusal } from './report.ts'
 
 export type Matcher = (name: string) => boolean
@@ -16,4 +17,17 @@ export async function matcherOf(flag: string, globs: readonly string[] = []): Pr
       parts.some((part, at) => matches(isAnchored ? parts.slice(0, at + 1).join('/') : part))
   })
   return (name) => matchers.some((matches) => matches(name.split('/')))
+}
+
+/** Plans and errors print whole keys and paths. Copied into `-exclude`, such a name would protect nothing. */
+export function expectRelative(globs: readonly string[], roots: readonly string[]): void {
+  const folders = roots.map((root) => posix.join(root, '.', '/')).filter((folder) => !/^\.?\/$/.test(folder))
+  for (const glob of globs) {
+    const path = glob.replace(/^\.\//, '')
+    const folder = folders.find((each) => path.startsWith(each) && path !== each)
+    if (folder)
+      throw refusal(
+        `-exclude=${glob} must be relative to ${folder}; write /${path.slice(folder.length)}, or ${posix.join('/', path)} for a subfolder of that name`,
+      )
+  }
 }

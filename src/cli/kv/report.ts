@@ -104,6 +104,10 @@ export function keyCommand<F extends FlagTable>(definition: KeyCommand<F>): Comm
 export function prefixOf(typed = ''): string {
   if (typed === '') throw refusal('The prefix is empty; for all keys, write /')
   if (typed === '/') return ''
+  if (typed.startsWith('kv:'))
+    throw refusal(
+      `Only a source starts with kv:; remove that from ${typed}, or write /${typed} if it is part of the name`,
+    )
   const prefix = typed.replace(/^\//, '').replace(/\/?$/, '/')
   if (isGoodName(prefix)) return prefix
   throw refusal(

@@ -7,7 +7,7 @@ import type { Problem } from '../../key-plan/problem.ts'
 import { checkSyntax } from '../../key-plan/syntax.ts'
 import { checkName } from '../commands/kv-transfer.ts'
 import { conversionFlags, convert, type ConvertedEntry } from './conversion.ts'
-import { matcherOf } from './globs.ts'
+import { expectRelative, matcherOf } from './globs.ts'
 import { refusalOf } from './problems.ts'
 import { counted, exit, refusal, type KeyCall } from './report.ts'
 import { listKeys, reasonOf } from './requests.ts'
@@ -79,8 +79,9 @@ async function makePlan(
   const { flags, api, report } = call
   if ((flags['max-deletes'] ?? 0) < 0)
     throw refusal(`Invalid -max-deletes=${flags['max-deletes']}; use 0 or more`)
+  expectRelative(flags.exclude ?? [], [prefix, flags['source-prefix'] ?? source.replace(/^kv:/, '')])
   const isExcluded = await matcherOf('exclude', flags.exclude)
-  const converted = await convert(await readSource(call, source, prefix, isExcluded), flags)
+  const converted = await convert(await readSource(call, source, prefix, isExcluded), flags, flags.exclude)
   const entries = converted.entries.filter(({ name }) => !isExcluded(name))
   const { keys, isFiltered } = await listKeys(api, prefix, { consistent: true })
   const hidden = `ACLs may hide keys below ${prefix || '/'}`

@@ -107,7 +107,7 @@ async function undoCommand(
         `-${name}=${quoted(name === 'http-addr' ? `${value}`.replace(/^(\w+:\/\/)?[^/]*@/, '$1') : `${value}`)}`,
     )
   const split = batches(invert(edits, 0)).length > 1 ? ['-split'] : []
-  const folder = quoted(prefix === '' || prefix.startsWith('-') ? `/${prefix}` : prefix)
+  const folder = quoted(/^(?:$|-|kv:)/.test(prefix) ? `/${prefix}` : prefix)
   return [
     cli.program,
     'kv revert',

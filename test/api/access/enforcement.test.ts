@@ -262,6 +262,7 @@ describe('keys', () => {
     control.set('lister', 'key_prefix "a/" { policy = "read" }')
     world.clock.advance(100)
     expect(await as('lister', 'GET /v1/kv/a/?keys')).toMatchObject({ status: 403 })
+    expect(await as('lister', 'GET /v1/kv-changes/a/')).toMatchObject({ status: 403 })
     expect(await as('lister', 'GET /v1/kv/a/b')).toMatchObject({ status: 200 })
   })
 

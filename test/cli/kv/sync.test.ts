@@ -2,6 +2,7 @@
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { KeyValue, type KeyRecord } from '../../../sdk/src/records/keys.ts'
 import { jsonReply, textReply } from '../../../src/api/replies.ts'
 import { checkSize, sideBytesMax, sideKeysMax } from '../../../src/cli/kv/limits.ts'
 import { atWrite, directoryOf, keyWorld, lostLeader, numbered, undoIn, type Files } from './world.ts'
@@ -63,6 +64,13 @@ test.each<[string, Files, Files, Files]>([
     { 's.yml': '', 'a.yml': 'b: {c: 010}', d: '1' },
     { 's/a': '1', 'a/b/c': '010', d: '1' },
   ],
+  [
+    '-prune -strip-extension -exclude=absent.yml -exclude=*.md',
+    { absent: '1', old: '1', a: '1' },
+    { a: '1' },
+    { absent: '1', a: '1' },
+  ],
+  ['-prune -exclude=/p/s', { 'p/s': '1' }, { a: '1' }, { 'p/s': '1', a: '1' }],
   ['-syntax=*=xml -syntax=*.json=none', {}, { 'a.json': '{' }, { 'a.json': '{' }],
   ['-prune', { 'unchecked.json': '{' }, { 'unchecked.json': '{', a: '' }, { 'unchecked.json': '{', a: '' }],
   ['-prune -max-deletes=1', { old: '1' }, { a: '1' }, { a: '1' }],
@@ -107,6 +115,10 @@ test.each([
   ['sync kv:p/a p', 'overlap'],
   ['sync -datacenter=dc1 -source-datacenter=DC1 kv:p /', 'overlap'],
   ['sync kv:p ', 'for all keys, write /'],
+  ['sync kv:p kv:q', 'Only a source starts with kv:'],
+  ['sync -prune -exclude=q/secret kv:p q', 'must be relative to q/; write /secret'],
+  ['sync -exclude=p/secret kv:p q', 'must be relative to p/; write /secret'],
+  ['sync -exclude=./shop/secret ./shop/ p', 'must be relative to shop/; write /secret'],
   ['sync kv:p a/../b', 'Invalid prefix'],
   ['sync kv:p q -prune', 'Flags must come before'],
   ['sync -prune - p', 'pass its plan with -expect'],
@@ -269,4 +281,25 @@ test('search finds literal text, and neither sends nor prints it unasked', async
     'p/a:2: Ä.hunter2(\\u001b\n',
   )
   expect(world.requests.map(({ path, query }) => path + query).join()).not.toContain('hunter2')
+})
+
+test('the SDK parses JSON that was synced with a BOM', async () => {
+  const world = await keyWorld()
+  await world.from('sync', { 'a.json': '\uFEFF{"a": 1}\r\n' })
+  const [row] = (await world.ask('GET /v1/kv/p/a.json')).json as [KeyRecord]
+  expect(new KeyValue(row).json()).toEqual({ a: 1 })
+})
+
+test('a source of nothing but folders prunes nothing', async () => {
+  const world = await keyWorld({ 'f/': '', 'f/a': '1' })
+  await world.ask('PUT /v1/kv/q/f/')
+  expect(await world.kv('sync -prune kv:q p')).toMatchObject(saying(1, 'the source has no keys'))
+})
+
+test('the undo omits the password of an address, and escapes an ambiguous prefix', async () => {
+  const world = await keyWorld({ a: '1' })
+  const { stdout } = await world.kv(`sync -http-addr=http://me:hunter2@${world.address} kv:p /kv:q`)
+  expect(undoIn(stdout)).toBe(
+    `revert -http-addr=http://${world.address} -keys=1 /kv:q/ ${world.registry.index}`,
+  )
 })

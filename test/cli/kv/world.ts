@@ -52,6 +52,7 @@ export async function keyWorld(stored: Files = {}, { hasAcls = false, perKey = 2
     runWith(['kv', ...line.split(' ')], { environment, ...cli })
   const world = {
     registry,
+    address: environment.CONSUL_HTTP_ADDR,
     requests: [] as ApiRequest[],
     intercept: ((_, next) => next()) as Interceptor,
     ask: call,
