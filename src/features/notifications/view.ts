@@ -146,9 +146,9 @@ export function exampleViews(): readonly [View, ...View[]] {
     view('failure', [changeOf(failure)], 'http://localhost/ui/'),
     view('failure', several),
     view('failure', [changeOf(failure), ...several]),
-    view(
-      'gone',
-      [0, 1].map((previousOutage) => ({ ...changeOf(failure), outage: 2, previousOutage })),
+    // A new combination of older variables could reject a template in use, and keep its server from starting.
+    ...[0, 1].map((previousOutage) =>
+      view('failure', [{ ...changeOf(failure), outage: 2, previousOutage }, ...several]),
     ),
     view('recovery', [changeOf(failure, { reason: 'passing' })]),
     view(

@@ -4,7 +4,7 @@ import { historyEntries, historyTimelines } from '../../../src/features/history/
 import { ledgerOf } from '../../../src/features/notifications/ledger.ts'
 import type { CheckData, Command, ServiceData } from '../../../src/state/index.ts'
 import { aCheck, aNode, aService } from '../../state/builders.ts'
-import { check, crash, removal, sdkDrain } from '../history/world.ts'
+import { check, crash, HistoryWorld, removal, sdkDrain } from '../history/world.ts'
 import { PagedWorld, pagers } from './paged-world.ts'
 import { silence, times } from './world.ts'
 
@@ -124,6 +124,13 @@ test.each<[string, Steps, string, string, string?]>([
     '0',
     below(1),
   ],
+  [
+    'only drained standbys remain, and one of them leaves',
+    [up('a'), up('b'), up('c'), maintain('a'), maintain('c'), leave('b'), leave('c')],
+    '0',
+    '1 open',
+    below(1),
+  ],
   ['too few become none', [up('a'), 15, leave('a')], '1 open', '2 open', below(3)],
   [
     'too few become none twice, and then enough',
@@ -143,6 +150,19 @@ test.each<[string, Steps, string, string, string?]>([
     [...proxyFails, leave('a'), proxyLeaves, ...meshStarts],
     '1',
     '0',
+  ],
+  [
+    'a proxy crashes, and its service leaves',
+    [up('a'), proxy(passing), { ...crash('a-sidecar-proxy'), node: 'a' } as Command, leave('a')],
+    '1 open',
+    '1 open',
+  ],
+  [
+    'a service returns without its proxy',
+    [...proxyFails, proxyLeaves, leave('a'), up('a')],
+    '1 open',
+    '1 open',
+    'ServiceName == "web-sidecar-proxy" and Healthy < 1',
   ],
   ['a running service loses its proxy', [...proxyFails, proxyLeaves], '1 open', '1 open'],
 ])('%s', async (...[, steps, before, after, filter]) => {
@@ -203,4 +223,10 @@ test('a cluster at level 6 stores nothing of level 7, not even from a backup', a
   for (const world of [held, newest]) world.restore(backup)
   expect(newFieldsIn(held)).toEqual([])
   expect(newFieldsIn(newest)).toHaveLength(4)
+})
+
+test("a lost instance's labels count towards the size of the history", () => {
+  const world = new HistoryWorld(1_000_000, 7)
+  world.write(register('a', passing, { tags: ['x'.repeat(5_000)] }), die('a'))
+  expect(world.entries.find(({ labels }) => labels)?.bytes).toBeGreaterThan(5_000)
 })

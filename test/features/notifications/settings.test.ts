@@ -28,6 +28,7 @@ test.each([
     { template: '[{{#Checks}}{"id": {{Count}}}{{/Checks}}]' },
     'unexpected "{" in JSON, at the end of: [{"id": 2}{',
   ],
+  [{ template: '[{{#Checks}}{{#IsRelapse}},{{/IsRelapse}}{{/Checks}}]' }, 'its result is not valid'],
   [{ template: '[]', format: 'feishu' }, 'Feishu expects an object'],
   [{ filter: 'Servce == web' }, 'filter: Selector "Servce" is not valid; the selectors are Node, '],
   [{ for: '30' }, 'for: expected a duration of up to 24h, such as "30s", got "30"'],
@@ -95,4 +96,9 @@ test('the manual has the template of each format, and its examples are valid', (
   expect(
     examples.map(([, text]) => load(`-dev -config-file=${write('example.hcl', text)}`).problems),
   ).toEqual(examples.map(() => []))
+})
+
+test('a template that 0.7.0 accepted still lets its server start', () => {
+  const template = '[{{#Checks}}{{#Notes}}"{{Notes}}"{{/Notes}}{{/Checks}}]'
+  expect(loaded([watch({ template })]).problems).toEqual([])
 })
