@@ -10,7 +10,7 @@ export interface Example {
 }
 
 /** With these, a reader asks agents; all others change the machine. */
-export const programs = /^(?:\$ )?(?:proconsul|consul|curl|dig|jq|export|python3|\w+=\$\()/
+export const programs = /^(?:\$ |until )?(?:proconsul|consul|curl|dig|jq|export|python3|\w+=\$\()/
 
 /** `name`: that of the page, for messages. Blocks without any of the usual programs are files, not commands. */
 export function shellExamples(page: string, name: string): Example[] {
