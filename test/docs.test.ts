@@ -4,6 +4,7 @@ import { basename, dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { generatedFiles, pages, refreshed } from '../scripts/docs.ts'
 import { asHcl, settingSections } from '../scripts/settings-table.ts'
+import { hasTarget } from '../scripts/site/pages.ts'
 import { loadConfig } from '../src/config/load.ts'
 import { schema } from '../src/features/features.ts'
 
@@ -35,17 +36,6 @@ test.each([...generatedFiles.keys()])('%s is up to date', (file) => {
   const isCurrent = readFileSync(join(root, file), 'utf8') === generatedFiles.get(file)
   expect(isCurrent, 'to refresh it: node scripts/run.mjs scripts/docs.ts').toBe(true)
 })
-
-/** Headings as GitHub names them in addresses. */
-function anchorsOf(page: string): string[] {
-  const headings = readFileSync(page, 'utf8').matchAll(/^#+ (.*)$/gm)
-  return [...headings].map(([, text = '']) =>
-    text
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N}_\- ]/gu, '')
-      .replaceAll(' ', '-'),
-  )
-}
 
 test('the index of the manual has every English page', () => {
   const folder = join(import.meta.dirname, '../docs')
@@ -82,10 +72,10 @@ test('every link between the documents leads somewhere', () => {
     return [...found].map(([, path = '', anchor = '']) => ({ document, path, anchor }))
   })
   expect(links.length).toBeGreaterThan(20)
-  const broken = links.filter(({ document, path, anchor }) => {
-    const target = path === '' ? join(root, document) : join(root, dirname(document), path)
-    return !existsSync(target) || (anchor !== '' && !anchorsOf(target).includes(anchor))
-  })
+  const broken = links.filter(
+    ({ document, path, anchor }) =>
+      !hasTarget(path === '' ? document : join(dirname(document), path), anchor),
+  )
   expect(broken).toEqual([])
 })
 
