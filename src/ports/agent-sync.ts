@@ -1,4 +1,6 @@
-/** What an agent and the leader exchange besides registrations. See "The sync" in src/agent/local/DESIGN.md. */
+/**
+ * What an agent and the leader exchange besides registrations. See "The sync" in src/agent/local/DESIGN.md.
+ */
 import type { Ending } from '../base/rules/ending.ts'
 
 export const ticketPath = '/v1/internal/sync/ticket'
@@ -36,7 +38,7 @@ export interface Inventory {
   readonly isFirst: boolean
 }
 
-export interface InventoryReceipt {
+export interface InventoryResult {
   /** An inventory uses up its ticket, or a late copy would remove newer entries. */
   readonly ticket: string
   readonly hasRemoved: boolean
@@ -46,7 +48,10 @@ export const wiped: Ending = { cause: 'failing', output: 'its agent came back wi
 
 /** Leader only. `mayWriteNode` is called only if the agent's secret is not enough. */
 export interface AgentSync {
-  /** Voids the node's last ticket, and resolves when all writes with it are applied. Undefined if the caller may have none. */
+  /**
+   * Voids the node's last ticket, and resolves when all writes with it are applied. Undefined if the caller
+   * may have none.
+   */
   issueTicket(request: TicketRequest, mayWriteNode: () => boolean): Promise<IssuedTicket | undefined>
   /** Throws `sync.ticket-void`. */
   requireTicket(node: string, ticket: string): void
@@ -55,5 +60,5 @@ export interface AgentSync {
     ticket: string,
     inventory: Inventory,
     mayWriteNode: () => boolean,
-  ): Promise<InventoryReceipt>
+  ): Promise<InventoryResult>
 }

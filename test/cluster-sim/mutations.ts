@@ -233,8 +233,8 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'inventory-spares-own-entries': {
     file: 'src/server/leader/inventory.ts',
-    find: '(isOwned || losesUnmarked)',
-    replace: 'losesUnmarked',
+    find: '(isOwned || losesUnowned)',
+    replace: 'losesUnowned',
     effect: 'A restore revives a deregistered instance for good if the token of its agent cannot read it.',
   },
   'failed-node-masks-nothing': {

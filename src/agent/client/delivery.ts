@@ -1,4 +1,11 @@
-/** Takes one request of a client agent from server to server, until one answers it or its time is up. */
+/**
+ * Takes one request of a client agent from server to server, until one answers it or its time is up. An
+ * attempt can end without an answer in three ways:
+ *
+ * - A *refusal*: the server replies that it has no leader.
+ * - A *loss*: the connection breaks, or never opens.
+ * - A *move*: `ServerMonitor` has found a better server. The old connection stays open.
+ */
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import {
@@ -29,12 +36,15 @@ export interface DeliveryParts {
   readonly send: (server: ServerMember, attempt: ClassifiedRequest) => Promise<ApiReply>
   /** Whether a request is for this agent's datacenter. */
   readonly isLocal: (request: ClassifiedRequest) => boolean
+  /** How long a request looks for a server (`rpc_hold_timeout`). 0 turns waiting off. */
   readonly holdMs: number
   readonly defaultWaitMs: number
 }
 
 const searchAgainMs = 50
-/** For routes with `failsFast`: enough to pass over stopped servers, but not to wait for a second dead host. */
+/**
+ * For routes with `failsFast`: enough to pass over stopped servers, but not to wait for a second dead host.
+ */
 const quickSearchMs = 500
 const none: readonly never[] = []
 
@@ -79,22 +89,31 @@ export class Delivery {
   /** The server for the next attempt, or undefined if the request fails. */
   async #next(last: ServerMember, askedAtMs: number, wasRefused: boolean): Promise<ServerMember | undefined> {
     const { choice, probes, holdMs } = this.#parts
+    // Routes such as `/v1/status/leader` report a missing leader at once, so a refusal is their answer.
     if (this.#request.route.failsFast) return this.#hasTime() && !wasRefused ? this.#choose() : undefined
+    // A blocking query may have waited for minutes. The servers that failed it before may be back by now, and
+    // its deadline is long past, so it searches anew. After a refusal, that needs the probe below.
     const wasHeldLong = this.#wasHeldLong(askedAtMs)
     if (wasHeldLong) this.#tried = [last.id]
     if (wasHeldLong && !wasRefused) this.#restartSearch()
     if (this.#hasTime()) return this.#choose() ?? this.#waitForServer()
-    if (holdMs === 0 || !(wasRefused || this.#isExtended)) return undefined
+    // The time is up. If it went on unreachable servers, there is no reason to expect a better one.
+    const mayExtend = holdMs !== 0 && (wasRefused || this.#isExtended)
+    if (!mayExtend) return undefined
     // A server that is cut off uses up the whole time before it refuses, while the others may have a leader.
-    // But this agent may be cut off too, and only the refusal tells a lock holder here to stop. So the request
-    // goes on only if another server names a leader right now.
+    // But this agent may be cut off too, and only the refusal tells a lock holder here to stop. So the
+    // request goes on only if another server names a leader right now.
     const server = await probes.firstWithLeader(choice.untried(this.#tried))
     this.#isExtended = true
     if (wasHeldLong) this.#restartSearch()
     return server
   }
 
-  /** Servers hold any request for `holdMs` before they refuse it. If that counted, the search would never end. */
+  /**
+   * Whether the last server had the request as a waiting blocking query. A slow failure must not count, or
+   * each would restart the search, which would never end. So the query must have had time left to wait, and
+   * have stayed well beyond the `holdMs` for which a server holds any request before it refuses.
+   */
   #wasHeldLong(askedAtMs: number): boolean {
     const { holdMs, defaultWaitMs } = this.#parts
     const couldBlock = hasRemainingWait(this.#request, askedAtMs - this.#beganAtMs, defaultWaitMs)
@@ -134,6 +153,7 @@ export class Delivery {
         (attempt) =>
           send(
             server,
+            // A blocking query that changes servers must not start its `wait` over.
             isFirst ? attempt : withRemainingWait(attempt, askedAtMs - this.#beganAtMs, defaultWaitMs),
           ),
         (leave) => this.#watch(server, () => this.#mayMove(server, askedAtMs) && leave()),
@@ -147,23 +167,28 @@ export class Delivery {
     }
   }
 
-  /** The server has no leader. Only that server may be cut off, unless it speaks for another datacenter. */
+  /**
+   * Whether the server has no leader. It alone may be cut off, so another is worth trying. But if the leader
+   * is missing in another datacenter, all our servers would say the same.
+   */
   #isRefusal(reply: ApiReply): boolean {
     return canTryAnotherServer(this.#request, reply) && this.#parts.isLocal(this.#request)
   }
 
+  /** A blocking query or stream is slow by design, so its wait casts no suspicion on the server. */
   #watch(server: ServerMember, leave: () => void): () => void {
     const { monitor } = this.#parts
     return isLongRunning(this.#request) ? monitor.followAt(server, leave) : monitor.waitAt(server, leave)
   }
 
   #mayMove(server: ServerMember, askedAtMs: number): boolean {
+    // A request leaves each server only once, so that it cannot circle between them.
     if (this.#movedFrom.some(({ id }) => id === server.id)) return false
     const hasChangedServer = this.#movedFrom.length > 0 || this.#wasInterrupted
     if (!hasChangedServer || !isBlocking(this.#request)) return true
     // If the network drops large packets, a large reply stalls whichever connection carries it. That server
-    // then looks silent, and the query would move on and stall the next one, forever. So a blocking query that
-    // has just moved waits until the keepalive has had time to break its connection.
+    // then looks silent, and the query would move on and stall the next one, forever. So a blocking query
+    // that has just moved waits until the keepalive has had time to break its connection.
     return this.#elapsedMs(askedAtMs) >= stalledMs
   }
 
@@ -171,10 +196,12 @@ export class Delivery {
     this.#movedFrom = [...this.#movedFrom, server]
     // The agent may have moved to a server that this request has tried before.
     this.#tried = [server.id]
+    // The wait at the old server does not count, and the next one gets its attempt even if no time was left.
     this.#deadlineMs += this.#elapsedMs(askedAtMs) + searchAgainMs
   }
 
   #afterRefusal(server: ServerMember, refusal: ApiReply, askedAtMs: number): void {
+    // A leader had the request and was deposed. The wait for its successor begins only now.
     if (wasWithLeader(refusal)) this.#deadlineMs += this.#elapsedMs(askedAtMs)
     this.#giveUpOn(server, 'server without a leader')
   }
@@ -183,10 +210,13 @@ export class Delivery {
   #afterLoss(server: ServerMember, loss: LinkLost, askedAtMs: number): ApiReply | undefined {
     this.#giveUpOn(server, 'server lost')
     if (!loss.unsent) this.#noteUnansweredWrite(server, askedAtMs)
+    // The write may have taken effect, and nothing would keep it from running twice.
     if (!this.#attempts.survives(loss)) return replyOf(loss)
+    // Part of an upload is gone with the connection. This error tells whoever has the file to send it again.
     if (this.#request.stream?.isSpent) return replyOf(failure('raft.not-leader'))
     if (!loss.unsent && this.#stallsEveryConnection(server, askedAtMs)) return replyOf(loss)
     if (!loss.unsent) this.#wasInterrupted = true
+    // The time at a working server is given back. The time spent on connecting in vain is not.
     if (loss.reached) this.#deadlineMs += this.#elapsedMs(askedAtMs)
     return undefined
   }
@@ -206,6 +236,7 @@ export class Delivery {
     this.#parts.choice.noteFailure(server, this.#tried, why)
   }
 
+  /** Feeds the condition `forwarding-fails`, which is only about the path to our own leader. */
   #noteUnansweredWrite({ address }: ServerMember, askedAtMs: number): void {
     if (this.#request.route.isWrite && this.#isForOurLeader)
       this.#parts.health.noteFailure(address, askedAtMs)

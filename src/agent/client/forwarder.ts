@@ -55,7 +55,7 @@ export class Forwarder {
   readonly #settings: ForwarderSettings
   readonly #bucket: TokenBucket
   readonly #exceeded: Meter
-  /** From the latest reply. */
+  /** The log position from the latest reply. Writes are stamped with it, which makes them safe to retry. */
   #commit: Commit | undefined
   readonly health: ForwardingHealth
 
@@ -113,12 +113,17 @@ export class Forwarder {
       isLate = true
       cancellation.cancel()
     }
+    // Blocking queries and streams may take any time.
     const stopTimer = isLongRunning(attempt) ? undefined : clock.after(answerMs, giveUp)
     try {
       const reply = await link.request(server.address, this.#addressed(attempt, server))
+      // The link reports the timeout as a cancellation, but the caller has not cancelled.
       if (isLate) return replyOf(failure('link.timeout', { seconds: answerMs / 1_000 }))
-      if (cancellation.cancelled || (canTryAnotherServer(attempt, reply) && isLocal(attempt))) return reply
+      // Neither a cancellation nor "no leader" shows that this server works, so they must not restore trust.
+      const lacksOurLeader = canTryAnotherServer(attempt, reply) && isLocal(attempt)
+      if (cancellation.cancelled || lacksOurLeader) return reply
       this.#learn(server, attempt, reply, clock.nowMs() - sentAtMs)
+      // Only a stream whose reader opens it again can be ended to follow the agent to another server.
       if (!reply.stream || !route.isReopened) return reply
       return { ...reply, stream: monitor.untilMove(server, reply.stream, cancellation) }
     } finally {
@@ -126,6 +131,11 @@ export class Forwarder {
     }
   }
 
+  /**
+   * A server with `bootstrap_expect = 1` that has lost its data starts a new, empty cluster, and answers
+   * before gossip reveals that. If other servers may still have the data, the request names the cluster that
+   * it is meant for, so that such a server rejects it.
+   */
   #addressed(request: ClassifiedRequest, server: ServerMember): ClassifiedRequest {
     const { servers, isLocal } = this.#parts
     const mayBeAnotherCluster = server.expect === 1 && servers.alive().length > 1 && isLocal(request)
@@ -135,14 +145,19 @@ export class Forwarder {
   /** Keeps what a reply tells about its server and the leader, for later requests. */
   #learn(server: ServerMember, request: ClassifiedRequest, reply: ApiReply, tookMs: number): void {
     const { choice, serverHealth, isLocal } = this.#parts
-    // Errors may come from this agent.
+    // An error without a log position may come from this agent's own link, such as a full queue. It would
+    // erase the known position, and pass for a very fast round trip.
     if (reply.status === 200 || reply.commit) {
       this.#commit = reply.commit
       serverHealth.noteReply(server.address, tookMs)
     }
+    // Only an executed write has `appliedIndex`. A follower that forwarded it names the leader; otherwise
+    // this server is the leader.
     const isFromOurLeader = reply.appliedIndex !== undefined && needsLeader(request) && isLocal(request)
     if (isFromOurLeader) choice.noteWrite(reply.leader ?? server.id)
     choice.noteReply(server)
+    // If this server lags behind its leader, others are probably current. Lag in another datacenter is not
+    // its fault.
     if (isLagging(reply) && isLocal(request)) serverHealth.avoid(server.address)
     else serverHealth.trust(server.address)
   }

@@ -55,8 +55,10 @@ export class LeaderProbes {
     const reply = await link.request(server.address, request).catch(() => undefined)
     stop()
     if (!reply) return 'silent'
+    // The time is up. On a slow link the probe waits behind other replies, so any data is a sign of life.
     if (request.cancellation.cancelled)
       return link.arrivalsFrom(server.address) === arrivals ? 'silent' : 'busy'
+    // An error, such as that of a rate limit, says nothing about the leader.
     if (reply.status !== 200) return 'busy'
     serverHealth.noteProbe(server.address, clock.nowMs() - sentAtMs)
     return reply.body.toString() === '""' ? 'no-leader' : 'has-leader'

@@ -49,7 +49,9 @@ export class ServerChoice {
     const { clock, random, serverHealth } = this.#parts
     const untried = this.untried(tried)
     const trusted = untried.filter(({ address }) => !serverHealth.isAvoided(address))
+    // An avoided server may be back, and is better than none.
     const candidates = trusted.length > 0 ? trusted : untried
+    // A restarted server can keep its ID and get another address.
     const isUsable = candidates.some(
       ({ id, address }) => id === this.#usual?.id && address === this.#usual.address,
     )
@@ -67,6 +69,7 @@ export class ServerChoice {
     if (!writesOften || tried.includes(known.id)) return undefined
     const leader = servers.byId(known.id)
     if (leader?.status !== 'alive' || serverHealth.isAvoided(leader.address)) return undefined
+    // No write waits for a handshake. `isReady` starts to connect, for the writes that follow.
     return link.isReady(leader.address) ? leader : undefined
   }
 
@@ -91,6 +94,7 @@ export class ServerChoice {
     this.#lastToReply = server
   }
 
+  /** Counts the writes in a row. A pause of `leaderMs` starts the count again. */
   noteWrite(leaderId: string): void {
     const nowMs = this.#parts.clock.nowMs()
     const earlier = this.#leader && nowMs < this.#leader.untilMs ? this.#leader.writes : 0

@@ -6,10 +6,12 @@ import type { Clock } from '../../base/clock.ts'
 const avoidMs = 15_000
 /** The keepalive closes a connection that is stalled from the start within this time. */
 export const stalledMs = 15_000
-/** Servers in containers get a new address at each start. Beyond this number, the oldest address is forgotten. */
+/**
+ * Servers in containers get a new address at each start. Beyond this number, the oldest address is forgotten.
+ */
 const serversMax = 64
 
-/** Also applies until any server has replied. */
+/** Caps the estimate, which delays leaving a silent server. Also applies until any server has replied. */
 const roundTripMsMax = 750
 
 interface Health {
@@ -54,11 +56,13 @@ export class ServerHealth {
     return this.#clock.nowMs() < this.#entry(address).brokenAtMs + stalledMs
   }
 
+  /** A reply may have waited for a disk or a change, so it can only lower the estimate of the round trip. */
   noteReply(address: string, tookMs: number): void {
     const health = this.#entry(address)
     if (tookMs < (health.roundTripMs ?? roundTripMsMax)) health.roundTripMs = this.#lastRoundTripMs = tookMs
   }
 
+  /** A server answers a probe at once, so that may raise the estimate too. */
   noteProbe(address: string, tookMs: number): void {
     this.#entry(address).roundTripMs = Math.min(roundTripMsMax, tookMs)
   }

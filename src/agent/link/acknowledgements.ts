@@ -12,7 +12,7 @@ const receivedBytesMin = 4_096
 export class AcknowledgingSink implements Sink {
   readonly #sink: Sink
   #wroteAtMs = -Infinity
-  /** Since then. */
+  /** Since the last write. Any message is a sign of life, so it makes an acknowledgement needless. */
   #receivedBytes = 0
   /** An agent that does not read must not make acknowledgements pile up. */
   #isAcknowledging = false

@@ -39,8 +39,9 @@ export class AgentLink {
   }
 
   /**
-   * Returns the reply of the server at `host:port`, provided that it belongs to `datacenter`. Rejects with `LinkLost` if the stream
-   * broke, which indicates whether the request can go to another server, or with `agent.stopping` after `close`.
+   * Returns the reply of the server at `host:port`, provided that it belongs to `datacenter`. Rejects with
+   * `LinkLost` if the stream broke, which indicates whether the request can go to another server, or with
+   * `agent.stopping` after `close`.
    */
   request(address: string, request: ApiRequest, datacenter = this.#datacenter): Promise<ApiReply> {
     if (this.#closed) return Promise.reject(failure('agent.stopping'))
@@ -50,7 +51,9 @@ export class AgentLink {
     return nextTurn().then(() => Promise.reject(new LinkLost(address, { unsent: true })))
   }
 
-  /** True if a request can be sent to this address without waiting for a connection. Otherwise one is opened. */
+  /**
+   * True if a request can be sent to this address without waiting for a connection. Otherwise one is opened.
+   */
   isReady(address: string): boolean {
     if (this.#closed) return false
     return this.#connectionTo({ address, datacenter: this.#datacenter })?.isOpen ?? false
@@ -106,6 +109,8 @@ export class AgentLink {
       credentials: this.#credentials,
       limits: this.#limits,
       onEnd: (reason) => {
+        // Only a stream that never opened is a failure to connect. A retired one used the old certificate, so
+        // its failure must not delay a connection with the new one.
         if (connection.isOpen) this.#backoff.succeeded(keyOf(target))
         else if (!this.#retired.has(connection))
           this.#backoff.failed(keyOf(target), { isRefused: reason.includes('ECONNREFUSED') })
@@ -131,6 +136,7 @@ export class AgentLink {
 
   #forget(connection: LinkConnection, reason: string): void {
     const { target } = connection
+    // The key of a retired connection may already belong to its successor, which must stay.
     if (!this.#retired.delete(connection)) this.#connections.delete(keyOf(target))
     this.#log.debug('connection to a server ended', { address: target.address, reason })
   }

@@ -1,6 +1,12 @@
 /**
- * The attempts to deliver one request over one hop. The caller chooses the servers. This decides whether the request may be sent again,
- * and which reply counts. See src/server/receipts/DESIGN.md.
+ * The attempts to deliver one request over one hop. The caller chooses the servers. This file decides whether
+ * the request may be sent again, and which reply counts.
+ *
+ * If a server fails during a write, the agent cannot tell whether the write took effect. Sent again as it is,
+ * it could create a second session, or fail its own check-and-set. So all attempts of a write carry the same
+ * *stamp*: a random ID, and a log position that was committed before the first attempt. The leader executes a
+ * stamp at most once, and answers other attempts from the stored result, the *receipt*. It refuses a stamp
+ * that is older than its receipts. See src/server/receipts/DESIGN.md.
  */
 import { randomUUID } from 'node:crypto'
 import { Cancellation } from '../../base/cancellation.ts'
@@ -17,7 +23,10 @@ import type { Commit, Stamp } from '../../ports/stamp.ts'
 import type { ServerMember } from '../membership/tags.ts'
 import { LinkLost } from './link-lost.ts'
 
-/** Calls `leave` when another server should get the request. The returned function ends this. */
+/**
+ * Calls `leave` when the server seems to have failed, although its connection is still open. The returned
+ * function stops watching it.
+ */
 export type Suspicion = (leave: () => void) => () => void
 
 /** If stamps expire faster than they can be renewed, the write is sent without one. */
@@ -26,18 +35,22 @@ const restampsMax = 2
 const isStampRefused = (reply: ApiReply): boolean => codeOf(reply) === 'raft.stamp-refused'
 
 /**
- * If a replay cannot build the reply, the first attempt may still deliver it. After a void ticket, the agent's next ticket fences all
- * attempts.
+ * Whether no other attempt can bring a better reply. One with a receipt reports the only execution, unless
+ * the receipt was too incomplete to build it: then the first attempt may still deliver the original. A void
+ * ticket makes the sync fetch a new one, after which no attempt with the old one can take effect.
  */
 const isFinal = (reply: ApiReply): boolean =>
   (reply.hasReceipt === true && !isInDoubt(reply)) || codeOf(reply) === 'sync.ticket-void'
+
+/** The attempt met no leader, or its stamp was refused. That says nothing about the write itself. */
+const wasTurnedAway = (reply: ApiReply): boolean => hadNoEffect(reply) || isStampRefused(reply)
 
 const stampAt = (commit: Commit | undefined): Stamp | undefined =>
   commit && { id: randomUUID(), cluster: commit.cluster, position: commit.position, isRetry: false }
 
 /**
- * A leader of 0.7.0 refuses the stamp of a route with `wasAfterLoss`. If it got the retry of such a write, the
- * outcome would be unknown, whereas a write without a stamp is simply sent again and succeeds.
+ * A leader of 0.7.0 refuses the stamp of a route with `wasAfterLoss`. If it got the retry of such a write,
+ * the outcome would be unknown, whereas a write without a stamp is simply sent again and succeeds.
  */
 export function mayStamp(
   { route }: ClassifiedRequest,
@@ -55,13 +68,17 @@ export class Attempts {
   #restamps = 0
   /** The stamped attempts that have not ended. */
   #open: readonly Cancellation[] = []
-  /** A stamped attempt has ended, and may still take effect. */
-  #isLost = false
+  /** A stamped attempt has ended without a definite reply. It may have taken effect, or still may. */
+  #hasAttemptInDoubt = false
   /** The best reply to a stamped attempt so far. */
   #answer: ApiReply | undefined
+  /** Called when the last open attempt ends. Only one call of `send` or `conclude` waits at a time. */
   #onSettled: ((answer: ApiReply | undefined) => void) | undefined
 
-  /** A write that has no stamp yet gets one if there is a `commit`. */
+  /**
+   * `commit` is the latest log position that a server has reported; without one, no stamp can be made. A
+   * stamp from the previous hop is kept, because that agent may send the same write by another path too.
+   */
   constructor(request: ClassifiedRequest, commit: Commit | undefined) {
     this.#request = request
     this.#policy = retryPolicyOf(request)
@@ -70,10 +87,13 @@ export class Attempts {
 
   /** Whether a stamped attempt has taken effect, or may. */
   get mayHaveEffect(): boolean {
-    return this.#isLost || this.#open.length > 0 || this.#answer !== undefined
+    return this.#hasAttemptInDoubt || this.#open.length > 0 || this.#answer !== undefined
   }
 
-  /** Whether the request can go to another server after this loss. */
+  /**
+   * Whether the request can go to another server after this loss: no handler has seen it, its stamp prevents
+   * a second execution, or its route accepts one.
+   */
   survives(loss: LinkLost): boolean {
     const mayRunTwice =
       this.#policy === 'always' || this.#policy === 'after-loss' || this.#request.route.wasAfterLoss === true
@@ -81,24 +101,37 @@ export class Attempts {
   }
 
   /**
-   * Makes one more attempt. Resolves with its reply, with that of an earlier attempt that makes it needless, or with undefined if it was
-   * left on suspicion. Rejects like `ask`. The last reply must pass through `conclude`.
+   * Makes one more attempt. Resolves with its reply, with that of an earlier attempt that makes it needless,
+   * or with undefined if it was left on suspicion. Rejects like `ask`. The last reply must pass through
+   * `conclude`.
    */
   send(ask: ClassifiedHandler, suspicion?: Suspicion): Promise<ApiReply | undefined> {
     return this.#stamp ? this.#sendStamped(ask, suspicion) : this.#attempt(ask, suspicion)
   }
 
-  /** The reply for the caller. One without a receipt counts only if no attempt can take effect any more. */
+  /**
+   * The reply for the caller. Suppose that the first attempt is stuck at a paused follower, and the retry is
+   * rejected by a rate limit. The caller would conclude that nothing was written, but the follower can wake
+   * and deliver its copy. So a reply that is not final waits for all open attempts. If one of them ended in
+   * doubt, the outcome is unknown.
+   */
   conclude(last: ApiReply): ApiReply | Promise<ApiReply> {
     if (this.#answer && isFinal(this.#answer)) return this.#answer
     if (this.#open.length > 0) return this.#settled().then(() => this.conclude(last))
-    if (this.#isLost) return isInDoubt(last) ? last : replyOf(failure('raft.outcome-unknown'))
+    if (this.#hasAttemptInDoubt) return isInDoubt(last) ? last : replyOf(failure('raft.outcome-unknown'))
     return this.#answer ?? last
   }
 
+  /** Renews a refused stamp. That is routine: an idle agent knows only an old log position. */
   async #sendStamped(ask: ClassifiedHandler, suspicion?: Suspicion): Promise<ApiReply | undefined> {
+    // An attempt that was left may have been answered meanwhile, and then no other is needed.
     const reply = this.#answer ?? (await this.#attempt(ask, suspicion))
-    if (!reply || !isStampRefused(reply) || this.#request.stamp) return reply
+    if (!reply || !isStampRefused(reply)) return reply
+    // To the leader, a new stamp is a new write. If an attempt with the old stamp also took effect, the write
+    // would run twice. Only the agent that made the stamp knows all attempts, and it must first see each of
+    // them end without effect.
+    const isStampOfPreviousHop = Boolean(this.#request.stamp)
+    if (isStampOfPreviousHop) return reply
     await this.#settled()
     if (this.mayHaveEffect) return reply
     this.#stamp = ++this.#restamps > restampsMax ? undefined : stampAt(reply.commit)
@@ -106,12 +139,16 @@ export class Attempts {
   }
 
   #attempt(ask: ClassifiedHandler, suspicion?: Suspicion): Promise<ApiReply | undefined> {
+    // The leader must know that another copy may exist. It then leaves a receipt even if the write changes
+    // nothing, so that the other copy cannot run later.
     const stamp = this.#stamp && this.mayHaveEffect ? { ...this.#stamp, isRetry: true } : this.#stamp
     const cancellation = new Cancellation()
     const forget = this.#request.cancellation.onCancel(() => cancellation.cancel())
     if (stamp) this.#open = [...this.#open, cancellation]
     return new Promise((resolve, reject) => {
       const stopSuspicion = suspicion?.(() => {
+        // A suspected server may only be paused, and deliver its copy after the caller's next write. The
+        // request leaves it only if a stamp stops that copy, or if a late copy is harmless.
         if (!stamp && this.#policy !== 'always') return
         resolve(undefined)
         // A stamped attempt stays open, because its reply may be the only one that counts.
@@ -133,26 +170,33 @@ export class Attempts {
         },
         (error: unknown) => {
           reject(error)
+          // An attempt that was never sent leaves no doubt, just like one that met no leader.
           end(replyOf(error instanceof LinkLost && error.unsent ? failure('raft.no-leader') : error))
         },
       )
     })
   }
 
+  /** Records how a stamped attempt has ended. */
   #settle(attempt: Cancellation, { isRetry }: Stamp, reply: ApiReply): void {
+    // A final reply has cancelled the other attempts. Their ends must not put it in doubt.
     if (this.#answer && isFinal(this.#answer)) return
     this.#open = this.#open.filter((other) => other !== attempt)
     if (isFinal(reply)) {
       this.#answer = reply
       for (const other of this.#open) other.cancel()
       this.#open = []
-    } else if (isInDoubt(reply)) this.#isLost = true
-    // Only a first attempt can succeed without a receipt, as in the primary datacenter, so its reply has priority.
-    else if (!hadNoEffect(reply) && !isStampRefused(reply) && !(isRetry && this.#answer)) this.#answer = reply
+    } else if (isInDoubt(reply)) this.#hasAttemptInDoubt = true
+    else if (!wasTurnedAway(reply)) {
+      // A first attempt can succeed without a receipt, for example if it was forwarded to the primary
+      // datacenter. A retry cannot, so its reply is a rejection, which must not replace that success.
+      const mayHideSuccess = isRetry && this.#answer !== undefined
+      if (!mayHideSuccess) this.#answer = reply
+    }
     if (this.#open.length === 0) this.#onSettled?.(this.#answer)
   }
 
-  /** The link ends every attempt sooner or later. */
+  /** Waits until no attempt is open. It needs no timeout, because the link ends each sooner or later. */
   async #settled(): Promise<void> {
     if (this.#open.length > 0) await new Promise((resolve) => (this.#onSettled = resolve))
   }

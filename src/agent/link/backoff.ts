@@ -1,9 +1,14 @@
 import { exponentialBackoff } from '../../base/backoff.ts'
 
-/** The number of failed attempts that are retried immediately, so that a short interruption causes no delay. */
+/**
+ * The number of failed attempts that are retried immediately, so that a short interruption causes no delay.
+ */
 const freeAttempts = 3
 const delayMs = exponentialBackoff({ min: 100, max: 2_000, jitter: 1 })
-/** A refused connection costs the server nothing. The pause only spreads out the callers that reconnect once it is back. */
+/**
+ * A refused connection costs the server nothing. The pause only spreads out the callers that reconnect once
+ * it is back.
+ */
 const refusedDelayMs = exponentialBackoff({ min: 100, max: 500, jitter: 1 })
 /** Failures that are further apart are unrelated. */
 const forgetMs = 60_000
@@ -13,7 +18,10 @@ interface Failures {
   readonly retryAtMs: number
 }
 
-/** Exponential backoff with jitter between connection attempts, so that thousands of agents do not retry in lockstep. */
+/**
+ * Exponential backoff with jitter between connection attempts, so that thousands of agents do not retry in
+ * lockstep.
+ */
 export class Backoff {
   readonly #failures = new Map<string, Failures>()
   readonly #nowMs: () => number

@@ -55,8 +55,11 @@ export class LinkConnection {
   #wasUsed = false
   /** The server is about to stop: it has declined a request, and handles none that follow. */
   #isStopping = false
+  /** The server's cluster and log position, from which writes are stamped. The cluster is sent only once. */
   #commit: Commit | undefined
-  /** Increases whenever anything arrives from the server. */
+  /**
+   * Increases whenever anything arrives, even part of a message. That tells a slow server from a silent one.
+   */
   arrivals = 0
 
   constructor(target: Target, { credentials, limits, onEnd }: ConnectionParts) {
@@ -90,7 +93,8 @@ export class LinkConnection {
     const headers = withRelayMark(request)
     const refusal = this.#refusal(request)
     if (refusal) return Promise.resolve(replyOf(refusal))
-    // If the connection closed now, it would be unknown whether the server had handled the request.
+    // A stopping server closes the connection soon. A write that was on its way then would end with an
+    // unknown outcome. Declined here, it is certainly unsent, and can go to another server.
     if (this.#isStopping) return Promise.reject(this.#declined())
     this.#wasUsed = true
     return new Promise((resolve, reject) => {
@@ -108,7 +112,10 @@ export class LinkConnection {
     return this.#opened
   }
 
-  /** Begins a new period. True if the last one had no request. */
+  /**
+   * Begins a new period. True if the last one had no request. A request that still waits, such as a blocking
+   * query, also counts for the new period.
+   */
   endIdlePeriod(): boolean {
     const isBusy = this.#waiting.size > 0
     const isUnused = !isBusy && !this.#wasUsed
@@ -139,6 +146,7 @@ export class LinkConnection {
     return undefined
   }
 
+  /** IDs wrap around at 32 bits, when a long-lived stream may still hold a low one. */
   #nextId(): number {
     do this.#lastId = this.#lastId === idMax ? 1 : this.#lastId + 1
     while (this.#waiting.has(this.#lastId))
@@ -154,13 +162,15 @@ export class LinkConnection {
       this.#isStopping = true
       return this.#take(id)?.reject(this.#declined())
     }
+    // The reader of a streamed reply has its promise resolved already, so only the entry is left to remove.
     if (this.#bodies.receive(frame)) {
       if (end || broken) this.#take(id)
       return
     }
     if (reply) waiting.head = reply
     if (reply?.streamed) return this.#expectBody(id, waiting)
-    if (!waiting.body.add(body)) {
+    const fitsLimit = waiting.body.add(body)
+    if (!fitsLimit) {
       this.#outbox.add({ id, cancel: true })
       const reason = `the reply of server ${this.target.address} is longer than ${this.#limits.bodyBytesMax} bytes`
       this.#take(id)?.resolve(replyOf(failure('api.failed', { reason })))
@@ -196,6 +206,7 @@ export class LinkConnection {
   }
 
   #loseAll(): void {
+    // The outbox sends nothing until the stream opens, so before that no handler can have seen a request.
     const lost = new LinkLost(this.target.address, { unsent: !this.#opened })
     this.#bodies.stopAll(lost)
     for (const id of this.#waiting.keys()) this.#take(id)?.reject(lost)

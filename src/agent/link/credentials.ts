@@ -14,6 +14,7 @@ export type Keyrings = Readonly<Record<PoolName, Keyring | undefined>>
 export async function openKeyrings(config: AgentConfig, log: Logger): Promise<Keyrings> {
   const open = (pool: PoolName): Promise<Keyring | undefined> =>
     openKeyring(encryptionOf(config, pool), log.child({ area: pool === 'lan' ? 'gossip' : 'wan' }))
+  // Only servers have a WAN pool.
   return { lan: await open('lan'), wan: config.wan && (await open('wan')) }
 }
 

@@ -1,4 +1,7 @@
-/** Raises a condition when forwarded writes keep ending without a reply. Raft has its own connections, and does not notice that. */
+/**
+ * Raises a condition when forwarded writes keep ending without a reply. Raft has its own connections, and
+ * does not notice that.
+ */
 import type { Clock } from '../../base/clock.ts'
 import type { Condition } from '../../base/condition.ts'
 
@@ -7,7 +10,10 @@ const patienceMs = 1_000
 /** The writes of one broken connection fail together, and count once. */
 const incidentMs = 10_000
 const incidentsMin = 3
-/** Successes prove nothing: if large packets are lost, small writes pass until the next large one stalls the connection. */
+/**
+ * Successes prove nothing: if large packets are lost, small writes pass until the next large one stalls the
+ * connection.
+ */
 const recoveryMs = 30_000
 
 export class ForwardingHealth {

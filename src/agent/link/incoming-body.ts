@@ -16,6 +16,7 @@ interface Sender {
 
 /** A streamed body that is being received. The sender waits until it is read. */
 export class IncomingBody implements BodyStream {
+  /** Reading has begun, so the body can no longer be sent to another server from its start. */
   isSpent = false
   readonly #sender: Sender
   readonly #windowBytes: number
@@ -24,7 +25,7 @@ export class IncomingBody implements BodyStream {
   /** Bytes read since the last grant. */
   #read = 0
   #end: 'complete' | Error | undefined
-  #notice = (): void => {}
+  #wake = (): void => {}
 
   /** `bodies`: how many are being received on the connection, including this one. */
   constructor(sender: Sender, bodies: number) {
@@ -35,15 +36,17 @@ export class IncomingBody implements BodyStream {
   add(chunk: Buffer): void {
     this.#chunks.push(chunk)
     this.#bytes += chunk.length
+    // Only a faulty sender exceeds what it was granted. It must not fill this agent's memory.
     if (this.#bytes > this.#windowBytes)
       this.end(failure('link.busy', { reason: 'a streamed body exceeded its window' }))
-    this.#notice()
+    this.#wake()
   }
 
   /** The body is complete, or the rest will not arrive. */
   end(how: 'complete' | Error): void {
+    // The first end counts: a body that has exceeded its window must not become complete.
     this.#end ??= how
-    this.#notice()
+    this.#wake()
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Buffer> {
@@ -56,14 +59,16 @@ export class IncomingBody implements BodyStream {
           this.#grantAgain(chunk.length)
           yield chunk
         } else if (this.#end) break
-        else await new Promise<void>((resolve) => (this.#notice = resolve))
+        else await new Promise<void>((resolve) => (this.#wake = resolve))
       }
       if (this.#end instanceof Error) throw this.#end
     } finally {
+      // The reader has stopped early. The sender would otherwise wait for its next grant forever.
       if (!this.#end) this.#sender.giveUp()
     }
   }
 
+  /** Grants half a window at a time, which keeps the sender busy without a frame for each chunk. */
   #grantAgain(bytes: number): void {
     this.#bytes -= bytes
     this.#read += bytes

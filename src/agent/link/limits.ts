@@ -1,12 +1,14 @@
 /**
- * Limits of each stream between two agents, unless noted otherwise. Requests beyond them get status 413 or 429 with
- * an explanation.
+ * Limits of each stream between two agents, unless noted otherwise. Requests beyond them get status 413 or
+ * 429 with an explanation.
  */
 export interface LinkLimits {
   /** Concurrent requests. A client agent has one for each blocking query. */
   readonly requestsMax: number
   readonly bodyBytesMax: number
-  /** The limit on incomplete requests from all agents combined, if it is lower than the memory account allows. */
+  /**
+   * The limit on incomplete requests from all agents combined, if it is lower than the memory account allows.
+   */
   readonly arrivingBytesMax?: number
   /** Bytes waiting to be sent because the receiver is too slow. */
   readonly queueBytesMax: number

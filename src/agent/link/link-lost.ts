@@ -11,7 +11,9 @@ interface Loss {
 export class LinkLost extends RegistryError {
   /** True if the request certainly did not reach a handler. Then even a write can go to another server. */
   readonly unsent: boolean
-  /** True if the server was reachable at first and had the request until now, possibly as a blocking query. */
+  /**
+   * True if the server was reachable at first and had the request until now, possibly as a blocking query.
+   */
   readonly reached: boolean
 
   constructor(address: string, { unsent, reached = !unsent }: Loss) {

@@ -39,19 +39,20 @@ export class LinkService {
   }
 
   /**
-   * For a server that is about to stop: declines blocking queries and all new requests, so that their callers use
-   * another server. Resolves when all pending writes are answered, or after `graceMs`.
+   * For a server that is about to stop: declines blocking queries and all new requests, so that their callers
+   * use another server. Resolves when all pending writes are answered, or after `graceMs`.
    */
   async drain(graceMs: number): Promise<void> {
     this.#draining = true
-    await Promise.race([this.#part(), delay(graceMs, undefined, { ref: false })])
+    await Promise.race([this.#drainAndLinger(), delay(graceMs, undefined, { ref: false })])
   }
 
   /**
-   * A caller that just received a reply may send its next request immediately, and must learn that it was not
-   * handled.
+   * A caller that has just got its reply often sends the next write at once. If the connection closed then,
+   * that write would end with an unknown outcome, although nobody had begun it. So while callers are
+   * connected, the server stays a moment longer to decline such requests.
    */
-  async #part(): Promise<void> {
+  async #drainAndLinger(): Promise<void> {
     await this.#drained()
     if (this.#sessions.size > 0) await delay(drainMs)
     await this.#drained()
@@ -63,6 +64,8 @@ export class LinkService {
 
   #accept(stream: IncomingStream): void {
     const [meant] = stream.metadata.get('datacenter')
+    // When an address is reused, gossip reports its former owner for a few seconds. A write for that server
+    // would otherwise be acknowledged in the wrong datacenter.
     if (meant !== this.#datacenter) {
       const details = `this is a server of ${this.#datacenter}, not of ${String(meant)}`
       return void stream.emit('error', { code: status.FAILED_PRECONDITION, details })
@@ -74,8 +77,10 @@ export class LinkService {
       commit: this.#commit,
     })
     this.#sessions.add(session)
+    // A caller that connects to a stopping server is declined like the others.
     if (this.#draining) void session.drain()
     const end = () => {
+      // One stream can emit several of the events below.
       if (this.#sessions.delete(session)) session.end()
     }
     stream.on('data', (frames) => session.receive(frames))

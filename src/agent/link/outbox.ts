@@ -8,7 +8,10 @@ const messageBytes = 131_072
 const frameBytes = 256
 
 export interface Sink {
-  /** Returns false if the caller must wait for `drain`. `written` is called when gRPC has accepted the message. */
+  /**
+   * Returns false if the caller must wait for `drain`. `written` is called when gRPC has accepted the
+   * message.
+   */
   write(frames: Frames, written?: () => void): boolean
   once(event: 'drain', run: () => void): unknown
 }
@@ -20,13 +23,14 @@ interface LongBody {
 }
 
 /**
- * The send queue of a stream. All frames of one turn of the event loop go out as one gRPC message, because the cost
- * is per message. Long bodies are sent in chunks, in turn, after all small frames.
+ * The send queue of a stream. All frames of one turn of the event loop go out as one gRPC message, because
+ * the cost is per message. Long bodies are sent in chunks, in turn, after all small frames.
  */
 export class Outbox {
   readonly #sink: Sink
   #ready: Frame[] = []
   #bodies: LongBody[] = []
+  /** False until the stream opens, and whenever gRPC's buffer is full. `open` then resumes sending. */
   #open = false
   #scheduled = false
   #queuedBytes = 0
@@ -45,6 +49,7 @@ export class Outbox {
   open(): void {
     this.#open = true
     this.#flush()
+    // The queued frames may have filled the connection again.
     if (!this.#open) return
     const waiting = [...this.#whenOpen]
     this.#whenOpen.clear()
@@ -88,6 +93,7 @@ export class Outbox {
   /** Resolves when everything added so far has left this process. */
   flushed(): Promise<void> {
     return new Promise((resolve) => {
+      // Messages leave in order, so the callback of an empty one covers all before it.
       this.#whenEmpty = () => this.#sink.write({}, resolve)
       this.#schedule()
     })
@@ -106,12 +112,16 @@ export class Outbox {
       this.#open = false
       this.#sink.once('drain', () => this.open())
     }
+    // The connection is full, and `flushed` must wait for the rest.
     if (this.#ready.length + this.#bodies.length > 0) return
     this.#whenEmpty?.()
     this.#whenEmpty = undefined
   }
 
-  /** Returns the frames of the next message. Bodies follow when all heads, including their own, have been sent. */
+  /**
+   * Returns the frames of the next message. Bodies follow when all heads, including their own, have been
+   * sent.
+   */
   #take(): Frame[] {
     let bytes = 0
     let count = 0
@@ -137,6 +147,7 @@ export class Outbox {
   }
 }
 
+/** Counts the URL and headers of a request too. Many long ones would make a message too large to accept. */
 function sizeOf({ body, request }: Frame): number {
   let bytes = frameBytes + (body?.length ?? 0)
   if (!request) return bytes

@@ -3,7 +3,9 @@ import type { Outbox } from './outbox.ts'
 
 const chunkBytesMax = 65_536
 
-/** Sends a streamed body as far as the receiver's window allows, and no faster than the connection takes it. */
+/**
+ * Sends a streamed body as far as the receiver's window allows, and no faster than the connection takes it.
+ */
 export class OutgoingBody {
   readonly #source: AsyncIterable<Buffer>
   readonly #send: (frame: Frame) => void
@@ -12,7 +14,7 @@ export class OutgoingBody {
   #begun = false
   #stopped = false
   #allowedBytes = 0
-  #notice = (): void => {}
+  #wake = (): void => {}
 
   /** `onAbandoned` notifies a source that may be silent for a long time that its data is no longer needed. */
   constructor(
@@ -27,9 +29,10 @@ export class OutgoingBody {
     this.#onAbandoned = onAbandoned
   }
 
+  /** The source is not read before the first grant, so until then the request can go to another server. */
   grant(bytes: number): void {
     this.#allowedBytes += bytes
-    this.#notice()
+    this.#wake()
     if (this.#begun) return
     this.#begun = true
     void this.#run()
@@ -38,11 +41,11 @@ export class OutgoingBody {
   /** The receiver does not need the rest. */
   stop(): void {
     this.#stopped = true
-    this.#notice()
+    this.#wake()
     this.#onAbandoned()
   }
 
-  readonly #onRoom = (): void => this.#notice()
+  readonly #onRoom = (): void => this.#wake()
 
   async #run(): Promise<void> {
     try {
@@ -59,8 +62,10 @@ export class OutgoingBody {
   }
 
   async #sendChunk(body: Buffer): Promise<void> {
+    // The window alone is not enough: a host that hangs would make this agent queue a whole window for each
+    // of its streams.
     while (!this.#stopped && (this.#allowedBytes < body.length || !this.#outbox.hasRoom(this.#onRoom))) {
-      await new Promise<void>((resolve) => (this.#notice = resolve))
+      await new Promise<void>((resolve) => (this.#wake = resolve))
     }
     if (this.#stopped) return
     this.#allowedBytes -= body.length

@@ -1,6 +1,6 @@
 /**
- * Long replies for HTTP clients of another agent are streamed, so that neither agent holds a copy for each reader. An agent
- * that reads a reply itself gets it whole.
+ * Long replies for HTTP clients of another agent are streamed, so that neither agent holds a copy for each
+ * reader. An agent that reads a reply itself gets it whole.
  */
 import type { ApiReply, ApiRequest, Caller } from '../../ports/request.ts'
 import type { RouteFacts } from '../../ports/route.ts'
@@ -13,7 +13,10 @@ const wholeBytesMax = 1_048_576
 const remoteCaller: Caller = {}
 const noBody = Buffer.alloc(0)
 
-/** The headers to send. A reply that names its datacenter must be read before its addresses can be translated. */
+/**
+ * Marks a request whose reply is only passed on to an HTTP client, its `caller`. A reply that names its
+ * datacenter is the exception: the agent must read it whole to translate its addresses.
+ */
 export function withRelayMark({
   headers,
   caller,

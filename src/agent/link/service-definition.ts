@@ -11,7 +11,10 @@ const loaded = loadPackageDefinition(loadSync(contract, { longs: Number })) as u
 
 const generic = loaded.proconsul.agent.v1.Link.service
 
-/** The maximum number of values in a message. Agents send at most 512 frames per message, each with a few headers. */
+/**
+ * The maximum number of values in a message. Agents send at most 512 frames per message, each with a few
+ * headers.
+ */
 const valuesMax = 65_536
 let framesType: protobuf.Type | undefined
 

@@ -45,6 +45,7 @@ interface Incoming {
   readonly cancellation: Cancellation
   /** Releases the memory reserved for a long request head. */
   readonly release: (() => void) | undefined
+  /** The handler has been given the request. */
   isComplete: boolean
 }
 
@@ -70,6 +71,7 @@ export class LinkSession {
     this.#arriving = arriving
     const sink = new AcknowledgingSink(withCommit(stream, commit))
     const intake = findIntake(stream)
+    // Data can still arrive after `end`, when nothing may be written any more.
     if (intake) intake.onData = (bytes) => stream.writable && sink.noteReceived(bytes)
     this.#outbox = new Outbox(sink)
     this.#bodies = new StreamedBodies(this.#outbox)
@@ -98,22 +100,29 @@ export class LinkSession {
   #receive(frame: Frame__Output): void {
     const { id = 0, request, body, end, cancel } = frame
     if (cancel) return this.#forget(id)
+    // Chunks and grants of a streamed body bypass the request, whose handler is running already.
     if (this.#bodies.receive(frame)) return
     if (request && !this.#begin(id, request)) return
     const incoming = this.#requests.get(id)
     // More of the body arrived after the request was rejected or its handler gave up.
     if (!incoming || incoming.isComplete) return
     const { bodyBytesMax } = this.#limits
-    if (!incoming.body.add(body)) {
+    const fitsLimit = incoming.body.add(body)
+    if (!fitsLimit) {
       const reason = `the body is longer than ${bodyBytesMax} bytes`
       this.#reply(id, replyOf(failure('api.too-large', { reason })))
-    } else if (end || incoming.head.streamed) this.#handle(id, incoming)
-    else {
+    } else if (end || incoming.head.streamed) {
+      // A streamed body is sent only once the handler reads it.
+      this.#handle(id, incoming)
+    } else {
+      // The unfinished bodies of all agents share a limit. Only a request that needs more frames is checked
+      // against it, so that short ones pass whatever others leave unfinished.
       const refusal = this.#arriving.refusal()
       if (refusal) this.#reply(id, replyOf(refusal))
     }
   }
 
+  /** Reserves memory for a new request. Returns false if it was rejected, and has had its reply. */
   #begin(id: number, head: RequestHead__Output): boolean {
     const { requestsMax, bodyBytesMax } = this.#limits
     // Only a faulty agent reuses an ID. The size of its earlier data must not be counted forever.
@@ -125,6 +134,7 @@ export class LinkSession {
     const release = held instanceof Error ? undefined : held
     const cancellation = new Cancellation()
     if (release) cancellation.onCancel(release)
+    // Also a request that is about to be rejected, because `#reply` only answers those in the map.
     this.#requests.set(id, { head, body, cancellation, release, isComplete: false })
     if (this.#requests.size <= requestsMax && !(held instanceof Error)) return true
     const reason = `${requestsMax} requests of this agent are already in progress`
@@ -150,18 +160,26 @@ export class LinkSession {
       caller,
       peer: this.#peer,
     }
+    // A `caller` is an HTTP client of the other agent, to which a long reply is passed on in pieces.
     const answered = this.#handler(
       streamed ? { ...request, stream: this.#bodies.expect(id, () => {}) } : request,
     ).then((reply) => this.#reply(id, caller ? this.#relayed(incoming, reply) : reply))
+    // `drain` waits for writes, because a write that is cut off has an unknown outcome.
     if (!isRead(head)) void answered.then(this.#writes.add(answered))
   }
 
-  /** A streamed response stays in memory for as long as the HTTP client of the other agent takes to read it. */
+  /**
+   * Streams a long reply. It stays in memory for as long as the HTTP client of the other agent takes to read
+   * it, so it needs a reservation, and is refused without one.
+   */
   #relayed({ head, cancellation }: Incoming, whole: ApiReply): ApiReply {
     const reply = streamedIfLong(whole)
+    // A write has been executed, so its reply cannot be refused. Files and endless streams are not held in
+    // memory. A cancelled request has no reader.
     if (!reply.stream || !isRead(head) || !isStreamedText(reply) || cancellation.cancelled) return reply
     const held = holdAnswer(this.#peer.address, whole.stream ?? whole.body)
     if (held instanceof Error) {
+      // Lets the handler release the stream that nobody will read.
       cancellation.cancel()
       return replyOf(held)
     }
@@ -185,10 +203,12 @@ export class LinkSession {
 
   #reply(id: number, reply: ApiReply): void {
     const incoming = this.#take(id)
+    // The request was cancelled or declined while its handler ran.
     if (!incoming) return
     const { queueBytesMax } = this.#limits
     if (this.#outbox.queuedBytes + reply.body.length > queueBytesMax) {
       const reason = `${queueBytesMax} bytes of replies are already waiting for this agent`
+      // Lets the handler release the stream that nobody will read.
       if (reply.stream) incoming.cancellation.cancel()
       // "Try again" would make the caller repeat a write that has been executed.
       const isExecuted = incoming.isComplete && !isRead(incoming.head)
@@ -200,12 +220,14 @@ export class LinkSession {
     if (appliedTerm !== undefined) head.appliedTerm = appliedTerm
     if (leader !== undefined) head.leader = leader
     if (reply.hasReceipt) head.hasReceipt = true
+    // A reply ends the upload of its request's body.
     this.#bodies.cancel(id)
     if (!stream) {
       incoming.release?.()
       return this.#outbox.addWithBody(id, { reply: head }, body)
     }
     this.#outbox.add({ id, reply: { ...head, streamed: true } })
+    // The request lives as long as its streamed reply, and so does its reservation.
     this.#bodies.send(id, incoming.release ? until(stream, incoming.release) : stream, () =>
       incoming.cancellation.cancel(),
     )
@@ -219,7 +241,11 @@ export class LinkSession {
   }
 }
 
-/** Tells the caller with each message what it can stamp its writes with. */
+/**
+ * Adds the committed log position to each message. The caller stamps its writes with it, which makes them
+ * safe to retry. There is none while the cluster accepts no stamps. To save bytes, the cluster's ID is sent
+ * only when it changes.
+ */
 function withCommit(stream: IncomingStream, source: CommitSource): Sink {
   let cluster: string | undefined
   return {

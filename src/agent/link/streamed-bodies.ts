@@ -18,6 +18,7 @@ export class StreamedBodies {
   /** Call after the head was sent. `onAbandoned` is called if the receiver does not need the whole body. */
   send(id: number, source: AsyncIterable<Buffer>, onAbandoned = (): void => {}): void {
     const sendOn = (frame: Frame): void => {
+      // The only frame without a body is the last one: `end` or `broken`.
       if (!frame.body) this.#outgoing.delete(id)
       this.#outbox.add({ id, ...frame })
     }
@@ -44,6 +45,7 @@ export class StreamedBodies {
   receive({ id = 0, body, end, grant, broken }: Frame__Output): boolean {
     if (grant) this.#outgoing.get(id)?.grant(grant)
     const incoming = this.#incoming.get(id)
+    // A grant is consumed here even if its body is gone. Any other frame belongs to a plain request or reply.
     if (!incoming) return Boolean(grant)
     if (body) incoming.add(body)
     if (end) this.finish(id, 'complete')
@@ -58,7 +60,8 @@ export class StreamedBodies {
   }
 
   /**
-   * Ends the reader of a body whose request is over. Called at the end of every request, most of which have no body.
+   * Ends the reader of a body whose request is over. Most requests have no such body, and should not pay for
+   * creating an error.
    */
   cancel(id: number): void {
     if (this.#incoming.has(id)) this.finish(id, failure('api.cancelled'))

@@ -1,4 +1,12 @@
-/** Writes to the catalog, for nodes without an agent. */
+/**
+ * `/v1/catalog/register` and `/v1/catalog/deregister`. They have three kinds of callers:
+ *
+ * - HTTP clients, usually for nodes without an agent.
+ * - The sync of our agents. Its writes carry a *ticket*, by which the leader rejects those that come too
+ *   late.
+ * - Consul agents. They register again whatever differs from their own records, even an empty list from null,
+ *   so their requests are *exact*: the catalog also stores the records as they were sent.
+ */
 import { gates } from '../../base/format-level.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import { badRequest, failure, type RegistryError } from '../../base/failure.ts'
@@ -87,7 +95,7 @@ const readAgentRegistration = object(
   lenient,
 )
 
-/** Reads a registration by a Consul agent. */
+/** Reads a registration by a Consul agent. `asSent` has what our records cannot hold at this format level. */
 function readExactRegistration(bytes: Buffer, formatLevel: number): Registration {
   return decodeBody(bytes, (value, at) => ({
     ...readAgentRegistration(value, at),
@@ -121,6 +129,8 @@ export function register(context: RegistryContext, { request, query, rights }: C
   if (service && service.Service === '')
     throw refusal('Must provide service name (Service.Service) when service ID is provided')
   if (service) refuseAnyAddress(service, 'api.failed')
+  // A Consul agent has accepted the service already. Rejecting its ports or proxy here would only keep a
+  // running service out of the catalog.
   if (service && !isExact) refuseBadPorts(service, 'api.failed')
   const sent = service && serviceOf(service)
   if (sent && !isExact) refuseBadProxy(sent)
@@ -132,7 +142,10 @@ export function register(context: RegistryContext, { request, query, rights }: C
     checks: (single ? [...several, single] : several).map((check) => checkOfNode(check, node.name)),
   }
   const command = withAsSent(registration, body, state.formatLevel)
+  // Permissions apply to the whole service, including the fields that `storable` has dropped.
   const asked = { ...command, service: sent }
+  // A service's token can expire while it runs, and its health would then stand still. With `?results`, its
+  // agent may update just the results, with write permission on the node.
   const results = query.has('results') && permittedResults(rights, state, asked)
   if (!results) requireRegistration(rights, state, asked)
   return writeOnNode(
@@ -142,19 +155,23 @@ export function register(context: RegistryContext, { request, query, rights }: C
   )
 }
 
-/** Without ownership, tags are kept as they are now, and another write in flight may lose its tags. */
+/**
+ * Adds what an agent's sync asks for. `byAgent` marks the entries as owned by that agent.
+ *
+ * With `EnableTagOverride`, a tool may have changed the tags since the agent last read them, so the agent
+ * asks to keep those of the catalog. `keep-tags` does that when the log entry is applied. Without `byAgent`,
+ * they can only be copied from the catalog now. If a tool's write is then in the log but not yet applied,
+ * this command follows it and puts the old tags back.
+ */
 function asSynced(command: RegisterCommand, { headers }: ApiRequest, state: StateReader): RegisterCommand {
   const keepsTags = headers[keepTagsHeader] !== undefined
-  if (
-    headers[ticketHeader] !== undefined &&
-    command.type === 'register' &&
-    state.formatLevel >= gates.ownership
-  )
-    return { ...command, byAgent: keepsTags ? 'keep-tags' : 'set-tags' }
+  // Older format levels cannot store `byAgent`, and neither can the command for Consul agents.
+  const canBeOwned = command.type === 'register' && state.formatLevel >= gates.ownership
+  const isFromSync = headers[ticketHeader] !== undefined
+  if (isFromSync && canBeOwned) return { ...command, byAgent: keepsTags ? 'keep-tags' : 'set-tags' }
   return keepsTags ? withStoredTags(command, state.catalog) : command
 }
 
-/** Only client requests name the agent that received them; anti-entropy requests do not. */
 function writeOnNode(
   context: RegistryContext,
   request: ApiRequest,
@@ -163,14 +180,19 @@ function writeOnNode(
   const ticket = request.headers[ticketHeader]
   if (ticket !== undefined) {
     const node = typeof command.node === 'string' ? command.node : command.node.name
+    // Checked at the moment of the proposal, because the ticket can become void while the write waits.
     const fence = (): void => context.registry.agentSync.requireTicket(node, ticket)
     return write(context, { guard: request.guard, fence }, command)
   }
-  if (askingNode(request) === '') return write(context, request, command)
+  // If an HTTP client changes the entries of an agent's node, that agent is told, so that it corrects them at
+  // once. Its own sync must not trigger that. Only client requests name the agent that received them.
+  const isFromClient = askingNode(request) !== ''
+  if (!isFromClient) return write(context, request, command)
   return notingChanges(context.registry, entriesOf(command), () => write(context, request, command))
 }
 
 function entriesOf(command: RegisterCommand | DeregisterCommand): readonly NodeEntry[] {
+  // A deregistration names its one entry itself.
   if (!('checks' in command)) return [command]
   const node = command.node.name
   const checks = command.checks.map(({ id }) => ({ node, checkId: id }))
@@ -178,14 +200,18 @@ function entriesOf(command: RegisterCommand | DeregisterCommand): readonly NodeE
 }
 
 /**
- * A rejection would keep the service of a Consul agent out of the catalog, so it gets its default port, and no `proxy`, until the format
- * level rises. An agent with named ports repeats the registration, which writes nothing until then.
+ * Older format levels cannot store named ports or `proxy`, and reject them. That would keep the service of a
+ * Consul agent out of the catalog, so it is stored with its default port and no `proxy` until the level
+ * rises. An agent with named ports repeats the registration, which writes nothing until then.
  */
 function storable(service: ServiceData, isExact: boolean, formatLevel: number): ServiceData {
   return isExact && formatLevel < gates.serviceFields ? withoutLevel4Fields(service) : service
 }
 
-/** Until the cluster reaches the required format level, Consul agents keep re-registering whatever differs. */
+/**
+ * Attaches what a Consul agent needs to find its records unchanged. Below the format level of that command,
+ * the registration still succeeds, and the agent keeps repeating it.
+ */
 function withAsSent(
   command: RegisterCommand,
   { asSent }: Registration,
@@ -193,6 +219,7 @@ function withAsSent(
 ): RegisterCommand {
   if (!asSent || formatLevel < levelOf('register-as-sent')) return command
   const { node, service, checks } = asSent
+  // Our records hold everything that was sent, so the plain command will do.
   if ([node, service, ...checks].every((text) => text === undefined)) return command
   return {
     ...command,
@@ -221,7 +248,10 @@ export function deregister(context: RegistryContext, { request, query, rights }:
   return writeOnNode(context, request, { type: 'deregister', ...what })
 }
 
-/** A caller that repeats a removal must not remove an entry that has reused the ID. */
+/**
+ * A caller that repeats a removal must not remove a newer entry that has reused the ID. So it can pass
+ * `?max-create-index`, which applies to one service or check, not to a whole node.
+ */
 function isCreatedLater(
   { catalog }: StateReader,
   { node, serviceId, checkId }: Omit<DeregisterCommand, 'type'>,

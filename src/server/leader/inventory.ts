@@ -1,14 +1,25 @@
-/** Compares an agent's inventory with its node in the catalog. Pure. */
+/**
+ * Compares an agent's *inventory*, the IDs of all its services and checks, with its node in the catalog.
+ * Pure.
+ *
+ * An agent removes the leftovers that it reads in the catalog. But its token may hide some, such as an
+ * instance that a restore has revived, which would then stay healthy for good. So the leader, which sees
+ * everything, removes what the agent *owns* and no longer lists. An agent owns what it has written or listed.
+ */
 import { gates } from '../../base/format-level.ts'
 import { wiped, type Inventory, type NodeStanding } from '../../ports/agent-sync.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import { levelOf, type Command, type ServiceRecord, type StateReader } from '../../state/index.ts'
 
+/** Without the service `consul`, which the leader registers for servers, and no agent lists. */
 export function instancesOn(state: StateReader, node: string): readonly ServiceRecord[] {
   const { services = [] } = state.registeredNode(node).run().value ?? {}
   return services.filter(({ id }) => id !== 'consul')
 }
 
+/**
+ * Whether the node's instances get traffic. The check `serfHealth` is critical once gossip has lost the node.
+ */
 export function standingOf(state: StateReader, node: string): NodeStanding {
   if (state.catalog.check(node, serfHealth)?.status === 'critical') return 'failed'
   return instancesOn(state, node).length > 0 ? 'serving' : 'unlisted'
@@ -17,8 +28,8 @@ export function standingOf(state: StateReader, node: string): NodeStanding {
 type Entry = Pick<ServiceRecord, 'id' | 'isOwned'>
 
 /**
- * Marks what the agent lists, and removes the marked entries that it does not. Others may have registered the unmarked ones, so those are
- * removed only from a reinstalled host. Below `gates.ownership`, nothing is marked, so any restart after a failure removes unlisted instances.
+ * Claims what the agent lists, and removes the owned entries that it does not. Others may have registered the
+ * unowned ones, so those normally stay. `isReplaced`: the entries were written under another node ID.
  */
 export function inventoryCommands(
   state: StateReader,
@@ -27,18 +38,25 @@ export function inventoryCommands(
   { isReplaced }: { readonly isReplaced: boolean },
 ): readonly Command[] {
   const isFailed = standingOf(state, node) === 'failed'
-  const hasMarks = state.formatLevel >= gates.ownership
+  const hasOwnership = state.formatLevel >= gates.ownership
+  // Nothing of a reinstalled host's predecessor runs any more. An empty data directory alone does not prove
+  // that, because it also follows a move from Consul.
   const isReinstalled = isReplaced || (isFailed && hasLostData)
-  const losesUnmarked = isReinstalled || (isFailed && isFirst && !hasMarks)
-  const services = sortOut(instancesOn(state, node), new Set(serviceIds), losesUnmarked)
+  // At older format levels nothing is owned, so an instance that a restarted agent has lost would return with
+  // its node. There, the first inventory after a failure removes all unlisted instances. It spares checks: a
+  // critical one that somebody else has added must keep holding back traffic.
+  const losesUnowned = isReinstalled || (isFailed && isFirst && !hasOwnership)
+  const services = sortOut(instancesOn(state, node), new Set(serviceIds), losesUnowned)
   const gone = new Set(services.stale)
   const stored = state.registeredChecks(node).run().value
   const checks = sortOut(
+    // `serfHealth` belongs to the leader, and a removed service takes its checks with it.
     stored.filter(({ id, serviceId }) => id !== serfHealth && !gone.has(serviceId)),
     new Set(checkIds),
     isReinstalled,
   )
-  // Unless their node has failed, lost instances would appear to have stopped normally.
+  // Instances that were lost with the data directory should count as failed. The history infers that if their
+  // node has failed. Otherwise they would appear to have stopped normally, so the removal says why.
   const needsCause =
     (hasLostData || isReplaced) && !isFailed && state.formatLevel >= levelOf('deregister-with-cause')
   const removal = needsCause
@@ -48,18 +66,19 @@ export function inventoryCommands(
     ...services.stale.map((serviceId) => ({ ...removal, node, serviceId, checkId: '' })),
     ...checks.stale.map((checkId) => ({ type: 'deregister' as const, node, serviceId: '', checkId })),
   ]
-  if (hasMarks && services.unmarked.length + checks.unmarked.length > 0)
-    commands.push({ type: 'claim-entries', node, serviceIds: services.unmarked, checkIds: checks.unmarked })
+  if (hasOwnership && services.unowned.length + checks.unowned.length > 0)
+    commands.push({ type: 'claim-entries', node, serviceIds: services.unowned, checkIds: checks.unowned })
   return commands
 }
 
+/** `unowned`: listed entries that the agent has yet to claim. `stale`: entries to remove. */
 function sortOut(
   entries: readonly Entry[],
   listed: ReadonlySet<string>,
-  losesUnmarked: boolean,
-): Readonly<Record<'unmarked' | 'stale', readonly string[]>> {
+  losesUnowned: boolean,
+): Readonly<Record<'unowned' | 'stale', readonly string[]>> {
   return {
-    unmarked: entries.flatMap(({ id, isOwned }) => (listed.has(id) && !isOwned ? id : [])),
-    stale: entries.flatMap(({ id, isOwned }) => (!listed.has(id) && (isOwned || losesUnmarked) ? id : [])),
+    unowned: entries.flatMap(({ id, isOwned }) => (listed.has(id) && !isOwned ? id : [])),
+    stale: entries.flatMap(({ id, isOwned }) => (!listed.has(id) && (isOwned || losesUnowned) ? id : [])),
   }
 }

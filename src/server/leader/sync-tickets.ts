@@ -1,6 +1,13 @@
 /**
- * Fences the sync of each agent: a node has one valid ticket, so a late write precedes the agent's next read or never happens. Tickets
- * live in the leader's memory. An election or a restore voids them all.
+ * Keeps the late writes of an agent's sync out of the catalog.
+ *
+ * Suppose that a registration is stuck at a paused follower. The agent gives up, the service stops, and the
+ * agent reads the catalog and finds nothing to remove. Then the follower wakes, and the dead instance is
+ * registered. To prevent that, each write carries a *ticket*, a fencing token of which a node has only one.
+ * After a write without a reply, the agent fetches a new ticket before it reads. So a late write precedes
+ * that read, or never happens.
+ *
+ * Tickets live in the leader's memory. An election or a restore voids them all.
  */
 import { processTag, processTagOf } from '../../agent/membership/sync-requests.ts'
 import { BoundedMap } from '../../base/bounded-map.ts'
@@ -10,7 +17,7 @@ import type { PoolMember } from '../../gossip/index.ts'
 import type {
   AgentSync,
   Inventory,
-  InventoryReceipt,
+  InventoryResult,
   IssuedTicket,
   TicketRequest,
 } from '../../ports/agent-sync.ts'
@@ -60,9 +67,13 @@ export class SyncTickets implements AgentSync {
     const [member, process] = [this.#parts.member(node), processTagOf(processSecret)]
     // Two agents with one name would void each other's tickets.
     if (member?.status === 'alive' && member.tags['id'] !== nodeId) return undefined
+    // The secret of the live process is enough, so that an agent whose token was deleted can still bring its
+    // failed node back. Anybody else needs the permission, because a new ticket voids the agent's.
     if (!this.#isLive(node, process) && !mayWriteNode()) return undefined
     const ticket = registry.newId()
     this.#holders.set(foldCase(node), { ticket, nodeId, process, term, restores: registry.state.restores })
+    // The old ticket is void now, but writes that passed with it may still be in the log. The agent's next
+    // read must see them. The barrier proves that no other leader is accepting more.
     await raft.readBarrier(this.#holdMs)
     await raft.waitApplied(lastIndex, this.#holdMs)
     this.noteNodeId(node, nodeId)
@@ -77,15 +88,20 @@ export class SyncTickets implements AgentSync {
     this.#holderOf(node, ticket)
   }
 
+  /**
+   * Removes what the agent no longer lists. A failed node that returns stays failed until then, so that its
+   * dead instances get no traffic.
+   */
   async takeInventory(
     node: string,
     used: string,
     inventory: Inventory,
     mayWriteNode: () => boolean,
-  ): Promise<InventoryReceipt> {
+  ): Promise<InventoryResult> {
     const { registry } = this.#parts
     const { state } = registry
     const holder = this.#holderOf(node, used)
+    // An inventory uses up its ticket. A late copy of it would otherwise remove what was registered since.
     const ticket = (holder.ticket = registry.newId())
     const fence = (): void => this.requireTicket(node, ticket)
     const isReturning = standingOf(state, node) === 'failed' && this.#isLive(node, holder.process)
@@ -93,9 +109,12 @@ export class SyncTickets implements AgentSync {
     const wanted = inventoryCommands(state, node, inventory, {
       isReplaced: this.#replaced.has(foldCase(node)),
     })
-    const counts = isReturning || (isOwnNode && (wanted.length === 0 || mayWriteNode()))
-    if (!counts) return { ticket, hasRemoved: false }
+    // A returning agent needs no token, or a deleted one would prolong the outage. Otherwise, changes need
+    // the permission, and a namesake with another node ID must not empty the node.
+    const isAccepted = isReturning || (isOwnNode && (wanted.length === 0 || mayWriteNode()))
+    if (!isAccepted) return { ticket, hasRemoved: false }
     await Promise.all(wanted.map((command) => registry.write(command, undefined, { fence })))
+    // The node may have failed again during the writes. This inventory must then not bring it back.
     fence()
     this.#replaced.delete(foldCase(node))
     if (isReturning) this.inventories.notify(node)
@@ -107,7 +126,10 @@ export class SyncTickets implements AgentSync {
     this.#holders.delete(foldCase(node))
   }
 
-  /** Call before an agent's node ID may be written. */
+  /**
+   * Call before an agent's node ID may be written, which erases the evidence that the host was reinstalled. A
+   * node without an ID was registered before its agent first started, and has had no predecessor.
+   */
   noteNodeId(node: string, nodeId: string): void {
     const stored = this.#parts.registry.state.catalog.nodeRecord(node)?.id
     if (stored && stored !== nodeId) this.#replaced.set(foldCase(node), true)
@@ -116,15 +138,17 @@ export class SyncTickets implements AgentSync {
   #holderOf(node: string, ticket: string): Holder {
     const { raft, registry } = this.#parts
     const holder = this.#holders.get(foldCase(node))
-    if (
-      holder?.ticket !== ticket ||
-      holder.term !== raft.status().term ||
-      holder.restores !== registry.state.restores
-    )
-      throw failure('sync.ticket-void')
+    // In another term, another leader may have issued a newer ticket. After a restore, the catalog is no
+    // longer what the agent has read.
+    const isValid =
+      holder?.ticket === ticket &&
+      holder.term === raft.status().term &&
+      holder.restores === registry.state.restores
+    if (!isValid) throw failure('sync.ticket-void')
     return holder
   }
 
+  /** Whether this is the process that gossip now sees under the name. It publishes the hash of its secret. */
   #isLive(node: string, process: string): boolean {
     const member = this.#parts.member(node)
     return member?.status === 'alive' && member.tags[processTag] === process

@@ -1,4 +1,15 @@
-/** Runs on the leader: executes a stamped write unless an attempt with the same stamp has a log entry. See DESIGN.md. */
+/**
+ * Runs on the leader, and executes each forwarded write at most once.
+ *
+ * An agent that loses its server sends the write again, although the first attempt may be in the log. Or that
+ * attempt is stuck at a paused follower, and arrives after the retry and after the caller's next write, which
+ * it would undo. So all attempts carry one *stamp*: a random ID, and a log position from before the first of
+ * them. Any entry of that write lies above this position.
+ *
+ * Every server keeps the result of each recent stamped entry, its *receipt*. The receipts are complete above
+ * a position, the *floor*. So if a stamp is not below the floor, has no receipt and is not pending, the write
+ * has not run. Below the floor nobody can tell, and it is refused. See DESIGN.md.
+ */
 import { hash } from 'node:crypto'
 import { failure, isFailure } from '../../base/failure.ts'
 import { gates } from '../../base/format-level.ts'
@@ -15,12 +26,13 @@ export interface StampParts {
   readonly state: Pick<StateReader, 'formatLevel' | 'metadata'>
 }
 
-/** Undefined while the cluster accepts no stamps. */
+/** What agents make their stamps from. Undefined while the cluster accepts no stamps. */
 export function commitOf({ raft, state }: StampParts): Commit | undefined {
   const cluster = stampedCluster(state)
   return cluster === undefined ? undefined : { cluster, position: raft.status().commit }
 }
 
+/** Below this format level, some server may be unable to read a log entry with a stamp. */
 const stampedCluster = (state: StampParts['state']): string | undefined =>
   state.formatLevel >= gates.stamps ? state.metadata('cluster-id') : undefined
 
@@ -49,18 +61,22 @@ export class AtMostOnce {
     request.stamp ? this.#handleStamped(request, request.stamp) : this.#next(request)
 
   async #handleStamped(request: ClassifiedRequest, stamp: Stamp): Promise<ApiReply> {
-    // A later release may stamp more routes.
+    // An agent of a later release may stamp a route that leaves no receipt here, so its retry would run
+    // again.
     if (retryPolicyOf(request) !== 'stamped') return replyOf(failure('raft.stamp-refused'))
-    if (this.#parts.raft.status().term !== this.#term && !(await this.#enterTerm()))
-      return replyOf(failure('raft.no-leader'))
+    const hasAllReceipts = this.#parts.raft.status().term === this.#term || (await this.#enterTerm())
+    if (!hasAllReceipts) return replyOf(failure('raft.no-leader'))
     const key = keyOf(request, stamp)
     if (this.#isKnown(key)) return this.#replay(request, key)
-    // A first attempt must leave room for its retries.
+    // A first attempt just above the floor would run, but its retry a moment later would be refused, with an
+    // unknown outcome. So it must be in the newer half. Refusing it is harmless: the agent renews the stamp.
     const floor = stamp.isRetry ? this.#receipts.floor : this.#receipts.midpoint
+    // A position in the log of another cluster says nothing about this one.
     if (stamp.cluster !== stampedCluster(this.#parts.state) || stamp.position < floor)
       return replyOf(failure('raft.stamp-refused'))
 
     let appliedIndex: number | undefined
+    // The handler proposes its command through this, so that the stamp is checked again at the last moment.
     const guard: StampGuard = {
       isRetry: stamp.isRetry,
       propose: async (append) => {
@@ -74,21 +90,30 @@ export class AtMostOnce {
     const reply = await this.#next({ ...request, guard })
     if (appliedIndex !== undefined)
       return { ...reply, appliedIndex: reply.appliedIndex ?? appliedIndex, hasReceipt: true }
-    // Another attempt may have overtaken this one while its handler waited.
+    // This attempt has no receipt. Another may have overtaken it while its handler waited, and then that
+    // result counts. But after a reply in doubt, the pending entry may be this attempt's own.
     return this.#isKnown(key) && !isInDoubt(reply) ? this.#replay(request, key) : reply
   }
 
-  /** An earlier attempt may be among the entries that a new leader has not applied yet. */
+  /**
+   * The old leader may have committed the first attempt just before it failed. Until this server has applied
+   * that entry, it has no receipt for it, and would execute the retry too. So a new leader first applies all
+   * entries of earlier terms. Returns false if this server does not lead.
+   */
   async #enterTerm(): Promise<boolean> {
     const { raft } = this.#parts
     const { role, term, ready, applied, commit } = raft.status()
     if (role !== 'leader') return false
     try {
+      // Until a leader is `ready`, even its commit index may be behind.
       if (!ready || applied < commit) await raft.readBarrier(this.#holdMs)
     } catch {
       return false
     }
+    // Another leader may have added entries during the wait.
     if (raft.status().term !== term) return false
+    // Several attempts can wait here together. Only the first clears the map, or it would lose its entry to
+    // the next.
     if (this.#term !== term) this.#pending = new TransientMap()
     this.#term = term
     return true
@@ -98,18 +123,25 @@ export class AtMostOnce {
     return this.#pending.has(key) || this.#receipts.find(key) !== undefined
   }
 
-  /** Nothing may wait between these checks and the proposal. */
+  /**
+   * The handler may have waited since the first checks. Meanwhile, an election may have brought new entries,
+   * another attempt may have run, and its receipt may even have been evicted. So the checks are repeated, and
+   * nothing may wait between them and the proposal.
+   */
   #propose<T>({ position }: Stamp, key: string, append: (key: string) => Promise<T>): Promise<T> {
     const { raft } = this.#parts
     const { term, lastIndex } = raft.status()
     if (term !== this.#term) throw failure('raft.not-leader')
-    if (position < this.#receipts.floor || position > lastIndex || this.#isKnown(key))
-      throw failure('raft.stamp-refused')
+    // With a position beyond the log, the entry would lie below its own stamp. Its receipt could then be
+    // evicted while the stamp is still accepted.
+    const isCoveredByReceipts = position >= this.#receipts.floor && position <= lastIndex
+    if (!isCoveredByReceipts || this.#isKnown(key)) throw failure('raft.stamp-refused')
     const [pending, proposal] = [this.#pending, append(key)]
     const forget = (): void => pending.delete(key)
     pending.set(key, proposal)
     proposal.then(forget, (error: unknown) => {
-      // Raft has stopped waiting for the entry, which can still be committed.
+      // Raft has stopped waiting for the entry, which can still be committed. A retry would add a second one,
+      // so the key stays pending until the log is applied that far.
       if (isFailure(error, 'raft.outcome-unknown'))
         raft.waitApplied(raft.status().lastIndex, Infinity).then(forget, () => {})
       else forget()
@@ -117,11 +149,16 @@ export class AtMostOnce {
     return proposal
   }
 
-  /** Never runs the handler again: it would not find the record that it has deleted. */
+  /**
+   * Answers with the result of another attempt. Given a `receipt`, a route only builds its reply. Running the
+   * write again would not do: a deletion, for example, would no longer find its record.
+   */
   async #replay(request: ClassifiedRequest, key: string): Promise<ApiReply> {
     const failed = await this.#pending.get(key)?.then(() => undefined, replyOf)
     const receipt = this.#receipts.find(key)
+    // The other attempt has failed, and this one shares its error. Or the receipt has just been evicted.
     if (!receipt) return failed ?? replyOf(failure('raft.outcome-unknown'))
+    // A receipt without its result proves that the write ran, but not whether it succeeded.
     const reply =
       'result' in receipt
         ? await this.#next({ ...request, receipt })

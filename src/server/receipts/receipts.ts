@@ -1,4 +1,10 @@
-/** The results of the most recent stamped log entries, in a ring of fixed size. They are not part of the replicated state. */
+/**
+ * A *receipt* is the result of a log entry that has a stamp, the ID that all attempts of one write share. The
+ * leader answers a retry from it. Every server keeps them, because any may be the next leader.
+ *
+ * They are needed only for seconds, so they live in a ring of fixed size, outside the replicated state. Most
+ * results are true or false, and take one byte. Others have *details*, with a budget of their own.
+ */
 import type { Receipt } from '../../ports/stamp.ts'
 import {
   keyBytes,
@@ -21,14 +27,15 @@ const detailBytesMin = 4_096
 const overheadBytes = 192
 
 /**
- * Receipts are numbered from 1. Each hash bucket has the number of its newest receipt, which links to the one before. A chain ends where
- * the ring has been overwritten, so eviction needs no unlinking.
+ * Receipts are numbered from 1. Each hash bucket has the number of its newest receipt, which links to the one
+ * before. A chain ends where the ring has been overwritten, so eviction needs no unlinking.
  */
 export class Receipts {
   readonly #capacity: number
   readonly #keys: Buffer
   readonly #positions: Float64Array
   readonly #outcomes: Uint8Array
+  /** How many receipts ago the same bucket was last used. */
   readonly #distances: Uint32Array
   readonly #buckets: Float64Array
   readonly #details = new Map<number, Details>()
@@ -57,10 +64,14 @@ export class Receipts {
   /** What the floor will be after half of the ring has been replaced. */
   get midpoint(): number {
     const number = this.#count - Math.floor(this.#capacity / 2)
+    // Until the ring is half full, that many new receipts evict nothing.
     return Math.max(this.#floor, number > 0 ? (this.#positions[number % this.#capacity] as number) : 0)
   }
 
-  /** A Raft snapshot has replaced the entries up to this position. */
+  /**
+   * A Raft snapshot has replaced the entries up to this position. They were never applied here, so they have
+   * no receipts.
+   */
   skipTo(position: number): void {
     this.#floor = Math.max(this.#floor, position)
   }
@@ -68,11 +79,13 @@ export class Receipts {
   add({ key, recordId }: EntryStamp, position: number, result: CommandResult): void {
     const number = ++this.#count
     const [slot, bucket] = [number % this.#capacity, this.#bucketOf(key)]
+    // This evicts the slot's receipt. A snapshot may have raised the floor beyond it already.
     this.#floor = Math.max(this.#floor, this.#positions[slot] as number)
     this.#keys.write(key, slot * stampKeyBytes, 'latin1')
     this.#positions[slot] = position
     this.#distances[slot] = Math.min(this.#capacity, number - (this.#buckets[bucket] as number))
     this.#buckets[bucket] = number
+    // The reply needs neither the ID of a record, nor the reason of a refusal, nor the rows of a transaction.
     const isBoolean = recordId === '' && 'done' in result && !result.outcome
     this.#outcomes[slot] = isBoolean ? Number(result.done) : Outcome.detailed
     if (!isBoolean) this.#retain(number, { result, recordId, bytes: overheadBytes + bytesOf(result) })
@@ -104,6 +117,7 @@ export class Receipts {
     this.#detailBytes += details.bytes
   }
 
+  /** Drops the oldest details while they exceed their budget, and those whose receipts have left the ring. */
   #trim(): void {
     while (this.#detailBytes > this.#detailBytesMax || this.#trimmed < this.#count - this.#capacity) {
       this.#detailBytes -= this.#details.get(++this.#trimmed)?.bytes ?? 0
@@ -123,7 +137,10 @@ export class Receipts {
   }
 }
 
-/** A tree would keep an old version of the whole key/value store in memory. */
+/**
+ * The memory that a result retains. A tree would keep an old version of the whole key/value store alive, so
+ * it counts as infinite, and is never kept.
+ */
 function bytesOf(result: CommandResult): number {
   if ('refused' in result) return 2 * result.refused.length
   const { outcome } = result

@@ -33,7 +33,10 @@ export interface CatalogSync {
   isUnanswered(): boolean
   /** Like `isUnanswered`, but false if the cluster has no leader, which affects all agents alike. */
   isCutOff(): boolean
-  /** The conditions raised when the catalog may show the wrong health status for this node because it rejects tokens. */
+  /**
+   * The conditions raised when the catalog may show the wrong health status for this node because it rejects
+   * tokens.
+   */
   conditions(): readonly Condition[]
   /** Notified after each local change. */
   readonly changes: Pick<Listeners, 'add'>
@@ -131,6 +134,7 @@ export class AntiEntropy implements CatalogSync {
   /** Resolves when the catalog has every change made so far, or after a timeout. */
   settled(): Promise<void> {
     const version = this.#machine.unsettledVersion
+    // Nothing is left to write, or the sync has stopped.
     if (version === undefined) return Promise.resolve()
     return new Promise((resolve) => {
       const settle = (): void => {
@@ -143,6 +147,7 @@ export class AntiEntropy implements CatalogSync {
     })
   }
 
+  /** Adds why an instance has ended, for the history of its service. A check has no such cause. */
   #withEnding(removal: Removal): Removal {
     if (removal.kind === 'check') return removal
     const { checks, table } = this.#parts.registrations
@@ -201,11 +206,13 @@ export class AntiEntropy implements CatalogSync {
     if (atMs === this.#timer.atMs) return
     const { clock } = this.#parts
     const fire = (): void => {
+      // `clock.soon` cannot be cancelled, so a timer that has been replaced may still fire.
       if (this.#timer !== timer) return
       this.#timer = { atMs: Infinity }
       this.#step({ kind: 'timer' })
     }
     const delayMs = atMs - clock.nowMs()
+    // An infinite delay means that nothing is planned.
     const timer = delayMs > 0 && delayMs < Infinity ? { atMs, cancel: clock.after(delayMs, fire) } : { atMs }
     this.#timer.cancel?.()
     this.#timer = timer

@@ -25,7 +25,7 @@ import {
   ticketHeader,
   ticketPath,
   type Inventory,
-  type InventoryReceipt,
+  type InventoryResult,
   type IssuedTicket,
 } from '../../../ports/agent-sync.ts'
 
@@ -41,7 +41,10 @@ export interface NodeCatalogParts {
 const replyMsMax = 10_000
 const timedOut: ApiReply = { status: 504, headers: {}, body: Buffer.from('no answer from the cluster') }
 
-/** The part of the cluster's catalog that belongs to this node. Rejections are returned with a code, not thrown. */
+/**
+ * The part of the cluster's catalog that belongs to this node. Rejections are returned with a code, not
+ * thrown.
+ */
 export class NodeCatalog {
   readonly #parts: NodeCatalogParts
   readonly #stopped = new Cancellation()
@@ -63,6 +66,7 @@ export class NodeCatalog {
     })
     return decoded(reply, ({ Ticket, Standing, IsReplaced }) => ({
       ticket: text(Ticket),
+      // An unknown value counts as `serving`, the only one that holds back no check result.
       standing: Standing === 'failed' || Standing === 'unlisted' ? Standing : 'serving',
       isReplaced: IsReplaced === true,
     }))
@@ -71,7 +75,7 @@ export class NodeCatalog {
   async sendInventory(
     { serviceIds, checkIds, hasLostData, isFirst }: Inventory,
     ticket: string,
-  ): Promise<InventoryReceipt | Refusal> {
+  ): Promise<InventoryResult | Refusal> {
     const body = {
       Node: this.#parts.node.name,
       ServiceIDs: serviceIds,
@@ -86,6 +90,7 @@ export class NodeCatalog {
     }))
   }
 
+  /** `?registered` leaves out operators' overrides, which the agent would otherwise try to undo. */
   async read(): Promise<Reading | Refusal> {
     const name = encodeURIComponent(this.#parts.node.name)
     const headers = { [omissionsHeader]: '1' }
@@ -94,13 +99,16 @@ export class NodeCatalog {
       this.#ask('GET', `/v1/health/node/${name}?registered&consistent`, { headers }),
     ])
     const refusals = replies.flatMap((reply) => refusalOf(reply) ?? [])
+    // A denial goes first: after one, the sync may still write with the tokens of its services.
     return refusals.find(isDenial) ?? refusals[0] ?? readingOf(...replies)
   }
 
   /** Undefined when the catalog accepted the change. */
   async write(sent: SentChange, ticket: string | undefined): Promise<Refusal | undefined> {
     const headers = {
+      // Without this header, the agent's own token applies.
       ...(sent.token !== '' && { 'x-consul-token': sent.token }),
+      // The ticket lets the leader reject this write if it arrives late. The leader may have issued none.
       ...(ticket !== undefined && { [ticketHeader]: ticket }),
       ...(sent.keepsTags && { [keepTagsHeader]: '1' }),
     }
@@ -142,6 +150,10 @@ export class NodeCatalog {
   }
 }
 
+/**
+ * `?results` needs only write permission on the node. Why an instance has ended goes into the query, which
+ * older servers ignore, whereas they would reject an unknown field in the body.
+ */
 function targetOf({ change, isResults }: SentChange): string {
   if (change.kind === 'register' || change.kind === 'register-node')
     return `/v1/catalog/register${isResults ? '?results' : ''}`
@@ -164,6 +176,8 @@ const byErrorCode: Readonly<Record<string, Refusal['code']>> = {
 function refusalOf(reply: ApiReply): Refusal | undefined {
   if (reply.status === 200) return undefined
   const { code = '', message: reason } = new ReplyError(reply)
+  // Every access error but a missing permission is about the token itself. After any other unknown error, the
+  // change may have taken effect.
   return { code: byErrorCode[code] ?? (code.startsWith('access.') ? 'bad-token' : 'failed'), reason }
 }
 

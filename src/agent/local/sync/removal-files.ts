@@ -19,6 +19,7 @@ export class RemovalFiles {
 
   async load(): Promise<void> {
     for (const { removal, isConfirmed } of await this.#folder.load(readRemoval)) {
+      // A file of 0.6.0 for a removal that needs no more sending.
       if (isConfirmed) this.save(keyOf(removal), undefined)
       else this.#loaded.push(removal)
     }
@@ -35,6 +36,7 @@ export class RemovalFiles {
       .catch((error: unknown) => {
         this.#log.warn('could not save a removal that the catalog has yet to confirm', { id: key, error })
       })
+      // A later write for the same key may have taken this one's place.
       .finally(() => this.#writes.get(key) === write && this.#writes.delete(key))
     this.#writes.set(key, write)
   }
@@ -56,6 +58,7 @@ function readRemoval(
   const { id, goneAtIndex, createIndexMax, checkOf, cause: given, output, exitCode } = membersOf(json)
   if (typeof id !== 'string') return undefined
   const isConfirmed = (goneAtIndex ?? createIndexMax) !== undefined
+  // Only the removal of a check has `checkOf`: the ID of its service, or empty for a node check.
   if (typeof checkOf === 'string') return { removal: { id, kind: 'check', serviceId: checkOf }, isConfirmed }
   const cause = endingCauses.find((each) => each === given)
   const ending = cause && { cause, output: text(output), ...(isExitCode(exitCode) && { exitCode }) }

@@ -25,9 +25,9 @@ export type CatalogChange =
 export const ofLeader = { service: 'consul', check: 'serfHealth' } as const
 
 /**
- * The node comes first, because nothing can be registered without it. The other changes may be sent in any order.
- * `outputsToo`: a check counts as different even if only its output differs. That always applies to the IDs in `urgent`.
- * The services in `forced` always count as different.
+ * The node comes first, because nothing can be registered without it. The other changes may be sent in any
+ * order. `outputsToo`: a check counts as different even if only its output differs. That always applies to
+ * the IDs in `urgent`. The services in `forced` always count as different.
  */
 export function compare(
   local: NodeContents,
@@ -48,6 +48,7 @@ export function compare(
   }
   for (const service of local.services.values()) {
     if (sameRecord(service, known.services.get(service.id)) && !forced?.has(service.id)) continue
+    // A service and its checks share one write, because a service without its checks would count as healthy.
     changes.push({ kind: 'register', service, checks: checksByService.get(service.id) ?? [] })
     checksByService.delete(service.id)
   }
@@ -63,12 +64,14 @@ export function withoutServices(
   known: NodeContents,
 ): CatalogChange[] {
   return changes.flatMap((change) => {
+    // Checks can only be written for a service that the catalog has.
     if (change.kind !== 'register' || !change.service || !ids.has(change.service.id)) return [change]
     const hasChecks = change.checks.length > 0 && known.services.has(change.service.id)
     return hasChecks ? [{ ...change, service: undefined }] : []
   })
 }
 
+/** Removes what only the catalog has, apart from the leader's entries. */
 function leftovers(local: NodeContents, known: NodeContents): CatalogChange[] {
   const changes: CatalogChange[] = []
   for (const id of known.services.keys()) {
@@ -83,7 +86,10 @@ function leftovers(local: NodeContents, known: NodeContents): CatalogChange[] {
   return changes
 }
 
-/** The first output explains the status and must be published. Later changes can wait. */
+/**
+ * Output can change with every run, and each change would be a write, so it waits for `outputsToo`. Only the
+ * first output does not wait, because it explains the status.
+ */
 function sameCheck(a: CheckData, b: CheckData | undefined, outputsToo: boolean): boolean {
   const outputWaits = b !== undefined && a.output !== b.output && b.output !== '' && !outputsToo
   return outputWaits ? same(a, { ...b, output: a.output }) : sameRecord(a, b)

@@ -1,4 +1,6 @@
-/** Changes that the catalog rejects because their token lacks a permission, or because its quota is exceeded. */
+/**
+ * Changes that the catalog rejects because their token lacks a permission, or because its quota is exceeded.
+ */
 import type { Condition } from '../../../../base/condition.ts'
 import { isOwnMaintenance, nodeMaintenanceId } from '../../../../base/rules/check-ids.ts'
 import type { CheckData } from '../../../../state/records.ts'
@@ -6,7 +8,11 @@ import type { CatalogChange, NodeContents } from './compare.ts'
 import { namesOf } from './foreign-changes.ts'
 import { type ChangeTokens, isDenial, type Refusal, type SentChange, type SyncLog } from './types.ts'
 
-/** Services are updated with the token of their registration, and removed with the agent's token. */
+/**
+ * Services are updated with the token of their registration. Removals and the node use the agent's token,
+ * written as '', so that it can clean up after a registration's token is deleted. A request has one token, so
+ * checks with different ones are split. `formerToken` is tried if the first is denied.
+ */
 export function withTokens(changes: readonly CatalogChange[], tokens: ChangeTokens): SentChange[] {
   const former = (formerToken: string | undefined): Pick<SentChange, 'formerToken'> =>
     formerToken ? { formerToken } : {}
@@ -31,11 +37,16 @@ export function withTokens(changes: readonly CatalogChange[], tokens: ChangeToke
   })
 }
 
-/** Gives node maintenance a request of its own, so that the caller's token writes nothing else. */
+/**
+ * An agent without a valid token could not put its node into maintenance, so it may fall back to the token of
+ * the operator who asked for that. The maintenance check gets a request of its own, so that this token writes
+ * nothing else.
+ */
 export function withCallerToken(sent: SentChange, callerToken: string | undefined): SentChange[] {
   const { change } = sent
   if (!callerToken) return [sent]
   if (change.kind === 'deregister-check' && change.id === nodeMaintenanceId) return [{ ...sent, callerToken }]
+  // Node maintenance is a node check, which never travels with a service.
   if (change.kind !== 'register' || change.service) return [sent]
   return Array.from(
     Map.groupBy(change.checks, ({ id, type }) => id === nodeMaintenanceId && type === 'maintenance'),
@@ -47,7 +58,11 @@ export function withCallerToken(sent: SentChange, callerToken: string | undefine
   )
 }
 
-/** The part of a change that the agent's own token may send: new results, and the start of maintenance. */
+/**
+ * The part of a change that the agent's own token may send when the service's token is denied: new results of
+ * the checks that the catalog has, and the start of maintenance for a service that it has. Anything else,
+ * such as moving a check to another service, needs the service's permission.
+ */
 export function resultsIn(change: CatalogChange, known: NodeContents): SentChange | undefined {
   if (change.kind !== 'register') return undefined
   const checks = change.checks.flatMap((check) => {
@@ -67,9 +82,11 @@ export function asResults(checks: readonly CheckData[]): SentChange {
 interface Denial extends Refusal {
   readonly token: string
   readonly callerToken: string | undefined
-  /** The service is definitely not in the catalog, so the catalog cannot show a wrong health status for it. */
+  /**
+   * The service is definitely not in the catalog, so the catalog cannot show a wrong health status for it.
+   */
   readonly isUnlisted: boolean
-  /** The token did not exist at the first attempt. */
+  /** The token did not exist at the first attempt. It may be new, and not have reached the servers yet. */
   readonly mayBeLate: boolean
 }
 
@@ -91,6 +108,8 @@ export class Denials {
 
   /** Returns conditions for the services and checks whose tokens are rejected. */
   conditions(effect: string): Condition[] {
+    // Not for the quota, which no token would cure, nor for a token that may still appear. A rejected change
+    // of the node itself hides no health status.
     const all = [...this.#denied].filter(
       ([name, denial]) => isDenial(denial) && !denial.mayBeLate && /^(?:service|check) /.test(name),
     )
@@ -99,6 +118,8 @@ export class Denials {
       ([isUnlisted, some]) => {
         const [name, { reason, token }] = some[0] as [string, Denial]
         const more = some.length > 1 ? ` and ${some.length - 1} more` : ''
+        // The agent's token can take over the results of a listed service, but cannot register one that came
+        // with a token of its own.
         const remedy =
           isUnlisted && token !== ''
             ? 'register it with a valid token'
@@ -114,8 +135,12 @@ export class Denials {
     return [...this.#denied.values()].some(isOverQuota)
   }
 
-  /** Whether the change was rejected with the same token, and there is no sign that its permissions have changed. */
+  /**
+   * Whether sending the change again is pointless, because it was rejected with the same tokens. It then
+   * waits for the next read, instead of costing a request at each local change.
+   */
   has({ change, token, callerToken }: SentChange, known: NodeContents): boolean {
+    // Health must not wait, and the agent's own token may still deliver it.
     if (resultsIn(change, known)) return false
     // Results of registered checks are accepted even when the quota is exceeded.
     const hasResults = change.kind === 'register' && change.checks.some(({ id }) => known.checks.has(id))
@@ -127,7 +152,10 @@ export class Denials {
     })
   }
 
-  /** `refusal`: undefined if the catalog accepted the change. Returns true if the token may simply not have propagated yet. */
+  /**
+   * `refusal`: undefined if the catalog accepted the change. Returns true if the token may simply not have
+   * propagated yet.
+   */
   note(
     { change, token, callerToken }: SentChange,
     refusal: Refusal | undefined,
@@ -141,10 +169,13 @@ export class Denials {
         if (this.#denied.delete(name)) this.#log.info('the catalog now accepts this change', { change: name })
         continue
       }
-      // The numbers in the message of the quota change all the time.
+      // Each reason is logged once. The numbers in the quota's message change all the time, so they do not
+      // count.
       const isKnown = isOverQuota(refusal) ? isOverQuota(before) : before?.reason === refusal.reason
       if (!isKnown)
         this.#log.warn(`the catalog rejects this change; ${remedy}`, { change: name, reason: refusal.reason })
+      // A service may be registered a moment before its token exists. That excuse holds only once, and not
+      // for a service in the catalog, whose token has worked before.
       mayBeLate = isUnlisted && refusal.code === 'bad-token' && !before
       this.#denied.set(name, { ...refusal, token, callerToken, isUnlisted, mayBeLate })
     }

@@ -11,10 +11,11 @@ interface Comparison {
 }
 
 /**
- * Logs changes that others made to this node and that are about to be reverted. Does not log changes made on this
- * agent.
+ * Logs changes that others made to this node and that are about to be reverted. Does not log changes made on
+ * this agent.
  */
 export function reportForeign(log: SyncLog, { local, before, changes }: Comparison): void {
+  // What already differed before the read was changed on this agent.
   const own = new Set(before && compare(local, before, true).flatMap(namesOf))
   const foreign = changes.map((change) => ({
     change,
@@ -23,6 +24,7 @@ export function reportForeign(log: SyncLog, { local, before, changes }: Comparis
   const isRemoval = ({ change }: { readonly change: CatalogChange }): boolean =>
     change.kind.startsWith('deregister')
   const removed = foreign.filter(isRemoval)
+  // At the first read, a difference may just as well come from this agent's new configuration.
   const corrected = before ? foreign.filter((each) => !isRemoval(each)) : []
   const [gone, changed] = [removed, corrected].map((list) => list.flatMap(({ names }) => names))
   if (gone?.length) {
@@ -37,6 +39,14 @@ export function reportForeign(log: SyncLog, { local, before, changes }: Comparis
       { corrected: changed },
     )
   }
+}
+
+/** Whether an entry may seem to be missing only because the token cannot read it. */
+export function mayBeUnreadable(change: CatalogChange, known: NodeContents): boolean {
+  if (change.kind !== 'register' && change.kind !== 'register-node') return false
+  const service = change.kind === 'register' ? change.service : undefined
+  // A token that cannot see the node sees none of its checks either.
+  return service ? !known.services.has(service.id) : !known.node
 }
 
 export function namesOf(change: CatalogChange): string[] {

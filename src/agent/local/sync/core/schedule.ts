@@ -1,4 +1,7 @@
-/** When the catalog is read and outputs are sent, and how the sync backs off after failures. */
+/**
+ * When a *pass* of the sync is due: one round of comparing this node with the catalog and writing the
+ * differences. Also when a pass reads the catalog first, sends check outputs, or backs off.
+ */
 import { exponentialBackoff } from '../../../../base/backoff.ts'
 import { isDenial, type Refusal, type SyncInputs } from './types.ts'
 
@@ -6,9 +9,14 @@ const readEveryMs = 60_000
 const retryMsMin = 250
 const retryMsMax = 30_000
 const retryDelayMs = exponentialBackoff({ min: retryMsMin, max: retryMsMax })
-/** How long a token may take to appear: the first one is created after the first election, and new ones must reach every server. */
+/**
+ * How long a token may take to appear: the first one is created after the first election, and new ones must
+ * reach every server.
+ */
 const lateTokenMs = 3_000
-/** After losing the same leader, agents spread their reconnects over this time, at most one per millisecond. */
+/**
+ * After losing the same leader, agents spread their reconnects over this time, at most one per millisecond.
+ */
 const comebackMs = 500
 /** Those with nothing to publish can wait, so a large pool compares about 200 nodes a second. */
 const comparisonMs = 5
@@ -21,7 +29,9 @@ export interface PassOutcome {
   readonly refusal: Refusal | undefined
 }
 
-/** The first and last of a series of denied reads. Their count means little, since events also start passes. */
+/**
+ * The first and last of a series of denied reads. Their count means little, since events also start passes.
+ */
 interface DeniedReads {
   readonly refusal: Refusal
   readonly fromMs: number
@@ -62,6 +72,8 @@ export class Schedule {
   }
 
   nextPassAtMs(hasChanges: boolean): number {
+    // During an outage, a pass for each change would defeat the backoff. Only after `readSoon`, which hints
+    // at a new leader, may a change try early.
     if (this.unanswered > 0) return Math.min(this.#readAtMs, hasChanges ? this.#urgentAtMs : Infinity)
     if (hasChanges) return -Infinity
     // Without a delay for output, it is sent as a change.
@@ -72,6 +84,10 @@ export class Schedule {
     this.#readAtMs = Math.min(this.#readAtMs, atMs)
   }
 
+  /**
+   * After an election, all agents get here at the same moment, so each picks a random time. One that
+   * `canWait` has nothing to publish, and leaves the first moments to the others.
+   */
   readSoon(nowMs: number, canWait: boolean): void {
     const agents = this.#inputs.clusterSize()
     const urgentMs = Math.min(agents, comebackMs * clusterScale(agents))
@@ -96,6 +112,7 @@ export class Schedule {
     return true
   }
 
+  /** Any outcome but a denial ends the series of denied reads. */
   noteRead(refusal: Refusal | undefined, nowMs: number): void {
     const fromMs = this.#denied?.fromMs ?? nowMs
     this.#denied = refusal && isDenial(refusal) ? { refusal, fromMs, untilMs: nowMs } : undefined
@@ -106,7 +123,10 @@ export class Schedule {
     this.unanswered = isAnswered ? 0 : this.unanswered + 1
     this.failures = refusal ? this.failures + 1 : 0
     if (!refusal) return
+    // An outage starts its own backoff, however long some change has been rejected before.
     const attempts = isAnswered ? this.failures : this.unanswered
+    // Denials back off by time, not by count. The events of a new cluster start several passes before its
+    // first token exists, and counting those would delay the node's registration by many seconds.
     const backOffMs = this.#denied ? retryMsMin + this.#deniedMs : retryDelayMs(attempts)
     this.readBy(nowMs + this.#jittered(Math.min(retryMsMax, backOffMs)))
   }
@@ -120,7 +140,9 @@ export class Schedule {
   }
 }
 
-/** 1 for up to 128 agents, then one more with every doubling, so that the load on the servers grows slowly. */
+/**
+ * 1 for up to 128 agents, then one more with every doubling, so that the load on the servers grows slowly.
+ */
 export function clusterScale(agents: number): number {
   return agents <= smallClusterMax ? 1 : Math.ceil(Math.log2(agents / smallClusterMax)) + 1
 }

@@ -4,7 +4,7 @@ import type { Fields } from '../../../../base/logger.ts'
 import { shuffle } from '../../../../base/random.ts'
 import { type CatalogChange, compare, type NodeContents, withoutServices } from './compare.ts'
 import { Denials, withCallerToken, withTokens } from './denials.ts'
-import { reportForeign } from './foreign-changes.ts'
+import { mayBeUnreadable, reportForeign } from './foreign-changes.ts'
 import { HiddenResults } from './hidden-results.ts'
 import { keyOf, Removals } from './removals.ts'
 import { type PassOutcome, Schedule } from './schedule.ts'
@@ -25,7 +25,7 @@ import { type Write, WriteBatch } from './writes.ts'
 import {
   wiped,
   type Inventory,
-  type InventoryReceipt,
+  type InventoryResult,
   type IssuedTicket,
 } from '../../../../ports/agent-sync.ts'
 import { tagsAfterRead, tagsAfterWrite, withTagIntent } from './tags.ts'
@@ -41,17 +41,26 @@ type Phase =
   | { readonly is: 'stopped' | 'idle' }
   | { readonly is: 'ticket' }
   | { readonly is: 'reading' }
-  /** The agent takes over results and tags, and confirms saved results. `before` is what was known until this read. */
+  /**
+   * The agent takes over results and tags, and confirms saved results. `before` is what was known until this
+   * read.
+   */
   | { readonly is: 'preparing'; readonly before: NodeContents | undefined }
-  /** Only a pass with a read has an inventory. It dates from the comparison, so that later removals keep their causes. */
+  /**
+   * Only a pass with a read has an inventory. It dates from the comparison, so that later removals keep their
+   * causes.
+   */
   | { readonly is: 'writing'; readonly batch: WriteBatch; readonly inventory: Inventory | undefined }
   | { readonly is: 'inventory'; readonly outcome: PassOutcome }
 
 /**
- * Decides how this node is kept up to date in the catalog. Passes run one at a time: each fetches a ticket and reads the catalog if
- * that is due, compares it with memory, and sends the differences and its inventory. Between two reads, the content of the catalog is known from
- * acknowledged changes, so that a local change costs one request. Rejected changes are still different in the next
- * pass.
+ * Decides how this node is kept up to date in the catalog. It runs one *pass* at a time:
+ *
+ * 1. Fetch a *ticket*, if due. Writes carry it, and the leader rejects late ones that have an older ticket.
+ * 2. Read the catalog, if due. In between, acknowledged changes tell what it has.
+ * 3. Write the differences. A rejected change still differs in the next pass, so there is no queue.
+ * 4. Send the *inventory* of all local IDs, if due. The leader then removes leftovers that ACLs hide from
+ *    reads, and lets a failed node return.
  */
 export class SyncMachine {
   readonly #inputs: SyncInputs
@@ -69,15 +78,20 @@ export class SyncMachine {
   #phase: Phase = { is: 'stopped' }
   #nowMs = 0
   #known: KnownContents | undefined
-  /** What may be missing from `#known`: nothing, entries hidden from the token, or the effects of an unanswered request. */
+  /**
+   * What may be missing from `#known`: nothing, entries hidden from the token, or the effects of an
+   * unanswered request.
+   */
   #gaps: 'none' | 'hidden' | 'unanswered' = 'unanswered'
   /** Set if the last read was partial. */
   #hidden: HiddenResults | undefined
   #hasLostData: boolean
   #isFirstInventory = true
+  /** Counts local changes. */
   #version = 0
   /** The version at which the last pass began. */
   #passVersion = 0
+  /** The version of the last pass that needs no retry. */
   #settledVersion = 0
 
   /** `saved`: the removals from before a restart. */
@@ -116,6 +130,7 @@ export class SyncMachine {
     return this.#schedule.unanswered > 0
   }
 
+  /** A missing leader affects all agents alike, so it does not mean that this one is cut off. */
   get isCutOff(): boolean {
     return this.isUnanswered && this.#schedule.lastRefusal?.code !== 'no-leader'
   }
@@ -131,6 +146,7 @@ export class SyncMachine {
   conditions(): readonly Condition[] {
     const effect = 'so it may show the wrong health status for this node'
     const { isDenialLasting, readDenial } = this.#schedule
+    // A lasting denial of the agent's own token comes first. A brief one may only mean that the token is new.
     if (!isDenialLasting) return this.#denials.conditions(effect)
     const message = `the catalog rejects this agent's token (${readDenial?.reason}), ${effect}; run 'proconsul acl set-agent-token agent TOKEN'`
     return [{ code: 'catalog-refuses', message }]
@@ -162,6 +178,7 @@ export class SyncMachine {
         if (this.#schedule.readDenial) this.#forgetEntries()
         return this.#schedule.readSoon(
           this.#nowMs,
+          // The read can wait if the catalog is probably intact, and has every local change.
           event.isPrecaution === true && this.#version === this.#settledVersion,
         )
       case 'sync-requested':
@@ -175,6 +192,7 @@ export class SyncMachine {
         if (phase.is === 'idle' && this.#nowMs >= this.#nextPassAtMs) this.#beginPass()
         return
       default:
+        // Requests that a stop has cancelled still report their end.
         if (phase.is !== 'stopped') this.#continuePass(event, phase)
     }
   }
@@ -193,7 +211,9 @@ export class SyncMachine {
     this.#endIfWritten(phase)
   }
 
-  /** No read will show what the catalog has lost, so everything is sent again. */
+  /**
+   * For an agent that may not read: it cannot see what the catalog has lost, so it sends everything again.
+   */
   #forgetEntries(): void {
     this.#known?.services.clear()
     this.#known?.checks.clear()
@@ -203,6 +223,7 @@ export class SyncMachine {
   #beginPass(): void {
     this.#passVersion = this.#version
     const ticket = this.#ticket
+    // After an election, a restore or a request without a reply, `#known` may be wrong.
     if (ticket.isDue || this.isUnanswered) this.#schedule.readBy(this.#nowMs)
     const isReadDue = this.#schedule.takeRead(this.#nowMs)
     if (this.#known && !isReadDue) return this.#write(undefined)
@@ -214,7 +235,9 @@ export class SyncMachine {
   }
 
   #onTicket(result: IssuedTicket | Refusal): void {
-    if ('code' in result && !isDenial(result) && result.code !== 'unsupported') {
+    // A denial, or a server without tickets, must not stop health updates: the pass goes on without one.
+    const isTransient = 'code' in result && !isDenial(result) && result.code !== 'unsupported'
+    if (isTransient) {
       this.#ticket.isDue = true
       return this.#endPass({ isAnswered: false, refusal: result })
     }
@@ -232,11 +255,10 @@ export class SyncMachine {
     this.#hidden = undefined
     this.#schedule.noteRead('code' in result ? result : undefined, this.#nowMs)
     if ('code' in result) {
-      // Services with tokens of their own must still report their health. At startup, the token may simply not have propagated yet.
-      const goesOn =
-        isDenial(result) &&
-        (before !== undefined || this.#schedule.isDenialLasting || this.#ticket.isNodeFailed)
-      if (!goesOn) return this.#endPass({ isAnswered: false, refusal: result })
+      // Despite a denial, services with tokens of their own must report their health. Only at startup is it
+      // worth waiting for a new token to propagate, unless a failed node is waiting for this pass to return.
+      const awaitsToken = !before && !this.#schedule.isDenialLasting && !this.#ticket.isNodeFailed
+      if (!isDenial(result) || awaitsToken) return this.#endPass({ isAnswered: false, refusal: result })
       if (!before) this.#takeOver(undefined)
       this.#known ??= { node: undefined, services: new Map(), checks: new Map() }
     } else {
@@ -257,26 +279,32 @@ export class SyncMachine {
     })
   }
 
-  /** `reading`: undefined if the first read was denied. */
+  /**
+   * Inherits from the agent's previous process, at the first read. `reading`: undefined if that was denied.
+   */
   #takeOver(reading: Reading | undefined): void {
     const { node, services, checks } = this.#inputs.local()
     this.#emit({ kind: 'first-read', ...this.#ticket.firstRead(reading, node?.id) })
     const found = reading?.contents
     // With another node ID, the results are those of another host that had this name.
     if (!found || found.node?.id !== node?.id) return
-    // With a fixed node ID, the node may never have failed, and these services would appear to have stopped normally.
+    // The data directory is lost, but the node ID is fixed. The node may never have failed, so without a
+    // cause the lost services would appear to have stopped normally.
     for (const id of this.#hasLostData ? found.services.keys() : [])
       if (!services.has(id)) this.#removals.add({ kind: 'service', id, ending: wiped }, this.#nowMs)
     for (const check of found.checks.values()) {
+      // A check ID that now belongs to another service says nothing about that service's health.
       if (checks.get(check.id)?.serviceId === check.serviceId) this.#emit({ kind: 'inherit-result', check })
     }
   }
 
+  /** `read`: set if this pass began with a read, even a denied one. */
   #write(read: { readonly before: NodeContents | undefined } | undefined): void {
     const { tokens, random } = this.#inputs
     const [local, known] = [this.#inputs.local(), this.#known]
     invariant(known, 'the sync reads the catalog before it writes')
     const differences = this.#differences(local, known)
+    // Only a successful read can reveal what others have changed.
     if (read && !this.#schedule.readDenial) {
       const changes = differences.filter((change) => !this.#isExplained(change, known))
       reportForeign(this.#log, { local, before: read.before, changes })
@@ -288,9 +316,11 @@ export class SyncMachine {
     assertPass(local, all)
     if (read) this.#denials.keepOnly(all)
     const hidden = this.#hidden
+    // Denied changes are tried again only after a read, unless they have a new check result to deliver.
     const changes = read
       ? all
       : all.filter((each) => !this.#denials.has(each, known) || hidden?.nextIn(each.change, known))
+    // The node stays first, because nothing can be registered without it.
     const node = changes.splice(0, changes[0]?.change.kind === 'register-node' ? 1 : 0)
     // Changes that are always rejected must not delay the others each time.
     shuffle(changes, random)
@@ -325,27 +355,28 @@ export class SyncMachine {
 
   /** Whether a difference after a read has another cause than a change by somebody else. */
   #isExplained(change: CatalogChange, known: NodeContents): boolean {
-    const isPartial = this.#gaps === 'hidden'
-    if (change.kind === 'register-node') return isPartial && !known.node
-    if (change.kind !== 'register') return false
-    const id = change.service?.id
-    if (id === undefined) return isPartial && !known.node
-    return this.#reduced.has(id) || (isPartial && !known.services.has(id))
+    const isReduced = change.kind === 'register' && change.service && this.#reduced.has(change.service.id)
+    return isReduced || (this.#gaps === 'hidden' && mayBeUnreadable(change, known))
   }
 
   #onDecided({ wanted, sent, reducedFor }: Write, refusal: Refusal | undefined): void {
     const { change } = wanted
+    // Only a complete view of the catalog proves that a service is not in it.
     const isUnlisted = this.#gaps === 'none' && isNewService(change, this.#known)
-    if (this.#denials.note(wanted, refusal, isUnlisted)) this.#schedule.readBy(this.#nowMs + lateTokenReadMs)
+    const mayTokenBeLate = this.#denials.note(wanted, refusal, isUnlisted)
+    if (mayTokenBeLate) this.#schedule.readBy(this.#nowMs + lateTokenReadMs)
     if (refusal) return
     this.#removals.confirm(sent)
     tagsAfterWrite(sent).forEach(this.#emit)
+    // If the check is registered again, its result must be sent again.
     if (change.kind === 'deregister-check') this.#hidden?.forget(change.id)
     if (change.kind === 'deregister-service') {
       this.#reduced.delete(change.id)
-      // The instance that replaces this one need not wait for the next read.
+      // The removal has freed quota, so a rejected replacement need not wait for the next periodic read.
       if (this.#denials.isOverQuota) this.#schedule.readBy(this.#nowMs)
     }
+    // Older servers take a service only without its newer fields. That gets one warning, not one for each
+    // write.
     if (change.kind !== 'register' || !change.service) return
     const { id, ports } = change.service
     const wasReduced = this.#reduced.delete(id)
@@ -359,30 +390,37 @@ export class SyncMachine {
 
   #endIfWritten({ batch, inventory }: Extract<Phase, { is: 'writing' }>): void {
     const { outcome: written } = batch
-    if (!written) return
+    if (!written) return // Some writes are still in flight.
     const ticket = this.#ticket
     if (written.refusal) this.#gaps = 'unanswered'
     if (batch.hasFailed('void-ticket')) return this.#onVoid(written.refusal)
     // Only a new ticket keeps an unanswered write from taking effect after the next read.
     if (batch.hasFailed('failed')) ticket.isDue = true
     const refusal = written.refusal ?? this.#schedule.readDenial
+    // A pass has an inventory only if the cluster has answered its read.
     const outcome = { isAnswered: written.isAnswered || inventory !== undefined, refusal }
+    // An inventory lets a failed node return. If a write has not arrived, it would return with old results.
     const isComplete = inventory && !batch.hasFailed('failed') && !batch.hasFailed('no-leader')
     if (!isComplete || ticket.value === undefined || !ticket.needsInventory) return this.#endPass(outcome)
     this.#phase = { is: 'inventory', outcome }
     this.#emit({ kind: 'inventory', inventory, ticket: ticket.value })
   }
 
-  #onInventory(result: InventoryReceipt | Refusal, outcome: PassOutcome): void {
+  #onInventory(result: InventoryResult | Refusal, outcome: PassOutcome): void {
     const ticket = this.#ticket
     if ('code' in result) {
       if (result.code === 'void-ticket') return this.#onVoid(result)
+      // A leader that takes no inventories would not take a retry either.
       if (result.code === 'unsupported') return this.#endPass(outcome)
+      // An inventory uses up its ticket, and the reply with the next one may have been lost.
       ticket.isDue = true
       return this.#endPass({ ...outcome, refusal: result })
     }
     ticket.value = result.ticket
-    ticket.needsInventory = this.#hasLostData = this.#isFirstInventory = false
+    ticket.needsInventory = false
+    // These two let the leader remove even what others have registered, which must happen only once.
+    this.#hasLostData = false
+    this.#isFirstInventory = false
     if (result.hasRemoved) {
       // What was known of the catalog may include the removed entries.
       if (this.#schedule.readDenial) this.#forgetEntries()
@@ -391,6 +429,10 @@ export class SyncMachine {
     this.#endPass(outcome)
   }
 
+  /**
+   * Every election voids the ticket, so the pass starts over at once. It backs off only if that keeps
+   * happening.
+   */
   #onVoid(refusal: Refusal | undefined): void {
     if (!this.#ticket.noteVoid()) return this.#endPass({ isAnswered: false, refusal })
     this.#beginPass()
@@ -409,6 +451,8 @@ export class SyncMachine {
       else
         this.#log.info('the catalog is reachable again, but rejects some changes to this node', { refused })
     }
+    // Callers wait for the catalog's answer, even a rejection. That covers only the changes from before this
+    // pass: a registration that came during it must not return before the next pass has written it.
     if (!isAnswered) return
     this.#ticket.noteCompletePass()
     if (!refusal) this.#settledVersion = this.#passVersion

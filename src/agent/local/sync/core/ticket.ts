@@ -1,9 +1,15 @@
-/** The agent's ticket, when it needs another, and when the leader needs its inventory. */
+/**
+ * The agent's *ticket*: a fencing token that the writes of its sync carry. The leader accepts only a node's
+ * latest ticket, so a write that was stuck on its way cannot overwrite a later one. Any other is *void*.
+ */
 import type { IssuedTicket, NodeStanding } from '../../../../ports/agent-sync.ts'
 import { ofLeader } from './compare.ts'
 import type { FirstRead, Reading } from './types.ts'
 
-/** An election and the node's return can void two tickets in a row. Any more count as failures, so that they back off. */
+/**
+ * An election and the node's return can void two tickets in a row. Any more count as failures, so that they
+ * back off.
+ */
 const freeVoids = 2
 
 export class Ticket {
@@ -11,8 +17,16 @@ export class Ticket {
   value: string | undefined
   /** The next pass must begin with a new ticket. */
   isDue = true
+  /** After each new ticket, the leader needs the IDs of all local entries, to remove the leftovers. */
   needsInventory = false
+  /**
+   * Whether the node's instances got traffic when the ticket was issued. `unlisted`: the catalog had none.
+   */
   #standing: NodeStanding | undefined
+  /**
+   * The node's entries were written under another node ID. A later ticket may no longer tell, so this is
+   * kept.
+   */
   #isReplaced = false
   #voids = 0
 
@@ -37,8 +51,12 @@ export class Ticket {
     this.#voids = 0
   }
 
-  /** The ticket adds what a read cannot show: the token may see nothing, and the leader may already have stored the new node ID. */
+  /**
+   * The ticket adds what a read cannot show: the token may see nothing, and the leader may already have
+   * stored the new node ID.
+   */
   firstRead(reading: Reading | undefined, nodeId: string | undefined): FirstRead {
+    // A node that is absent, hidden or without an ID is no sign of a predecessor.
     const storedId = reading?.contents.node?.id || nodeId
     return {
       services: reading?.contents.services ?? new Map(),
@@ -47,7 +65,11 @@ export class Ticket {
     }
   }
 
-  /** Without a new ticket, the read tells as much as the agent's token may see. */
+  /**
+   * The ticket's standing is current only for the read that follows it. Later reads tell as much as the
+   * agent's token may see. Without any evidence the node counts as serving, so that no instance loses its
+   * traffic.
+   */
   takeStanding(reading: Reading | undefined): NodeStanding {
     const standing = this.#standing ?? (reading ? standingIn(reading) : 'serving')
     this.#standing = undefined
@@ -56,6 +78,8 @@ export class Ticket {
 }
 
 function standingIn({ contents: { services, checks }, isPartial }: Reading): NodeStanding {
+  // The leader's check is critical once gossip has lost the node.
   if (checks.get(ofLeader.check)?.status === 'critical') return 'failed'
+  // A partial read does not prove that there are no instances. The leader's own service is not one of ours.
   return isPartial || services.keys().some((id) => id !== ofLeader.service) ? 'serving' : 'unlisted'
 }

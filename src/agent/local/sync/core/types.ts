@@ -4,22 +4,32 @@ import type { Random } from '../../../../base/random.ts'
 import type { Ending } from '../../../../base/rules/ending.ts'
 import type { CheckData, NodeData, ServiceData } from '../../../../state/records.ts'
 import type { CatalogChange, NodeContents } from './compare.ts'
-import type { Inventory, InventoryReceipt, IssuedTicket, NodeStanding } from '../../../../ports/agent-sync.ts'
+import type { Inventory, InventoryResult, IssuedTicket, NodeStanding } from '../../../../ports/agent-sync.ts'
 
-/** The values that the machine looks up. Lookups have no side effects, and values do not change during a step. */
+/**
+ * The values that the machine looks up. Lookups have no side effects, and values do not change during a step.
+ */
 export interface SyncInputs {
   /** Seeded, so that the same events lead to the same effects. */
   readonly random: Random
   readonly tokens: ChangeTokens
-  /** Number of agents that share the servers. The more there are, the less often each one reads the catalog. */
+  /**
+   * Number of agents that share the servers. The more there are, the less often each one reads the catalog.
+   */
   readonly clusterSize: () => number
-  /** How old the output of a check may be in the catalog. Output changes with every run, and few readers need it. */
+  /**
+   * How old the output of a check may be in the catalog. Output changes with every run, and few readers need
+   * it.
+   */
   readonly outputsEveryMs: number
   /** What the catalog should contain. */
   readonly local: () => NodeContents
   /** The IDs of services that must not be sent as they are now. */
   readonly heldBack?: Pick<ReadonlySet<string>, 'has' | 'size'>
-  /** The IDs of the services with `EnableTagOverride` whose tags were changed here, until the catalog has them. */
+  /**
+   * The IDs of the services with `EnableTagOverride` whose tags were changed here, until the catalog has
+   * them.
+   */
   readonly pendingTags: Pick<ReadonlySet<string>, 'has'>
   /** The agent has started with an empty data directory. */
   readonly hasLostData?: boolean
@@ -42,13 +52,16 @@ export type SyncEvent =
   /** `urgentOutput`: the ID of a check whose output must not wait. */
   | { readonly kind: 'changed'; readonly urgentOutput?: string }
   | { readonly kind: 'removed'; readonly removal: Removal }
-  /** The catalog may differ from what it has acknowledged. Many agents may learn that simultaneously. `isPrecaution`: it probably does not. */
+  /**
+   * The catalog may differ from what it has acknowledged. Many agents may learn that simultaneously.
+   * `isPrecaution`: it probably does not.
+   */
   | { readonly kind: 'sync-soon'; readonly isPrecaution?: boolean }
   | { readonly kind: 'sync-now' }
   /** The leader asks for a full pass, and may wait for its inventory. */
   | { readonly kind: 'sync-requested' }
   | { readonly kind: 'ticket-done'; readonly result: IssuedTicket | Refusal }
-  | { readonly kind: 'inventory-done'; readonly result: InventoryReceipt | Refusal }
+  | { readonly kind: 'inventory-done'; readonly result: InventoryResult | Refusal }
   | { readonly kind: 'prepared' }
   | { readonly kind: 'read-done'; readonly result: Reading | Refusal }
   /** Without a refusal, the catalog has accepted the change. */
@@ -65,11 +78,16 @@ export type SyncEffect =
       readonly ticket: string | undefined
     }
   | { readonly kind: 'inventory'; readonly inventory: Inventory; readonly ticket: string }
-  /** The last effect of a read. The agent masks unconfirmed checks if their node is not serving, and then sends `prepared`. */
+  /**
+   * The last effect of a read. The agent masks unconfirmed checks if their node is not serving, and then
+   * sends `prepared`.
+   */
   | { readonly kind: 'prepare'; readonly standing: NodeStanding }
   /** The catalog has responded to all local changes up to this `version`. */
   | { readonly kind: 'settled'; readonly version: number }
-  /** The catalog has this check from an earlier process with the same node ID. Comes before anything is sent. */
+  /**
+   * The catalog has this check from an earlier process with the same node ID. Comes before anything is sent.
+   */
   | { readonly kind: 'inherit-result'; readonly check: CheckData }
   /** Comes once, before any tags are adopted. */
   | ({ readonly kind: 'first-read' } & FirstRead)

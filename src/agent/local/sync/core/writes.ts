@@ -1,4 +1,7 @@
-/** Sends the changes of one pass, and retries a rejected change in each alternative form that the catalog may accept. */
+/**
+ * Sends the changes of one pass, and retries a rejected change in each alternative form that the catalog may
+ * accept.
+ */
 import { anonymousSecret } from '../../../../access/built-in.ts'
 import { invariant } from '../../../../base/invariant.ts'
 import { hasLevel4Fields, withoutLevel4Fields } from '../../../../records/service.ts'
@@ -18,7 +21,10 @@ export interface Write {
   readonly sent: SentChange
   /** The first denial of an earlier form. */
   readonly denial?: Refusal | undefined
-  /** Why the service is sent without named ports, `Proxy` and `Connect`, which a cluster below format level 4 rejects. */
+  /**
+   * Why the service is sent without named ports, `Proxy` and `Connect`, which a cluster below format level 4
+   * rejects.
+   */
   readonly reducedFor?: Refusal | undefined
   /** `sent` has only the result of this check, which the agent cannot see in the catalog. */
   readonly hiddenCheck?: CheckData
@@ -40,11 +46,13 @@ export class WriteBatch {
   readonly #changes: readonly SentChange[]
   /** By position in `#changes`. */
   readonly #inFlight = new Map<number, Write>()
+  /** The refusals that call for another pass soon. Denials and the quota do not, because they would recur. */
   readonly #failures: Refusal[] = []
   #begun = 0
 
   constructor(parts: BatchParts, changes: readonly SentChange[]) {
     this.#parts = parts
+    // Services need their node, and must not overtake a critical node check; see `#mustWait`.
     const isEarly = ({ change }: SentChange): boolean => change.kind === 'register-node' || failsNode(change)
     this.#changes = [...changes.filter(isEarly), ...changes.filter((each) => !isEarly(each))]
     this.#fill()
@@ -67,28 +75,40 @@ export class WriteBatch {
     const { known, onDecided } = this.#parts
     const write = this.#inFlight.get(id)
     invariant(write, 'a write of the sync is answered once')
+    // A removal that finds nothing has reached its goal.
     const isGone = result?.code === 'absent' && write.sent.change.kind.startsWith('deregister')
     const refusal = isGone ? undefined : this.#noteHidden(write, result)
     const next = refusal && (nextForm(write, refusal, known) ?? this.#lastResort(write, refusal))
     if (next) return this.#send(id, next)
     this.#inFlight.delete(id)
     if (!refusal) onDecided(write, accept(write, known))
+    // The first denial is about the token that the user gave, so it explains more than those of the
+    // fallbacks.
     else if (isDenial(refusal)) onDecided(write, write.denial ?? refusal)
     else if (refusal.code === 'over-quota') onDecided(write, refusal)
     else this.#failures.push(refusal)
     // Nothing can be registered without the node.
-    if (!(id === 0 && this.#hasNode && this.#failures.length > 0)) this.#fill()
+    const hasNodeFailed = id === 0 && this.#hasNode && this.#failures.length > 0
+    if (!hasNodeFailed) this.#fill()
   }
 
-  /** Returns the refusal that applies to the whole change. That stays denied, whether or not the catalog has the hidden check. */
+  /**
+   * Returns the refusal that applies to the whole change. That stays denied, whether or not the catalog has
+   * the hidden check.
+   */
   #noteHidden({ hiddenCheck, denial }: Write, result: Refusal | undefined): Refusal | undefined {
+    // Any other failure, such as a timeout, says nothing about the check, and is retried like any write.
     const isDecided = !result || isDenial(result) || result.code === 'absent'
     if (!hiddenCheck || !isDecided) return result
     this.#parts.hidden?.note(hiddenCheck, { isAccepted: !result })
     return denial
   }
 
-  /** For a change that was denied in every usual form. */
+  /**
+   * For a change that was denied in every usual form. Node maintenance can still use the token of the
+   * operator who asked for it. And the catalog may have checks that the agent cannot read, whose results it
+   * then sends one by one, or a dead instance would stay healthy.
+   */
   #lastResort({ wanted, sent, denial: first }: Write, refusal: Refusal): Write | undefined {
     if (!isDenial(refusal)) return undefined
     const { hidden, known } = this.#parts
@@ -103,7 +123,10 @@ export class WriteBatch {
   }
 
   #fill(): void {
+    // All writes of a pass carry the same ticket, so the leader would reject the rest too.
     if (this.hasFailed('void-ticket')) return
+    // The node goes alone, because the others need it. A whole window of failures ends the pass, so that an
+    // outage does not cost a request for each of thousands of services.
     const inFlightMax = this.#begun === 0 && this.#hasNode ? 1 : requestsMax
     while (this.#inFlight.size < inFlightMax && this.#failures.length < requestsMax) {
       const wanted = this.#changes[this.#begun]
@@ -113,8 +136,9 @@ export class WriteBatch {
   }
 
   /**
-   * A host in maintenance that returns from a leave registers everything anew. Services that overtook the maintenance check would get
-   * traffic until it arrives. Any answer ends the wait, because an agent without a token must still register its services.
+   * A host in maintenance that returns from a leave registers everything anew. Services that overtook the
+   * maintenance check would get traffic until it arrives. Any answer ends the wait, because an agent without
+   * a token must still register its services.
    */
   #mustWait(change: CatalogChange): boolean {
     if (change.kind !== 'register' || !change.service) return false
@@ -128,14 +152,18 @@ export class WriteBatch {
   }
 }
 
+/** A critical node check, such as maintenance, takes all instances of the node out of service. */
 const failsNode = (change: CatalogChange): boolean =>
   change.kind === 'register' &&
   change.checks.some(({ serviceId, status }) => serviceId === '' && status === 'critical')
 
+/** What to send instead of a rejected write, if anything. */
 function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write | undefined {
   const { sent } = write
   const { change } = sent
+  // Only services and checks have other forms, and bare results are the last of them.
   if (change.kind !== 'register' || sent.isResults) return undefined
+  // During an upgrade, a service with only its default port is better than none.
   if (refusal.code === 'unsupported' && change.service && hasLevel4Fields(change.service)) {
     const reduced = { ...change, service: withoutLevel4Fields(change.service) }
     return { ...write, sent: { ...sent, change: reduced }, reducedFor: refusal }
@@ -143,8 +171,10 @@ function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write |
   if (!isDenial(refusal)) return undefined
   const denial = write.denial ?? refusal
   const { formerToken, ...others } = sent
+  // The agent's default token may have changed since the registration, or been lost in a restart.
   if (formerToken) return { ...write, sent: { ...others, token: formerToken }, denial }
-  // The anonymous token has allowed a registration without a token, and may have more permissions than the agent's token.
+  // The anonymous token has allowed a registration without a token, and may have more permissions than the
+  // agent's token.
   if (refusal.code === 'forbidden' && sent.token === '')
     return { ...write, sent: { ...sent, token: anonymousSecret }, denial }
   // Tokens can expire while their services run, and health updates must continue.
@@ -154,9 +184,11 @@ function nextForm(write: Write, refusal: Refusal, known: KnownContents): Write |
 
 /** Adds an accepted change to `known`. Returns the denial of what it has left out. */
 function accept({ wanted: { change }, sent, denial }: Write, known: KnownContents): Refusal | undefined {
-  // A reduced service counts as complete until the next read. Otherwise every check result would send it again.
+  // A reduced service counts as complete until the next read. Otherwise every check result would send it
+  // again.
   apply(sent.isResults ? sent.change : change, known)
   if (!sent.isResults || change.kind !== 'register') return undefined
+  // Only results were accepted. If the change had nothing else, nothing remains denied.
   const isAll = !change.service && change.checks.every((check) => same(check, known.checks.get(check.id)))
   return isAll ? undefined : denial
 }
@@ -173,6 +205,7 @@ function apply(change: CatalogChange, known: KnownContents): void {
     case 'deregister-service':
       known.services.delete(change.id)
       for (const check of known.checks.values())
+        // The catalog removes a service's checks with it.
         if (check.serviceId === change.id) known.checks.delete(check.id)
       return
     case 'deregister-check':

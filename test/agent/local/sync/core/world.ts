@@ -9,7 +9,7 @@ import type {
   SyncEvent,
 } from '../../../../../src/agent/local/sync/core/types.ts'
 import { aNode } from '../../../../state/builders.ts'
-import type { Inventory, InventoryReceipt, NodeStanding } from '../../../../../src/ports/agent-sync.ts'
+import type { Inventory, InventoryResult, NodeStanding } from '../../../../../src/ports/agent-sync.ts'
 
 type Request = Extract<SyncEffect, { kind: 'ticket' | 'read' | 'prepare' | 'write' | 'inventory' }>
 
@@ -182,7 +182,7 @@ export class World {
     })
   }
 
-  #takeInventory({ serviceIds, checkIds }: Inventory): InventoryReceipt {
+  #takeInventory({ serviceIds, checkIds }: Inventory): InventoryResult {
     const { owned, services, checks } = this.catalog
     const stale = owned
       .intersection(new Set([...services.keys(), ...checks.keys()]))
