@@ -144,10 +144,10 @@ function withoutCommonFlags(flags: FlagTable): FlagTable {
 }
 
 function listSettings(): string {
-  const head = ['Key in a file', 'Flag', 'Example', 'Default', 'Meaning']
+  const head = ['Key in a file', 'Flag', 'Default', 'Example', 'Meaning']
   const tables = [...settingSections(schema)].map(([title, found]) => {
     const rows = found.map(({ key, flag, value, example, default: standard, meaning }) => {
-      return [code(key), flag ? flagName(flag, value) : '', code(example), standard, meaning]
+      return [code(key), flag ? flagName(flag, value) : '', standard, code(example), meaning]
     })
     return `### ${title}\n\n${table(head, rows)}`
   })
