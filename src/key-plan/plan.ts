@@ -47,6 +47,8 @@ export interface PlanOptions {
   readonly prunes?: ((name: string) => boolean) | undefined
   /** Writes expiring keys like all others, as an import does. */
   readonly copiesExpiry?: boolean
+  /** Accepts names such as `a//b`, which existing keys may have. */
+  readonly allowsAnyName?: boolean
 }
 
 export type Action = 'create' | 'change' | 'delete'
@@ -64,12 +66,12 @@ export const isGoodName = (name: string): boolean =>
 export function* plan(
   source: Iterable<SourceEntry>,
   target: Iterable<StoredKey>,
-  { prefix, prunes, copiesExpiry = false }: PlanOptions,
+  { prefix, prunes, copiesExpiry = false, allowsAnyName = false }: PlanOptions,
 ): Steps<Plan> {
   const [edits, skipped, problems]: [Edit[], Skipped[], Problem[]] = [[], [], []]
   const reasonToSkip = (each: SourceEntry | StoredKey | undefined): Skipped['reason'] | undefined =>
     each?.isLocked ? 'locked' : each?.expire !== undefined && !copiesExpiry ? 'expiring' : undefined
-  const wanted = yield* byFullName(source, prefix, problems)
+  const wanted = yield* byFullName(source, prefix, allowsAnyName, problems)
   const remaining = new Map<string, StoredKey>()
   for (const stored of target) yield void remaining.set(stored.key, stored)
   let [unchanged, isEmpty] = [0, true]
@@ -102,13 +104,14 @@ export function* plan(
 function* byFullName(
   source: Iterable<SourceEntry>,
   prefix: string,
+  allowsAnyName: boolean,
   problems: Problem[],
 ): Steps<Map<string, SourceEntry>> {
   const entries = new Map<string, SourceEntry>()
   for (const entry of source) {
     const [key, name] = [prefix + entry.name, entry.origin ?? entry.name]
     const other = entries.get(key)
-    if (key === '' || !isGoodName(entry.name)) problems.push({ code: 'bad-name', name })
+    if (key === '' || !(allowsAnyName || isGoodName(entry.name))) problems.push({ code: 'bad-name', name })
     else if (other) problems.push({ code: 'collision', name, detail: other.origin ?? other.name })
     else entries.set(key, entry)
     yield
