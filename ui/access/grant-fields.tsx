@@ -5,7 +5,7 @@ import { useLive } from '../data/live.ts'
 import { accessLink } from '../parts/addresses.ts'
 import { dateOf, say, verbatim } from '../parts/language.tsx'
 import { TextField, type RecordForm } from './fields.tsx'
-import { IdentityList } from './identities.tsx'
+import { IdentityFields } from './identity-fields.tsx'
 import { kinds, type AccessRecord } from './kinds.ts'
 
 export function PolicyFields({ form }: { form: RecordForm }): ComponentChildren {
@@ -34,7 +34,7 @@ export function RoleFields({ form }: { form: RecordForm }): ComponentChildren {
       <TextField form={form} field="Name" required />
       <TextField form={form} field="Description" />
       <LinkChoice form={form} field="Policies" />
-      <IdentityList record={form.record} />
+      <IdentityFields form={form} />
     </>
   )
 }
@@ -46,7 +46,7 @@ export function TokenFields({ form }: { form: RecordForm }): ComponentChildren {
       <TextField form={form} field="Description" />
       <LinkChoice form={form} field="Policies" />
       <LinkChoice form={form} field="Roles" />
-      <IdentityList record={form.record} />
+      <IdentityFields form={form} />
       {form.isNew && (
         <fieldset>
           <legend>{say('valid')}</legend>

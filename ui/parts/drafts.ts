@@ -1,6 +1,6 @@
-/** Unsaved work on the mesh. It is kept until it is saved or discarded, even while other views are open. */
+/** Unsaved work in a form. It is kept until it is saved or discarded, even while other views are open. */
 import { signal } from '@preact/signals'
-import { otherDatacenter } from '../parts/addresses.ts'
+import { otherDatacenter } from './addresses.ts'
 
 export interface DraftHandle<T> {
   readonly get: () => T | undefined
