@@ -72,6 +72,17 @@ test('YAML is checked and laid out, and keeps its comments', async () => {
   await page.getByText('This is not valid YAML').waitFor()
 })
 
+test('TOML and XML are checked, and can be saved despite an error', async () => {
+  await open('kv/shop/config.toml')
+  await value().fill('a = yes')
+  await page.getByText('This is not valid TOML').waitFor()
+  await page.getByLabel('Format').selectOption('xml')
+  await page.getByText('This is not valid XML').waitFor()
+  await button('Save anyway').click()
+  await button('Edit').waitFor()
+  expect(await stored('shop/config.toml')).toBe('a = yes')
+})
+
 test('the error of a failed save disappears when the agent responds again', async () => {
   await agent.put('/v1/kv/shop/hours', '9 to 5')
   await open('kv/shop/hours')
@@ -112,7 +123,7 @@ test('a folder is exported, deleted and imported again', async () => {
   await page.getByRole('heading', { name: 'Key/Value' }).waitFor()
   expect((await agent.api.request('GET', '/v1/kv/old/a')).status).toBe(404)
   await page.getByLabel('Import').setInputFiles(file)
-  await page.getByRole('dialog').getByText('None of them exists yet').waitFor()
+  await page.getByRole('dialog').getByText('2 to create, 0 to change').waitFor()
   await inDialog('Import').click()
   await page.locator('.rows').getByRole('link', { name: 'old/' }).waitFor()
   expect(await stored('old/sub/b')).toBe('second')

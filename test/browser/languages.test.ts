@@ -47,7 +47,7 @@ const foreignWords = `(() => {
   const found = []
   while (texts.nextNode())
     if (!texts.currentNode.parentElement.closest('[translate=no]')) found.push(texts.currentNode.data)
-  return found.filter((text) => /[a-z]{3}/i.test(text.replaceAll(/Proconsul|HCL|JSON|YAML|Agent|Leader|Follower|Server|Accessor|Secret/g, '')))
+  return found.filter((text) => /[a-z]{3}/i.test(text.replaceAll(/Proconsul|HCL|JSON|YAML|TOML|XML|Agent|Leader|Follower|Server|Accessor|Secret/g, '')))
 })()`
 
 /** With their titles. */
@@ -61,6 +61,7 @@ const views = {
   'nodes/solo': 'solo',
   kv: '键值',
   'kv/shop/': 'shop',
+  'kv/shop/?view=compare&from=other': 'shop',
   'kv/shop/prices': 'prices',
   'kv/shop/new': 'new',
   access: '访问控制',

@@ -79,6 +79,7 @@ test('a key is created, edited and deleted, and concurrent changes are not overw
   expect(await button('Save').isDisabled()).toBe(true)
   expect(await stored()).toBe('theirs')
   await button('Keep my version').click()
+  await page.locator('.changes .removed', { hasText: 'theirs' }).waitFor()
   await button('Save').click()
   // The preview of the change shows the new text too, but before it is saved.
   await button('Edit').waitFor()
@@ -141,6 +142,15 @@ test('another datacenter has the same views, with its name in the URL', async ()
     expect(await registration.textContent()).toBe('proconsul services register -name=absent -port=8080')
     await page.getByRole('link', { name: 'Overview' }).click()
     await page.getByText('There is only one server').waitFor()
+
+    await second.put('/v1/kv/promoted/limit', '20')
+    await open(first, 'kv/promoted/?dc=dc2&view=compare')
+    await page.getByLabel('Source datacenter').selectOption('dc1')
+    await button('Compare').click()
+    await button('Copy 1 to promoted/ (dc2)').click()
+    await button('Copy').click()
+    await page.getByText('0 differences · 1 equal key').waitFor()
+    expect(await other.get('/v1/kv/promoted/limit?raw')).toBe(20)
   } finally {
     await other.kill()
   }

@@ -14,6 +14,13 @@ export interface Stage {
 const key = 'config/orders/application.yaml'
 const settings = (pool: number): string =>
   `server:\n  port: 8080\ndatasource:\n  url: jdbc:postgresql://postgres-orders.service.consul/orders\n  pool: ${pool}\n  timeout: 2s\n`
+const otherKeys = {
+  'config/orders/legacy-export': 'true',
+  'config/orders/log-level': 'info',
+  'staging/orders/application.yaml': settings(40).replace('2s', '5s'),
+  'staging/orders/limits.json': '{ "itemsPerOrder": 50 }',
+  'staging/orders/log-level': 'debug',
+}
 const readAll = 'service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }'
 
 function report(agent: AgentProcess, instance: Instance, Status: string, Output: string): Promise<string> {
@@ -77,6 +84,7 @@ async function setUp(agent: AgentProcess): Promise<{ deploy: string; onCall: str
   const deploy = await tokenFor(agent, 'deploy job', { Policies: [{ Name: 'deploy' }] })
   for (const name of Object.keys(upstreams))
     await agent.put(`/v1/kv/config/${name}/application.yaml?${deploy}`, settings(40))
+  for (const [name, value] of Object.entries(otherKeys)) await agent.put(`/v1/kv/${name}?${deploy}`, value)
   await agent.put(`/v1/kv/features/new-checkout?${deploy}`, '{ "enabled": true, "percent": 10 }')
   return { deploy, onCall: await tokenFor(agent, 'Mei (on call)', { Roles: [{ Name: 'sre' }] }) }
 }

@@ -29,6 +29,9 @@ const conditions = [
   },
 ]
 
+const changes = 'kv/config/orders/?view=changes'
+const comparison = 'kv/config/orders/?view=compare&from=staging/orders/'
+
 const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   overview: { path: '' },
   'lost-zone': { path: '', incident: 'zone', height: 800 },
@@ -57,6 +60,16 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   entry: { path: 'entries/service-splitter/checkout', steps: ['button.main'] },
   folder: { path: 'kv/config/' },
   key: { path: 'kv/config/orders/application.yaml' },
+  changes: { path: changes },
+  change: { path: changes, steps: ['.rows a'] },
+  undo: { path: changes, steps: ['.rows a', 'button.main', 'dialog summary'], height: 800 },
+  compare: { path: comparison, steps: ['summary'] },
+  copy: { path: comparison, steps: ['.selection button', 'button.main'], height: 800 },
+  'value-search': {
+    path: 'kv/config/?view=search',
+    steps: ['.search', 'type=postgres-orders', 'key=Enter'],
+    height: 800,
+  },
   access: { path: 'access' },
   tokens: { path: 'access/tokens' },
   token: { path: 'access/tokens', steps: ['.rows a:has-text("deploy job")'] },
@@ -70,6 +83,7 @@ const pictures: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   incident: { path: '', incident: 'database', height: 680 },
   graph: { path: 'graph?show=trouble', height: 800 },
   'graph-groups': { path: 'graph?show=all', answers: { [graphPath]: () => largeGraph(true) }, height: 800 },
+  'compare-folders': { path: comparison, steps: ['summary'], height: 760 },
   timeline: { path: 'timeline?range=1', height: 872 },
 }
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../src/base/random.ts'
 import { difference } from '../../ui/keys/difference.ts'
-import { faultIn, tidied } from '../../ui/keys/formats.ts'
+import { faultIn, formatOf, tidied } from '../../ui/keys/formats.ts'
 
 const hcl = `service {
     name = "web" # {
@@ -41,6 +41,18 @@ test('the first error has its line', async () => {
   expect(await faultIn('json', '{\n"a": 1,\n}')).toMatchObject({ line: 3 })
   expect(await faultIn('json', '{\n"a": [],\n"b": x,\n"c": 1\n}')).toMatchObject({ line: 3, found: 'x' })
   expect(await faultIn('json', '')).toBeUndefined()
+})
+
+test.each([
+  ['a.json', '{\n"a": 1\n', { line: 2, problem: 'endsEarly' }],
+  ['a.json', '{\n// why\n}', { line: 2, problem: 'needsJsonc' }],
+  ['appsettings.json', '{\n// why\nx}', { line: 3, found: 'x' }],
+  ['a.yml', 'a: 1\na: 2', { line: 2, problem: 'repeatedName', found: 'a' }],
+  ['a.yml', 'a:\n\tb: 2', { line: 2, problem: 'tabAsIndentation' }],
+  ['a.toml', '[a]\nb = yes', { line: 2, found: 'yes' }],
+  ['a.xml', '<a>\n<b></a>', { line: 2, problem: 'errorNear' }],
+])('the editor explains what the shared check finds in %s: %j', async (key, text, fault) => {
+  expect(await faultIn(formatOf(key, text) ?? 'hcl', text)).toMatchObject(fault)
 })
 
 test('a difference shows changed lines with some around them', () => {

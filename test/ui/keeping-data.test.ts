@@ -1,8 +1,10 @@
 /** The web page changes nothing that the reader did not ask it to change. */
 import { expect, test } from 'vitest'
 import * as yaml from 'yaml'
+import { bytesOf, finish, type StoredKey } from '../../src/key-plan/content.ts'
+import { comparisonOf } from '../../ui/keys/comparison.ts'
 import { formatOf, tidied } from '../../ui/keys/formats.ts'
-import { readEntries } from '../../ui/keys/import-file.ts'
+import { planImport, readImport, type Entry } from '../../ui/keys/import-file.ts'
 import { tidyYaml } from '../../ui/keys/yaml-layout.ts'
 
 test.each(
@@ -36,9 +38,9 @@ test('INI and TOML are not taken for JSON, and YAML of Spring is recognised', ()
   expect(formatOf('config/shop/data', 'server.port=1')).toBeUndefined()
 })
 
-test('an import reads flags exactly, and members in any case', () => {
-  expect(readEntries('[{"key": "a", "Value": "dg==", "flags": 3304740253564472344}]')).toEqual({
-    entries: [{ key: 'a', value: 'dg==', flags: '3304740253564472344' }],
+test('an import reads flags exactly, and members in any case', async () => {
+  expect(await readImport('[{"key": "a", "Value": "dg==", "flags": 3304740253564472344}]')).toEqual({
+    entries: [{ key: 'a', value: bytesOf('v'), flags: '3304740253564472344' }],
   })
 })
 
@@ -49,7 +51,56 @@ test.each([
   ['{"key": "b", "value": "", "flags": 18446744073709551616}', 'entryWithBadFlags'],
   ['{"key": "b", "value": "", "flags": -1}', 'entryWithBadFlags'],
   ['{"key": "a", "value": ""}', 'entryRepeated'],
+  ['{"key": "b", "value": "", "expire": "soon"}', 'entryWithBadExpiry'],
   ['null', 'entryWithoutKey'],
-])('an import refuses the whole file because of %s', (entry, problem) => {
-  expect(readEntries(`[{"key": "a", "value": ""}, ${entry}]`)).toMatchObject({ bad: { problem, entry: 2 } })
+])('an import refuses the whole file because of %s', async (entry, problem) => {
+  expect(await readImport(`[{"key": "a", "value": ""}, ${entry}]`)).toMatchObject({
+    bad: { problem, entry: 2 },
+  })
+})
+
+const storedKey = (key: string, more: Partial<StoredKey> = {}): StoredKey => ({
+  key,
+  value: bytesOf('v'),
+  flags: '0',
+  index: 5,
+  isLocked: false,
+  ...more,
+})
+
+test.each<[string, object, StoredKey[], object[]]>([
+  ['takes any name', { key: 'a//../b\\c', value: '' }, [], [{ key: 'a//../b\\c' }]],
+  ['takes a folder without a value', { key: 'a/' }, [], [{ key: 'a/' }]],
+  ['takes null as a value', { key: 'a', value: null }, [], [{ after: { value: bytesOf('') } }]],
+  ['takes flags in quotes', { key: 'a', value: '', flags: '7' }, [], [{ after: { flags: '7' } }]],
+  [
+    'keeps omitted flags',
+    { key: 'a', value: '' },
+    [storedKey('a', { flags: '7' })],
+    [{ after: { flags: '7' } }],
+  ],
+  [
+    'clears flags',
+    { key: 'a', value: '', flags: 0 },
+    [storedKey('a', { flags: '7' })],
+    [{ after: { flags: '0' } }],
+  ],
+  ['overwrites a lock', { key: 'a', value: '' }, [storedKey('a', { isLocked: true })], [{ index: 5 }]],
+  ['leaves an equal key its expiry', { key: 'a', value: 'dg==' }, [storedKey('a', { expire: '1s' })], []],
+])('an import %s', async (_, row, stored, edits) => {
+  const { entries } = (await readImport(JSON.stringify([row]))) as { entries: Entry[] }
+  expect(finish(planImport(entries, stored, '', '')).edits).toMatchObject(edits)
+})
+
+test.each([
+  ['a complete source', ['s/a//b'], false, ['t/a//b', 't/own']],
+  ['a partly hidden source', ['s/a'], true, ['t/a']],
+  ['an empty source', ['s/'], false, []],
+  ['a source for a locked key', ['s/lock', 's/own'], false, []],
+])('a comparison with %s offers only what is safe to copy', (_, names, isPartial, offered) => {
+  const keys = [storedKey('t/own'), storedKey('t/lock', { isLocked: true, flags: '1' })]
+  const source = { folder: 's/', keys: names.map((name) => storedKey(name)), isPartial }
+  const { copyable, skipped } = finish(comparisonOf(source, { folder: 't/', keys, isPartial: false }))
+  expect([...copyable].map(({ key }) => key)).toEqual(offered)
+  expect(skipped).toEqual([{ key: 't/lock', reason: 'locked' }])
 })

@@ -41,23 +41,12 @@ export function reasonOf({ status, statusText }: Response, body: string): string
 export const codeOf = ({ headers }: Response): string => headers.get('X-Proconsul-Error') ?? ''
 
 export function parseBody<T>({ url }: ApiRequest<T>, body: string): T {
-  if (url.startsWith('/v1/kv/') && body.startsWith('[{')) return parseWithFlags(body) as T
+  if (/^\/v1\/kv(?:-changes)?\//.test(url) && body.startsWith('[{')) return parseWithFlags(body) as T
   return body === '' ? (undefined as T) : JSON.parse(body)
 }
 
 /** A change failed because the agent or the leader could not be reached. */
 export class Outage extends Error {}
-
-/** The agent rejected a transaction, and changed nothing. */
-export class Conflict extends Error {
-  /** The agent's JSON, with an error for each operation that failed. */
-  readonly answer: string
-
-  constructor(message: string, answer: string) {
-    super(message)
-    this.answer = answer
-  }
-}
 
 const outages = new Set(['raft.no-leader', 'raft.not-leader', 'agent.no-servers', 'agent.stopping'])
 /** Time between two attempts. Long enough to read a message that disappears after the first one. */
@@ -79,6 +68,5 @@ export async function send<T>(sent: ApiRequest<T>, onHeaders?: (headers: Headers
   onHeaders?.(response.headers)
   if (response.ok) return parseBody(sent, body)
   const message = say('changeRejected', { reason: reasonOf(response, body) })
-  if (response.status === 409) throw new Conflict(message, body)
   throw outages.has(codeOf(response)) ? new Outage(message) : new Error(message)
 }

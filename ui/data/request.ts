@@ -60,6 +60,10 @@ export function request(
   const target = pattern.replaceAll(/\{([^}]+)\}/g, (_, name: string) =>
     (name === 'key' ? encodeKey : encodeURIComponent)(path[name] ?? ''),
   )
+  return { method, url: withQuery(target, query), body: rawBody ?? JSON.stringify(body) }
+}
+
+export function withQuery(path: string, query: object): string {
   const search = Object.entries(query).flatMap(([name, values]) =>
     [values]
       .flat()
@@ -67,9 +71,5 @@ export function request(
       // Other flags only have to be present.
       .map((value) => (value === true && name !== 'enable' ? name : `${name}=${encodeURIComponent(value)}`)),
   )
-  return {
-    method,
-    url: search.length > 0 ? `${target}?${search.join('&')}` : target,
-    body: rawBody ?? JSON.stringify(body),
-  }
+  return search.length > 0 ? `${path}?${search.join('&')}` : path
 }

@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import type { HealthChange } from '../api.d.ts'
 import { endingDetail, endingTexts } from '../catalog/service-health.tsx'
-import { keyLink, nodeLink, serviceLink } from '../parts/addresses.ts'
+import { changeLink, keyLink, nodeLink, serviceLink } from '../parts/addresses.ts'
 import { clusterNow } from '../parts/clock.ts'
 import { withoutColours } from '../parts/health.tsx'
 import { dayOf, say, sentence, timeOf, verbatim, zoneOf } from '../parts/language.tsx'
@@ -124,11 +124,14 @@ export function lineOf(event: Event, similar: readonly Event[] = []): Line {
       look: 'elected',
       title: sentence('becameLeader', { name: link(nodeLink(event.node), event.node) }),
     }
-  const { Key, Kind, Author } = event.edit
+  const { Key, Kind, Author, Index } = event.edit
   return {
     look: 'edited',
     title: sentence(actionTexts[Kind], { name: link(keyLink(Key), Key) }),
-    detail: Author && sentence('byToken', { token: tokenOf(Author) }),
+    detail: facts([
+      Author && sentence('byToken', { token: tokenOf(Author) }),
+      <a href={changeLink(Key, Index)}>{say('viewChange')}</a>,
+    ]),
   }
 }
 

@@ -11,6 +11,9 @@ const literal = String.raw`\b(?:true|false|null|-?\d[\d.]*(?:[eE][+-]?\d+)?)\b`
 /** The groups are comments, names, strings, and numbers and other literals. */
 const patterns: Readonly<Record<Format, RegExp>> = {
   json: new RegExp(`(\\0)|(${string}(?=\\s*:))|(${string})|(${literal})`, 'g'),
+  jsonc: new RegExp(`(//.*|/\\*.*?(?:\\*/|$))|(${string}(?=\\s*:))|(${string})|(${literal})`, 'g'),
+  toml: new RegExp(`(#.*)|(^\\[.*\\]|^\\s*[\\w.-]+(?=\\s*=))|(${string}|'[^']*'?)|(${literal})`, 'g'),
+  xml: /(<!--.*?(?:-->|$))|(<[/?]?[\w:.-]+|[/?]?>)|((?<==)"[^"]*"?)/g,
   yaml: new RegExp(
     `((?<=^|\\s)#.*)|((?<=^[\\s-]*)[^\\s#"'{[-][^:#]*(?=:(?:\\s|$))|(?<=^[\\s-]*)${string}(?=:))|(${string}|'[^']*'?)|(${literal})`,
     'g',

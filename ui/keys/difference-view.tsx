@@ -9,16 +9,21 @@ const linesMax = 2_000
 const contextLength = 120
 const signs = { same: '  ', removed: '- ', added: '+ ', gap: '⋯' }
 
-/** Empty if the texts are equal. Without `before`, all lines are new. */
+/** Empty if the texts are equal. Without `before`, all lines are new; without `after`, all are removed. */
 export function DifferenceView({
   before,
   after,
 }: {
   before: string | undefined
-  after: string
+  after: string | undefined
 }): ComponentChildren {
   const lines = useMemo(
-    () => (before === undefined ? allNew(after) : difference(before, after)),
+    () =>
+      before === undefined
+        ? whole('added', after)
+        : after === undefined
+          ? whole('removed', before)
+          : difference(before, after),
     [before, after],
   )
   if (lines.length === 0) return undefined
@@ -37,11 +42,11 @@ export function DifferenceView({
   )
 }
 
-const allNew = (text: string): readonly Line[] =>
+const whole = (kind: Piece['kind'], text = ''): readonly Line[] =>
   text
     .replace(/\n$/, '')
     .split('\n')
-    .map((line, place) => ({ kind: 'added', text: line, number: place + 1 }))
+    .map((line, place) => ({ kind, text: line, number: place + 1 }))
 
 function marked({ kind, text }: Piece): ComponentChildren {
   if (kind === 'same') return short(text)

@@ -5,7 +5,7 @@ import { otherDatacenter } from '../parts/addresses.ts'
 export interface Draft {
   /** With `\n` as line ending. */
   readonly text: string
-  /** The text before editing. */
+  /** The text of the version that it replaces. */
   readonly begunWith: string
   /** The `ModifyIndex` that it is based on, 0 for a new key. It replaces no other version. */
   readonly base: number

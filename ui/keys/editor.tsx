@@ -90,7 +90,8 @@ export function useSyntaxFault(format: Format | undefined, text: string): Fault 
     if (!format) return undefined
     let isCurrent = true
     const timer = setTimeout(async () => {
-      const fault = await faultIn(format, text)
+      // The parser cannot be loaded while the agent is down.
+      const fault = await faultIn(format, text).catch(() => undefined)
       if (isCurrent) setResult({ format, fault })
     }, checkDelayMs)
     return () => {

@@ -10,6 +10,7 @@ import { clusterNow } from '../parts/clock.ts'
 import { SearchField, searchWords } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
 import { lengthOf, say, sentence, verbatim } from '../parts/language.tsx'
+import { lazy } from '../parts/lazy.tsx'
 import { Listing } from '../parts/listing.tsx'
 import { useMounted } from '../parts/mount.ts'
 import { navigate, useTitle } from '../parts/navigation.ts'
@@ -17,12 +18,23 @@ import { Absence } from '../parts/visibility.tsx'
 import { hasDraft } from './drafts.ts'
 import { askToImport } from './import.tsx'
 import { ParentFolders } from './parents.tsx'
+import { ReviewOutlet, useReview } from './plan-dialog.tsx'
+import { FolderTabs, openTab, type FolderProps } from './tabs.tsx'
 import { askToDeleteFolder, exportFolder } from './transfer.tsx'
+
+const contents = {
+  keys: FolderContents,
+  changes: lazy(async () => (await import('./changes.tsx')).ChangesTab),
+  compare: lazy(async () => (await import('./compare.tsx')).CompareTab),
+  search: lazy(async () => (await import('./value-search.tsx')).SearchTab),
+}
 
 /** `folder` is empty, or ends with a slash. */
 export function FolderView({ folder }: { folder: string }): ComponentChildren {
   const name = folder && (folder.split('/').at(-2) || '/')
   const actions = useActions()
+  const review = useReview()
+  const Contents = contents[openTab()]
   const [isCreating, setIsCreating] = useState(false)
   const opener = useRef<HTMLButtonElement>(null)
   const close = (): void => {
@@ -34,15 +46,21 @@ export function FolderView({ folder }: { folder: string }): ComponentChildren {
     <>
       {folder !== '' && <ParentFolders name={folder.slice(0, -1)} />}
       <Heading title={verbatim(name) || say('keys')}>
-        <SearchField label={say('searchFolder')} />
-        <button ref={opener} aria-expanded={isCreating} onClick={() => setIsCreating(!isCreating)}>
-          {say(isCreating ? 'cancel' : 'newKey')}
-        </button>
-        <FolderMenu folder={folder} actions={actions} />
+        {openTab() === 'keys' && (
+          <>
+            <SearchField label={say('searchFolder')} />
+            <button ref={opener} aria-expanded={isCreating} onClick={() => setIsCreating(!isCreating)}>
+              {say(isCreating ? 'cancel' : 'newKey')}
+            </button>
+            <FolderMenu folder={folder} actions={actions} review={review} />
+          </>
+        )}
       </Heading>
+      <FolderTabs folder={folder} />
+      <ReviewOutlet review={review} />
       <ActionOutlet actions={actions} />
       {isCreating && <NewKeyForm folder={folder} onClose={close} />}
-      <FolderContents folder={folder} />
+      <Contents folder={folder} review={review} />
     </>
   )
 }
@@ -54,7 +72,7 @@ function foldersFirst(keys: readonly string[]): readonly string[] {
   return [...folder, ...key]
 }
 
-function FolderContents({ folder }: { folder: string }): ComponentChildren {
+function FolderContents({ folder }: FolderProps): ComponentChildren {
   const path = { key: folder }
   const keys = useLive(request('GET /v1/kv/{key}', { path, query: { keys: true, separator: '/' } }))
   // A search includes the keys in subfolders.
@@ -142,11 +160,11 @@ function factsText({ Key, Keys, Bytes, Locks, Time }: FolderEntry): string {
 }
 
 /** What can be done with all keys in a folder. */
-function FolderMenu({ folder, actions }: { folder: string; actions: Actions }): ComponentChildren {
+function FolderMenu({ folder, actions, review }: FolderProps & { actions: Actions }): ComponentChildren {
   const importFrom = (input: HTMLInputElement): void => {
     const file = input.files?.[0]
     input.value = ''
-    if (file) void actions.run(() => askToImport(actions, folder, file))
+    if (file) void actions.run(() => askToImport(review, folder, file))
   }
   return (
     <span class="actions">

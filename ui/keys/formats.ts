@@ -1,10 +1,11 @@
 /** Detects, validates and formats the configuration formats of key values. */
 import type * as Yaml from 'yaml'
+import { bytesOf } from '../../src/key-plan/content.ts'
+import { checkSyntax, formatOf as formatByName } from '../../src/key-plan/syntax.ts'
 import type { TextWith } from '../texts/types.ts'
-import { faultInJson } from './json-fault.ts'
 import { tidyYaml } from './yaml-layout.ts'
 
-export type Format = 'json' | 'yaml' | 'hcl'
+export type Format = 'json' | 'jsonc' | 'yaml' | 'toml' | 'xml' | 'hcl'
 
 export interface Fault {
   readonly line: number
@@ -13,22 +14,21 @@ export interface Fault {
   readonly found: string
 }
 
-export const formats: Readonly<Record<Format, string>> = { json: 'JSON', yaml: 'YAML', hcl: 'HCL' }
-
-const endings: Readonly<Record<string, Format>> = {
-  json: 'json',
-  yaml: 'yaml',
-  yml: 'yaml',
-  hcl: 'hcl',
-  nomad: 'hcl',
-  tf: 'hcl',
+export const formats: Readonly<Record<Format, string>> = {
+  json: 'JSON',
+  jsonc: 'JSONC',
+  yaml: 'YAML',
+  toml: 'TOML',
+  xml: 'XML',
+  hcl: 'HCL',
 }
 
 /** Detects the format from the key name, or else from the start of the text. */
 export function formatOf(key: string, text: string): Format | undefined {
-  const ending = /\.(\w+)$/.exec(key)?.[1]?.toLowerCase() ?? ''
-  if (Object.hasOwn(endings, ending)) return endings[ending]
-  if (ending === 'ini' || ending === 'toml' || section.test(text)) return undefined
+  const named = formatByName(key)
+  if (named !== 'none') return named
+  if (/\.(?:hcl|nomad|tf)$/i.test(key)) return 'hcl'
+  if (/\.ini$/i.test(key) || section.test(text)) return undefined
   if (/^\s*[{[]/.test(text)) return 'json'
   // Spring Cloud Consul keeps YAML or properties in `config/NAME/data`.
   const firstLine = /^[^#\s].*/m.exec(text)?.[0] ?? ''
@@ -38,11 +38,13 @@ export function formatOf(key: string, text: string): Format | undefined {
 /** The first line of INI or TOML. */
 const section = /^\s*\[\[?(?!(?:true|false|null)\])[a-z_][^\n,[\]]*\]\]?[ \t]*(?:[#;\r\n]|$)/i
 
-/** Keyed by the library's error codes. */
-const yamlProblems: Readonly<Record<string, Fault['problem']>> = {
+/** Keyed by the code of a fault, or that of its parser. */
+const problems: Readonly<Record<string, Fault['problem']>> = {
   BAD_INDENT: 'badIndentation',
   TAB_AS_INDENT: 'tabAsIndentation',
-  DUPLICATE_KEY: 'repeatedName',
+  'duplicate-name': 'repeatedName',
+  'needs-jsonc': 'needsJsonc',
+  'too-deep': 'nestedTooDeeply',
   MISSING_CHAR: 'missingCharacter',
   BLOCK_AS_IMPLICIT_KEY: 'badNesting',
   MULTILINE_IMPLICIT_KEY: 'badNesting',
@@ -51,21 +53,30 @@ const yamlProblems: Readonly<Record<string, Fault['problem']>> = {
 /** Resolves with the first fault. */
 export async function faultIn(format: Format, text: string): Promise<Fault | undefined> {
   if (text.trim() === '') return undefined
-  if (format === 'json') return faultInJson(text)
   if (format === 'hcl') return faultInHcl(text)
-  const { parseAllDocuments } = await yaml()
-  const [error] = [parseAllDocuments(text, { intAsBigInt: true })].flat().flatMap(({ errors }) => errors)
-  if (!error) return undefined
-  return {
-    line: error.linePos?.[0].line ?? 1,
-    problem: yamlProblems[error.code] ?? 'unexpected',
-    found: /\S{1,40}/.exec(text.slice(error.pos[0]))?.[0] ?? '',
-  }
+  const fault = await checkSyntax(bytesOf(text), format)
+  if (!fault) return undefined
+  const { code, line = 1, column = 1, detail = '' } = fault
+  const lines = text
+    .replace(/^\uFEFF/, '')
+    .trimEnd()
+    .split(/\r\n?|\n/)
+  const rest = lines
+    .slice(line - 1)
+    .join('\n')
+    .slice(column - 1)
+  const found = /[^\s{}[\],:]{1,40}|\S/.exec(rest)?.[0] ?? ''
+  // These parsers may point to the start of what is wrong, such as an element that is never closed.
+  const usual = format === 'toml' || format === 'xml' ? 'errorNear' : 'unexpected'
+  const problem = problems[code] ?? problems[detail.replace('YAML: ', '')] ?? (found ? usual : 'endsEarly')
+  return { line: Math.min(line, lines.length), problem, found }
 }
+
+export const canTidy = (format: Format): boolean => format === 'json' || format === 'yaml' || format === 'hcl'
 
 /** The same content with regular indentation; undefined if the text is invalid, or its content would change. */
 export async function tidied(format: Format, text: string): Promise<string | undefined> {
-  if (await faultIn(format, text)) return undefined
+  if (!canTidy(format) || (await faultIn(format, text))) return undefined
   if (format === 'json') return tidyJson(text)
   return format === 'hcl' ? tidyHcl(text) : tidyYaml(await yaml(), text)
 }
@@ -78,7 +89,7 @@ function yaml(): Promise<typeof Yaml> {
 /** Changes only the space between tokens, so numbers and the order of members stay as they are. */
 function tidyJson(text: string): string {
   let depth = 0
-  let tidy = ''
+  let tidy = /^\uFEFF/.exec(text)?.[0] ?? ''
   const tokens = text.match(/"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g) ?? []
   const newLine = () => `\n${'  '.repeat(depth)}`
   for (const [place, token] of tokens.entries()) {

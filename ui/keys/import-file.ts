@@ -1,16 +1,13 @@
-/** Reads a file of exported keys, and decides which names they get. */
-import { parseWithFlags } from '../parts/exact-flags.ts'
+/** What an import does differently from `kv sync`: it moves keys, keeps flags that the file omits, and overwrites locked keys. */
+import { bytesOf, isSame, type Steps, type StoredKey } from '../../src/key-plan/content.ts'
+import { readExport } from '../../src/key-plan/export-file.ts'
+import { plan, type Edit, type SourceEntry } from '../../src/key-plan/plan.ts'
+import { parseWithFlags, stringifyWithFlags } from '../parts/exact-flags.ts'
 import type { TextWith } from '../texts/types.ts'
-import { faultInJson } from './json-fault.ts'
-import type { Fault } from './formats.ts'
+import { sharedFolders } from './folder-names.ts'
+import { faultIn, type Fault } from './formats.ts'
 
-export interface Entry {
-  readonly key: string
-  readonly flags: string | undefined
-  /** In Base64. */
-  readonly value: string
-  readonly expire?: string
-}
+export type Entry = Omit<SourceEntry, 'name'> & { readonly key: string }
 
 interface BadEntry {
   readonly problem: TextWith<'key' | 'found'>
@@ -19,59 +16,53 @@ interface BadEntry {
   readonly found: string
 }
 
-const members = new Set(['key', 'flags', 'value', 'expire'])
+const problemsByMember = new Map<string | undefined, BadEntry['problem']>([
+  ['key', 'entryWithoutKey'],
+  ['flags', 'entryWithBadFlags'],
+  ['value', 'entryWithBadValue'],
+  ['expire', 'entryWithBadExpiry'],
+])
 
-/** All entries, or the first thing that is wrong. Undefined if the file is not a list of keys. */
-export function readEntries(
+/** All entries, or something that is wrong. Undefined if the file is not a list of keys. */
+export async function readImport(
   text: string,
-): { entries: Entry[] } | { fault: Fault } | { bad: BadEntry } | undefined {
-  const fault = faultInJson(text)
-  if (fault) return { fault }
-  const rows = parseWithFlags(text)
-  if (!Array.isArray(rows) || rows.length === 0) return undefined
-  const entries: Map<string, Entry> = new Map()
-  for (const [place, row] of rows.entries()) {
-    // Like the command, which ignores the case of members.
-    const given = new Map(Object.entries(row ?? {}).map(([name, value]) => [name.toLowerCase(), value]))
-    const key = given.get('key')
-    const bad = (problem: BadEntry['problem'], found = '') => ({
-      bad: { problem, entry: place + 1, key: typeof key === 'string' ? key : '', found },
-    })
-    if (typeof key !== 'string' || key === '' || !key.isWellFormed()) return bad('entryWithoutKey')
-    if (entries.has(key)) return bad('entryRepeated')
-    const unknown = [...given.keys()].find((name) => !members.has(name))
-    if (unknown !== undefined) return bad('entryWithUnknown', unknown)
-    const flags = given.get('flags') ?? undefined
-    if (flags !== undefined && !areFlags(flags)) return bad('entryWithBadFlags')
-    const value = given.has('value') || key.endsWith('/') ? base64Of(given.get('value') ?? '') : undefined
-    if (value === undefined) return bad('entryWithBadValue')
-    // The agent validates the duration.
-    const expire = given.get('expire') ?? undefined
-    entries.set(key, {
-      key,
-      flags,
-      value,
-      ...(expire !== undefined && { expire: typeof expire === 'string' ? expire : JSON.stringify(expire) }),
-    })
+): Promise<{ entries: Entry[] } | { fault: Fault } | { bad: BadEntry } | undefined> {
+  let parsed: unknown
+  try {
+    parsed = parseWithFlags(text)
+  } catch {
+    const fault = await faultIn('json', text)
+    return fault && { fault }
   }
-  return { entries: [...entries.values()] }
-}
-
-const areFlags = (flags: unknown): flags is string =>
-  typeof flags === 'string' && /^(?:0|[1-9]\d*)$/.test(flags) && BigInt(flags) < 2n ** 64n
-
-/** Returns the canonical form that the agent uses; undefined if the value is not Base64. */
-function base64Of(value: unknown): string | undefined {
-  if (typeof value !== 'string') return undefined
-  const text = value.replaceAll(/[\r\n]/g, '')
-  return text.length % 4 === 0 && /^[a-z\d+/]*={0,2}$/i.test(text) ? btoa(atob(text)) : undefined
-}
-
-/** The folders that contain all these keys, from the root downwards. */
-export function sharedFolders(entries: readonly { key: string }[]): string[] {
-  const first = entries[0]?.key ?? ''
-  const folders = [...first.matchAll(/\//g)].map(({ index }) => first.slice(0, index + 1))
-  return ['', ...folders.filter((folder) => entries.every(({ key }) => key.startsWith(folder)))]
+  if (!Array.isArray(parsed) || parsed.length === 0) return undefined
+  const rows: { key?: unknown; flags?: unknown }[] = parsed.map((row) =>
+    Object.fromEntries(Object.entries(row ?? {}).map(([name, value]) => [name.toLowerCase(), value])),
+  )
+  const bad = (at: number, problem: BadEntry['problem'], found = '') => {
+    const key = rows[at]?.key
+    return { bad: { problem, entry: at + 1, key: typeof key === 'string' ? key : '', found } }
+  }
+  const seen = new Set<string>()
+  for (const [at, row] of rows.entries()) {
+    if (typeof row.key !== 'string' || row.key === '' || !row.key.isWellFormed())
+      return bad(at, 'entryWithoutKey')
+    if (seen.has(row.key)) return bad(at, 'entryRepeated')
+    const unknown = Object.keys(row).find((name) => !problemsByMember.has(name))
+    if (unknown !== undefined) return bad(at, 'entryWithUnknown', unknown)
+    seen.add(row.key)
+  }
+  // With one entry in each line, a fault's line is the number of its entry. Flags lose their quotes.
+  const read = await readExport(bytesOf(`[${rows.map((row) => stringifyWithFlags(row)).join(',\n')}]`))
+  if (!Array.isArray(read))
+    return bad((read.line ?? 1) - 1, problemsByMember.get(read.detail) ?? 'entryWithBadFlags')
+  return {
+    entries: read.map(({ name: key, value, flags, expire }, at) => ({
+      key,
+      value,
+      flags: rows[at]?.flags ? flags : undefined,
+      expire,
+    })),
+  }
 }
 
 /** The folder in the file that most likely corresponds to the open one: the same folder, or one at the same depth. */
@@ -80,8 +71,22 @@ export function likelySource(entries: readonly Entry[], folder: string): string 
   return shared[folder.split('/').length - 1] ?? shared.at(-1) ?? ''
 }
 
-/** @param entries all below `source` */
-export const moved = (entries: readonly Entry[], source: string, folder: string): Entry[] =>
-  entries
-    .map((entry) => ({ ...entry, key: folder + entry.key.slice(source.length) }))
-    .filter(({ key }) => key !== '')
+/** @param source the folder of the file that stands for `folder` */
+export function* planImport(
+  entries: readonly Entry[],
+  stored: readonly StoredKey[],
+  source: string,
+  folder: string,
+): Steps<{ readonly edits: readonly Edit[]; readonly unchanged: number }> {
+  const options = { prefix: folder, copiesExpiry: true, allowsAnyName: true }
+  const planned = yield* plan(
+    entries.map((entry) => ({ ...entry, name: entry.key.slice(source.length) })),
+    stored.map((each) => ({ ...each, isLocked: false })),
+    options,
+  )
+  // An entry that only lacks the expiry does not make its key permanent.
+  const edits = planned.edits.filter(
+    ({ before, after }) => !isSame(before && { ...before, expire: undefined }, after),
+  )
+  return { edits, unchanged: planned.unchanged + planned.edits.length - edits.length }
+}

@@ -14,9 +14,9 @@ import {
   useSyntaxFault,
   type FormatChoice,
 } from './editor.tsx'
-import { tidied, type Format } from './formats.ts'
+import { canTidy, tidied, type Format } from './formats.ts'
 import { parentLink } from './parents.tsx'
-import { contentsOf, type KeyRecord } from './value.tsx'
+import { contentsOf, editableText, type KeyRecord } from './value.tsx'
 
 const blank: Draft = { text: '', begunWith: '', base: 0, state: 'open' }
 
@@ -75,7 +75,7 @@ export function KeyEditor(props: KeyEditorProps): ComponentChildren {
         <button type="button" onClick={cancel}>
           {say('cancel')}
         </button>
-        {format && !fault && (
+        {format && canTidy(format) && !fault && (
           <button type="button" onClick={() => actions.run(() => tidy(slot, format))}>
             {say('tidy')}
           </button>
@@ -85,7 +85,7 @@ export function KeyEditor(props: KeyEditorProps): ComponentChildren {
       {hasConflict && (
         <ConflictNotice
           record={record}
-          onKeep={() => edit({ ...draft, base: index })}
+          onKeep={() => edit({ ...draft, base: index, begunWith: (record && editableText(record)) ?? '' })}
           onDiscard={() => edit(undefined)}
         />
       )}

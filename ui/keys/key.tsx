@@ -20,7 +20,7 @@ import { History } from './history.tsx'
 import { KeyEditor } from './key-editor.tsx'
 import { LockNotice } from './lock.tsx'
 import { ParentFolders, lastPartOf, parentLink } from './parents.tsx'
-import { ValueView, contentsOf, download, type KeyRecord } from './value.tsx'
+import { ValueView, contentsOf, download, editableText, type KeyRecord } from './value.tsx'
 
 export function KeyView({ name }: { name: string }): ComponentChildren {
   const { value, isLoaded } = useLive(request('GET /v1/kv/{key}', { path: { key: name } }))
@@ -84,10 +84,6 @@ function isSaved({ text, base, state, attempted }: Draft, record: KeyRecord | un
   if (state !== 'open') return state === 'done'
   return record !== undefined && text === attempted && editableText(record) === text
 }
-
-/** The value with the line endings that a text field uses. */
-const editableText = (record: KeyRecord): string | undefined =>
-  contentsOf(record).text?.replaceAll('\r\n', '\n')
 
 /** The detected format, until the user chooses one. */
 function useFormatChoice(name: string, text: string): FormatChoice {

@@ -32,6 +32,10 @@ export function contentsOf(record: Encoded): Contents {
   return contents
 }
 
+/** The value with the line endings that a text field uses. */
+export const editableText = (record: KeyRecord): string | undefined =>
+  contentsOf(record).text?.replaceAll('\r\n', '\n')
+
 export const bytesOf = ({ Value }: Encoded): Uint8Array<ArrayBuffer> =>
   Uint8Array.from(atob(Value ?? ''), (char) => char.charCodeAt(0))
 

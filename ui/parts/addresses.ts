@@ -60,6 +60,14 @@ const itemLink = (list: string, name: string) =>
 /** A key, or a folder if it ends with a slash. */
 export const keyLink = (key: string) => viewLink(`kv/${encodeKey(key)}`)
 
+/** A view of a folder other than its keys. */
+export const folderLink = (folder: string, view: 'changes' | 'compare' | 'search') =>
+  withParameters(keyLink(folder), { view })
+
+/** The change with this index, which wrote this key or one in this folder. */
+export const changeLink = (key: string, index: number) =>
+  `${folderLink(key.slice(0, key.lastIndexOf('/') + 1), 'changes')}&change=${index}`
+
 /** A config entry. */
 export const entryLink = ({ Kind, Name }: { Kind: string; Name: string }) =>
   viewLink(`entries/${encodeURIComponent(Kind)}/${encodeURIComponent(Name)}`)

@@ -20,7 +20,7 @@ test.each(['en', 'zh'])('the first view needs few and small files: %s', (languag
     for (const next of referencesIn(textOf(path).replaceAll(/import\(./g, ''))) loaded.add(next)
   expect(loaded.size).toBeGreaterThan(5)
   expect(loaded.size).toBeLessThanOrEqual(10)
-  expect(loaded.values().reduce((sum, path) => sum + gzipSync(textOf(path)).length, 0)).toBeLessThan(110_000)
+  expect(loaded.values().reduce((sum, path) => sum + gzipSync(textOf(path)).length, 0)).toBeLessThan(100_000)
 })
 
 test('every path below /ui/ is the page, which may load nothing from elsewhere', () => {

@@ -217,6 +217,9 @@ export const texts = {
   invalid: 'This is not valid {format}. Line {line}: {reason}',
   unmatched: 'unmatched “{found}”',
   unexpected: 'unexpected “{found}”',
+  errorNear: 'there is an error near “{found}”',
+  needsJsonc: 'comments and trailing commas need the format JSONC',
+  nestedTooDeeply: 'it is nested too deeply to be checked',
   endsEarly: 'unexpected end of input',
   badIndentation: 'the indentation is wrong, or a bracket is not closed',
   tabAsIndentation: 'tabs cannot be used for indentation',
@@ -252,20 +255,12 @@ export const texts = {
     other: '{folder} and {count} keys in it will be deleted for all users.',
   },
   importKeys: { one: 'Import {count} key?', other: 'Import {count} keys?' },
-  importReplaces: {
-    one: '{count} of them already exists and will be overwritten.',
-    other: '{count} of them already exist and will be overwritten.',
-  },
-  importAdds: 'None of them exists yet.',
   importSkips: {
     one: '{count} key in the file is already up to date.',
     other: '{count} keys in the file are already up to date.',
   },
   nothingToImport: 'Nothing to import',
   importMoves: 'The file contains keys from another folder. They will be imported into {folder}:',
-  isAdded: 'new',
-  isReplaced: 'replaced',
-  isLocked: 'replaced, although it is locked',
   badEntry: 'Nothing was imported. Correct entry {entry} of the file: {reason}.',
   entryWithoutKey: 'it needs a name in “key”',
   entryRepeated: '{key} occurs twice',
@@ -273,10 +268,7 @@ export const texts = {
     '{key} has the field “{found}”, but only “key”, “flags”, “value” and “expire” are allowed',
   entryWithBadFlags: 'the flags of {key} must be an unsigned 64-bit integer',
   entryWithBadValue: '{key} needs a “value” in Base64',
-  importRefused: 'The agent rejected {key}: “{reason}”.',
-  importOvertaken: '{key} was changed before you confirmed.',
-  importInterrupted:
-    '{reason} {count} of {all} keys were imported before that. Import the file again to write the rest.',
+  entryWithBadExpiry: '“expire” of {key} must be a duration from 1s to 24h',
   exportIncomplete:
     'The file only contains the keys you can read ({count}). For a complete export, log in with a token that can read the whole folder.',
   notAnExport:

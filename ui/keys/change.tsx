@@ -1,0 +1,121 @@
+/** One change with its diffs, and the plan that undoes it. */
+import type { ComponentChildren } from 'preact'
+import { operationsMax } from '../../src/key-plan/batches.ts'
+import { contentOf } from '../../src/key-plan/content.ts'
+import { actionOf, type Edit } from '../../src/key-plan/plan.ts'
+import { planRevert } from '../../src/key-plan/revert.ts'
+import type { KeyChangeSet } from '../api.d.ts'
+import { request } from '../data/request.ts'
+import { facts, tokenOf } from '../history/names.tsx'
+import { otherDatacenter } from '../parts/addresses.ts'
+import { dateOf, say, sentence } from '../parts/language.tsx'
+import { secret } from '../parts/session.ts'
+import { inSlices, useTask } from '../parts/task.ts'
+import { EditList, SkippedKeys } from './edit-list.tsx'
+import { folderOf, sharedFolder } from './folder-names.ts'
+import { Unfinished } from './notices.tsx'
+import { Denied, readFolder, readKeys, readRows, type Place } from './requests.ts'
+import type { Proposal } from './review.ts'
+import type { FolderProps } from './tabs.tsx'
+
+const unfoldedMax = 5
+const labels = { create: 'keyCreated', change: 'keyChanged', delete: 'keyDeleted' } as const
+
+export const originOf = ({ Time, Author }: KeyChangeSet): ComponentChildren =>
+  facts([dateOf(new Date(Time)), Author && sentence('byToken', { token: tokenOf(Author) })])
+
+interface Found {
+  readonly change: KeyChangeSet
+  readonly edits: readonly Edit[]
+  /** Otherwise, the servers do not say whether the change wrote keys that are hidden from the user. */
+  readonly readsAllKeys: boolean
+}
+
+export function ChangeView({ folder, index, review }: FolderProps & { index: number }): ComponentChildren {
+  const datacenter = otherDatacenter()
+  const { value, error } = useTask((signal) => find({ folder, datacenter }, index, signal), [secret()])
+  if (!value) return <Unfinished error={error} />
+  const { change, edits } = value
+  return (
+    <>
+      <header class="heading change">
+        <div>
+          <h2>{say('changeNumber', { index: String(index) })}</h2>
+          <small>{originOf(change)}</small>
+        </div>
+        <button class="main" onClick={() => review.open(() => undoOf(value, datacenter))}>
+          {say('undoChange')}
+        </button>
+      </header>
+      <Gaps found={value} />
+      <EditList
+        edits={edits}
+        labelOf={(edit) => say(labels[actionOf(edit)])}
+        startsOpen={edits.length <= unfoldedMax}
+      />
+    </>
+  )
+}
+
+const reachesOutside = ({ Reasons = [] }: KeyChangeSet): boolean => Reasons.includes('outside-prefix')
+
+function Gaps({ found: { change, readsAllKeys } }: { found: Found }): ComponentChildren {
+  if (change.Complete) return !readsAllKeys && <p class="empty">{say('changeMayBeHidden')}</p>
+  return (
+    <p class="notice warning of-keys">
+      {say(reachesOutside(change) ? 'changeReachesOutside' : 'changeUnproven')}
+    </p>
+  )
+}
+
+/** Goes up from the folder until it has the whole change. Starting at the root would let any busy key make it incomplete. */
+async function find({ folder, datacenter }: Place, index: number, signal: AbortSignal): Promise<Found> {
+  const read = (key: string, query: { change: number } | { limit: number }) =>
+    readRows(
+      datacenter,
+      request('GET /v1/kv-changes/{key}', { path: { key }, query: { ...query, stale: true } }),
+      signal,
+    ).catch((error: Error) => (error instanceof Denied ? undefined : Promise.reject(error)))
+  const [here, root] = await Promise.all([read(folder, { change: index }), read('', { limit: 1 })])
+  if (!here) throw new Denied(say('changesDenied'))
+  if (!here.rows) throw new Error(say('changesUnsupported'))
+  let [change] = here.rows
+  if (!change) throw new Error(say('changeNotKept', { index: String(index) }))
+  for (let above = folder; above !== '' && reachesOutside(change);) {
+    above = folderOf(above.slice(0, -1))
+    change = (await read(above, { change: index }))?.rows?.[0] ?? change
+  }
+  const edits = change.Keys.map(({ Key: key, Before, After }) => ({
+    key,
+    before: Before && contentOf(Before),
+    after: After && contentOf(After),
+    index,
+  }))
+  return { change, edits, readsAllKeys: root !== undefined }
+}
+
+async function undoOf(found: Found, datacenter: string): Promise<Proposal> {
+  const { change, edits: made } = found
+  // The folder may be far larger than the change. Only the deletion of a tree exceeds a transaction.
+  const stored =
+    made.length <= operationsMax
+      ? await readKeys(
+          datacenter,
+          made.map(({ key }) => key),
+        )
+      : (await readFolder({ folder: sharedFolder(made), datacenter })).keys
+  const { edits, conflicts } = await inSlices(planRevert([change], stored))
+  const isWhole = change.Complete && conflicts.length === 0
+  return {
+    title: edits.length > 0 ? say('undoQuestion', { index: String(change.Index) }) : say('nothingToUndo'),
+    name: isWhole ? say('undo') : say('undoPartly', { count: edits.length }),
+    edits,
+    about: (
+      <>
+        <Gaps found={found} />
+        <SkippedKeys keys={conflicts} />
+        {edits.length > 0 && <p>{say('undoMeans')}</p>}
+      </>
+    ),
+  }
+}

@@ -1,0 +1,230 @@
+/** Compares the open folder with another, and copies chosen differences into the open one. */
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import type { Edit } from '../../src/key-plan/plan.ts'
+import { useDatacenters } from '../data/cluster.ts'
+import { useOptional } from '../data/live.ts'
+import { request } from '../data/request.ts'
+import {
+  encodeKey,
+  inDatacenter,
+  otherDatacenter,
+  parameter,
+  root,
+  setParameter,
+  withParameters,
+} from '../parts/addresses.ts'
+import { say, sentence } from '../parts/language.tsx'
+import { secret } from '../parts/session.ts'
+import { inSlices, useTask } from '../parts/task.ts'
+import { comparisonOf, type Comparison } from './comparison.ts'
+import { EditList, SkippedKeys } from './edit-list.tsx'
+import { folderOf } from './folder-names.ts'
+import { HiddenKeys, Unfinished } from './notices.tsx'
+import { readFolder, type Place } from './requests.ts'
+import type { Proposal, Review } from './review.ts'
+import type { FolderProps } from './tabs.tsx'
+
+const suggestionsMax = 100
+
+/** Both name their datacenter, also the agent's own. */
+interface Pair {
+  readonly source: Place
+  readonly target: Place
+}
+
+/** The root is written as a slash. */
+const asFolder = (typed: string): string => (typed === '/' ? '' : typed.replace(/\/?$/, '/'))
+
+function namesOf({ source, target }: Pair): Record<keyof Pair, string> {
+  const nameOf = ({ folder, datacenter }: Place): string =>
+    `${folder || '/'}${source.datacenter === target.datacenter ? '' : ` (${datacenter})`}`
+  return { source: nameOf(source), target: nameOf(target) }
+}
+
+const swappedLink = ({ source, target }: Pair): string =>
+  withParameters(inDatacenter(`${root}kv/${encodeKey(source.folder)}`, source.datacenter), {
+    view: 'compare',
+    from: target.folder || '/',
+    ...(source.datacenter !== target.datacenter && { 'from-dc': target.datacenter }),
+  })
+
+export function CompareTab({ folder, review }: FolderProps): ComponentChildren {
+  const datacenters = useDatacenters()
+  const [round, setRound] = useState(0)
+  if (!datacenters) return <Unfinished error={undefined} />
+  const target = { folder, datacenter: otherDatacenter() || (datacenters[0] ?? '') }
+  const source = {
+    folder: asFolder(parameter('from')),
+    datacenter: parameter('from-dc') || target.datacenter,
+  }
+  const pair = { source, target }
+  return (
+    <>
+      <SourceForm pair={pair} datacenters={datacenters} onSubmit={() => setRound(round + 1)} />
+      {parameter('from') === '' ? (
+        <p class="empty">{say('compareHint')}</p>
+      ) : (
+        <Result key={round} pair={pair} review={review} />
+      )}
+    </>
+  )
+}
+
+interface SourceFormProps {
+  readonly pair: Pair
+  readonly datacenters: readonly string[]
+  readonly onSubmit: () => void
+}
+
+function SourceForm({ pair, datacenters, onSubmit }: SourceFormProps): ComponentChildren {
+  const [typed, setTyped] = useState(parameter('from'))
+  const [datacenter, setDatacenter] = useState(pair.source.datacenter)
+  const isHere = datacenter === pair.target.datacenter
+  const path = { key: folderOf(typed || pair.target.folder.slice(0, -1)) }
+  const near = useOptional(
+    isHere && request('GET /v1/kv/{key}', { path, query: { keys: true, separator: '/' } }),
+    30_000,
+  )
+  const suggestions = (near.value ?? []).filter(
+    (key) => key.endsWith('/') && key.startsWith(typed) && key !== pair.target.folder,
+  )
+  const sameName = pair.target.folder || '/'
+  const submit = (event: Event): void => {
+    event.preventDefault()
+    setParameter('from', typed || sameName)
+    setParameter('from-dc', isHere ? '' : datacenter)
+    onSubmit()
+  }
+  return (
+    <form class="folder-form" onSubmit={submit}>
+      <label class="field wide">
+        {say('sourceFolder')}
+        <input
+          list="folders"
+          required={isHere}
+          placeholder={isHere ? '' : sameName}
+          autocomplete="off"
+          autocapitalize="off"
+          spellcheck={false}
+          value={typed}
+          onInput={(event) => setTyped(event.currentTarget.value)}
+        />
+      </label>
+      <datalist id="folders">
+        {suggestions.slice(0, suggestionsMax).map((key) => (
+          <option key={key} value={key} />
+        ))}
+      </datalist>
+      {(datacenters.length > 1 || !isHere) && (
+        <label class="field">
+          {say('sourceDatacenter')}
+          <select
+            translate={false}
+            value={datacenter}
+            onChange={(event) => setDatacenter(event.currentTarget.value)}
+          >
+            {[...new Set([...datacenters, datacenter])].map((name) => (
+              <option key={name} value={name}>
+                {name}
+              </option>
+            ))}
+          </select>
+        </label>
+      )}
+      <button>{say('compare')}</button>
+      {parameter('from') !== '' && (
+        <a class="button" href={swappedLink(pair)}>
+          {say('swapSides')}
+        </a>
+      )}
+    </form>
+  )
+}
+
+async function compare({ source, target }: Pair, signal?: AbortSignal): Promise<Comparison> {
+  const isNested = source.folder.startsWith(target.folder) || target.folder.startsWith(source.folder)
+  if (isNested && source.datacenter === target.datacenter)
+    throw new Error(say('foldersOverlap', namesOf({ source, target })))
+  const sideAt = async (place: Place) => ({ ...place, ...(await readFolder(place, { signal })) })
+  return inSlices(comparisonOf(...(await Promise.all([sideAt(source), sideAt(target)]))), signal)
+}
+
+function Result({ pair, review }: { pair: Pair; review: Review }): ComponentChildren {
+  const { value, error } = useTask((signal) => compare(pair, signal), [review.writes.value, secret()])
+  // Outlives a write, so that a key that the user has left out is not selected again.
+  const [choices, setChoices] = useState<ReadonlyMap<string, boolean>>(new Map())
+  if (!value) return <Unfinished error={error} />
+  const { edits, copyable, unchanged, skipped, isSourcePartial, isTargetPartial, isSourceEmpty } = value
+  const { source, target } = namesOf(pair)
+  const isChosen = (edit: Edit): boolean =>
+    copyable.has(edit) && (choices.get(idOf(edit)) ?? edit.after !== undefined)
+  const choose = (some: Iterable<Edit>, isOn: boolean): void =>
+    setChoices(new Map([...choices, ...[...some].map((edit) => [idOf(edit), isOn] as const)]))
+  const chosen = edits.filter(isChosen)
+  const isUnsure = ({ before, after }: Edit): boolean =>
+    (!after && isSourcePartial) || (!before && isTargetPartial)
+  const labelOf = (edit: Edit): ComponentChildren => {
+    if (edit.before && edit.after) return say('differs')
+    if (isUnsure(edit)) return sentence('notVisibleIn', { folder: edit.after ? target : source })
+    return sentence('onlyIn', { folder: edit.after ? source : target })
+  }
+  const copy = (): void => {
+    if (chosen.length > 0)
+      void review.open(async (isRepeated) => copyOf(pair, isRepeated ? await compare(pair) : value, chosen))
+  }
+  return (
+    <>
+      {isSourcePartial && <HiddenKeys>{sentence('sourcePartial', { source })}</HiddenKeys>}
+      {isTargetPartial && <HiddenKeys>{sentence('targetPartial', { target })}</HiddenKeys>}
+      {isSourceEmpty && !isSourcePartial && (
+        <p class="notice warning of-keys">{sentence('sourceEmpty', { source })}</p>
+      )}
+      <SkippedKeys keys={skipped} />
+      <div class="selection">
+        <p role="status">
+          {say('countDifferences', { count: edits.length })} · {say('countEqual', { count: unchanged })}
+        </p>
+        {copyable.size > 0 && (
+          <>
+            <button onClick={() => choose(copyable, true)}>{say('selectAll')}</button>
+            <button onClick={() => choose(copyable, false)}>{say('selectNone')}</button>
+            <button class="main" aria-disabled={chosen.length === 0 || undefined} onClick={copy}>
+              {sentence('copyChosen', { count: chosen.length, target })}
+            </button>
+          </>
+        )}
+      </div>
+      <EditList
+        edits={edits}
+        folder={pair.target.folder}
+        labelOf={labelOf}
+        isUnsure={isUnsure}
+        controlOf={(edit) => (
+          <input
+            type="checkbox"
+            aria-label={say(edit.after ? 'chooseToCopy' : 'chooseToDelete', { key: edit.key })}
+            disabled={!copyable.has(edit)}
+            checked={isChosen(edit)}
+            onChange={(event) => choose([edit], event.currentTarget.checked)}
+          />
+        )}
+      />
+    </>
+  )
+}
+
+/** The choice to write a key never turns into one to delete it. */
+const idOf = ({ key, after }: Edit): string => `${after ? '+' : '-'}${key}`
+
+function copyOf(pair: Pair, { copyable, isTargetPartial }: Comparison, chosen: readonly Edit[]): Proposal {
+  const ids = new Set(chosen.map(idOf))
+  const edits = [...copyable].filter((edit) => ids.has(idOf(edit)))
+  return {
+    title: edits.length > 0 ? say('copyQuestion', { count: edits.length }) : say('nothingToCopy'),
+    name: say('copy'),
+    about: <p>{sentence('copyDirection', namesOf(pair))}</p>,
+    edits,
+    isTargetPartial,
+  }
+}

@@ -1,0 +1,101 @@
+/** The reads and writes behind key plans. Each names its datacenter, because the user may switch to another meanwhile. */
+import type { Send } from '../../src/key-plan/apply.ts'
+import { storedKeyOf, type KeyJson, type Steps, type StoredKey } from '../../src/key-plan/content.ts'
+import { searchBytesMax } from '../../src/key-plan/search.ts'
+import { codeOf, fetchApi, isFiltered, isForeign, parseBody, reasonOf } from '../data/client.ts'
+import { request, withQuery, type ApiRequest } from '../data/request.ts'
+import { inDatacenter } from '../parts/addresses.ts'
+import { say } from '../parts/language.tsx'
+import { selfWhenKnown } from '../parts/self.ts'
+import { inSlices } from '../parts/task.ts'
+import { mayOmit } from '../parts/visibility.tsx'
+
+const requestMsMax = 120_000
+/** Leaves room for Base64 and the other members. */
+const replyBytesMax = 1.5 * searchBytesMax
+
+export interface Place {
+  /** Empty, or with a final slash. */
+  readonly folder: string
+  /** Empty for the agent's own. */
+  readonly datacenter: string
+}
+
+/** Another token might succeed. */
+export class Denied extends Error {}
+
+async function fetchIn(
+  datacenter: string,
+  wanted: ApiRequest<unknown>,
+  stop?: AbortSignal,
+): Promise<Response> {
+  const signal = AbortSignal.any([AbortSignal.timeout(requestMsMax), ...(stop ? [stop] : [])])
+  const url = inDatacenter(wanted.url, datacenter)
+  const response = await fetchApi({ ...wanted, url }, { signal, isLocal: true }).catch(() => undefined)
+  if (!response || isForeign(response)) throw new Error(say('noResponse'))
+  return response
+}
+
+async function limitedText({ body }: Response): Promise<string> {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader()
+  let text = ''
+  while (text.length <= replyBytesMax) {
+    const chunk = await reader?.read().catch(() => Promise.reject(new Error(say('noResponse'))))
+    if (!chunk || chunk.done) return text
+    text += chunk.value
+  }
+  await reader?.cancel()
+  throw new Error(say('folderTooLarge', { size: searchBytesMax / 2 ** 20 }))
+}
+
+/** `rows` is undefined after status 404. */
+export async function readRows<Row>(
+  datacenter: string,
+  list: ApiRequest<Row[]>,
+  signal?: AbortSignal,
+): Promise<{ readonly rows: readonly Row[] | undefined; readonly isFiltered: boolean }> {
+  const response = await fetchIn(datacenter, list, signal)
+  const body = await limitedText(response)
+  if (response.ok || response.status === 404)
+    return { rows: response.ok ? parseBody(list, body) : undefined, isFiltered: isFiltered(response) }
+  const message = say('keysNotRead', { reason: reasonOf(response, body) })
+  throw codeOf(response).startsWith('access.') ? new Denied(message) : new Error(message)
+}
+
+export interface FolderKeys {
+  readonly keys: readonly StoredKey[]
+  /** ACLs have hidden keys, or may have. */
+  readonly isPartial: boolean
+}
+
+export function* decoded(rows: readonly KeyJson[]): Steps<StoredKey[]> {
+  const keys: StoredKey[] = []
+  for (const row of rows) yield void keys.push(storedKeyOf(row))
+  return keys
+}
+
+export async function readFolder(
+  { folder, datacenter }: Place,
+  { signal, stale }: { readonly signal?: AbortSignal | undefined; readonly stale?: true } = {},
+): Promise<FolderKeys> {
+  const list = request('GET /v1/kv/{key}', { path: { key: folder }, query: { recurse: true, stale } })
+  const [found] = await Promise.all([readRows(datacenter, list, signal), selfWhenKnown()])
+  return { keys: await inSlices(decoded(found.rows ?? []), signal), isPartial: mayOmit(found) }
+}
+
+/** Those that exist. */
+export async function readKeys(datacenter: string, names: readonly string[]): Promise<StoredKey[]> {
+  const found = await Promise.all(
+    names.map((key) => readRows(datacenter, request('GET /v1/kv/{key}', { path: { key } }))),
+  )
+  return inSlices(decoded(found.flatMap(({ rows = [] }) => rows)))
+}
+
+export const senderTo =
+  (datacenter: string): Send =>
+  async ({ method, path, query = {}, body }) => {
+    const wanted = { method, url: withQuery(path, query), body: body as ApiRequest<unknown>['body'] }
+    const response = await fetchIn(datacenter, wanted)
+    const index = Number(response.headers.get('X-Consul-Index')) || undefined
+    return { status: response.status, text: await response.text(), index }
+  }
