@@ -130,7 +130,7 @@ test.skipIf(!isReady)('README.md', async () => {
 const services = `
 curl -X PUT http://127.0.0.1:8500/v1/kv/config/port -d 80
 for name in shop web; do
-  curl -X PUT http://127.0.0.1:8500/v1/agent/service/register -d '{"Name": "'$name'", "Port": 8080}'
+  curl -X PUT http://127.0.0.1:8500/v1/agent/service/register -d '{"Name": "'$name'", "Port": 8080, "Tags": ["v1", "v2"]}'
 done`
 /** These pages need other clusters, and have their own tests. `cli.md` is a reference. */
 const elsewherePages = [
