@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { ChoiceFile } from '../../src/agent/client/cluster/choice-file.ts'
+import { readChoice } from '../../src/agent/client/cluster/choice-file.ts'
 import { RegistrationFiles } from '../../src/agent/local/files/registration-files.ts'
 import { stateMachine } from '../../src/server/machine.ts'
 import { openArchive } from '../../src/archive/read-archive.ts'
@@ -449,6 +449,6 @@ describe('the data of 0.7.0', () => {
     const file = join(unpack('0.7.0', 'cached'), 'serf/cluster.json')
     const { cluster, joining } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>
     expect(cluster).toMatch(/./)
-    expect(new ChoiceFile(file, silentLogger).loaded).toMatchObject({ cluster, joining })
+    expect(readChoice(file)).toMatchObject({ cluster, joining })
   })
 })

@@ -1,42 +1,38 @@
 /** Keeps a client agent's choice of a cluster in its data directory. */
+import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { replaceFile } from '../../../base/files/replace-file.ts'
 import { fileWrites } from '../../../base/files/write-queue.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { SavedChoice } from './choice.ts'
+import type { AgentConfig } from '../../../config/config.ts'
+import { ClusterChoice, type Directory, type SavedChoice } from './choice.ts'
 
-export class ChoiceFile {
-  /** Undefined if the file is missing or damaged. The join addresses then decide. */
-  readonly loaded: SavedChoice | undefined
-  readonly #path: string
-  readonly #log: Logger
-  #text: string | undefined
-  #saving: Promise<void> = Promise.resolve()
-
-  constructor(path: string, log: Logger) {
-    this.#path = path
-    this.#log = log
-    this.loaded = read(path)
-    this.#text = JSON.stringify(this.loaded)
-  }
-
-  save(choice: SavedChoice): void {
-    const text = JSON.stringify(choice)
-    if (text === this.#text) return
-    this.#text = text
-    this.#saving = this.#saving
-      .then(() => fileWrites.run(this.#path, () => replaceFile(this.#path, text)))
+export function openChoice(config: AgentConfig, servers: Directory, log: Logger): ClusterChoice {
+  // Cloud auto-join entries may contain secrets.
+  const joining = hash('sha256', JSON.stringify(config.retryJoin.toSorted()), 'base64')
+  if (config.dataDir === undefined) return new ClusterChoice(servers, joining, undefined)
+  const file = join(config.dataDir, 'serf', 'cluster.json')
+  const loaded = readChoice(file)
+  const choice = new ClusterChoice(servers, joining, loaded)
+  let saved = JSON.stringify(loaded)
+  let saving = Promise.resolve()
+  choice.changes.add(() => {
+    const text = JSON.stringify(choice.toSave)
+    if (!choice.toSave || text === saved) return
+    saved = text
+    saving = saving
+      .then(() => fileWrites.run(file, () => replaceFile(file, text)))
       .catch((error: unknown) => {
-        this.#text = undefined
-        this.#log.warn('could not save which cluster this agent uses', {
-          file: this.#path,
-          error: String(error),
-        })
+        saved = ''
+        log.warn('could not save which cluster this agent uses', { file, error: String(error) })
       })
-  }
+  })
+  return choice
 }
 
-function read(path: string): SavedChoice | undefined {
+/** Undefined if the file is missing or damaged. The join addresses then decide. */
+export function readChoice(path: string): SavedChoice | undefined {
   try {
     const { cluster, joining, excluded } = JSON.parse(readFileSync(path, 'utf8')) as SavedChoice
     const isValid =

@@ -15,7 +15,7 @@ export interface SavedChoice {
 
 const bansMax = 64
 
-type Directory = Pick<ServerDirectory, 'all' | 'alive' | 'changes' | 'reached'>
+export type Directory = Pick<ServerDirectory, 'all' | 'alive' | 'changes' | 'reached'>
 
 export class ClusterChoice {
   readonly changes = new Listeners()

@@ -1,33 +1,16 @@
-/** Connects the choice of a cluster with the disk, the link and gossip. */
-import { hash } from 'node:crypto'
-import { join } from 'node:path'
+/** Connects the choice of a cluster with the link and gossip. */
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { poll } from '../../../base/poll.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
 import { withTimeout } from '../../../base/timeout.ts'
-import type { AgentConfig } from '../../../config/config.ts'
 import type { GossipPool } from '../../../gossip/index.ts'
 import type { ServerIdentity } from '../../../ports/operator.ts'
 import { apiRequest } from '../../../ports/request.ts'
 import type { AgentLink } from '../../link/index.ts'
 import type { ServerDirectory } from '../../membership/server-directory.ts'
 import { publishTag, shortId, usesTag, type ServerMember } from '../../membership/tags.ts'
-import { ChoiceFile } from './choice-file.ts'
-import { ClusterChoice } from './choice.ts'
-
-export function openChoice(
-  { dataDir, retryJoin }: AgentConfig,
-  servers: ServerDirectory,
-  log: Logger,
-): ClusterChoice {
-  const file = dataDir === undefined ? undefined : new ChoiceFile(join(dataDir, 'serf', 'cluster.json'), log)
-  // Cloud auto-join entries may contain secrets.
-  const joining = hash('sha256', JSON.stringify(retryJoin.toSorted()), 'base64')
-  const choice = new ClusterChoice(servers, joining, file?.loaded)
-  choice.changes.add(() => choice.toSave && file?.save(choice.toSave))
-  return choice
-}
+import type { ClusterChoice } from './choice.ts'
 
 const askEveryMs = 2_000
 
