@@ -34,6 +34,8 @@ export class IncomingBody implements BodyStream {
   }
 
   add(chunk: Buffer): void {
+    // A sender that has exceeded its window may keep sending.
+    if (this.#end) return
     this.#chunks.push(chunk)
     this.#bytes += chunk.length
     // Only a faulty sender exceeds what it was granted. It must not fill this agent's memory.
