@@ -188,7 +188,8 @@ export class Delivery {
     if (!hasChangedServer || !isBlocking(this.#request)) return true
     // If the network drops large packets, a large reply stalls whichever connection carries it. That server
     // then looks silent, and the query would move on and stall the next one, forever. So a blocking query
-    // that has just moved waits until the keepalive has had time to break its connection.
+    // that has just moved waits until the keepalive has had time to break its connection. Failing it at once
+    // would be wrong, because two short pauses of servers look the same.
     return this.#elapsedMs(askedAtMs) >= stalledMs
   }
 
@@ -201,7 +202,7 @@ export class Delivery {
   }
 
   #afterRefusal(server: ServerMember, refusal: ApiReply, askedAtMs: number): void {
-    // A leader had the request and was deposed. The wait for its successor begins only now.
+    // The request was at a server that led, or seemed to. The wait for another leader begins only now.
     if (wasWithLeader(refusal)) this.#deadlineMs += this.#elapsedMs(askedAtMs)
     this.#giveUpOn(server, 'server without a leader')
   }

@@ -55,7 +55,7 @@ export class LinkConnection {
   #wasUsed = false
   /** The server is about to stop: it has declined a request, and handles none that follow. */
   #isStopping = false
-  /** The server's cluster and log position, from which writes are stamped. The cluster is sent only once. */
+  /** The server's cluster and log position, from which writes are stamped. */
   #commit: Commit | undefined
   /**
    * Increases whenever anything arrives, even part of a message. That tells a slow server from a silent one.
@@ -76,6 +76,7 @@ export class LinkConnection {
       onData: () => this.arrivals++,
       onMessage: ({ frames = [], position, cluster = this.#commit?.cluster }) => {
         this.arrivals++
+        // Servers send no position while the cluster accepts no stamps, and its ID only when that changes.
         if (cluster && position) this.#commit = { cluster, position }
         for (const frame of frames) this.#receive(frame)
       },

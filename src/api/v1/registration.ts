@@ -184,8 +184,9 @@ function writeOnNode(
     const fence = (): void => context.registry.agentSync.requireTicket(node, ticket)
     return write(context, { guard: request.guard, fence }, command)
   }
-  // If an HTTP client changes the entries of an agent's node, that agent is told, so that it corrects them at
-  // once. Its own sync must not trigger that. Only client requests name the agent that received them.
+  // If an HTTP client changes or removes an existing entry of an agent's node, that agent is told, so that it
+  // corrects the entry. Its own sync must not trigger that. Only client requests name the agent that received
+  // them.
   const isFromClient = askingNode(request) !== ''
   if (!isFromClient) return write(context, request, command)
   return notingChanges(context.registry, entriesOf(command), () => write(context, request, command))
@@ -277,9 +278,11 @@ function refuseBadNode({ ID, Node, Address, SkipNodeUpdate }: Registration): voi
 export function checkOfNode(check: Omit<CheckBody, 'ModifyIndex'>, node: string): CheckData {
   const id = check.CheckID || check.Name
   if (id === '') throw refusal(`Must provide a CheckID or Name for the check on node ${JSON.stringify(node)}`)
+  // A check need not repeat its node. The catalog compares node names without case.
   if (check.Node !== '' && check.Node.toLowerCase() !== node.toLowerCase()) {
     throw refusal(`Node '${check.Node}' for check '${id}' doesn't match register request node '${node}'`)
   }
+  // A check without a status starts as critical.
   if (check.Status !== '' && !parseStatus(check.Status)) {
     const status = JSON.stringify(check.Status)
     throw refusal(`Invalid check status ${status}: must be passing, warning or critical`)

@@ -1,5 +1,5 @@
 /**
- * Runs on the leader, and executes each forwarded write at most once.
+ * Runs on the leader, and executes each stamped write at most once.
  *
  * An agent that loses its server sends the write again, although the first attempt may be in the log. Or that
  * attempt is stuck at a paused follower, and arrives after the retry and after the caller's next write, which
@@ -68,7 +68,7 @@ export class AtMostOnce {
     if (!hasAllReceipts) return replyOf(failure('raft.no-leader'))
     const key = keyOf(request, stamp)
     if (this.#isKnown(key)) return this.#replay(request, key)
-    // A first attempt just above the floor would run, but its retry a moment later would be refused, with an
+    // A first attempt just above the floor could be lost, and its retry a moment later be refused, with an
     // unknown outcome. So it must be in the newer half. Refusing it is harmless: the agent renews the stamp.
     const floor = stamp.isRetry ? this.#receipts.floor : this.#receipts.midpoint
     // A position in the log of another cluster says nothing about this one.

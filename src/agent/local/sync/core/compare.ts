@@ -64,8 +64,8 @@ export function withoutServices(
   known: NodeContents,
 ): CatalogChange[] {
   return changes.flatMap((change) => {
-    // Checks can only be written for a service that the catalog has.
     if (change.kind !== 'register' || !change.service || !ids.has(change.service.id)) return [change]
+    // Checks can only be written for a service that the catalog has.
     const hasChecks = change.checks.length > 0 && known.services.has(change.service.id)
     return hasChecks ? [{ ...change, service: undefined }] : []
   })

@@ -28,8 +28,8 @@ export function endingOf(given: Ending | undefined, evidence: Evidence): Ending 
   // failure.
   const isGivenReliable = given !== undefined && (given.cause !== 'stopped' || !isUnanswered)
   if (!service || isGivenReliable) return given
-  // Node checks count for every instance. One in maintenance was taken out on purpose, so its failure is no
-  // news.
+  // Node checks count for every instance. An instance in maintenance was taken out on purpose, so its failure
+  // is no news.
   const own = [...checks].filter(({ serviceId }) => serviceId === service.id || serviceId === '')
   const isMaintained = own.some((check) => isMaintenanceId(check.id))
   const failed = isMaintained ? undefined : own.find((check) => hasFailedUnseen(check, service, evidence))
