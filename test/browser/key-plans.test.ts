@@ -126,6 +126,9 @@ test('an undo keeps exact flags, and overwrites no later edit', async () => {
   expect(await stored('undo/')).toEqual({ a: 'new', b: 'theirs' })
   await button('Review again').click()
   await sees('undo/b · changed again later')
+  // The second half of a double click on “Review again”.
+  await button('Undo only this key').dispatchEvent('click', { detail: 2 })
+  expect(await button('Undo only this key').count()).toBe(1)
   await button('Undo only this key').click()
   await sees('Done. 1 key')
   expect(await stored('undo/')).toEqual({ a: 'old', b: 'theirs' })
@@ -143,8 +146,12 @@ test('only the chosen differences are copied, and a lost reply is not called a f
   await expectSound()
   await page.getByLabel('Copy to prod/db').uncheck()
   await page.getByLabel('Delete prod/old').check()
+  await write('', { 'test/late': '1', 'prod/late': '1' })
+  await button('Compare').click()
+  await sees('5 differences · 2 equal keys')
+  expect(await page.getByLabel('Copy to prod/db').isChecked()).toBe(false)
   await button('Copy 3 to prod/').click()
-  await page.route('**/v1/txn', (route) => route.abort(), { times: 1 })
+  await page.route('**/v1/txn', (route) => route.abort())
   await button('Copy').click()
   await sees('may or may not have been saved')
   expect(await dialog().textContent()).not.toContain('Nothing was written')
@@ -153,7 +160,65 @@ test('only the chosen differences are copied, and a lost reply is not called a f
   await button('Copy').click()
   await sees('Done. 3 keys')
   await button('Copy 0 to prod/').waitFor()
-  expect(await stored('prod/')).toEqual({ db: 'prod', limit: markup, more: '1', own: '1', same: '1' })
+  expect(await stored('prod/')).toEqual({
+    db: 'prod',
+    late: '1',
+    limit: markup,
+    more: '1',
+    own: '1',
+    same: '1',
+  })
+})
+
+test('an interrupted copy says how far it got, also after going back, and a new review writes the rest', async () => {
+  const large = 'x'.repeat(200_000)
+  for (const name of ['a', 'b']) await write('whole/', { [name]: large })
+  await logIn()
+  await open('kv/part/')
+  await page.getByRole('link', { name: 'Compare' }).click()
+  await page.getByLabel('Source folder').fill('whole')
+  await button('Compare').click()
+  const left = Promise.withResolvers<void>()
+  await page.route('**/v1/txn', async (route) => {
+    await left.promise
+    const response = await route.fetch()
+    // Trial runs never succeed.
+    if (response.ok() && route.request().postData()?.includes('part/a')) await write('part/', { b: 'theirs' })
+    await route.fulfill({ response })
+  })
+  await button('Copy 2 to part/').click()
+  await button('Copy').click()
+  await page.goBack()
+  await page.getByLabel('Source folder').waitFor({ state: 'detached' })
+  left.resolve()
+  expect(await dialog().count()).toBe(1)
+  expect(await dialog().getByRole('alert').textContent()).toContain(
+    'Stopped after 1 of 2 keys.Somebody changed part/b',
+  )
+  expect(await stored('part/')).toEqual({ a: large, b: 'theirs' })
+  await button('Review again').click()
+  await sees('0 to create, 1 to change')
+  await button('Copy').click()
+  await sees('Done. 1 key')
+  expect(await stored('part/')).toEqual({ a: large, b: large })
+})
+
+test('a folder is searched up to the size limit, and refused above it', async () => {
+  await open('kv/huge/')
+  // The reply is made in the page, because sending it there would take seconds.
+  await page.evaluate(`{
+    const original = fetch
+    const padding = new Uint8Array(2 ** 20).fill(32)
+    const sizes = [43, 49]
+    window.fetch = async (url, options) =>
+      url.startsWith('/v1/kv/huge/?recurse')
+        ? new Response(new Blob(['[]', ...Array(sizes.shift()).fill(padding)]))
+        : original(url, options)
+  }; undefined`)
+  await searchFor('a')
+  await sees('Found in 0 of 0 keys')
+  await button('Search').click()
+  await sees('loads about 32 MiB. Choose a subfolder')
 })
 
 test('a search shows the matching lines, and its text stays in the page', async () => {
@@ -261,6 +326,24 @@ test('an ACL form keeps its text through another view and a new login', async ()
   expect(await page.getByLabel('Rules').inputValue()).toBe('# long work')
   await button('Discard my edits').click()
   expect(await page.getByLabel('Rules').inputValue()).toBe('')
+})
+
+test('a logout in another tab takes the token and the searched text from a tab with unsaved edits', async () => {
+  await logIn()
+  await open('kv/empty/')
+  await searchFor('hunter2')
+  await page.evaluate(
+    `history.pushState(null, '', '/ui/access/policies/new'); dispatchEvent(new Event('popstate'))`,
+  )
+  await page.getByLabel('Rules').fill('# long work')
+  await Promise.all([
+    page.waitForEvent('dialog').then((question) => question.dismiss()),
+    page.evaluate(`new BroadcastChannel('proconsul-token').postMessage({ ended: '${management}' })`),
+  ])
+  await page.evaluate('history.back()')
+  expect(await page.getByLabel('Text to find').inputValue()).toBe('')
+  const [read] = await Promise.all([page.waitForRequest(/recurse/), searchFor('other')])
+  expect(read.headers()).not.toHaveProperty('x-consul-token')
 })
 
 test('a double click creates one token, with its service and node identities', async () => {

@@ -213,6 +213,10 @@ test('everything can be reached, seen and done with the keyboard alone', async (
 })
 
 test('keys are compared, copied, undone and searched with the keyboard alone', async () => {
+  await eventually('changes are kept', async () => {
+    await agent.put('/v1/kv/first', crypto.randomUUID())
+    return (await agent.get<object[]>('/v1/kv-changes/')).length > 0
+  })
   for (const key of ['test/a', 'test/b', 'prod/a']) await agent.put(`/v1/kv/${key}`, `from ${key}`)
   await page.addInitScript(`sessionStorage.setItem('proconsul-token', '${management}')`)
   await page.goto(`http://${agent.host}:8500/ui/kv/prod/`)

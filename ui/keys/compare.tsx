@@ -65,7 +65,7 @@ export function CompareTab({ folder, review }: FolderProps): ComponentChildren {
       {parameter('from') === '' ? (
         <p class="empty">{say('compareHint')}</p>
       ) : (
-        <Result key={round} pair={pair} review={review} />
+        <Result key={JSON.stringify(source)} pair={pair} round={round} review={review} />
       )}
     </>
   )
@@ -150,9 +150,9 @@ async function compare({ source, target }: Pair, signal?: AbortSignal): Promise<
   return inSlices(comparisonOf(...(await Promise.all([sideAt(source), sideAt(target)]))), signal)
 }
 
-function Result({ pair, review }: { pair: Pair; review: Review }): ComponentChildren {
-  const { value, error } = useTask((signal) => compare(pair, signal), [review.writes.value, secret()])
-  // Outlives a write, so that a key that the user has left out is not selected again.
+function Result({ pair, round, review }: { pair: Pair; round: number; review: Review }): ComponentChildren {
+  const { value, error } = useTask((signal) => compare(pair, signal), [round, review.writes.value, secret()])
+  // Outlives a write and a refresh, so that a key that the user has left out is not selected again.
   const [choices, setChoices] = useState<ReadonlyMap<string, boolean>>(new Map())
   if (!value) return <Unfinished error={error} />
   const { edits, copyable, unchanged, skipped, isSourcePartial, isTargetPartial, isSourceEmpty } = value

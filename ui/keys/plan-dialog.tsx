@@ -14,8 +14,19 @@ import { sharedFolder } from './folder-names.ts'
 import { Unfinished } from './notices.tsx'
 import { Review, type OpenPlan } from './review.ts'
 
+const latest = new Map<string, Review>()
+
+/** The browser's Back button leaves a view during a write. The next folder view then shows its progress or failure. */
+function reviewIn(datacenter: string): Review {
+  const last = latest.get(datacenter)
+  if (last?.activity.peek() === 'writing' || last?.plan.peek()?.failed) return last
+  const review = new Review(datacenter)
+  latest.set(datacenter, review)
+  return review
+}
+
 /** Render `ReviewOutlet` with the result. */
-export const useReview = (): Review => useMemo(() => new Review(otherDatacenter()), [])
+export const useReview = (): Review => useMemo(() => reviewIn(otherDatacenter()), [])
 
 export function ReviewOutlet({ review }: { review: Review }): ComponentChildren {
   const [plan, error, succeeded] = [review.plan.value, review.error.value, review.succeeded.value]

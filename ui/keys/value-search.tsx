@@ -1,5 +1,5 @@
 /** Finds text in the values of a folder. The text may be a password, so it enters no URL, request or storage. */
-import { signal } from '@preact/signals'
+import { effect, signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { search, type Match } from '../../src/key-plan/search.ts'
@@ -25,7 +25,15 @@ interface Query extends Place {
 /** Outlives the view, so that the user can open a key and come back. */
 const lastQuery = signal<Query>()
 
-export function SearchTab({ folder }: FolderProps): ComponentChildren {
+// The next login may be somebody else's.
+effect(() => {
+  secret()
+  lastQuery.value = undefined
+})
+
+export const SearchTab = (props: FolderProps): ComponentChildren => <Search key={secret()} {...props} />
+
+function Search({ folder }: FolderProps): ComponentChildren {
   const [datacenter, last] = [otherDatacenter(), lastQuery.value]
   const query = last?.folder === folder && last.datacenter === datacenter ? last : undefined
   const [text, setText] = useState(query?.text ?? '')
@@ -68,7 +76,7 @@ function Results({ query }: { query: Query }): ComponentChildren {
       const { keys, isPartial } = await readFolder(query, { signal: stop, stale: true })
       return { matches: await inSlices(search(keys, query.text, query), stop), count: keys.length, isPartial }
     },
-    [query, secret()],
+    [query],
   )
   const [shown, more] = useFirst(value?.matches ?? [], 50)
   if (!value) return <Unfinished error={error} />

@@ -4,7 +4,7 @@ import { reloadAt } from './focus.ts'
 
 const place = 'proconsul-token'
 
-/** Fixed until the page reloads, unless the token expires. The page must not act as if another token were in use. */
+/** Fixed until the page reloads, unless the login ends. The page must not act as if another token were in use. */
 const stored = signal(sessionStorage.getItem(place) ?? '')
 
 /** Empty if the user is not logged in. */
@@ -49,8 +49,11 @@ if (isAsking) tabs.postMessage({ isAsking })
 setTimeout(() => (isAsking = false), answerMs)
 
 tabs.addEventListener('message', ({ data }) => {
-  if (stored.value !== '' && data.ended === stored.value) use('')
-  else if (stored.value !== '' && data.replaced === stored.value) continueWith(data.token)
+  if (stored.value !== '' && data.ended === stored.value) {
+    // Unsaved edits let the user cancel the reload.
+    continueWith('')
+    reloadAt('h1')
+  } else if (stored.value !== '' && data.replaced === stored.value) continueWith(data.token)
   else if (data.isAsking && sessionStorage.getItem(place))
     tabs.postMessage({ token: sessionStorage.getItem(place) })
   else if (isAsking && data.token) {
