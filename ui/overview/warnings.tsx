@@ -39,7 +39,9 @@ function ownConditions(self: AgentSelf | undefined, listed: readonly Condition[]
     listed.some(({ Code, Node, Nodes }) => Code === code && (Nodes ?? [Node]).includes(node))
   const { tls, conditions = {} } = self.Stats
   const Role = isServer ? 'server' : 'client'
-  return Object.entries({ tls: tls?.['warning'] ?? '', ...conditions })
+  // The warning begins earlier than the condition, and also covers the CA.
+  const warning = tls?.['warning'] === conditions['certificate-expiring'] ? '' : (tls?.['warning'] ?? '')
+  return Object.entries({ tls: warning, ...conditions })
     .filter(([code, message]) => message !== '' && !isListed(code))
     .map(([Code, Message]) => ({ Node: node, Code, Message, Role }) as Condition)
 }
