@@ -62,7 +62,12 @@ test('a server reports every documented metric when it becomes the leader', asyn
   const expected = Object.keys(metricTable).filter((name) => !absent.includes(name))
   const manual = readFileSync(join(import.meta.dirname, '../../docs/metrics.md'), 'utf8')
   const ofCatalog = Array.from(manual.matchAll(/^\| `(consul_\w+)`/gm), ([, name]) => name)
-  const documented = [...expected.map((name) => `consul_${name.replaceAll(/[.-]/g, '_')}`), ...ofCatalog]
+  const ofProcess = manual.match(/\bprocess_\w+/g) ?? []
+  const documented = [
+    ...ofProcess,
+    ...expected.map((name) => `consul_${name.replaceAll(/[.-]/g, '_')}`),
+    ...ofCatalog,
+  ]
   // `runtime.live_bytes` exists after the first full garbage collection, which large writes bring nearer.
   await eventually('all metrics are there', async () => {
     await agent.put('/v1/kv/first', 'x'.repeat(400_000))
