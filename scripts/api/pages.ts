@@ -1,4 +1,5 @@
 /** The description as pages of the manual. */
+import { anchorOf } from '../anchor.ts'
 import { code, table } from '../markdown.ts'
 import {
   endpoints,
@@ -28,11 +29,6 @@ for (const endpoint of endpoints)
   for (const name of schemasOf(endpoint).flatMap(namesIn))
     if (!homes.has(name)) homes.set(name, endpoint.topic)
 
-const anchor = (heading: string): string =>
-  heading
-    .toLowerCase()
-    .replace(/[^\w -]/g, '')
-    .replaceAll(' ', '-')
 const paragraphs = (...parts: readonly (string | undefined)[]): string => parts.filter(Boolean).join('\n\n')
 
 const formatNames: Readonly<Record<string, string>> = {
@@ -45,7 +41,7 @@ const formatNames: Readonly<Record<string, string>> = {
 
 function typeOf(schema: Schema): string {
   const name = nameOf(schema)
-  if (name) return `[${name}](${homes.get(name)?.name}.md#${anchor(name)})`
+  if (name) return `[${name}](${homes.get(name)?.name}.md#${anchorOf(name)})`
   if (schema.enum) return schema.enum.map((each) => code(each || '""')).join(', ')
   const parts = partsOf(schema).map(typeOf).join(' or ')
   if (parts) return schema.anyOf ? parts : `${schema.items ? 'list' : 'map'} of ${parts}`
@@ -132,7 +128,7 @@ function schemaSection(name: string): string {
 const contents = ({ operations }: Topic, page = ''): string =>
   table(
     ['Request', 'Purpose'],
-    operations.map(({ request, summary }) => [code(request), `[${summary}](${page}#${anchor(summary)})`]),
+    operations.map(({ request, summary }) => [code(request), `[${summary}](${page}#${anchorOf(summary)})`]),
   )
 
 export function pageOf(topic: Topic): string {

@@ -1,7 +1,8 @@
 /** The settings of VitePress. Its types are installed only with the site, so the few that we use are declared here. */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { anchorOf, root, siteLink, sitePath } from './pages.ts'
+import { anchorOf } from '../anchor.ts'
+import { root, siteLink, sitePath } from './pages.ts'
 import { search } from './search.ts'
 import { sidebar } from './sidebar.ts'
 

@@ -2,6 +2,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { anchorOf } from '../anchor.ts'
 
 export const root = fileURLToPath(new URL('../..', import.meta.url))
 export const pages: readonly string[] = globSync(['*.md', 'docs/**/*.md', 'sdk/README.md'], { cwd: root })
@@ -12,13 +13,6 @@ export const read = (page: string): string => readFileSync(join(root, page), 'ut
 
 /** A folder's README is its first page. */
 export const sitePath = (page: string): string => page.replace(/README\.md$/, 'index.md')
-
-/** The same as on GitHub, so that a link works in both places. */
-export const anchorOf = (heading: string): string =>
-  heading
-    .toLowerCase()
-    .replace(/[^\p{L}\p{N}_\- ]/gu, '')
-    .replaceAll(' ', '-')
 
 export function hasTarget(file: string, anchor: string): boolean {
   if (!existsSync(join(root, file))) return false
