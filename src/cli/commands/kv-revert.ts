@@ -1,3 +1,4 @@
+import { counted } from '../../base/counted.ts'
 import { batches } from '../../key-plan/batches.ts'
 import { finish } from '../../key-plan/content.ts'
 import {
@@ -8,7 +9,7 @@ import {
   type RecordedChange,
 } from '../../key-plan/revert.ts'
 import type { AgentApi } from '../agent-api.ts'
-import { counted, exit, keyCommand, prefixOf, refusal } from '../kv/report.ts'
+import { exit, keyCommand, prefixOf, refusal } from '../kv/report.ts'
 import { listChanges, listKeys } from '../kv/requests.ts'
 import { showEdits, showFlags, summaryOf } from '../kv/show-edits.ts'
 import { listed, needsSplit, write, writeFlags } from '../kv/write.ts'

@@ -1,6 +1,7 @@
 /** Watches the services that a change may break. */
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { counted } from '../../base/counted.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import {
@@ -14,7 +15,7 @@ import {
   type Watched,
 } from '../../key-plan/verdict.ts'
 import type { AgentApi } from '../agent-api.ts'
-import { counted, refusal, type KeyCall } from './report.ts'
+import { refusal, type KeyCall } from './report.ts'
 import { request, rowsOf } from './requests.ts'
 
 export interface WantedService {

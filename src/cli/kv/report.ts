@@ -1,4 +1,5 @@
 /** What the commands for configuration share: their exit codes, arguments, and output as text or JSON. */
+import { counted } from '../../base/counted.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import type { FlagTable, FlagValues } from '../../config/flags.ts'
 import { isGoodName } from '../../key-plan/plan.ts'
@@ -19,8 +20,6 @@ export const exit = {
 
 export const refusal = (sentence: string, code: number = exit.failed): CliError =>
   new CliError(`Error! ${printable(sentence)}`, code)
-
-export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
 export class Report {
   readonly isJson: boolean

@@ -1,10 +1,11 @@
 /** Prints the edits of a plan. Values are hidden unless asked for, because the logs of pipelines are widely readable. */
+import { counted } from '../../base/counted.ts'
 import type { FlagTable } from '../../config/flags.ts'
 import { areEqual, textOf } from '../../key-plan/content.ts'
 import { difference, type Line } from '../../key-plan/difference.ts'
 import { notesOf, type Note } from '../../key-plan/notes.ts'
 import { actionOf, type Action, type Edit } from '../../key-plan/plan.ts'
-import { counted, type KeyCall } from './report.ts'
+import { type KeyCall } from './report.ts'
 
 export const showFlags = {
   'show-values': { kind: 'boolean', help: 'Print the lines that differ, which may contain secrets' },

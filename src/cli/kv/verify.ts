@@ -1,4 +1,5 @@
 /** `kv sync -verify`: writes a change, watches services, and rolls the change back if one fails. */
+import { counted } from '../../base/counted.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import { keyPath } from '../../base/rules/key-path.ts'
 import type { FlagTable, FlagValues } from '../../config/flags.ts'
@@ -10,7 +11,7 @@ import type { Timing } from '../../key-plan/verdict.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { isAnonymousUnderAcls } from '../keys.ts'
 import { baseline, watchHealth, type WantedService } from './health.ts'
-import { counted, exit, refusal, type KeyCall } from './report.ts'
+import { exit, refusal, type KeyCall } from './report.ts'
 import { reasonOf, request, requestMsMax, rowsOf, sender } from './requests.ts'
 import { describeFailure, listed, namesOf, write, type writeFlags } from './write.ts'
 

@@ -1,4 +1,5 @@
 /** Finds what one watch has to announce at one moment: failing checks, and what is wrong with whole services and nodes. */
+import { counted } from '../../base/counted.ts'
 import { gates } from '../../base/format-level.ts'
 import { seesNode, seesService } from '../../api/reading/visibility.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -35,7 +36,6 @@ import {
 } from './records.ts'
 import type { Announced, Failure, WholeKind } from './records.ts'
 import { isSilenced } from './silences/table.ts'
-import { counted } from './text.ts'
 import { alarmOf, isOutage, newestOf, announcedBy } from './announced.ts'
 
 export interface SelectionContext {

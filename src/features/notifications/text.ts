@@ -1,4 +1,5 @@
 /** The title and the text of a message, as users read them. Pure. */
+import { counted } from '../../base/counted.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import { causeOf, isCondition, isOfNode, isReturn, isWhole, serviceOf, wholeChecks } from './records.ts'
 import type { Change, Facts, Outgoing } from './records.ts'
@@ -21,8 +22,6 @@ export function listed(names: readonly string[]): string {
   const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
   return names.slice(0, namesMax).join(', ') + more
 }
-
-export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
 /** Prevents check output from posing as additional lines of the message. */
 export function oneLine(text: string, lengthMax = lineLengthMax): string {
