@@ -220,7 +220,7 @@ export class Registrations {
 
   /** `secret` replaces the token of the instance's registration, which may have expired too. */
   restore(
-    { services: [service, sidecar], checks, tokens, removedAtMs }: ExpiredInstance,
+    { services: [service, sidecar], checks, tokens }: ExpiredInstance,
     secret: string | undefined,
   ): Promise<void> {
     const original = tokens.get(keyOf('service', service.id))?.secret
@@ -247,7 +247,7 @@ export class Registrations {
     }
     for (const { data } of held) restoreToken('check', data.id)
     this.table.notify()
-    this.checks.restore(held, this.#parts.wallNowMs() - removedAtMs)
+    this.checks.restore(held)
     return this.#save({ checks: held.map(({ data }) => data.id), services: services.map(({ id }) => id) })
   }
 

@@ -22,7 +22,7 @@ async function expired(dataDir?: string): Promise<World> {
   return world
 }
 
-test('after a restart, the instance returns with its token and maintenance, and with its other heartbeats masked', async () => {
+test('after a restart, the instance returns with its token and maintenance, and with its other checks masked', async () => {
   const dataDir = await aDataDir()
   await (await expired(dataDir)).agent.stop()
   const world = await started(aWorld(dataDir))
@@ -34,7 +34,7 @@ test('after a restart, the instance returns with its token and maintenance, and 
   expect(statuses).toEqual({
     beat: 'passing',
     other: 'critical',
-    daily: 'passing',
+    daily: 'critical',
     '_service_maintenance:web': 'critical',
   })
   expect(world.agent.tokens.forService('web')).toBe('secret')
@@ -88,18 +88,18 @@ test('only the last 1,024 instances are kept', async () => {
   expect(['beat-0', 'beat-1'].map((id) => restorable(world, id).length)).toEqual([0, 1])
 })
 
-test.each([
-  [300_000, 'passing'],
-  [660_000, 'critical'],
-])('after an absence of %i ms, a second check with a TTL of ten minutes is %s', async (absentMs, status) => {
-  const world = await started(aWorld())
-  const { agent, catalog, clock } = world
-  const job = aDefinition(ttl(600_000), { id: 'job', status: 'passing' })
-  await agent.registerService(aService('web'), [heartbeat, job], false)
-  await clock.advanceUntil(() => catalog.services.size === 0, 10_000)
-  const returnMs = clock.nowMs() + absentMs
-  await clock.advanceUntil(() => clock.nowMs() >= returnMs, 10_000)
-  await restorable(world)[0]?.restore(undefined)
-  await agent.settled()
-  expect(catalog.checks.get('job')?.Status).toBe(status)
-})
+test.each([560_000, 660_000])(
+  'a TTL that ends during an absence of %i ms does not pass',
+  async (absentMs) => {
+    const world = await started(aWorld())
+    const { agent, catalog, clock } = world
+    const job = aDefinition(ttl(600_000), { id: 'job', status: 'passing' })
+    await agent.registerService(aService('web'), [heartbeat, job], false)
+    await clock.advanceUntil(() => catalog.services.size === 0, 10_000)
+    const returnMs = clock.nowMs() + absentMs
+    await clock.advanceUntil(() => clock.nowMs() >= returnMs, 10_000)
+    await restorable(world)[0]?.restore(undefined)
+    await agent.settled()
+    expect(catalog.checks.get('job')?.Status).toBe('critical')
+  },
+)

@@ -147,11 +147,11 @@ export class CheckTable {
   }
 
   /** Takes the checks of a restored instance, whose results are old. */
-  restore(checks: readonly HeldCheck[], absentMs: number): void {
+  restore(checks: readonly HeldCheck[]): void {
     for (const held of checks) {
       this.#insert(held, held.data).resume(held.data.status)
-      const hasExpired = held.action?.kind === 'ttl' && absentMs >= held.action.ttlMs
-      if (needsConfirmation(held) || hasExpired) this.#mask(held)
+      // Even a long TTL may have been about to end at the removal, and its deadline is not saved.
+      this.#mask(held)
       this.#parts.services.completer?.checksChanged(held.data.serviceId)
       this.#start(held.data.id)
     }
