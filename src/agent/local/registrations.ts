@@ -151,10 +151,7 @@ export class Registrations {
     this.tags.register(service, mayBeHidden ? undefined : before)
     this.table.set(withRegisteredTags(service))
     this.table.notify()
-    // The agent itself registers each container again after a reboot. That says nothing about the application inside, whose old success
-    // would otherwise count for a whole TTL.
-    const isSignOfLife = ownerOf(service) === undefined
-    for (const check of checks) this.checks.set(check, { isSignOfLife })
+    for (const check of checks) this.checks.set(check, { isSignOfLife: true })
     // An operator enabled maintenance mode, so only an operator ends it.
     const isReplaced = (id: string): boolean => !kept.has(id) && id !== maintenanceCheckId(service.id)
     const dropped = replaceChecks ? this.checks.idsOf(service.id).filter(isReplaced) : []

@@ -328,11 +328,14 @@ test('an unconfirmed check that has failed needs SuccessBeforePassing successes'
 })
 
 test.each([
-  ['an application confirms', {}, 'passing'],
-  ['a container, which the agent repeats, does not confirm', { [ownerKey]: 'c1' }, 'critical'],
-])('the registration of %s its TTL check', async (_, meta, status) => {
-  const { agent, catalog } = await returned(await running(ttl(30_000)))
+  ['an application', {}],
+  ['a container', { [ownerKey]: 'c1' }],
+])('the registration of %s confirms and renews its TTL check', async (_, meta) => {
+  const { agent, catalog, clock } = await returned(await running(ttl(30_000)))
+  clock.advance(20_000)
   await agent.registerService(aService('web', { meta }), [aDefinition(ttl(30_000))], false)
-  expect(statusIn(catalog)).toBe(status)
+  expect(statusIn(catalog)).toBe('passing')
+  clock.advance(20_000)
+  expect(agent.checks().get('service:web')?.status).toBe('passing')
   await agent.stop()
 })
