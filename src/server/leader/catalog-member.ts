@@ -65,8 +65,8 @@ export function catalogCommand(state: StateReader, member: PoolMember): Command 
 /** A late write has registered the node of an agent that has left, so nothing checks its instances. Metadata marks hosts without an agent. */
 function isRevived(state: StateReader, { name, address, meta }: NodeRecord, member: PoolMember): boolean {
   const isMonitored = meta?.['external-node'] === 'true' || meta?.['cluster-services'] === 'true'
-  // A write with `SkipNodeUpdate` needs no address.
-  return (address === member.host || address === '') && !isMonitored && !healthOf(state, name)
+  // A node without an address stays: an operator may have replaced the agent with direct registrations.
+  return address === member.host && !isMonitored && !healthOf(state, name)
 }
 
 /** Removes the checks with which a leader of 0.6.0 held back unconfirmed instances. */

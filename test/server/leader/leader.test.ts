@@ -345,7 +345,7 @@ test('an agent that is renamed by case does not inherit the failure of its old n
 
 test.each([
   ['one-host', {}, ['server']],
-  ['', {}, ['server']],
+  ['', {}, ['one', 'server']],
   ['elsewhere', {}, ['one', 'server']],
   ['one-host', { 'external-node': 'true' }, ['one', 'server']],
   ['', { 'external-node': 'true' }, ['one', 'server']],
