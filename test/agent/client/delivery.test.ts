@@ -102,3 +102,25 @@ test.each([
     expect(stamps).toEqual([isStamped, isStamped])
   },
 )
+
+test.each([
+  ['/v1/catalog/override', 'api.not-found', 'api.not-found'],
+  ['/v1/health/silence', 'api.bad-request', 'api.bad-request'],
+  ['/v1/catalog/override', 'raft.stamp-refused', 'raft.outcome-unknown'],
+  ['/v1/catalog/override', 'link.busy', 'raft.outcome-unknown'],
+  ['/v1/kv/a', 'api.bad-request', 'raft.outcome-unknown'],
+] as const)('PUT %s loses its server, and its retry meets %s: %s', async (path, rejection, expected) => {
+  const { handle } = clientAgent({
+    servers: ['s1', 's2'],
+    releases: ['0.8.0', '0.8.0'],
+    async ask(address, { stamp }) {
+      if (!stamp) return { ...done, commit: { cluster: 'c', position: 1 } }
+      if (!stamp.isRetry) throw new LinkLost(address, losses.breaks)
+      return replyOf(
+        rejection === 'raft.stamp-refused' ? failure(rejection) : failure(rejection, { reason: 'no' }),
+      )
+    },
+  })
+  await handle(apiRequest('GET', read))
+  expect(codeOf(await handle(apiRequest('PUT', path)))).toBe(expected)
+})
