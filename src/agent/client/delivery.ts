@@ -46,6 +46,11 @@ const searchAgainMs = 50
  * For routes with `failsFast`: enough to pass over stopped servers, but not to wait for a second dead host.
  */
 const quickSearchMs = 500
+/**
+ * If such a request loses its server only after this long, probes have found no better one. The agent is
+ * probably cut off, and another attempt would only delay the error, and with it `acl.down_policy`.
+ */
+const quickLossMs = 2_000
 const none: readonly never[] = []
 
 export class Delivery {
@@ -90,7 +95,11 @@ export class Delivery {
   async #next(last: ServerMember, askedAtMs: number, wasRefused: boolean): Promise<ServerMember | undefined> {
     const { choice, probes, holdMs } = this.#parts
     // Routes such as `/v1/status/leader` report a missing leader at once, so a refusal is their answer.
-    if (this.#request.route.failsFast) return this.#hasTime() && !wasRefused ? this.#choose() : undefined
+    if (this.#request.route.failsFast) {
+      const hasMoved = this.#movedFrom.at(-1) === last
+      const mayGoOn = !wasRefused && (hasMoved || this.#elapsedMs(askedAtMs) < quickLossMs)
+      return mayGoOn && this.#hasTime() ? this.#choose() : undefined
+    }
     // A blocking query may have waited for minutes. The servers that failed it before may be back by now, and
     // its deadline is long past, so it searches anew. After a refusal, that needs the probe below.
     const wasHeldLong = this.#wasHeldLong(askedAtMs)

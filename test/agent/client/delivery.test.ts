@@ -66,6 +66,7 @@ test.each([
   [status, 'breaks 1, unreachable 0', 'lead', 'ok after 1 s'],
   [status, 'unreachable 0, unreachable 0, unreachable 0', 'lead', 'agent.no-servers after 0 s'],
   [status, 'unreachable 3', 'lead', 'agent.no-servers after 3 s'],
+  [status, 'breaks 11, unreachable 3', 'silent', 'agent.no-servers after 11 s'],
   [status, 'refuses 0', 'lead', 'raft.no-leader after 0 s'],
 ] as const)('%s meets "%s" while the others are %j: %s', async (target, incidents, others, expected) => {
   expect((await deliver(target, incidents, others)).result).toBe(expected)
