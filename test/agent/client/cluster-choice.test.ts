@@ -135,6 +135,14 @@ test('join moves it within its pool, but a wrong address changes nothing', () =>
   expect(among('a1 b1')).toBe('b1')
 })
 
+test('join lifts the ban on a copy before gossip has noticed that the original is gone', () => {
+  const { choice, among } = client({})
+  choice.settle()
+  among('a1>a2')
+  choice.noteManualJoin(serversOf('a1').map((server) => ({ ...server, address: 'a2' })))
+  expect(choice.toSave?.excluded).toEqual([])
+})
+
 test('join with a yielding server does not move it later', () => {
   const { choice, among } = client({})
   choice.settle()
@@ -150,6 +158,7 @@ test.each([
   ['a1 b1>c1 b2>b3', []],
   ['a1>a2', ['a1 a2']],
   ['a1!>b1', []],
+  ['a1>b1 b1!', []],
 ])('among %s, a client of a bans %j', (names, bans) => {
   const { choice, among } = client({})
   choice.settle()

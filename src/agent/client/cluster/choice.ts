@@ -141,8 +141,9 @@ export class ClusterChoice {
     const cluster = servers[0]?.cluster
     const isInPool = this.#directory.alive().some((server) => server.cluster === cluster)
     if (!cluster || (this.hasServers && !isInPool) || servers.some(({ yields }) => yields)) return
-    this.#adopt(cluster, servers.map(copyKey))
-    this.#update()
+    this.#adopt(cluster)
+    // An original that has just stopped is still alive in gossip, and its tag would ban the copy again.
+    this.#update({}, servers.map(copyKey))
   }
 
   conditions(): readonly Condition[] {
@@ -162,9 +163,9 @@ export class ClusterChoice {
     this.#update({ joined: clustersOf(this.#answers) })
   }
 
-  #adopt(cluster: string, copies: readonly string[] = []): void {
+  #adopt(cluster: string): void {
     const facts = this.#facts
-    facts.bans = facts.bans.filter((ban) => ban !== cluster && !copies.includes(ban))
+    facts.bans = facts.bans.filter((ban) => ban !== cluster)
     facts.joined = facts.joined.filter((each) => each === cluster)
     facts.saved = facts.current = cluster
     facts.isReconfigured = false
@@ -184,7 +185,7 @@ export class ClusterChoice {
     return this.#directory.alive().filter((server) => !this.#facts.bans.includes(copyKey(server)))
   }
 
-  #update(news: Partial<Facts> = {}): void {
+  #update(news: Partial<Facts> = {}, lifted: readonly string[] = []): void {
     const facts = Object.assign(this.#facts, news)
     const alive = this.#directory.alive()
     const own = alive.filter(({ cluster }) => cluster === facts.saved)
@@ -192,7 +193,11 @@ export class ClusterChoice {
       (own.length > 0 || isProvisional(facts)) && !(facts.isFirstAttempt && facts.isReconfigured)
     const reported = knowsOwn ? reportedBans(facts, this.#allowed()) : []
     const bans = [...new Set([...facts.bans, ...reported])].slice(-bansMax)
-    facts.bans = own.some(({ yields }) => yields) ? [] : bans
+    // Our servers may report a wiped member just before it yields. It is no neighbour, and a ban would strand
+    // this agent if the other servers are wiped next.
+    const wiped = alive.filter(({ cluster, yields }) => yields && cluster !== facts.current)
+    const exempt = new Set([...lifted, ...wiped.map(({ cluster }) => cluster)])
+    facts.bans = own.some(({ yields }) => yields) ? [] : bans.filter((ban) => !exempt.has(ban))
     const open = this.#allowed().filter(({ yields }) => !yields)
     const chosen = chooseCluster(facts, open)
     facts.current = chosen ?? facts.current
