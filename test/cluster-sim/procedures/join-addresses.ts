@@ -65,6 +65,26 @@ const followsName =
     await app.start().reads('green')
   }
 
+/** `caller` contacts green too early. Only gossip can lead the client `fixed` there. */
+const replacedAfterContact =
+  (greenName: string, caller: 'app' | 'blue'): Procedure =>
+  async (site) => {
+    const blue = site.single('blue', 1).start()
+    pointNameAt(site, 1)
+    const app = site.client('app', 9, []).start({ retry_join: ['servers.example'] })
+    const fixed = site.client('fixed', 8, [1]).start()
+    await blue.hasNodes('app blue fixed')
+    await site.world.sleep(3_000)
+    const green = site.single(greenName, 2).start()
+    await green.write('green')
+    await meet(site, { app, blue }[caller], green)
+    pointNameAt(site, 2)
+    await blue.stop('SIGTERM')
+    for (const client of [app, fixed]) await client.reads('green')
+    blue.start()
+    await keepsReading(site, app, 'green')
+  }
+
 const oldServerReturns =
   (name: string, release?: Release): Procedure =>
   async (site) => {
@@ -102,6 +122,8 @@ const downAndUp =
 export const joinAddresses: Readonly<Record<string, Procedure>> = {
   'a client follows its join address to a cluster that has met its own': followsName({}),
   'a replaced server that returns under the same name takes no client': oldServerReturns('s1'),
+  'all clients move for good to a replacement that one has contacted': replacedAfterContact('green', 'app'),
+  'all clients move for good to a younger namesake of their server': replacedAfterContact('blue', 'blue'),
 
   async 'a client with a new retry_join reports it, and moves for good when its servers stop'(site) {
     const { blue, green, app } = await blueAndGreen(site)

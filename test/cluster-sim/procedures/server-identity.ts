@@ -28,6 +28,8 @@ export const serverIdentity: Readonly<Record<string, Procedure>> = {
   async 'a single server keeps serving at the address of a namesake in another cluster'(site) {
     const single = site.single('s1', 10).start()
     await single.write('mine')
+    // The age of a cluster counts in whole seconds.
+    await site.world.sleep(2_000)
     const [namesake, second] = await site.threeServers()
     await Promise.all([single.stop('SIGTERM'), namesake.stop('SIGTERM')])
     namesake.moveTo(11)

@@ -10,11 +10,13 @@ import { ManualClock } from '../../support/manual-clock.ts'
 const listing = (member: Partial<GroupMember>, hasLeader = true): Partial<Report> | undefined => ({
   hasLeader,
   cluster: 'theirs',
+  founded: 2,
   group: [{ id: 'old', node: 's1', address: 'self:8300', voter: true, isSilent: true, ...member }],
 })
 
 const usual = {
   hasState: true,
+  founded: 3,
   firstAddress: 'self:8300',
   leader: 'self' as string | undefined,
   by: 'refused' as 'refused' | 'namesakes' | 'question',
@@ -54,6 +56,7 @@ async function meet(changes: Partial<typeof usual>) {
     nodeName: 's1',
     address: 'self:8300',
     firstAddress: world.firstAddress,
+    founded: () => world.founded,
     foundsAlone: true,
     onChange: () => {},
   })
@@ -82,7 +85,9 @@ test.each<[string, Partial<typeof usual>, string]>([
     { report: listing({ ...moved, isSilent: false }), isInRetryJoin: true },
     'reports',
   ],
-  ['a cluster at whose address it did not begin', { firstAddress: 'first:8300' }, 'reports'],
+  ['a younger cluster at whose address it did not begin', { firstAddress: 'a:8300', founded: 1 }, 'reports'],
+  ['its former cluster after an empty start elsewhere', { firstAddress: 'a:8300' }, 'yields'],
+  ['its former cluster after an empty start with a slow clock', { founded: 1 }, 'yields'],
   ['a cluster that lists only its name', { report: listing(moved) }, 'reports'],
   [
     'a cluster that lists only its address',
@@ -114,14 +119,17 @@ test('it keeps yielding after the others have removed the lost member', async ()
   expect(await after(700_000)).toBe('yields')
 })
 
-test('it identifies itself to a namesake', async () => {
-  const { after, senders } = await meet({ by: 'namesakes', report: listing(moved) })
+test.each([
+  { founded: 1, sender: { id: 'self', node: 's1', address: 'self:8300', cluster: 'ours' } },
+  { founded: 3, sender: undefined },
+])('it identifies itself only to a younger cluster: $founded', async ({ founded, sender }) => {
+  const { after, senders } = await meet({ by: 'namesakes', founded, report: listing(moved) })
   expect(await after(4_000)).toBe('reports')
-  expect(senders[0]).toEqual({ id: 'self', node: 's1', address: 'self:8300', cluster: 'ours' })
+  expect(senders.at(-1)).toEqual(sender)
 })
 
 test('a server that identifies itself is reported only while it asks, and is not reminded in return', async () => {
-  const { after, senders } = await meet({ by: 'question', report: listing(moved) })
+  const { after, senders } = await meet({ by: 'question', founded: 1, report: listing(moved) })
   expect([await after(4_000), await after(16_000)]).toEqual(['reports', 'nothing'])
   expect(new Set(senders)).toEqual(new Set([undefined]))
 })

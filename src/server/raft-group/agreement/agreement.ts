@@ -7,6 +7,7 @@ import { Listeners } from '../../../base/listeners.ts'
 import type { Layer } from '../../../ports/route.ts'
 import type { GrpcPeerTransport, RaftServer } from '../../../raft/index.ts'
 import type { StateStore } from '../../../state/index.ts'
+import { foundedAt } from '../founded-at.ts'
 import { silentMsMax } from '../raft-members.ts'
 import { CloneCheck } from './clone-check.ts'
 import { ClusterCheck } from './cluster-check.ts'
@@ -57,9 +58,11 @@ export class Agreement {
     const samples = (): readonly Sample[] => this.samples.upTo(raft.status().applied)
     const sinceSetAsideMs = (): number => Date.now() - (this.files?.newestAtMs ?? 0)
     const notify = (): void => this.changes.notify()
+    const founded = (): number | undefined => foundedAt(state)
     const describe = () => ({
       hasLeader: raft.status().leader !== undefined && !this.yields,
       cluster: state.metadata('cluster-id') ?? '',
+      founded: founded(),
       group: this.#groupOf(raft),
     })
     const peers = (this.peers = new Peers({ raft, transport, servers, samples, describe }))
@@ -76,6 +79,7 @@ export class Agreement {
         nodeName,
         address,
         firstAddress,
+        founded,
         foundsAlone,
         onChange: notify,
       }),

@@ -32,6 +32,8 @@ export interface ClusterCheckParts {
   readonly address: string
   /** Where it first ran with this data directory. */
   readonly firstAddress: string
+  /** When our cluster was formed; see `Report`. */
+  readonly founded: () => number | undefined
   /** This server has `bootstrap_expect = 1`. */
   readonly foundsAlone: boolean
   /** Called in the turn in which `yields`, `living` or `hasLeader` changes. */
@@ -48,6 +50,8 @@ interface ForeignServer {
   answeredAtMs?: number
   /** When it last reported a leader. */
   ledAtMs?: number
+  /** When its cluster was formed. */
+  founded?: number | undefined
 }
 
 export class ClusterCheck {
@@ -79,7 +83,7 @@ export class ClusterCheck {
     return this.#yields
   }
 
-  /** The servers of other clusters that have a leader. */
+  /** The servers of other clusters that have a leader, except a younger namesake. */
   get living(): readonly ClusterAddress[] {
     return this.#living
   }
@@ -146,6 +150,10 @@ export class ClusterCheck {
     return cluster !== '' && this.#ownId !== undefined && cluster !== this.#ownId
   }
 
+  #isOlderThan({ founded = -Infinity }: ForeignServer): boolean {
+    return (this.#parts.founded() ?? Infinity) < founded
+  }
+
   #isFoundedEmpty(): boolean {
     const { raft, state, foundsAlone } = this.#parts
     const { id, configuration } = raft.status()
@@ -179,14 +187,15 @@ export class ClusterCheck {
     const { server } = foreign
     // A returning server often reaches only a client agent, which refuses it, so that client's servers would never hear of it.
     // It therefore identifies itself. They do not do so in return, or the two would remind each other forever.
+    // Nor does a younger cluster, which may be a planned replacement: the clients that must move to it would ban it.
     const isSeen = clock.nowMs() <= foreign.seenAtMs + unseenMsMax
-    const report = await peers.askForeignServer(server.id, server.address, isSeen ? this.#self() : undefined)
+    const sender = isSeen && this.#isOlderThan(foreign) ? this.#self() : undefined
+    const report = await peers.askForeignServer(server.id, server.address, sender)
     const nowMs = clock.nowMs()
-    if (report) foreign.answeredAtMs = nowMs
+    if (report) Object.assign(foreign, { answeredAtMs: nowMs, founded: report.founded })
     if (report?.hasLeader && report.cluster === server.cluster) {
       foreign.ledAtMs = nowMs
-      if (report.group?.some((member) => this.#isFormerSelf(member, server.cluster)))
-        this.#former = server.cluster
+      if (report.group?.some((member) => this.#isFormerSelf(member, foreign))) this.#former = server.cluster
     }
     const hasMoved = !this.#isOther(report?.cluster ?? (servers.byId(server.id)?.cluster || server.cluster))
     const isSilent =
@@ -197,23 +206,30 @@ export class ClusterCheck {
   }
 
   /** A member at our address is silent, because we answer there. */
-  #isFormerSelf({ id, node, address, voter, isSilent }: GroupMember, cluster: string): boolean {
+  #isFormerSelf({ id, node, address, voter, isSilent }: GroupMember, foreign: ForeignServer): boolean {
     const { raft, nodeName, address: own, firstAddress } = this.#parts
     // Two StatefulSets have the same pod names, and a restarted pod may get the address of its namesake. It then looks like
-    // that voter, although its data is intact. A wiped server differs in that its data directory began at this address.
-    const beganThere = address === own && own === firstAddress
+    // that voter, although its data is intact. A wiped server may move too, but its empty cluster cannot be the older one.
+    const isNamesake = own !== firstAddress && this.#isOlderThan(foreign)
+    const hasItsAddress = address === own && !isNamesake
     // A leader that saw this server before it had a cluster has already replaced the voter with it.
     const wasVoter = voter || id === raft.status().id
-    return wasVoter && node === nodeName && (beganThere || (isSilent && this.#joined.has(cluster)))
+    return (
+      wasVoter &&
+      node === nodeName &&
+      (hasItsAddress || (isSilent && this.#joined.has(foreign.server.cluster)))
+    )
   }
 
   #decide(): void {
-    const { raft, clock } = this.#parts
+    const { raft, clock, nodeName } = this.#parts
     if (raft.status().leader !== undefined) this.#ownLedAtMs = clock.nowMs()
     const sinceMs = clock.nowMs() - silenceMsMax
     const hasLeader = this.#ownLedAtMs >= sinceMs
     const led = [...this.#foreignServers.values()].filter(({ ledAtMs = -Infinity }) => ledAtMs >= sinceMs)
-    const living = led.map(({ server: { cluster, address } }) => ({ cluster, address }))
+    // A younger server with our name is probably our replacement, so our client agents must not ban it.
+    const others = led.filter((foreign) => foreign.server.node !== nodeName || !this.#isOlderThan(foreign))
+    const living = others.map(({ server: { cluster, address } }) => ({ cluster, address }))
     const yields = living.some(({ cluster }) => cluster === this.#former) && this.#isFoundedEmpty()
     if (isDeepStrictEqual([yields, living, hasLeader], [this.#yields, this.#living, this.#hasLeader])) return
     this.#hasLeader = hasLeader

@@ -36,6 +36,8 @@ export interface Report {
   readonly wallMs?: number
   /** The server's cluster ID; empty without a cluster. */
   readonly cluster?: string | undefined
+  /** When that cluster was formed, in seconds since 1970. */
+  readonly founded?: number | undefined
   /** The server's Raft group. */
   readonly group?: readonly GroupMember[]
 }
@@ -45,7 +47,7 @@ interface PeerParts {
   readonly transport: Pick<GrpcPeerTransport, 'ask' | 'answerWith'>
   readonly servers: Pick<ServerDirectory, 'byId'>
   readonly samples: () => readonly Sample[]
-  readonly describe: () => Pick<Report, 'hasLeader' | 'cluster' | 'group'>
+  readonly describe: () => Pick<Report, 'hasLeader' | 'cluster' | 'founded' | 'group'>
 }
 
 export class Peers {
@@ -111,7 +113,7 @@ export function askPeer(
 const encode = (message: Question | Report): Buffer => Buffer.from(JSON.stringify(message))
 
 function reportIn(answer: Buffer | undefined): Report | undefined {
-  const { process, hasLeader, askerAddress, samples, wallMs, cluster, group } = parse<Report>(answer)
+  const { process, hasLeader, askerAddress, samples, wallMs, cluster, founded, group } = parse<Report>(answer)
   if (typeof process !== 'string' || !Array.isArray(samples) || !samples.every(isSample)) return undefined
   return {
     process,
@@ -120,6 +122,7 @@ function reportIn(answer: Buffer | undefined): Report | undefined {
     ...(typeof askerAddress === 'string' && { askerAddress }),
     ...(typeof wallMs === 'number' && { wallMs }),
     ...(typeof cluster === 'string' && { cluster }),
+    ...(typeof founded === 'number' && { founded }),
     ...(Array.isArray(group) && { group: group.filter((member) => typeof member?.id === 'string') }),
   }
 }
