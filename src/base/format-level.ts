@@ -94,7 +94,7 @@ export const gates = {
   trialIntentions: 6,
 
   // Level 7
-  /** The history tells the SDK's drain from an operator's, keeps the labels of lost instances, and dismisses left-over sidecars. */
+  /** The history tells the SDK's drain from an operator's, and keeps the labels of lost instances. */
   departures: 7,
   /** An open row that reports a new outage gets a new identity at its receiver. */
   outageLabels: 7,

@@ -53,7 +53,10 @@ export function leavingOf(
   const subject = { time, index, node: old.node, serviceId: old.serviceId }
   const about = { checkId: check?.id ?? '', checkName: check?.name ?? '', notes: cut(check?.notes ?? '') }
   const sidecarOf = departure?.service.proxy?.destinationServiceName ?? ''
-  return { reason, loss: { ...subject, ...reason, ...about, sidecarOf, ...labelsOf(departure) } }
+  return {
+    reason,
+    loss: { ...subject, ...reason, ...about, sidecarOf, ...(labelsOf(departure) ?? noLabels) },
+  }
 }
 
 /** Whether the instance's failure ended only because gossip sees its node again. Its own check results are still stale. */
@@ -64,10 +67,14 @@ function hasJustReturned({ since, failures }: Timeline, node: Timeline | undefin
 
 type Labels = Pick<Loss, 'tags' | 'meta' | 'nodeMeta'>
 
-function labelsOf(departure: Departure | undefined): Labels {
-  const { tags = [], meta = {} } = departure?.service ?? {}
-  const labels = { tags, meta, nodeMeta: departure?.node.meta ?? {} }
-  return labelsLength(labels) <= labelsLengthMax ? labels : { tags: [], meta: {}, nodeMeta: {} }
+const noLabels: Labels = { tags: [], meta: {}, nodeMeta: {} }
+
+/** Undefined if they are unknown or too long. */
+export function labelsOf(departure: Departure | undefined): Labels | undefined {
+  if (!departure) return undefined
+  const { tags, meta = {} } = departure.service
+  const labels = { tags, meta, nodeMeta: departure.node.meta ?? {} }
+  return labelsLength(labels) <= labelsLengthMax ? labels : undefined
 }
 
 export function labelsLength({ tags, meta, nodeMeta }: Labels): number {

@@ -6,7 +6,7 @@ import { foldCase } from '../../state/topics.ts'
 import { isDue, type EntryContext, type Observation, type Revision } from './continuation.ts'
 import type { EntryLog } from './entry-log.ts'
 import { entryOverheadBytes, hashOfCheck } from './eviction.ts'
-import { labelsLength, leavingOf } from './loss.ts'
+import { labelsLength, labelsOf, leavingOf } from './loss.ts'
 import {
   cut,
   worse,
@@ -22,7 +22,7 @@ import { isPartOfFailure, isShutdownMark, wasDrainedByOperator } from './shutdow
 import { discardsOutput, startingUntil, contextOf, type StartupContext } from './starting.ts'
 import { isFlapping, isGone } from './states.ts'
 import type { Timelines } from './timelines.ts'
-import { leftOverSidecar, sidecarsOf, usualSidecarId, withInheritedMaintenance } from './sidecars.ts'
+import { sidecarsOf, usualSidecarId, withInheritedMaintenance } from './sidecars.ts'
 
 export interface Recording extends EntryContext {
   readonly catalog: StateWriter['catalog']
@@ -138,14 +138,12 @@ function recordRemoval(recording: Recording, old: Timeline): void {
     isLost: loss !== undefined,
     leftUndrained: hasDepartures && !wasDrainedByOperator(old, departure),
   } as const
-  const labels = hasDepartures && loss && { tags: loss.tags, meta: loss.meta, nodeMeta: loss.nodeMeta }
+  const labels = hasDepartures && loss && labelsOf(departure)
   append(recording, old, seen, {
     ...plainChange('deregistration', old.status, '', reason),
     ...(labels && { labels }),
   })
   for (const revision of timelines.update(old, seen, recording, loss)) announce(recording, revision)
-  const sidecar = hasDepartures && serviceId !== '' && leftOverSidecar(catalog, timelines, serviceName)
-  if (sidecar) dismiss(recording, sidecar, 'its service was shut down')
 }
 
 /** Writes the entries for a service that is gone now, and for flapping that begins or ends. */

@@ -3,9 +3,7 @@ import { compareText } from '../../base/order.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import type { Host } from '../../state/catalog/host.ts'
 import type { CheckRecord } from '../../state/index.ts'
-import type { StateWriter } from '../../state/schema/table.ts'
 import type { Timeline } from './records.ts'
-import type { Timelines } from './timelines.ts'
 
 /** Only this sidecar keeps the maintenance of a removed instance, because a successor finds it without scanning the node. */
 export const usualSidecarId = (serviceId: string): string => `${serviceId}-sidecar-proxy`
@@ -41,24 +39,4 @@ export function sidecarsOf(host: Host, serviceId: string): readonly string[] {
   return [...host.services()]
     .flatMap(({ id, proxy }) => (proxy?.destinationServiceId === serviceId ? id : []))
     .toSorted(compareText)
-}
-
-/** For sidecars that were not registered as proxies. */
-export const withoutSidecar = (name: string): string => name.replace(/(?<=.)-sidecar-proxy$/, '')
-
-/**
- * When a service is scaled to zero, its proxy often fails before it leaves, and so counts as gone. The next planned start would continue
- * that outage, and page at once. Returns such a sidecar after an instance of `name` has left, which may be the service or the sidecar.
- */
-export function leftOverSidecar(
-  catalog: StateWriter['catalog'],
-  timelines: Timelines,
-  name: string,
-): Timeline | undefined {
-  if (timelines.service(name)) return undefined
-  const gone = timelines.gone(name) ?? timelines.gone(`${name}-sidecar-proxy`)
-  if (gone?.loss?.cause !== 'failing') return undefined
-  const service = gone.loss.sidecarOf || withoutSidecar(gone.serviceName)
-  const hasEnded = !timelines.service(service) && !timelines.gone(service) && !catalog.hasService(service)
-  return hasEnded ? gone : undefined
 }

@@ -2,7 +2,6 @@
 import { exitCodeBeside } from '../../base/rules/ending.ts'
 import type { StateReader } from '../../state/index.ts'
 import type { CheckState, Entry, Loss, Timeline } from '../history/records.ts'
-import { withoutSidecar } from '../history/sidecars.ts'
 import {
   isFlapping,
   isGone,
@@ -47,6 +46,9 @@ export function healthOf(state: StateReader, service: string): Health {
   const { healthy, total } = state.store(historyTimelines).current().counts(service)
   return { state: timeline ? momentaryState(timeline) : '', healthy, instances: total }
 }
+
+/** For sidecars that were not registered as proxies. */
+const withoutSidecar = (name: string): string => name.replace(/(?<=.)-sidecar-proxy$/, '')
 
 /** An instance or a node, without a check. */
 export function memberEvidence(state: StateReader, { node, serviceId, serviceName }: Timeline): Evidence {
@@ -104,7 +106,7 @@ export function lossEvidence(state: StateReader, serviceName: string, loss: Loss
   return { ...names, ...check, tags, meta, nodeMeta, ...healthOf(state, serviceName) }
 }
 
-/** Evidence for a removed instance. An entry from below `gates.departures` has no labels, and borrows those of `sample`, any other instance. */
+/** Evidence for a removed instance. An entry without labels borrows those of `sample`, any other instance. */
 export function departureEvidence(state: StateReader, sample: Timeline, entry: Entry): Evidence {
   const { node, serviceId } = entry
   const nodeMeta = state.catalog.nodeRecord(node)?.meta ?? {}

@@ -49,7 +49,7 @@ export function* unhealthyTimelinesOf(
 const isUnsettled = (service: Timeline): boolean =>
   service.status !== 'maintenance' && (!isHealthy(service) || isFlapping(service))
 
-/** A sidecar fails when its service stops, so it may leave as failing although everything ends cleanly. From `gates.departures`, the history dismisses most of these. */
+/** A sidecar fails when its service stops, so it may leave as failing although everything ends cleanly. */
 export function isLeftOver(state: StateReader, { status, loss }: Timeline, service: string): boolean {
   return status === '' && loss?.cause === 'failing' && !timelineOf(state, service)
 }

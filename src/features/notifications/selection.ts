@@ -8,6 +8,7 @@ import type { ReportedConditions } from '../../ports/conditions.ts'
 import type { StateReader } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
 import type { Timeline } from '../history/records.ts'
+import { isShutdownMark } from '../history/shutdown.ts'
 import { isFlapping, isGone, isHealthy, outageOf, stateSince } from '../history/states.ts'
 import { historyEntries, historyTimelines } from '../history/tables.ts'
 import { conditionRows, hasReceded, hasSpread, isPlanned } from './conditions.ts'
@@ -91,6 +92,11 @@ function instancesAsOf(state: StateReader, service: string, entryId: number): nu
   )
   return healthOf(state, service).instances + departed.length
 }
+
+/** When the SDK stops all instances, the first to leave seems to leave only standbys behind. But the others are about to follow. */
+const isShuttingDown = (state: StateReader, instance: Timeline | undefined): boolean =>
+  instance !== undefined &&
+  state.catalog.host(instance.node)?.shownChecksOf(instance.serviceId).some(isShutdownMark) === true
 
 export class Selection {
   readonly #at: SelectionContext
@@ -325,7 +331,8 @@ export class Selection {
   #selectTooFew(serviceName: string, sample?: Timeline): void {
     const { state, filter, viewer } = this.#at
     const timeline = timelineOf(state, serviceName)
-    const isDrained = timeline?.status === 'maintenance' && !timeline.isUnplanned
+    const isDrained =
+      timeline?.status === 'maintenance' && (!timeline.isUnplanned || isShuttingDown(state, sample))
     if (isDrained || (timeline && outageOf(timeline) !== undefined)) return
     const absent = {
       serviceName,

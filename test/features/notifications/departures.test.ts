@@ -81,6 +81,13 @@ test.each<[string, Steps, string, string, string?]>([
   ],
   ['an operator retires a failing instance', [down('a'), 15, maintain('a'), leave('a')], '1', '1'],
   ['production crashes', [up('a'), up('s'), die('a')], '0', '1 open', prod],
+  [
+    'production crashes, with labels too long to keep',
+    [register('a', passing, { tags: ['prod', 'x'.repeat(20_000)] }), up('b'), die('a')],
+    '1 open',
+    '1 open',
+    prod,
+  ],
   ['staging crashes', [up('a'), up('s'), die('s')], '1 open', '0', prod],
   [
     'production crashes while staging flaps',
@@ -131,6 +138,13 @@ test.each<[string, Steps, string, string, string?]>([
     '1 open',
     below(1),
   ],
+  [
+    'the SDK stops all, and one drains for longer than `for`',
+    [up('a'), up('b'), drain('a'), ...stop('b'), 15, leave('a')],
+    '0',
+    '0',
+    'Healthy < 1',
+  ],
   ['too few become none', [up('a'), 15, leave('a')], '1 open', '2 open', below(3)],
   [
     'too few become none twice, and then enough',
@@ -140,15 +154,15 @@ test.each<[string, Steps, string, string, string?]>([
     below(2),
   ],
   [
-    'a start follows a scale to zero, proxy first',
-    [...proxyFails, proxyLeaves, leave('a'), ...meshStarts],
-    '1',
-    '0',
+    'a service restarts sooner than `for`, and its proxy keeps failing',
+    [...proxyFails, ...times(5, () => [leave('a'), proxyLeaves, up('a'), proxy(failing), 2])],
+    '1 open',
+    '1 open',
   ],
   [
-    'a start follows a scale to zero, proxy last',
-    [...proxyFails, leave('a'), proxyLeaves, ...meshStarts],
-    '1',
+    'a start follows a scale to zero through maintenance',
+    [up('a'), maintain('a'), ...proxyFails, proxyLeaves, leave('a'), ...meshStarts],
+    '0',
     '0',
   ],
   [
@@ -162,7 +176,6 @@ test.each<[string, Steps, string, string, string?]>([
     [...proxyFails, proxyLeaves, leave('a'), up('a')],
     '1 open',
     '1 open',
-    'ServiceName == "web-sidecar-proxy" and Healthy < 1',
   ],
   ['a running service loses its proxy', [...proxyFails, proxyLeaves], '1 open', '1 open'],
 ])('%s', async (...[, steps, before, after, filter]) => {

@@ -100,15 +100,6 @@ export class Life {
     this.#judge(false)
   }
 
-  /** Its proxy stops first, and fails before it leaves. */
-  stopSidecar(replica: Replica): void {
-    for (const { id } of this.#servicesOf(replica).slice(1))
-      this.steps.push(
-        check({ id, serviceId: id, type: 'http', status: 'critical', output: 'refused' }, replica.host),
-        removal({ node: replica.host, serviceId: id }),
-      )
-  }
-
   finishStops(): void {
     for (const each of this.replicas) if (each.isStopping) this.remove(each, { isCrash: false })
   }
@@ -214,8 +205,7 @@ export function plannedLife(random: Random, forSeconds: number): Life {
     if (life.usesSdk && work !== 'maintain') {
       forAll((each) => life.drain(each))
       if (random.below(2) === 0) forAll((each) => life.set(each, 'failing'))
-    } else if (work === 'deploy' && size === life.replicas.length)
-      forAll((each) => life.stopSidecar(each), forSeconds)
+    }
     // The check may need a moment to notice that the application is back.
     if (work === 'maintain') forAll((each) => life.toggleMaintenance(each), forSeconds)
     else forAll((each) => life.remove(each, { isCrash: false }))
