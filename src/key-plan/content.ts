@@ -1,4 +1,5 @@
 /** What a key contains, in a form that Node.js and browsers share. */
+import { semaphoreFlags } from '../base/rules/semaphore.ts'
 
 export interface Content {
   readonly value: Uint8Array
@@ -43,9 +44,14 @@ export function contentOf({ Value, Flags }: ContentJson): Content {
   return { value: fromBase64(Value ?? ''), flags: String(Flags) }
 }
 
+/** No session holds the key that lists a semaphore's holders, but they all lose the lock without it. */
+export const isLock = (session: unknown, flags: string): boolean =>
+  !!session || flags === String(semaphoreFlags)
+
 export function storedKeyOf(row: KeyJson): StoredKey {
   const { value, flags } = contentOf(row)
-  return { key: row.Key, value, flags, index: row.ModifyIndex, isLocked: !!row.Session, expire: row.Expire }
+  const isLocked = isLock(row.Session, flags)
+  return { key: row.Key, value, flags, index: row.ModifyIndex, isLocked, expire: row.Expire }
 }
 
 /** Undefined stands for a key that does not exist. */

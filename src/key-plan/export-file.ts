@@ -2,7 +2,7 @@
 import { parseDurationMs } from '../base/duration.ts'
 import { isExpiry } from '../base/rules/key-expiry.ts'
 import { parseMerging } from '../base/syntax/members.ts'
-import { fromBase64 } from './content.ts'
+import { fromBase64, isLock } from './content.ts'
 import type { SourceEntry } from './plan.ts'
 import { faultAt, type Fault } from './problem.ts'
 import { asTooDeep, checkSyntax, decode } from './syntax.ts'
@@ -43,7 +43,13 @@ function entryOf(row: unknown): SourceEntry | 'key' | 'flags' | 'value' | 'expir
   if (!value) return 'value'
   if (expire !== undefined && (typeof expire !== 'string' || !isExpiry(parseDurationMs(expire))))
     return 'expire'
-  return { name, value, flags: String(flags), expire, isLocked: !!members.get('session') }
+  return {
+    name,
+    value,
+    flags: String(flags),
+    expire,
+    isLocked: isLock(members.get('session'), String(flags)),
+  }
 }
 
 function areFlags(flags: unknown): flags is number | bigint {

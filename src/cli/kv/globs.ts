@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { withoutEmptyParts } from '../keys.ts'
 import { refusal } from './report.ts'
 
 export type Matcher = (name: string) => boolean
@@ -7,7 +8,9 @@ export type Matcher = (name: string) => boolean
 export async function matcherOf(flag: string, globs: readonly string[] = []): Promise<Matcher> {
   if (globs.length === 0) return () => false
   const { default: picomatch } = await import('picomatch')
-  const matchers = globs.map((glob) => {
+  // `$DIR/secret` has two slashes if the variable ends with one.
+  const spellings = new Set(globs.flatMap((glob) => [glob, withoutEmptyParts(glob)]))
+  const matchers = [...spellings].map((glob) => {
     const pattern = glob.replace(/^\.?\//, '').replace(/\/$/, '')
     if (pattern === '' || pattern.startsWith('!'))
       throw refusal(`Invalid pattern "${glob}" in -${flag}; use one such as '*.md', without negation`)
@@ -25,9 +28,10 @@ export function expectRelative(globs: readonly string[], roots: readonly string[
   for (const glob of globs) {
     const path = glob.replace(/^\.\//, '')
     const folder = folders.find((each) => path.startsWith(each) && path !== each)
+    const nested = path.startsWith('/') ? path.slice(1) : posix.join('/', path)
     if (folder)
       throw refusal(
-        `-exclude=${glob} must be relative to ${folder}; write /${path.slice(folder.length)}, or ${posix.join('/', path)} for a subfolder of that name`,
+        `-exclude=${glob} must be relative to ${folder}; write /${path.slice(folder.length)}, or ${nested} for a subfolder of that name`,
       )
   }
 }

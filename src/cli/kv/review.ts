@@ -13,7 +13,7 @@ import { refusalOf } from './problems.ts'
 import { exit, refusal, type KeyCall } from './report.ts'
 import { listKeys, reasonOf } from './requests.ts'
 import { showEdits, showFlags, summaryOf } from './show-edits.ts'
-import { kindOf, readSource, sourceFlags } from './source.ts'
+import { kindOf, readSource, rootsOf, sourceFlags } from './source.ts'
 
 const usualDeletesMax = 10
 const usualValueBytesMax = 524_288
@@ -80,7 +80,7 @@ async function makePlan(
   const { flags, api, report } = call
   if ((flags['max-deletes'] ?? 0) < 0)
     throw refusal(`Invalid -max-deletes=${flags['max-deletes']}; use 0 or more`)
-  expectRelative(flags.exclude ?? [], [prefix, flags['source-prefix'] ?? source.replace(/^kv:/, '')])
+  expectRelative(flags.exclude ?? [], [prefix, ...rootsOf(source, flags['source-prefix'])])
   const isExcluded = await matcherOf('exclude', flags.exclude)
   const converted = await convert(await readSource(call, source, prefix, isExcluded), flags, flags.exclude)
   const entries = converted.entries.filter(({ name }) => !isExcluded(name))

@@ -1,5 +1,6 @@
 /** Reads the SOURCE of `kv diff` and `kv sync`: a directory, an export, or another prefix. */
 import { statSync } from 'node:fs'
+import { relative, resolve } from 'node:path'
 import type { FlagTable } from '../../config/flags.ts'
 import { readExport } from '../../key-plan/export-file.ts'
 import type { SourceEntry } from '../../key-plan/plan.ts'
@@ -32,6 +33,13 @@ export function kindOf(source: string): 'export' | 'prefix' | 'directory' {
     : source.startsWith('kv:')
       ? 'prefix'
       : 'directory'
+}
+
+/** The ways to write the folder that the names of a source are relative to. */
+export function rootsOf(source: string, sourcePrefix = ''): string[] {
+  if (kindOf(source) === 'directory') return [source, resolve(source), relative('.', source)]
+  const prefix = kindOf(source) === 'prefix' ? source.slice(3) : sourcePrefix
+  return [prefix, prefix.replace(/^\//, '')]
 }
 
 export async function readSource(

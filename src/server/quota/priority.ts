@@ -1,5 +1,6 @@
 /** Decides which writes may use the reserve when the quota is reached. Pure. */
 import { reservedIdPrefix } from '../../access/built-in.ts'
+import { semaphoreFlags } from '../../base/rules/semaphore.ts'
 import {
   isStoring,
   type ChangeAccessCommand,
@@ -18,8 +19,6 @@ import { serfHealth } from '../leader/catalog-member.ts'
  */
 export type Priority = 'data' | 'deployment' | 'coordination' | 'health'
 
-/** Consul's clients mark the keys of a semaphore with these flags. */
-const semaphoreFlags = 0xe0f69a2baa414de0n
 const maintenanceCheck = /^_(node_maintenance$|service_maintenance:)/
 
 type State = Pick<StateReader, 'catalog' | 'access' | 'schema' | 'registrationIn' | 'remembersService'>

@@ -70,6 +70,7 @@ test.each<[string, Files, Files, Files]>([
     { a: '1' },
     { absent: '1', a: '1' },
   ],
+  ['-prune -exclude=f//s', { 'f/s': '1', 'f//s': '1' }, { a: '1' }, { 'f/s': '1', 'f//s': '1', a: '1' }],
   ['-prune -exclude=/p/s', { 'p/s': '1' }, { a: '1' }, { 'p/s': '1', a: '1' }],
   ['-syntax=*=xml -syntax=*.json=none', {}, { 'a.json': '{' }, { 'a.json': '{' }],
   ['-prune', { 'unchecked.json': '{' }, { 'unchecked.json': '{', a: '' }, { 'unchecked.json': '{', a: '' }],
@@ -119,12 +120,18 @@ test.each([
   ['sync -prune -exclude=q/secret kv:p q', 'must be relative to q/; write /secret'],
   ['sync -exclude=p/secret kv:p q', 'must be relative to p/; write /secret'],
   ['sync -exclude=./shop/secret ./shop/ p', 'must be relative to shop/; write /secret'],
+  ['sync -exclude=p/secret kv:/p q', 'must be relative to p/; write /secret'],
+  ['sync -exclude=p/secret -source-prefix=/p - q', 'must be relative to p/; write /secret'],
+  ['sync -exclude=shop/secret $PWD/shop p', 'must be relative to shop/; write /secret'],
+  ['sync -exclude=$PWD/shop/secret shop p', '/shop/; write /secret'],
+  ['sync -exclude=/shop/secret /shop p', 'write /secret, or shop/secret for a subfolder'],
   ['sync kv:p a/../b', 'Invalid prefix'],
   ['sync kv:p q -prune', 'Flags must come before'],
   ['sync -prune - p', 'pass its plan with -expect'],
   ['sync - p', 'standard input:1:1: invalid JSON: InvalidSymbol; expected the JSON of kv export'],
 ])('%s is refused', async (line, message) => {
-  expect(await (await keyWorld({ a: '1' })).kv(line)).toMatchObject(saying(1, message))
+  const world = await keyWorld({ a: '1' })
+  expect(await world.kv(line.replace('$PWD', process.cwd()))).toMatchObject(saying(1, message))
 })
 
 test('at most ten keys are deleted by default, and each side has a limit', async () => {
@@ -182,6 +189,15 @@ test('locked and expiring keys are never copied, pruned or overwritten', async (
   await world.ask('PUT /v1/kv/q/lock', 'own')
   expect((await world.kv('sync -prune kv:p q')).stdout).toContain('1 to create, 0 to change, 0 to delete')
   expect(world.keys()).toEqual({ a: '2', brief: '1', lock: 'held' })
+})
+
+test("a semaphore's list of holders counts as locked", async () => {
+  const world = await keyWorld({ a: '1', '.lock?flags=16210313421097356768': 'holders' })
+  const { stdout } = await world.kv('export p/')
+  const input = { readInput: async () => Buffer.from(stdout) }
+  for (const line of ['sync kv:p q', 'sync -source-prefix=p - q', 'sync -prune kv:q p'])
+    expect((await world.kv(line, input)).stdout).toContain('/.lock (skipped: locked)')
+  expect(world.keys()).toEqual({ a: '1', '.lock': 'holders' })
 })
 
 test("a plan's ID follows both sides' keys, but neither values nor the index of the prefix", async () => {
