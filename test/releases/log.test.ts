@@ -1,15 +1,11 @@
-/** Servers of two releases apply the same log during an upgrade. `record-log.ts` recorded what older releases make of these. */
+/** Servers of two releases apply the same log during an upgrade. `record-log.ts` recorded what each release makes of these. */
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { inOurFormat } from '../../src/archive/consul-state.ts'
-import { inConsulFormat } from '../../src/archive/consul/index.ts'
-import { listRecords } from '../../src/archive/list-records.ts'
-import { authorOf, decodeCommand, encodeCommand, stampOf, timeOf } from '../../src/state/index.ts'
 import { coreCommands } from '../../src/state/commands/core-commands.ts'
 import { replay, type RecordedLog } from './replay.ts'
 import { ifFull } from '../support/full.ts'
-import { allTables, newStore } from '../support/new-store.ts'
+import { newStore } from '../support/new-store.ts'
 
 const { schema } = newStore()
 
@@ -19,21 +15,11 @@ function logOf(release: string): RecordedLog {
 }
 
 // Releases 0.5.0 and 0.6.0 have the same level.
-test.each(['0.3.0', '0.4.0', ...ifFull('0.5.0'), '0.6.0', '0.7.0'])(
+test.each(['0.3.0', '0.4.0', ...ifFull('0.5.0'), '0.6.0', '0.7.0', '0.8.0'])(
   'the log of %s gives the same entries, results, hashes and snapshots as it did there',
   async (release) => {
     const recorded = logOf(release)
-    const observations = await replay(recorded.entries, {
-      newStore: () => newStore(),
-      decode: (entry) => decodeCommand(entry, schema),
-      encode: (command, writtenAt, level, stamp) => encodeCommand(command, writtenAt, level, schema, stamp),
-      timeOf,
-      authorOf,
-      stampOf,
-      toConsul: (snapshot) => inConsulFormat(allTables, snapshot, 'dc1'),
-      fromConsul: (state) => inOurFormat(allTables, state, () => {}),
-      list: (state) => listRecords(allTables, state),
-    })
+    const observations = await replay(recorded.entries)
     // The first difference causes all later ones.
     for (const [at, expected] of recorded.observations.entries()) expect(observations[at]).toBe(expected)
     expect(observations).toHaveLength(recorded.observations.length)
@@ -86,6 +72,7 @@ test.each([
   { release: '0.5.0', level: 5, refusals: refusalsOfLevel5 },
   { release: '0.6.0', level: 5, refusals: refusalsOfLevel5 },
   { release: '0.7.0', level: 6, refusals: refusalsOfLevel6 },
+  { release: '0.8.0', level: 7, refusals: refusalsOfLevel6 },
 ])('the log of $release has every command of level $level, and the refusals of its tables', (expected) => {
   const { observations } = logOf(expected.release)
   const types = observations.flatMap((line) => /^\d+ ([^:]+): bytes/.exec(line)?.[1] ?? [])

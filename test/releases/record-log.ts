@@ -1,6 +1,6 @@
 /**
- * Writes `0.7.0/log.json.gz`: a seeded log with every command of that release, and what its code makes of it. The logs of
- * older releases come from earlier versions of this script.
+ * Writes `VERSION/log.json.gz`: a seeded log with every command, and what the current code makes of it.
+ * Run it for each release. The logs of older releases come from earlier versions of this script.
  *
  *     node scripts/run.mjs test/releases/record-log.ts
  */
@@ -8,37 +8,17 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
+import { version } from '../../src/base/version.ts'
 import { endPause } from '../../src/features/mesh/mesh-gateways/pause.ts'
-import type { Command } from '../../src/state/index.ts'
+import { authorOf, decodeCommand, encodeCommand, withAuthor, type Command } from '../../src/state/index.ts'
 import { anyAccessChange, anyCommand, anyToken, queryIds } from '../state/any-command.ts'
 import { anAutopilot, aPreparedQuery, aSession, aNode } from '../state/builders.ts'
-import { oldSources } from '../support/old-release.ts'
+import { newStore } from '../support/new-store.ts'
 import { anyLevel4Command, protectionStories, type Planned } from './level-4-commands.ts'
 import { anyLevel5Command, atLevel5, followingStory, pausedMode, statesStory } from './level-5-commands.ts'
 import { anyLevel6Command, expiryStory, outageStory } from './level-6-commands.ts'
-import { replay, type Formats, type RecordedLog } from './replay.ts'
-
-const release = '0.7.0'
-const load = (file: string) => import(join(oldSources(release), 'src', file))
-const state = await load('state/index.ts')
-const { loadTables } = await load('features/feature.ts')
-const { features } = await load('features/features.ts')
-const { inConsulFormat } = await load('archive/consul/index.ts')
-const { inOurFormat } = await load('archive/consul-state.ts')
-const { listRecords } = await load('archive/list-records.ts')
-const tables = await loadTables(features)
-const { schema } = new state.StateStore(tables)
-const formats: Formats = {
-  newStore: () => new state.StateStore(tables),
-  decode: (entry) => state.decodeCommand(entry, schema),
-  encode: (command, writtenAt, level, stamp) => state.encodeCommand(command, writtenAt, level, schema, stamp),
-  timeOf: state.timeOf,
-  authorOf: state.authorOf,
-  stampOf: state.stampOf,
-  toConsul: (snapshot) => inConsulFormat(tables, snapshot, 'dc1'),
-  fromConsul: (stream) => inOurFormat(tables, stream, () => {}),
-  list: (stream) => listRecords(tables, stream),
-}
+import { anyLevel7Command, departureStory } from './level-7-commands.ts'
+import { replay, type RecordedLog } from './replay.ts'
 
 const sample = <T>(arbitrary: fc.Arbitrary<T>, seed: number, numRuns: number): T[] =>
   fc.sample(arbitrary, { seed, numRuns, unbiased: true })
@@ -85,7 +65,7 @@ const mixed = (newest: fc.Arbitrary<Planned>): fc.Arbitrary<Planned> =>
     { weight: 2, arbitrary: anyAccessChange },
     bootstrap,
   )
-/** Earlier logs have more of levels 4 and 5. Here they only have to leave records of all kinds for the next level. */
+/** Earlier logs have more of levels 4 to 6. Here they only have to leave records of all kinds for the next level. */
 const plan: readonly Planned[] = [
   { type: 'set-metadata', key: 'cluster-id', value: 'first' },
   { type: 'set-autopilot', settings: anAutopilot(), cas: 0 },
@@ -101,26 +81,36 @@ const plan: readonly Planned[] = [
   ...sample(mixed(anyLevel5Command), 3, 150),
   { type: 'raise-format-level', level: 6 },
   { type: 'limit-health-history', bytesMax: 16_384 },
+  ...sample(mixed(anyLevel6Command), 6, 150),
+  { type: 'raise-format-level', level: 7 },
+  { type: 'limit-health-history', bytesMax: 16_384 },
+  ...departureStory,
   ...statesStory,
   ...followingStory,
   ...outageStory,
   ...expiryStory,
   ...protectionStories(0.5).map(atLevel5),
-  ...[4, 5].flatMap((round) => [...boundQuery(round), ...sample(mixed(anyLevel6Command), round, 500)]),
+  ...[4, 5].flatMap((round) => [...boundQuery(round), ...sample(mixed(anyLevel7Command), round, 500)]),
 ]
 
-const store = formats.newStore()
+const store = newStore()
 const entries = plan.map((planned, at) => {
   const command = typeof planned === 'function' ? planned(store) : planned
   const writtenAt = store.formatLevel < 4 ? undefined : 1_700_000_000 + 7 * at
   const stamp = { key: `${at}`.padStart(16, '\u00FF'), recordId: at % 4 === 0 ? 'prüfer' : '' }
   const isStamped = store.formatLevel >= 6 && at % 2 === 0
-  const plain = formats.encode(command, writtenAt, store.formatLevel, isStamped ? stamp : undefined)
-  const entry: Buffer = writtenAt && at % 3 === 0 ? state.withAuthor(plain, 'id-1\nan operator') : plain
-  store.apply(at + 2, formats.decode(entry), writtenAt, formats.authorOf(entry))
+  const plain = encodeCommand(
+    command,
+    writtenAt,
+    store.formatLevel,
+    store.schema,
+    isStamped ? stamp : undefined,
+  )
+  const entry: Buffer = writtenAt && at % 3 === 0 ? withAuthor(plain, 'id-1\nan operator') : plain
+  store.apply(at + 2, decodeCommand(entry, store.schema), writtenAt, authorOf(entry))
   return entry.toString('base64')
 })
-const log: RecordedLog = { entries, observations: await replay(entries, formats) }
-const folder = join(import.meta.dirname, release)
+const log: RecordedLog = { entries, observations: await replay(entries) }
+const folder = join(import.meta.dirname, version)
 mkdirSync(folder, { recursive: true })
 writeFileSync(join(folder, 'log.json.gz'), gzipSync(JSON.stringify(log), { level: 9 }))

@@ -1,19 +1,17 @@
-/** Applies a log with the code of any release, and describes everything that other servers and programs can observe. */
+/** Applies a log, and describes everything that other servers and programs can observe. */
 import { hash } from 'node:crypto'
-import type { Author, Command, EntryStamp, StateStore } from '../../src/state/index.ts'
-
-/** The parts of a release that read and write its formats. */
-export interface Formats {
-  newStore(): StateStore
-  decode(entry: Buffer): Command
-  encode(command: Command, writtenAt: number | undefined, formatLevel: number, stamp?: EntryStamp): Buffer
-  timeOf(entry: Buffer): number | undefined
-  authorOf(entry: Buffer): Author | undefined
-  stampOf(entry: Buffer): EntryStamp | undefined
-  toConsul(snapshot: Iterable<Buffer>): Iterable<Buffer>
-  fromConsul(state: AsyncIterable<Buffer>): AsyncIterable<Buffer>
-  list(state: AsyncIterable<Buffer>): AsyncIterable<{ readonly type: string; json(): string }>
-}
+import { inOurFormat } from '../../src/archive/consul-state.ts'
+import { inConsulFormat } from '../../src/archive/consul/index.ts'
+import { listRecords } from '../../src/archive/list-records.ts'
+import {
+  authorOf,
+  decodeCommand,
+  encodeCommand,
+  stampOf,
+  timeOf,
+  type StateStore,
+} from '../../src/state/index.ts'
+import { allTables, newStore } from '../support/new-store.ts'
 
 export interface RecordedLog {
   /** In base64. */
@@ -39,20 +37,20 @@ async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
   return all
 }
 
-export async function replay(entries: readonly string[], formats: Formats): Promise<readonly string[]> {
-  const store = formats.newStore()
+export async function replay(entries: readonly string[]): Promise<readonly string[]> {
+  const store = newStore()
   const observations: string[] = []
   for (const [at, text] of entries.entries()) {
     const [entry, index] = [Buffer.from(text, 'base64'), at + 2]
-    const [command, writtenAt] = [formats.decode(entry), formats.timeOf(entry)]
-    const bytes = digest(formats.encode(command, writtenAt, store.formatLevel, formats.stampOf(entry)))
-    const result = store.apply(index, command, writtenAt, formats.authorOf(entry))
+    const [command, writtenAt] = [decodeCommand(entry, store.schema), timeOf(entry)]
+    const bytes = digest(encodeCommand(command, writtenAt, store.formatLevel, store.schema, stampOf(entry)))
+    const result = store.apply(index, command, writtenAt, authorOf(entry))
     const outcome = 'outcome' in result ? digest(jsonOf(result)) : jsonOf(result)
     observations.push(`${index} ${command.type}: bytes ${bytes}, result ${outcome}, hash ${store.hash()}`)
     store.flush()
     if (index % snapshotEvery !== 0) continue
     const snapshot = Buffer.concat([...store.snapshot()])
-    for (const [name, content] of Object.entries(await formsOf(snapshot, store, formats))) {
+    for (const [name, content] of Object.entries(await formsOf(snapshot, store))) {
       observations.push(`${index} ${name}: ${digest(content)}`)
     }
     if (index % restoreEvery !== 0) continue
@@ -63,14 +61,10 @@ export async function replay(entries: readonly string[], formats: Formats): Prom
   return observations
 }
 
-async function formsOf(
-  snapshot: Buffer,
-  store: StateStore,
-  formats: Formats,
-): Promise<Record<string, string | Buffer>> {
-  const consul = Buffer.concat([...formats.toConsul([snapshot])])
-  const back = Buffer.concat(await collect(formats.fromConsul(streamOf(consul))))
-  const listed = await collect(formats.list(streamOf(snapshot)))
+async function formsOf(snapshot: Buffer, store: StateStore): Promise<Record<string, string | Buffer>> {
+  const consul = Buffer.concat([...inConsulFormat(allTables, [snapshot], 'dc1')])
+  const back = Buffer.concat(await collect(inOurFormat(allTables, streamOf(consul), () => {})))
+  const listed = await collect(listRecords(allTables, streamOf(snapshot)))
   return {
     snapshot,
     adopted: Buffer.concat([...store.adoption(10).add(snapshot)]),
