@@ -14,6 +14,11 @@ export async function matcherOf(flag: string, globs: readonly string[] = []): Pr
     const pattern = glob.replace(/^\.?\//, '').replace(/\/$/, '')
     if (pattern === '' || pattern.startsWith('!'))
       throw refusal(`Invalid pattern "${glob}" in -${flag}; use one such as '*.md', without negation`)
+    // Read as one name, a list would match nothing, and `-exclude` would protect nothing.
+    if (pattern.replaceAll(/\{.*\}|\[.*?\]/g, '').includes(','))
+      throw refusal(
+        `Invalid pattern "${glob}" in -${flag}; repeat the flag for each pattern, or write [,] for a comma in a name`,
+      )
     const matches = picomatch(pattern, { dot: true, windows: false })
     const isAnchored = /\/./.test(glob)
     return (parts: readonly string[]): boolean =>

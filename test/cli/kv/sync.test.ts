@@ -100,6 +100,7 @@ test.each<[string, string, Files]>([
   ['sync -stale', 'remove -stale', { a: '' }],
   ['sync -format=yaml', 'use pretty or json', { a: '' }],
   ['sync -syntax=json', 'write GLOB=FORMAT', { a: '' }],
+  ['sync -prune -exclude=k1,secret', 'repeat the flag', { k0: '' }],
   ['sync -exclude=', 'Invalid pattern', { a: '' }],
   ['sync -source-datacenter=west', 'needs a source such as', { a: '' }],
 ])('%s refuses: %s', async (command, message, files) => {
