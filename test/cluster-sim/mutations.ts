@@ -44,8 +44,8 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'wiped-server-keeps-serving': {
     file: 'src/server/raft-group/agreement/cluster-check.ts',
-    find: `return wasVoter && node === nodeName`,
-    replace: `return wasVoter && node !== nodeName`,
+    find: `node === nodeName &&`,
+    replace: `node !== nodeName &&`,
     effect: 'A first server that has lost its data serves an empty cluster beside the real one.',
   },
   'client-ignores-coexistence': {
