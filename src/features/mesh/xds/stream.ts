@@ -300,7 +300,7 @@ export class Stream {
   #noteRejection(type: ResourceType, blame: RejectedResources): void {
     const message = ownText(blame.message.slice(0, messageLengthMax))
     const names = this.#fallbacks.noteRejected(type, blame.resources, message)
-    if (type === 'secret') this.#variants.noteRejectedSecrets(blame.resources)
+    if (type === 'secret') this.#variants.noteRejectedSecrets(blame.resources, message, this.#node?.version)
     if (this.#transport.dialect === 'delta' && ['listener', 'cluster', 'secret'].includes(type))
       this.#retryLater()
     if (names.length === 0) return

@@ -11,7 +11,11 @@ import { SharedEncoder } from '../../../../src/features/mesh/xds/shared-encoder.
 const link = { service: 'db', caFile: '/ca/ca.pem', certFile: '/own/cert.pem', keyFile: '/keys/key.pem' }
 
 /** The directories that Envoy is told to watch for the secret with `file`, in each of three minutes. */
-function watched(file: string, rejects: (secret: string, minute: number) => boolean): string[] {
+function watched(
+  file: string,
+  rejects: (secret: string, minute: number) => boolean,
+  { version = '1.36.4', message = 'Invalid path' } = {},
+): string[] {
   const [protocol, encoder] = [new Protocol('delta'), new SharedEncoder()]
   const [fallbacks, variants] = [new Fallbacks(protocol, encoder), new Variants(protocol, encoder)]
   const secrets = fileSecrets([link as GatewayService])
@@ -25,7 +29,7 @@ function watched(file: string, rejects: (secret: string, minute: number) => bool
     const error = sent.some((secret) => rejects(secret, minute)) ? 'rejected' : undefined
     const rejected = protocol.receive({ ...request, nonce, error })?.resources ?? []
     fallbacks.noteRejected('secret', rejected, '')
-    variants.noteRejectedSecrets(rejected)
+    variants.noteRejectedSecrets(rejected, message, version)
     const paths = sent.flatMap(
       (secret) => (secret.includes(file) && /"path":"(.*?)"/.exec(secret)?.[1]) || [],
     )
@@ -55,4 +59,15 @@ test.each<[string, (secret: string, minute: number) => boolean, string[]]>([
 ])('only a rejected secret loses its watch: a certificate that %s', (_, rejects, directories) => {
   expect(watched('cert.pem', rejects)).toEqual(directories)
   expect(watched('ca.pem', rejects)).toEqual(['/ca/.', '/ca/./.', '/ca/.'])
+})
+
+test.each([
+  ['1.40.2', 'cert.pem', 'Invalid path', '/own/.'],
+  ['1.37.0', 'cert.pem', 'Invalid path', '/own/.'],
+  ['1.36.4', 'ca.pem', 'Invalid path', '/ca/.'],
+  ['', 'cert.pem', 'Invalid path', '/./.'],
+  ['1.40.2', 'ca.pem', 'unable to add filesystem watch for file /ca/./', '/./.'],
+])('after Envoy %j has rejected %s with "%s", it watches %s', (version, file, message, directory) => {
+  const rejects = (secret: string, minute: number): boolean => secret.includes(file) && minute === 0
+  expect(watched(file, rejects, { version, message }).at(-1)).toBe(directory)
 })

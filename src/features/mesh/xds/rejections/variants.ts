@@ -6,6 +6,7 @@ import { encodeResource, type EncodedResource } from '../encode.ts'
 import type { Protocol, Request, Response, Versioned } from '../protocol.ts'
 import type { Resource } from '../../envoy/resource.ts'
 import type { SharedEncoder } from '../shared-encoder.ts'
+import { survivesLateCertificate } from '../versions.ts'
 
 export class Variants {
   readonly #protocol: Pick<Protocol, 'heldVersionOf' | 'offerAgain'>
@@ -14,7 +15,7 @@ export class Variants {
   #hasRejectedRules = false
   /** The secrets with files, and whether each was last sent in its plain form. It alternates with the variant. */
   #wasPlain = new Map<string, boolean>()
-  /** The secrets with files that this stream has rejected at least once. */
+  /** The secrets with files whose directory this stream must not watch. */
   readonly #unwatched = new Set<string>()
 
   constructor(protocol: Protocol, encoder: SharedEncoder) {
@@ -34,14 +35,23 @@ export class Variants {
   }
 
   /**
-   * Envoy 1.36 watches a secret's directory before it reads the files, and attaches the callback afterwards.
+   * Envoy 1.36 watches a certificate's directory before it reads the files, and attaches the callback afterwards.
    * If a file is missing, the watch stays without a callback, and moving the file into place aborts Envoy.
-   * Every version also rejects a directory that it may not list. So a rejected secret is replaced at once by
-   * one without that watch, and the periodic resends load its files.
+   * Every version also rejects a directory that it may not list. Such a secret is replaced at once by
+   * one without that watch, and the periodic resends load its files. All others keep it, for prompt renewals.
    */
-  noteRejectedSecrets(secrets: readonly Versioned[]): void {
+  noteRejectedSecrets(
+    secrets: readonly Versioned[],
+    message: string,
+    envoyVersion: string | undefined,
+  ): void {
     for (const { name } of secrets) {
       if (!this.#wasPlain.has(name) || this.#unwatched.has(name)) continue
+      const isCertificate = this.#resources.some(
+        (each) => each.name === name && 'tls_certificate' in each.json,
+      )
+      const mayAbort = isCertificate && !survivesLateCertificate(envoyVersion)
+      if (!mayAbort && !message.includes('filesystem watch')) continue
       this.#unwatched.add(name)
       this.#protocol.offerAgain('secret', name)
     }
