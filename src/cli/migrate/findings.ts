@@ -46,7 +46,10 @@ export const isOld = ({ Config }: AgentSelf): boolean => /^(?:0|1\.[0-7])\./.tes
 
 /** Whether datacenters share ACLs or a mesh. A primary cannot tell who follows it, so any other datacenter counts. */
 export function movesWithOthers({ consul, datacenters, survey }: Facts): boolean {
-  const isFederated = datacenters.length > 1 || primaryOf(consul) !== consul.Config.Datacenter
+  const isSecondary = primaryOf(consul) !== consul.Config.Datacenter
+  // These have no proxy, but need the primary's intentions and CA too.
+  if (isSecondary && survey.hasNativeServices) return true
+  const isFederated = datacenters.length > 1 || isSecondary
   return isFederated && (aclOf(consul).ACLsEnabled === true || survey.hasProxies)
 }
 

@@ -23,6 +23,7 @@ export class Survey {
   readonly #longValues: string[] = []
   readonly #aliasChecks: string[] = []
   readonly #syncedNodes = new Set<string>()
+  #hasNativeServices = false
 
   constructor({ tables, findings }: Declarations, nowMs: number) {
     this.content = new Content(tables, nowMs)
@@ -47,6 +48,10 @@ export class Survey {
 
   get hasProxies(): boolean {
     return this.#proxies.length > 0
+  }
+
+  get hasNativeServices(): boolean {
+    return this.#hasNativeServices
   }
 
   findings(): readonly Finding[] {
@@ -75,6 +80,7 @@ export class Survey {
 
   #addService(service: ServiceRecord): void {
     if (service.kind !== '') this.#proxies.push(service)
+    if (service.connect?.native) this.#hasNativeServices = true
     if (service.meta?.['external-k8s-ns']) this.#syncedNodes.add(service.node)
     const name = `${service.id} on ${service.node}`
     const register = (): unknown => serviceRegistration(readServiceBody(agentServiceJson(service, '')))

@@ -254,3 +254,14 @@ test('the report names ports that lose IPv6, and what an old Consul cannot show'
   expect(report).toMatch(/IPv6 .*addresses: udp:..0.0.0.0:53$/m)
   expect(report).toMatch(/Not inspected.*: auth methods/)
 })
+
+test('a secondary whose mesh has only native services cannot move alone', async () => {
+  const survey = await newSurvey(0)
+  await readArchive(readFileSync(join(samples, '1.21.4.snap')), ({ type, record }) => {
+    if (type === 'service' && record.kind === '')
+      survey.add(listed(type, { ...record, connect: { native: true } }))
+  })
+  const consul = selfOf('1.21.4', { PrimaryDatacenter: 'dc0' })
+  const facts = await factsOf('1.21.4', { consul, survey: survey.end() })
+  expect(texts(findingsOf(facts))).toContainEqual(expect.stringMatching(/^solve: .*must move together/))
+})
