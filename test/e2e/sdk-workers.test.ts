@@ -4,6 +4,7 @@ import cluster, { type Worker } from 'node:cluster'
 import { Resolver } from 'node:dns/promises'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
@@ -83,6 +84,18 @@ test("a new worker ends the drain of one that cannot see it, but not an operator
   const next = await fork()
   expect(await isDraining()).toBe(true)
   await Promise.all([stop(worker), stop(next)])
+})
+
+test('a worker keeps no extra connection open to look for a drain', async () => {
+  const connection = Promise.withResolvers<string | undefined>()
+  const mock = createServer(({ url = '', headers }, response) => {
+    if (url.includes('filter=')) connection.resolve(headers.connection)
+    response.end(JSON.stringify(url.includes('/self') ? { Member: { Addr: env.HOST } } : {}))
+  })
+  onTestFinished(() => void mock.close())
+  await once(mock.listen(8500, `${net}.3`), 'listening')
+  await fork({ CONSUL_HTTP_ADDR: `${net}.3:8500` })
+  expect(await connection.promise).toBe('close')
 })
 
 test.each(['first', 'last'])('a process drains and exits if signal-exit listens %s', async (PASSIVE) => {

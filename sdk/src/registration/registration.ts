@@ -1,7 +1,7 @@
 /** Keeps a service registered until it is closed. */
 import cluster from 'node:cluster'
 import type { Client } from '../client.ts'
-import type { Metadata, NamedPort, ServiceRegistration } from '../records/catalog.ts'
+import type { Check, Metadata, NamedPort, ServiceRegistration } from '../records/catalog.ts'
 import { ApiError } from '../transport/errors.ts'
 import { backoff, pause } from '../transport/pause.ts'
 import { path } from '../transport/query.ts'
@@ -183,14 +183,23 @@ export class Registration {
    */
   async #takeOver(): Promise<void> {
     const { signal } = this.#end
-    const { agent } = this.#client
+    const { agent, http } = this.#client
     const id = `_service_maintenance:${this.id}`
-    const options = { filter: `CheckID == ${JSON.stringify(id)}`, signal, unref: true }
+    const request = {
+      method: 'GET',
+      path: '/v1/agent/checks',
+      query: { filter: `CheckID == ${JSON.stringify(id)}` },
+      // A second lasting connection per worker would halve the number of workers that the agent's limit admits.
+      headers: { Connection: 'close' },
+      unref: true,
+      signal,
+    } as const
     const endMs = performance.now() + takeOverMs
     while (!signal.aborted && performance.now() < endMs) {
       try {
         await pause(1_000, signal, true)
-        if ((await agent.checks(options))[id]?.Notes === leaving)
+        const checks = JSON.parse((await http.request(request)).body.toString()) as Record<string, Check>
+        if (checks[id]?.Notes === leaving)
           await agent.setServiceMaintenance(this.id, false, { signal: AbortSignal.timeout(requestTimeoutMs) })
       } catch {
         // `#keep` reports an agent that fails.
