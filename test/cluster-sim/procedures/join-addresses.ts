@@ -20,6 +20,8 @@ async function blueAndGreen(
   { greenName = 'green', release }: { greenName?: string; release?: Release } = {},
 ): Promise<Record<'blue' | 'green' | 'app', Agent>> {
   const [blue, green] = [site.single('blue', 1), site.single(greenName, 2)]
+  // Only a namesake that seems older gets a ban.
+  if (greenName === 'blue') green.machine.clockOffsetMs = -5_000
   for (const server of [blue, green]) Object.assign(server, release && { release }).start()
   await Promise.all([blue.write('blue'), green.write('green')])
   pointNameAt(site, 1)

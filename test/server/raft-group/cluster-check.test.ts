@@ -20,6 +20,7 @@ const usual = {
   firstAddress: 'self:8300',
   leader: 'self' as string | undefined,
   by: 'refused' as 'refused' | 'namesakes' | 'question',
+  node: 'x',
   voters: ['self'],
   isRestored: false,
   isInRetryJoin: false,
@@ -60,7 +61,7 @@ async function meet(changes: Partial<typeof usual>) {
     foundsAlone: true,
     onChange: () => {},
   })
-  const server = { id: 'x', node: 'x', address: 'x:8300', cluster: 'theirs' } as ServerMember
+  const server = { id: 'x', node: world.node, address: 'x:8300', cluster: 'theirs' } as ServerMember
   if (world.isInRetryJoin) servers.reached.notify([server])
   if (world.by === 'question') peers.onForeignServer(server)
   else servers[world.by].notify(server)
@@ -172,4 +173,15 @@ test('a join to a wrong address is reported for ten minutes', async () => {
   const { after } = await meet({ report: listing(moved) })
   expect(await after(590_000)).toBe('reports')
   expect(await after(20_000)).toBe('nothing')
+})
+
+test.each([
+  ['an older', 2, 1],
+  ['an equally old', 3, 0],
+  ['a younger', 4, 0],
+  ['an undated', undefined, 0],
+])('client agents learn only of a namesake that is known to be older: %s one', async (_, founded, count) => {
+  const { after, check } = await meet({ by: 'namesakes', node: 's1', report: { ...listing(moved), founded } })
+  expect(await after(4_000)).toBe('reports')
+  expect(check.living).toHaveLength(count)
 })

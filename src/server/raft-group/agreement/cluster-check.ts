@@ -83,7 +83,7 @@ export class ClusterCheck {
     return this.#yields
   }
 
-  /** The servers of other clusters that have a leader, except a younger namesake. */
+  /** The servers of other clusters that have a leader. A namesake counts only if its cluster is older. */
   get living(): readonly ClusterAddress[] {
     return this.#living
   }
@@ -152,6 +152,10 @@ export class ClusterCheck {
 
   #isOlderThan({ founded = -Infinity }: ForeignServer): boolean {
     return (this.#parts.founded() ?? Infinity) < founded
+  }
+
+  #isYoungerThan({ founded = Infinity }: ForeignServer): boolean {
+    return (this.#parts.founded() ?? -Infinity) > founded
   }
 
   #isFoundedEmpty(): boolean {
@@ -227,8 +231,8 @@ export class ClusterCheck {
     const sinceMs = clock.nowMs() - silenceMsMax
     const hasLeader = this.#ownLedAtMs >= sinceMs
     const led = [...this.#foreignServers.values()].filter(({ ledAtMs = -Infinity }) => ledAtMs >= sinceMs)
-    // A younger server with our name is probably our replacement, so our client agents must not ban it.
-    const others = led.filter((foreign) => foreign.server.node !== nodeName || !this.#isOlderThan(foreign))
+    // A server with our name may be our replacement, unless it is older. Our client agents must not ban it.
+    const others = led.filter((foreign) => foreign.server.node !== nodeName || this.#isYoungerThan(foreign))
     const living = others.map(({ server: { cluster, address } }) => ({ cluster, address }))
     const yields = living.some(({ cluster }) => cluster === this.#former) && this.#isFoundedEmpty()
     if (isDeepStrictEqual([yields, living, hasLeader], [this.#yields, this.#living, this.#hasLeader])) return
