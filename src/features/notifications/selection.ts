@@ -4,6 +4,7 @@ import { gates } from '../../base/format-level.ts'
 import { seesNode, seesService } from '../../api/reading/visibility.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
+import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import type { ReportedConditions } from '../../ports/conditions.ts'
 import type { StateReader } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
@@ -94,9 +95,10 @@ function instancesAsOf(state: StateReader, service: string, entryId: number): nu
 }
 
 /** When the SDK stops all instances, the first to leave seems to leave only standbys behind. But the others are about to follow. */
-const isShuttingDown = (state: StateReader, instance: Timeline | undefined): boolean =>
-  instance !== undefined &&
-  state.catalog.host(instance.node)?.shownChecksOf(instance.serviceId).some(isShutdownMark) === true
+function isShuttingDown(state: StateReader, instance: Timeline | undefined): boolean {
+  const check = instance && state.catalog.check(instance.node, maintenanceCheckId(instance.serviceId))
+  return check !== undefined && isShutdownMark(check)
+}
 
 export class Selection {
   readonly #at: SelectionContext
