@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { lastRelease } from '../support/old-release.ts'
 
 function simulate(...flags: string[]): Promise<{ code: unknown; output: string }> {
   return new Promise((resolve) =>
@@ -27,7 +28,9 @@ test(
     const name = 'watches-silent-after-restore'
     const plan = join(import.meta.dirname, `mutations/${name}.json`)
     const { code, output } = await simulate('--compare', `--plan=${plan}`, `--mutation=${name}`)
-    expect(output).toMatch(/=== On 0\.6\.0\n[^]*the receiver hears[^]*=== On the current code\n/)
+    expect(output).toMatch(
+      new RegExp(`=== On ${lastRelease}\n[^]*the receiver hears[^]*=== On the current code\n`),
+    )
     expect(output.match(/^.*WORSE$/gm)).toEqual([expect.stringContaining('outage without a page')])
     expect(code).toBe(1)
   },

@@ -149,7 +149,8 @@ export const joinAddresses: Readonly<Record<string, Procedure>> = {
     const { first, others, app } = await growFromFirst(site)
     await first.stop()
     await first.wipe().start({ node_name: 'renamed' }).write('empty')
-    await others[0].raises('two-clusters')
+    // Gossip decides which of them tries the old address.
+    await Promise.any(others.map((server) => server.raises('two-clusters')))
     await keepsReading(site, app, 'kept', 10_000)
     await stopAll([first, ...others, app])
     for (const agent of [first, app]) agent.start()
