@@ -75,6 +75,8 @@ export class Applier {
     const index = this.applied + 1
     const newest = this.#old.at(-1)?.index ?? 0
     if (newest >= index) return this.#old.slice(index - newest - 1)
+    // A restarted server would otherwise keep the last batch of its replay for as long as it runs.
+    if (newest > 0) this.#old = []
     return this.#parts.core.entries(index, sliceBytesMax)
   }
 
