@@ -20,8 +20,6 @@ async function blueAndGreen(
   { greenName = 'green', release }: { greenName?: string; release?: Release } = {},
 ): Promise<Record<'blue' | 'green' | 'app', Agent>> {
   const [blue, green] = [site.single('blue', 1), site.single(greenName, 2)]
-  // Only a namesake that seems older gets a ban.
-  if (greenName === 'blue') green.machine.clockOffsetMs = -5_000
   for (const server of [blue, green]) Object.assign(server, release && { release }).start()
   await Promise.all([blue.write('blue'), green.write('green')])
   pointNameAt(site, 1)
@@ -69,7 +67,7 @@ const followsName =
 
 /** `caller` contacts green too early. Only gossip can lead the client `fixed` there. */
 const replacedAfterContact =
-  (greenName: string, caller: 'app' | 'blue'): Procedure =>
+  (greenName: string, caller: 'app' | 'blue', clockOffsetMs = 0): Procedure =>
   async (site) => {
     const blue = site.single('blue', 1).start()
     pointNameAt(site, 1)
@@ -77,8 +75,9 @@ const replacedAfterContact =
     const fixed = site.client('fixed', 8, [1]).start()
     await blue.hasNodes('app blue fixed')
     await site.world.sleep(3_000)
-    const green = site.single(greenName, 2).start()
-    await green.write('green')
+    const green = site.single(greenName, 2)
+    green.machine.clockOffsetMs = clockOffsetMs
+    await green.start().write('green')
     await meet(site, { app, blue }[caller], green)
     pointNameAt(site, 2)
     await blue.stop('SIGTERM')
@@ -87,25 +86,43 @@ const replacedAfterContact =
     await keepsReading(site, app, 'green')
   }
 
-const oldServerReturns =
-  (name: string, release?: Release): Procedure =>
+/** The client uses `live`, and only gossip can lead it back to the server that `live` has replaced. */
+async function oldServerReturns(
+  site: Site,
+  name: string,
+  release?: Release,
+): Promise<Record<'live' | 'app', Agent>> {
+  const old = site.single('s1', 1).start()
+  const app = Object.assign(site.client('app', 9, [1]), release && { release }).start()
+  await app.write('old')
+  await site.world.sleep(3_000)
+  await stopAll([old, app])
+  const live = site.single(name, 2).start()
+  await live.write('new')
+  await app.start({ retry_join: [ip(2)] }).reads('new')
+  old.start()
+  await Promise.all([old.raises('two-clusters'), live.raises('two-clusters')])
+  await keepsReading(site, app, 'new', 5_000)
+  return { live, app }
+}
+
+const avoidsOldServer =
+  (release?: Release): Procedure =>
   async (site) => {
-    const old = site.single('s1', 1).start()
-    const app = Object.assign(site.client('app', 9, [1]), release && { release }).start()
-    await app.write('old')
-    await site.world.sleep(3_000)
-    await stopAll([old, app])
-    const live = site.single(name, 2).start()
-    await live.write('new')
-    await app.start({ retry_join: [ip(2)] }).reads('new')
-    old.start()
-    await Promise.all([old.raises('two-clusters'), live.raises('two-clusters')])
-    await keepsReading(site, app, 'new', 5_000)
+    const { live, app } = await oldServerReturns(site, 's2', release)
     await live.stop('SIGTERM')
     await site.world.sleep(70_000)
     expect(await app.read()).toBe('No known Consul servers')
     live.start()
     await app.reads('new')
+  }
+
+const goesBackToNamesake =
+  (release?: Release): Procedure =>
+  async (site) => {
+    const { live, app } = await oldServerReturns(site, 's1', release)
+    await live.stop('SIGTERM')
+    await app.reads('old')
   }
 
 const downAndUp =
@@ -123,7 +140,7 @@ const downAndUp =
 
 export const joinAddresses: Readonly<Record<string, Procedure>> = {
   'a client follows its join address to a cluster that has met its own': followsName({}),
-  'a replaced server that returns under the same name takes no client': oldServerReturns('s1'),
+  'a returning namesake is reported, and gets the clients when its replacement stops': goesBackToNamesake(),
   'all clients move for good to a replacement that one has contacted': replacedAfterContact('green', 'app'),
   'all clients move for good to a younger namesake of their server': replacedAfterContact('blue', 'blue'),
 
@@ -266,8 +283,11 @@ export const rarerJoinAddresses: Readonly<Record<string, Procedure>> = {
   'a client follows its join address between servers of the last release': followsName({
     release: lastRelease,
   }),
-  'a replaced server that returns under another name takes no client': oldServerReturns('s2'),
-  'a replaced server that returns takes no client of the last release': oldServerReturns('s2', lastRelease),
+  'a replaced server that returns under another name takes no client': avoidsOldServer(),
+  'a replaced server that returns takes no client of the last release': avoidsOldServer(lastRelease),
+  'a client of the last release goes back to a returning namesake': goesBackToNamesake(lastRelease),
+  'all clients move to a replacement with a slow clock': replacedAfterContact('green', 'app', -3_600_000),
+  'all clients move to a namesake with a slow clock': replacedAfterContact('blue', 'blue', -3_600_000),
   'all agents go down, and come up with their volumes': downAndUp(true),
   'all agents go down, and come up without their volumes': downAndUp(false),
 

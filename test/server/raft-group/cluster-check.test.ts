@@ -20,7 +20,6 @@ const usual = {
   firstAddress: 'self:8300',
   leader: 'self' as string | undefined,
   by: 'refused' as 'refused' | 'namesakes' | 'question',
-  node: 'x',
   voters: ['self'],
   isRestored: false,
   isInRetryJoin: false,
@@ -61,7 +60,7 @@ async function meet(changes: Partial<typeof usual>) {
     foundsAlone: true,
     onChange: () => {},
   })
-  const server = { id: 'x', node: world.node, address: 'x:8300', cluster: 'theirs' } as ServerMember
+  const server = { id: 'x', node: 'x', address: 'x:8300', cluster: 'theirs' } as ServerMember
   if (world.isInRetryJoin) servers.reached.notify([server])
   if (world.by === 'question') peers.onForeignServer(server)
   else servers[world.by].notify(server)
@@ -89,6 +88,11 @@ test.each<[string, Partial<typeof usual>, string]>([
   ['a younger cluster at whose address it did not begin', { firstAddress: 'a:8300', founded: 1 }, 'reports'],
   ['its former cluster after an empty start elsewhere', { firstAddress: 'a:8300' }, 'yields'],
   ['its former cluster after an empty start with a slow clock', { founded: 1 }, 'yields'],
+  [
+    'its former cluster after an empty start elsewhere with a slow clock',
+    { firstAddress: 'a:8300', founded: 1, report: { ...listing({}), wallMs: Date.now() + 86_400_000 } },
+    'yields',
+  ],
   ['a cluster that lists only its name', { report: listing(moved) }, 'reports'],
   [
     'a cluster that lists only its address',
@@ -176,12 +180,11 @@ test('a join to a wrong address is reported for ten minutes', async () => {
 })
 
 test.each([
-  ['an older', 2, 1],
-  ['an equally old', 3, 0],
-  ['a younger', 4, 0],
-  ['an undated', undefined, 0],
-])('client agents learn only of a namesake that is known to be older: %s one', async (_, founded, count) => {
-  const { after, check } = await meet({ by: 'namesakes', node: 's1', report: { ...listing(moved), founded } })
+  ['refused', 1],
+  ['namesakes', 0],
+  ['question', 0],
+] as const)('a server known by "%s" is reported, and client agents learn of %i', async (by, count) => {
+  const { after, check } = await meet({ by, report: listing(moved) })
   expect(await after(4_000)).toBe('reports')
   expect(check.living).toHaveLength(count)
 })

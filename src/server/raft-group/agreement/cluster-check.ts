@@ -12,7 +12,7 @@ import { clusterHeader, type Layer } from '../../../ports/route.ts'
 import type { RaftServer } from '../../../raft/index.ts'
 import type { StateReader } from '../../../state/index.ts'
 import { noLeaderBecause } from '../../handler.ts'
-import type { GroupMember, NamedServer, Peers } from './peers.ts'
+import type { GroupMember, NamedServer, Peers, Report } from './peers.ts'
 
 const askEveryMs = 2_000
 /** Outlasts an election or a restart in the other cluster. */
@@ -50,8 +50,13 @@ interface ForeignServer {
   answeredAtMs?: number
   /** When it last reported a leader. */
   ledAtMs?: number
-  /** When its cluster was formed. */
-  founded?: number | undefined
+  /** Its cluster was formed after ours. */
+  isYounger?: boolean
+  /**
+   * Gossip has admitted it to our pool or refused it. A namesake, or a server that only asks, may be the cluster that an operator
+   * is about to switch to. It is reported, but a ban would strand the client agents that only gossip can lead there.
+   */
+  isNeighbour: boolean
 }
 
 export class ClusterCheck {
@@ -70,9 +75,9 @@ export class ClusterCheck {
 
   constructor(parts: ClusterCheckParts) {
     this.#parts = parts
-    parts.peers.onForeignServer = (server) => this.#note(server, 'askedAtMs')
+    parts.peers.onForeignServer = (server) => this.#note(server, 'question')
     this.#stopListening = stopAll([
-      parts.servers.namesakes.add((server) => this.#note(server)),
+      parts.servers.namesakes.add((server) => this.#note(server, 'namesake')),
       parts.servers.refused.add((server) => this.#note(server)),
       parts.servers.reached.add(([server]) => server && this.#joined.add(server.cluster)),
     ])
@@ -83,7 +88,7 @@ export class ClusterCheck {
     return this.#yields
   }
 
-  /** The servers of other clusters that have a leader. A namesake counts only if its cluster is older. */
+  /** The neighbouring servers of other clusters that have a leader. */
   get living(): readonly ClusterAddress[] {
     return this.#living
   }
@@ -150,12 +155,10 @@ export class ClusterCheck {
     return cluster !== '' && this.#ownId !== undefined && cluster !== this.#ownId
   }
 
-  #isOlderThan({ founded = -Infinity }: ForeignServer): boolean {
-    return (this.#parts.founded() ?? Infinity) < founded
-  }
-
-  #isYoungerThan({ founded = Infinity }: ForeignServer): boolean {
-    return (this.#parts.founded() ?? -Infinity) > founded
+  /** A slow clock dates a new cluster back, so ours must also be older if each age is measured by its own server's clock. */
+  #isOlderThan({ founded = -Infinity, wallMs = 0 }: Report): boolean {
+    const lagSeconds = Math.max(0, wallMs - Date.now()) / 1_000
+    return (this.#parts.founded() ?? Infinity) + lagSeconds < founded
   }
 
   #isFoundedEmpty(): boolean {
@@ -167,14 +170,18 @@ export class ClusterCheck {
     )
   }
 
-  #note(server: NamedServer, event: 'seenAtMs' | 'askedAtMs' = 'seenAtMs'): void {
+  #note(server: NamedServer, source: 'pool' | 'namesake' | 'question' = 'pool'): void {
     if (!this.#isOther(server.cluster)) return
-    const news = { server, [event]: this.#parts.clock.nowMs() }
+    const news = {
+      server,
+      [source === 'question' ? 'askedAtMs' : 'seenAtMs']: this.#parts.clock.nowMs(),
+      ...(source === 'pool' && { isNeighbour: true }),
+    }
     const key = `${server.id} ${server.address}`
     const known = this.#foreignServers.get(key)
     if (known) Object.assign(known, news)
     if (known || this.#foreignServers.size >= foreignServersMax) return
-    const foreign = { seenAtMs: -Infinity, askedAtMs: -Infinity, ...news }
+    const foreign = { seenAtMs: -Infinity, askedAtMs: -Infinity, isNeighbour: false, ...news }
     this.#foreignServers.set(key, foreign)
     void this.#ask(key, foreign)
   }
@@ -191,13 +198,13 @@ export class ClusterCheck {
     const { server } = foreign
     // A returning server often reaches only a client agent, which refuses it, so that client's servers would never hear of it.
     // It therefore identifies itself. They do not do so in return, or the two would remind each other forever.
-    // Nor does a younger cluster, which may be a planned replacement: the clients that must move to it would ban it.
+    // Nor does a younger cluster, which may be a planned replacement.
     const isSeen = clock.nowMs() <= foreign.seenAtMs + unseenMsMax
-    const sender = isSeen && this.#isOlderThan(foreign) ? this.#self() : undefined
+    const sender = isSeen && foreign.isYounger ? this.#self() : undefined
     const report = await peers.askForeignServer(server.id, server.address, sender)
     const nowMs = clock.nowMs()
-    if (report) Object.assign(foreign, { answeredAtMs: nowMs, founded: report.founded })
-    if (report?.hasLeader && report.cluster === server.cluster) {
+    if (report) Object.assign(foreign, { answeredAtMs: nowMs, isYounger: this.#isOlderThan(report) })
+    if (foreign.isNeighbour && report?.hasLeader && report.cluster === server.cluster) {
       foreign.ledAtMs = nowMs
       if (report.group?.some((member) => this.#isFormerSelf(member, foreign))) this.#former = server.cluster
     }
@@ -214,7 +221,7 @@ export class ClusterCheck {
     const { raft, nodeName, address: own, firstAddress } = this.#parts
     // Two StatefulSets have the same pod names, and a restarted pod may get the address of its namesake. It then looks like
     // that voter, although its data is intact. A wiped server may move too, but its empty cluster cannot be the older one.
-    const isNamesake = own !== firstAddress && this.#isOlderThan(foreign)
+    const isNamesake = own !== firstAddress && foreign.isYounger
     const hasItsAddress = address === own && !isNamesake
     // A leader that saw this server before it had a cluster has already replaced the voter with it.
     const wasVoter = voter || id === raft.status().id
@@ -226,14 +233,12 @@ export class ClusterCheck {
   }
 
   #decide(): void {
-    const { raft, clock, nodeName } = this.#parts
+    const { raft, clock } = this.#parts
     if (raft.status().leader !== undefined) this.#ownLedAtMs = clock.nowMs()
     const sinceMs = clock.nowMs() - silenceMsMax
     const hasLeader = this.#ownLedAtMs >= sinceMs
     const led = [...this.#foreignServers.values()].filter(({ ledAtMs = -Infinity }) => ledAtMs >= sinceMs)
-    // A server with our name may be our replacement, unless it is older. Our client agents must not ban it.
-    const others = led.filter((foreign) => foreign.server.node !== nodeName || this.#isYoungerThan(foreign))
-    const living = others.map(({ server: { cluster, address } }) => ({ cluster, address }))
+    const living = led.map(({ server: { cluster, address } }) => ({ cluster, address }))
     const yields = living.some(({ cluster }) => cluster === this.#former) && this.#isFoundedEmpty()
     if (isDeepStrictEqual([yields, living, hasLeader], [this.#yields, this.#living, this.#hasLeader])) return
     this.#hasLeader = hasLeader
