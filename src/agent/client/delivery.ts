@@ -107,14 +107,16 @@ export class Delivery {
     if (wasHeldLong && !wasRefused) this.#restartSearch()
     if (this.#hasTime()) return this.#choose() ?? this.#waitForServer()
     // The time is up. If it went on unreachable servers, there is no reason to expect a better one.
-    const mayExtend = holdMs !== 0 && (wasRefused || this.#isExtended)
+    // Nor if a server that named a leader has refused too: each of the others would delay the error as long.
+    const isRefusedAgain = wasRefused && this.#isExtended && !wasHeldLong
+    const mayExtend = holdMs !== 0 && (wasRefused || this.#isExtended) && !isRefusedAgain
     if (!mayExtend) return undefined
     // A server that is cut off uses up the whole time before it refuses, while the others may have a leader.
     // But this agent may be cut off too, and only the refusal tells a lock holder here to stop. So the
     // request goes on only if another server names a leader right now.
     const server = await probes.firstWithLeader(choice.untried(this.#tried))
-    this.#isExtended = true
     if (wasHeldLong) this.#restartSearch()
+    this.#isExtended = true
     return server
   }
 

@@ -45,9 +45,6 @@ const isFinal = (reply: ApiReply): boolean =>
 /** The attempt met no leader, or its stamp was refused. That says nothing about the write itself. */
 const wasTurnedAway = (reply: ApiReply): boolean => hadNoEffect(reply) || isStampRefused(reply)
 
-/** Unlike a rate limit, this rejects every copy of a write, unless the data or the permissions change. */
-const isCallersError = ({ status }: ApiReply): boolean => status === 400 || status === 403 || status === 404
-
 const stampAt = (commit: Commit | undefined): Stamp | undefined =>
   commit && { id: randomUUID(), cluster: commit.cluster, position: commit.position, isRetry: false }
 
@@ -121,8 +118,8 @@ export class Attempts {
   conclude(last: ApiReply): ApiReply | Promise<ApiReply> {
     if (this.#answer && isFinal(this.#answer)) return this.#answer
     if (this.#open.length > 0) return this.#settled().then(() => this.conclude(last))
-    // Deployment scripts act on these rejections: 404 tells them that there is nothing to drain.
-    if (this.#request.route.wasAfterLoss && this.#answer && isCallersError(this.#answer)) return this.#answer
+    // Deployment scripts act on a rejected drain: 404 tells them that there is nothing to drain, and 429 to retry.
+    if (this.#request.route.wasAfterLoss && this.#answer) return this.#answer
     if (this.#hasAttemptInDoubt) return isInDoubt(last) ? last : replyOf(failure('raft.outcome-unknown'))
     return this.#answer ?? last
   }

@@ -51,12 +51,13 @@ test.each([
   [query, 'refuses 8, breaks 60, refuses 1, refuses 1', 'lead', 'ok after 70 s'],
   [query, 'refuses 60, refuses 60, refuses 60, refuses 60', 'lead', 'ok after 240 s'],
   [query, 'refuses 60, refuses 0, refuses 0, refuses 0', 'lead', 'ok after 60 s'],
-  [read, 'refuses 7, refuses 7', 'lead', 'ok after 14 s'],
+  [read, 'refuses 7', 'lead', 'ok after 7 s'],
   // An old refusal is never the answer.
   [read, 'refuses 7, unreachable 0, unreachable 0', 'lead', 'agent.no-servers after 7 s'],
   // Servers that name a leader, but cannot reach it.
-  [query, 'refuses 7, refuses 7, refuses 7', 'lead', 'raft.no-leader after 21 s'],
-  [`${read}?index=7&wait=10s`, 'refuses 15, refuses 15, refuses 15', 'lead', 'raft.no-leader after 45 s'],
+  [query, 'refuses 7, refuses 7, refuses 7', 'lead', 'raft.no-leader after 14 s'],
+  [query, 'refuses 60, refuses 7, refuses 7', 'lead', 'raft.no-leader after 67 s'],
+  [`${read}?index=7&wait=10s`, 'refuses 15, refuses 15, refuses 15', 'lead', 'raft.no-leader after 30 s'],
   // A lock holder that is cut off waits for one round of probes at most.
   [query, 'refuses 60', 'leaderless', 'raft.no-leader after 60 s'],
   [query, 'refuses 60', 'silent', 'raft.no-leader after 63 s'],
@@ -108,7 +109,7 @@ test.each([
   ['/v1/catalog/override', 'api.not-found', 'api.not-found'],
   ['/v1/health/silence', 'api.bad-request', 'api.bad-request'],
   ['/v1/catalog/override', 'raft.stamp-refused', 'raft.outcome-unknown'],
-  ['/v1/catalog/override', 'link.busy', 'raft.outcome-unknown'],
+  ['/v1/catalog/override', 'link.busy', 'link.busy'],
   ['/v1/kv/a', 'api.bad-request', 'raft.outcome-unknown'],
 ] as const)('PUT %s loses its server, and its retry meets %s: %s', async (path, rejection, expected) => {
   const { handle } = clientAgent({
