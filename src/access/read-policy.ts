@@ -15,14 +15,14 @@ import { headOf, isPlain, namedResources, plainResources, type Level, type Rule 
 
 /**
  * Where a policy comes from. Consul accepts and ignores misspelt rules. In a `request` they are an error; in the `state`
- * they may come from Consul, so they are ignored there too.
+ * they may come from Consul, so they are ignored there too. An `update` is a request that keeps the stored text, such as a rename.
  */
-export type PolicySource = 'request' | 'state'
+export type PolicySource = 'request' | 'update' | 'state'
 
 /** Throws a `SyntaxError` that names the rule at fault. */
 export function readPolicy(text: string, source: PolicySource): readonly Rule[] {
-  const isStrict = source === 'request'
-  const { all } = parse(text, isStrict)
+  const isStrict = source !== 'state'
+  const { all } = parse(text, source)
   const isArgument = ([key]: Member): boolean => isPlain(key.toLowerCase() as Resource)
   const plain = [...argumentsOf(all.filter(isArgument), isStrict)].flatMap(([key, value]) =>
     plainRule(key as Resource, value),
@@ -39,9 +39,10 @@ export function readPolicy(text: string, source: PolicySource): readonly Rule[] 
 }
 
 /** Keeps repeated names, because every block counts, in JSON as in HCL. */
-function parse(text: string, isStrict: boolean): Members {
+function parse(text: string, source: PolicySource): Members {
   if (!text.trimStart().startsWith('{')) {
-    return buildHcl(text, keepMembers, { refusesRepeats: isStrict, refusesHiddenLines: isStrict }) as Members
+    const rules = { refusesRepeats: source !== 'state', refusesHiddenLines: source === 'request' }
+    return buildHcl(text, keepMembers, rules) as Members
   }
   const json = withoutTrailingCommas(text)
   parseJson(json)

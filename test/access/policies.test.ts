@@ -398,6 +398,7 @@ test.each([
   ['key "a#b" {\rpolicy = "read"\r}', 1, false],
 ])('%j has %i rules when stored; a write of it is rejected: %s', (text, count, isRejected) => {
   expect(readPolicy(text, 'state')).toHaveLength(count)
+  expect(readPolicy(text, 'update')).toHaveLength(count)
   const write = () => readPolicy(text, 'request')
   if (isRejected) expect(write).toThrow(/^At 1:\d+: .* use LF or CRLF/)
   else expect(write()).toHaveLength(count)

@@ -45,7 +45,7 @@ export const findings: Findings = (recordsOf) => {
     ),
     ...about(
       recordsOf(policies).flatMap(({ name, rules: text }) =>
-        refusalsOf(name, () => readPolicy(text, 'request')),
+        refusalsOf(name, () => readPolicy(text, 'update')),
       ),
       'different',
       'These policies keep their effect, but cannot be saved again without a correction',

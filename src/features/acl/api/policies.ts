@@ -80,7 +80,7 @@ function savePolicy(context: AclContext, request: Stamping, body: Body): Promise
   checkBuiltIn(body, existing)
   if (rules !== existing?.rules) refuseLarge(rules)
   try {
-    readPolicy(rules, 'request')
+    readPolicy(rules, rules === existing?.rules ? 'update' : 'request')
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     throw refusal(`Failed to parse ACL rules: ${error.message}`)
