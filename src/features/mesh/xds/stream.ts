@@ -156,8 +156,8 @@ export class Stream {
       if (!this.#node) this.#begin(node)
       if (!request) return
       this.#isResumed ||= Object.keys(request.initialVersions).length > 0
-      this.#variants.noteRequest(request)
       const blame = this.#protocol.receive(request)
+      this.#variants.noteRequest(request)
       if (blame) this.#noteRejection(request.type, blame)
       this.#snapshot = this.#fallbacks.snapshot()
       this.#feed?.subscribe?.(request.type, this.#protocol.namesOf(request.type))

@@ -28,6 +28,7 @@ function watched(
     const sent = resources.map(({ bytes }) => JSON.stringify(messageType(messageNames.secret).decode(bytes)))
     const error = sent.some((secret) => rejects(secret, minute)) ? 'rejected' : undefined
     const rejected = protocol.receive({ ...request, nonce, error })?.resources ?? []
+    variants.noteRequest({ ...request, nonce, error })
     fallbacks.noteRejected('secret', rejected, '')
     variants.noteRejectedSecrets(rejected, message, version)
     const paths = sent.flatMap(
@@ -48,17 +49,23 @@ test.each<[string, (secret: string, minute: number) => boolean, string[]]>([
   [
     'arrives late',
     (secret, minute) => secret.includes('cert.pem') && minute === 0,
-    ['/own/. /./.', '/.', '/./.'],
+    ['/own/. /./.', '/.', '/own/./.'],
   ],
+  ['never arrives', (secret) => secret.includes('cert.pem'), ['/own/. /./.', '/.', '/./.']],
   [
     'is half written',
     (secret, minute) => secret.includes('cert.pem') && minute === 1,
     ['/own/.', '/own/./. /.', '/./.'],
   ],
-  ['is in an unlistable directory', (secret) => secret.includes('/own/.'), ['/own/. /./.', '/.', '/./.']],
 ])('only a rejected secret loses its watch: a certificate that %s', (_, rejects, directories) => {
   expect(watched('cert.pem', rejects)).toEqual(directories)
   expect(watched('ca.pem', rejects)).toEqual(['/ca/.', '/ca/./.', '/ca/.'])
+})
+
+test('an unlistable directory stays unwatched', () => {
+  const message = 'unable to add filesystem watch for file /own/./'
+  const directories = watched('cert.pem', (secret) => secret.includes('/own/.'), { message })
+  expect(directories).toEqual(['/own/. /./.', '/.', '/./.'])
 })
 
 test.each([
@@ -68,6 +75,6 @@ test.each([
   ['', 'cert.pem', 'Invalid path', '/./.'],
   ['1.40.2', 'ca.pem', 'unable to add filesystem watch for file /ca/./', '/./.'],
 ])('after Envoy %j has rejected %s with "%s", it watches %s', (version, file, message, directory) => {
-  const rejects = (secret: string, minute: number): boolean => secret.includes(file) && minute === 0
+  const rejects = (secret: string): boolean => secret.includes(file)
   expect(watched(file, rejects, { version, message }).at(-1)).toBe(directory)
 })

@@ -9,14 +9,14 @@ import type { SharedEncoder } from '../shared-encoder.ts'
 import { survivesLateCertificate } from '../versions.ts'
 
 export class Variants {
-  readonly #protocol: Pick<Protocol, 'heldVersionOf' | 'offerAgain'>
+  readonly #protocol: Pick<Protocol, 'heldVersionOf' | 'offerAgain' | 'isInDoubt'>
   readonly #encoder: SharedEncoder
   #resources: readonly Resource[] = []
   #hasRejectedRules = false
   /** The secrets with files, and whether each was last sent in its plain form. It alternates with the variant. */
   #wasPlain = new Map<string, boolean>()
-  /** The secrets with files whose directory this stream must not watch. */
-  readonly #unwatched = new Set<string>()
+  /** The secrets with files whose directory this stream must not watch, and why. */
+  readonly #unwatched = new Map<string, 'unlistable' | 'unread'>()
 
   constructor(protocol: Protocol, encoder: SharedEncoder) {
     this.#protocol = protocol
@@ -27,11 +27,14 @@ export class Variants {
     this.#resources = resources.filter(({ variant }) => variant)
     const files = this.#resources.filter(({ fallback }) => fallback?.kind === 'reread')
     this.#wasPlain = new Map(files.map(({ name }) => [name, this.#wasPlain.get(name) ?? false]))
-    for (const name of this.#unwatched) if (!this.#wasPlain.has(name)) this.#unwatched.delete(name)
+    for (const name of this.#unwatched.keys()) if (!this.#wasPlain.has(name)) this.#unwatched.delete(name)
   }
 
+  /** Call after the protocol has received it. Once Envoy has read a certificate, the next resend restores its watch. */
   noteRequest({ type, error }: Request): void {
     this.#hasRejectedRules ||= type === 'extension' && error !== undefined
+    for (const [name, reason] of this.#unwatched)
+      if (reason === 'unread' && !this.#protocol.isInDoubt('secret', name)) this.#unwatched.delete(name)
   }
 
   /**
@@ -51,8 +54,9 @@ export class Variants {
         (each) => each.name === name && 'tls_certificate' in each.json,
       )
       const mayAbort = isCertificate && !survivesLateCertificate(envoyVersion)
-      if (!mayAbort && !message.includes('filesystem watch')) continue
-      this.#unwatched.add(name)
+      const isUnlistable = message.includes('filesystem watch')
+      if (!mayAbort && !isUnlistable) continue
+      this.#unwatched.set(name, isUnlistable ? 'unlistable' : 'unread')
       this.#protocol.offerAgain('secret', name)
     }
   }
