@@ -3,13 +3,13 @@
  * with its session, and one more key lists the holders.
  */
 import { posix } from 'node:path'
+import { semaphoreFlags } from '../../base/rules/semaphore.ts'
 import { CliError } from '../cli-error.ts'
 import { retryMs, type Contest } from './contest.ts'
 import type { LockKeys, LockState } from './lock-keys.ts'
 import { pause } from './pause.ts'
 
-/** Marks keys as parts of a semaphore. */
-const semaphoreFlags = String(0xe0f69a2baa414de0n)
+const flags = String(semaphoreFlags)
 
 interface SemaphoreValue {
   readonly Limit: number
@@ -33,7 +33,7 @@ export class Semaphore implements Contest {
 
   async acquire(session: string, signal: AbortSignal, waiting: AbortSignal = signal): Promise<boolean> {
     const own = posix.join(this.#prefix, session)
-    if (!(await this.#keys.write(own, { acquire: session, flags: semaphoreFlags }))) {
+    if (!(await this.#keys.write(own, { acquire: session, flags }))) {
       throw new CliError('Lock acquisition failed: failed to make contender entry')
     }
     let index: number | undefined
@@ -95,7 +95,7 @@ export class Semaphore implements Contest {
     // Any other text could name a key outside the prefix.
     if (!/^[\w-]+$/.test(holder)) return false
     const key = posix.join(this.#prefix, holder)
-    if (!(await this.#keys.write(key, { acquire: session, flags: semaphoreFlags }))) return true
+    if (!(await this.#keys.write(key, { acquire: session, flags }))) return true
     await this.#keys.delete(key)
     return false
   }
@@ -109,7 +109,7 @@ export class Semaphore implements Contest {
   #listed(observed: LockState): readonly string[] {
     const key = this.#holdersKey(observed)
     if (!key) return []
-    if (key.Flags !== semaphoreFlags) {
+    if (key.Flags !== flags) {
       throw new CliError('Lock acquisition failed: Existing key does not match semaphore use')
     }
     const { Limit, Holders } = JSON.parse(Buffer.from(key.Value ?? '', 'base64').toString()) as SemaphoreValue
@@ -125,6 +125,6 @@ export class Semaphore implements Contest {
     const Holders = Object.fromEntries(holders.map((holder) => [holder, true as const]))
     const places: SemaphoreValue = { Limit: this.#limit, Holders }
     const cas = this.#holdersKey(observed)?.ModifyIndex ?? 0
-    return this.#keys.write(this.#placesName, { cas, flags: semaphoreFlags }, JSON.stringify(places))
+    return this.#keys.write(this.#placesName, { cas, flags }, JSON.stringify(places))
   }
 }
