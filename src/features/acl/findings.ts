@@ -45,7 +45,7 @@ export const findings: Findings = (recordsOf) => {
     ),
     ...about(
       recordsOf(policies).flatMap(({ name, rules: text }) =>
-        refusalsOf(name, () => readPolicy(text, 'update')),
+        refusalsOf(name, () => readPolicy(text, 'request')),
       ),
       'different',
       'These policies keep their effect, but cannot be saved again without a correction',
