@@ -50,7 +50,7 @@ export const mutations: Readonly<Record<string, Mutation>> = {
   },
   'client-ignores-coexistence': {
     file: 'src/agent/client/cluster/choice.ts',
-    find: `[...facts.bans, ...reported]`,
+    find: `[...this.#facts.bans, key]`,
     replace: `[]`,
     effect: 'In a merged gossip pool, a client agent uses the other cluster once its servers are down.',
   },

@@ -139,6 +139,7 @@ test('join lifts the ban on a copy before gossip has noticed that the original i
   const { choice, among } = client({})
   choice.settle()
   among('a1>a2')
+  choice.ban('a1 a2')
   choice.noteManualJoin(serversOf('a1').map((server) => ({ ...server, address: 'a2' })))
   expect(choice.toSave?.excluded).toEqual([])
 })
@@ -152,16 +153,16 @@ test('join with a yielding server does not move it later', () => {
 })
 
 test.each([
-  ['a1 b1', []],
-  ['a1>b1', ['b']],
-  ['a1 b1>a1', ['b']],
-  ['a1 b1>c1 b2>b3', []],
-  ['a1>a2', ['a1 a2']],
-  ['a1!>b1', []],
-  ['a1>b1 b1!', []],
-])('among %s, a client of a bans %j', (names, bans) => {
+  ['a1>b1', [], []],
+  ['a1 b1>a1', [], []],
+  ['a1>a2', [], []],
+  ['a1 b1', ['a', 'b', 'b'], ['b']],
+  ['a1!>b1', ['b'], []],
+  ['a1>b1 b1!', ['b'], []],
+])('among %s, a client of a that has confirmed %j bans %j', (names, confirmed, bans) => {
   const { choice, among } = client({})
   choice.settle()
+  for (const key of confirmed) choice.ban(key)
   among(names)
   expect(choice.toSave?.excluded).toEqual(bans)
 })
@@ -196,6 +197,7 @@ test('changed join settings stay pending while its servers run, and then make th
   reach('b1')
   choice.stopWaiting()
   choice.settle()
+  choice.ban('b')
   expect([among('a1>b1'), choice.toSave?.joining]).toEqual(['a1', ''])
   expect(choice.conditions()).toMatchObject([{ code: 'two-clusters' }])
   expect([among('b1'), choice.conditions()]).toEqual(['b1', []])

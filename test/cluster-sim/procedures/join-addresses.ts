@@ -125,6 +125,29 @@ const goesBackToNamesake =
     await app.reads('old')
   }
 
+/** Green still reports blue when the clients arrive. Each cluster stops before the other takes over. */
+const switchesAndGoesBack: Procedure = async (site) => {
+  const blue = site.single('blue', 1).start()
+  pointNameAt(site, 1)
+  const app = site.client('app', 9, []).start({ retry_join: ['servers.example'], retry_interval: '1s' })
+  await app.write('kept')
+  const manual = await joinedByHand(site)
+  await site.world.sleep(3_000)
+  const green = site.single('green', 2).start()
+  await green.write('green')
+  // A join before green has published its cluster ID would merge the pools.
+  await site.world.sleep(1_000)
+  await meet(site, app, green)
+  pointNameAt(site, 2)
+  await blue.stop('SIGTERM')
+  for (const client of [app, manual]) await client.reads('green')
+  await site.world.sleep(20_000)
+  await green.stop('SIGTERM')
+  pointNameAt(site, 1)
+  blue.start()
+  for (const client of [app, manual]) await client.reads('kept')
+}
+
 const downAndUp =
   (keepsVolumes: boolean): Procedure =>
   async (site) => {
@@ -142,6 +165,7 @@ export const joinAddresses: Readonly<Record<string, Procedure>> = {
   'a client follows its join address to a cluster that has met its own': followsName({}),
   'a returning namesake is reported, and gets the clients when its replacement stops': goesBackToNamesake(),
   'all clients move for good to a replacement that one has contacted': replacedAfterContact('green', 'app'),
+  'all clients move to a replacement that had reported their cluster, and back': switchesAndGoesBack,
   'all clients move for good to a younger namesake of their server': replacedAfterContact('blue', 'blue'),
 
   async 'a client with a new retry_join reports it, and moves for good when its servers stop'(site) {

@@ -4,7 +4,7 @@ import { Listeners } from '../../../base/listeners.ts'
 import type { PoolMember } from '../../../gossip/index.ts'
 import type { ServerDirectory } from '../../membership/server-directory.ts'
 import { clusterTag, serverOf, type ServerMember } from '../../membership/tags.ts'
-import { chooseCluster, copyKey, isProvisional, overridesBan, reportedBans, type Facts } from './choose.ts'
+import { chooseCluster, copyKey, isProvisional, overridesBan, type Facts } from './choose.ts'
 
 export interface SavedChoice {
   readonly cluster: string | undefined
@@ -76,15 +76,13 @@ export class ClusterChoice {
     if (cluster && cluster === this.#facts.saved) this.#update({ current: cluster })
   }
 
-  /** The servers of other clusters without a ban. */
-  unreported(): readonly ServerMember[] {
-    const known = ['', this.#facts.saved, ...this.#facts.bans]
-    const servers = this.hasServers && this.toSave ? this.#allowed() : []
-    return servers.filter(({ cluster, yields }) => !yields && !known.includes(cluster))
+  mayBan(key: string): boolean {
+    return key !== this.#facts.saved && !this.#facts.bans.includes(key)
   }
 
-  ban(cluster: string): void {
-    if (cluster !== this.#facts.saved) this.#update({ bans: [...this.#facts.bans, cluster] })
+  /** `key` is a cluster's ID, or a `copyKey`. */
+  ban(key: string): void {
+    if (this.mayBan(key)) this.#update({ bans: [...this.#facts.bans, key].slice(-bansMax) })
   }
 
   /** Gossip has one member of each name, so a copy or a namesake that it admitted would hide our server. */
@@ -142,8 +140,8 @@ export class ClusterChoice {
     const isInPool = this.#directory.alive().some((server) => server.cluster === cluster)
     if (!cluster || (this.hasServers && !isInPool) || servers.some(({ yields }) => yields)) return
     this.#adopt(cluster)
-    // An original that has just stopped is still alive in gossip, and its tag would ban the copy again.
-    this.#update({}, servers.map(copyKey))
+    const lifted = new Set(servers.map(copyKey))
+    this.#update({ bans: this.#facts.bans.filter((ban) => !lifted.has(ban)) })
   }
 
   conditions(): readonly Condition[] {
@@ -185,19 +183,15 @@ export class ClusterChoice {
     return this.#directory.alive().filter((server) => !this.#facts.bans.includes(copyKey(server)))
   }
 
-  #update(news: Partial<Facts> = {}, lifted: readonly string[] = []): void {
+  #update(news: Partial<Facts> = {}): void {
     const facts = Object.assign(this.#facts, news)
     const alive = this.#directory.alive()
     const own = alive.filter(({ cluster }) => cluster === facts.saved)
-    const knowsOwn =
-      (own.length > 0 || isProvisional(facts)) && !(facts.isFirstAttempt && facts.isReconfigured)
-    const reported = knowsOwn ? reportedBans(facts, this.#allowed()) : []
-    const bans = [...new Set([...facts.bans, ...reported])].slice(-bansMax)
     // Our servers may report a wiped member just before it yields. It is no neighbour, and a ban would strand
     // this agent if the other servers are wiped next.
     const wiped = alive.filter(({ cluster, yields }) => yields && cluster !== facts.current)
-    const exempt = new Set([...lifted, ...wiped.map(({ cluster }) => cluster)])
-    facts.bans = own.some(({ yields }) => yields) ? [] : bans.filter((ban) => !exempt.has(ban))
+    const exempt = new Set(wiped.map(({ cluster }) => cluster))
+    facts.bans = own.some(({ yields }) => yields) ? [] : facts.bans.filter((ban) => !exempt.has(ban))
     const open = this.#allowed().filter(({ yields }) => !yields)
     const chosen = chooseCluster(facts, open)
     facts.current = chosen ?? facts.current

@@ -48,13 +48,3 @@ export function overridesBan(
 }
 
 export const copyKey = ({ id, address }: Pick<ServerMember, 'id' | 'address'>): string => `${id} ${address}`
-
-/** Whatever the `beside` tags pair with the agent's own cluster. */
-export function reportedBans({ saved, current }: Facts, servers: readonly ServerMember[]): readonly string[] {
-  const isOwn = (cluster: string): boolean => cluster === saved || cluster === current
-  return servers.flatMap(({ id, cluster, beside, yields }) => {
-    if (!beside || yields || cluster === '' || !(isOwn(cluster) || isOwn(beside.cluster))) return []
-    if (beside.cluster === cluster) return copyKey({ id, address: beside.address })
-    return [cluster, beside.cluster].filter((each) => !isOwn(each))
-  })
-}
