@@ -167,6 +167,16 @@ test.each([
   expect(choice.toSave?.excluded).toEqual(bans)
 })
 
+test.each([
+  [{}, true],
+  [{ joining: 'former' }, false],
+  [undefined, false],
+])('with the saved choice %j, it may ban during its first join attempt: %s', (saved, mayBan) => {
+  const { choice, among } = client(saved)
+  among('a1 b1')
+  expect(choice.mayBan('b')).toBe(mayBan)
+})
+
 test('a join address moves it to a banned cluster only while its own has no leader', () => {
   const { choice, among, reach } = client({ excluded: ['b'] })
   reach('b1')

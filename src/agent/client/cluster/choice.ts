@@ -77,7 +77,9 @@ export class ClusterChoice {
   }
 
   mayBan(key: string): boolean {
-    return key !== this.#facts.saved && !this.#facts.bans.includes(key)
+    const { saved, current, bans, isFirstAttempt, isReconfigured } = this.#facts
+    const knowsOwn = saved !== undefined && (!isFirstAttempt || (current === saved && !isReconfigured))
+    return knowsOwn && key !== saved && !bans.includes(key)
   }
 
   /** `key` is a cluster's ID, or a `copyKey`. */

@@ -45,7 +45,7 @@ export function watchCoexistence(parts: CoexistenceParts): Stop {
 }
 
 function candidates({ choice, servers }: CoexistenceParts): readonly Candidate[] {
-  if (!choice.hasServers || !choice.toSave) return []
+  if (!choice.hasServers) return []
   const found = servers.alive().flatMap(({ id, address, cluster, beside, yields }): Candidate[] => {
     if (cluster === '' || yields) return []
     if (cluster !== choice.clusterId) return [{ key: cluster, address, cluster }]
