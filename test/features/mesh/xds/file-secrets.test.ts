@@ -64,8 +64,9 @@ test.each<[string, (secret: string, minute: number) => boolean, string[]]>([
 
 test('an unlistable directory stays unwatched', () => {
   const message = 'unable to add filesystem watch for file /own/./'
-  const directories = watched('cert.pem', (secret) => secret.includes('/own/.'), { message })
-  expect(directories).toEqual(['/own/. /./.', '/.', '/./.'])
+  const rejects = (secret: string): boolean => secret.includes('/own/.')
+  expect(watched('cert.pem', rejects, { message })).toEqual(['/own/. /./.', '/.', '/./.'])
+  expect(watched('ca.pem', rejects, { message })).toEqual(['/ca/.', '/ca/./.', '/ca/.'])
 })
 
 test.each([
