@@ -7,7 +7,6 @@ import { Autopilot } from './raft-group/autopilot.ts'
 import { ClockCheck, type ClockCheckParts } from './raft-group/clock-check.ts'
 import { FormatLevels } from './raft-group/format-levels.ts'
 import { joinRaft, type RaftNodeParts } from './raft-group/join-raft.ts'
-import { originOf } from './raft-group/origin.ts'
 import { measureGroup, measureRaft } from './raft-group/raft-metrics.ts'
 import { Timeline } from './raft-group/timeline.ts'
 
@@ -34,7 +33,6 @@ export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promi
     nodeName: config.nodeName,
     clock,
     address,
-    firstAddress: originOf(config, parts.nodeId).address,
     foundsAlone: config.bootstrapExpect === 1,
     nodeId: parts.nodeId,
     dataDir: config.dataDir,

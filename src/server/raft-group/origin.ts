@@ -1,4 +1,4 @@
-/** The first name and address of a server. They tell a wiped server from one that has moved, and a lost `node-id` from a clone. */
+/** The first name and address of a server. They tell a lost `node-id` from a clone. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { failure } from '../../base/failure.ts'
@@ -32,9 +32,6 @@ function recorded({ dataDir }: AgentConfig, nodeId: string): Origin | undefined 
   }
 }
 
-export const originOf = (config: AgentConfig, id: string): Origin =>
-  recorded(config, id) ?? present(config, id)
-
 /** Call once the log is open. A full disk must not prevent the start, so the next one tries again. */
 export async function recordOrigin(config: AgentConfig, id: string, log: Logger): Promise<void> {
   if (config.dataDir === undefined || recorded(config, id)) return
@@ -51,7 +48,8 @@ export async function recordOrigin(config: AgentConfig, id: string, log: Logger)
 export async function recoverNodeId(config: AgentConfig, dataDir: string): Promise<string | undefined> {
   const id = await readLogOwner(join(dataDir, 'raft'))
   if (id === undefined) return undefined
-  const [first, now] = [originOf(config, id), present(config, id)]
+  const now = present(config, id)
+  const first = recorded(config, id) ?? now
   if (first.node === now.node || first.address === now.address) return id
   const reason =
     `this server has no node ID, and its Raft log belongs to ${first.node} at ${first.address}; if this is a clone, ` +

@@ -25,19 +25,37 @@ const meetDuringRestore: Procedure = async (site) => {
 export const serverIdentity: Readonly<Record<string, Procedure>> = {
   'two clusters survive if they meet while one restores its snapshot': meetDuringRestore,
 
-  async 'a single server keeps serving at the address of a namesake in another cluster'(site) {
+  async 'a single server yields at the address of a namesake, and serves its data again at another'(site) {
     const single = site.single('s1', 10).start()
     await single.write('mine')
-    // The age of a cluster counts in whole seconds.
-    await site.world.sleep(2_000)
     const [namesake, second] = await site.threeServers()
     await Promise.all([single.stop('SIGTERM'), namesake.stop('SIGTERM')])
     namesake.moveTo(11)
-    await single.moveTo(1).start().reads('mine')
+    single.moveTo(1).start()
+    await site.world.sleep(2_000)
     await second.ask('PUT', `agent/join/${ip(1)}`)
     await single.raises('two-clusters')
     await site.world.sleep(5_000)
+    expect((await single.ask('GET', 'catalog/nodes')).status).toBe(500)
+    await single.stop('SIGTERM')
+    await single.moveTo(10).start().reads('mine')
+    await site.world.sleep(20_000)
     expect(await single.read()).toBe('mine')
+  },
+
+  async 'a wiped server yields at its old address after it bootstrapped elsewhere with a wrong clock'(site) {
+    const [first, second] = await site.threeServers()
+    await first.stop()
+    first.wipe().moveTo(10).machine.clockOffsetMs = -86_400_000
+    await first.start({ bootstrap_expect: 1, retry_join: [] }).write('empty')
+    await first.stop()
+    first.moveTo(1).machine.clockOffsetMs = 0
+    first.start()
+    await site.world.sleep(2_000)
+    await second.ask('PUT', `agent/join/${ip(1)}`)
+    await first.raises('two-clusters')
+    await site.world.sleep(5_000)
+    expect((await first.ask('GET', 'catalog/nodes')).status).toBe(500)
   },
 
   async 'a server without node-id stops if both its name and its address are new'(site) {

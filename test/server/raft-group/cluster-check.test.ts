@@ -17,7 +17,6 @@ const listing = (member: Partial<GroupMember>, hasLeader = true): Partial<Report
 const usual = {
   hasState: true,
   founded: 3,
-  firstAddress: 'self:8300',
   leader: 'self' as string | undefined,
   by: 'refused' as 'refused' | 'namesakes' | 'question',
   voters: ['self'],
@@ -55,7 +54,6 @@ async function meet(changes: Partial<typeof usual>) {
     clock,
     nodeName: 's1',
     address: 'self:8300',
-    firstAddress: world.firstAddress,
     founded: () => world.founded,
     foundsAlone: true,
     onChange: () => {},
@@ -85,14 +83,7 @@ test.each<[string, Partial<typeof usual>, string]>([
     { report: listing({ ...moved, isSilent: false }), isInRetryJoin: true },
     'reports',
   ],
-  ['a younger cluster at whose address it did not begin', { firstAddress: 'a:8300', founded: 1 }, 'reports'],
-  ['its former cluster after an empty start elsewhere', { firstAddress: 'a:8300' }, 'yields'],
   ['its former cluster after an empty start with a slow clock', { founded: 1 }, 'yields'],
-  [
-    'its former cluster after an empty start elsewhere with a slow clock',
-    { firstAddress: 'a:8300', founded: 1, report: { ...listing({}), wallMs: Date.now() + 86_400_000 } },
-    'yields',
-  ],
   ['a cluster that lists only its name', { report: listing(moved) }, 'reports'],
   [
     'a cluster that lists only its address',
@@ -131,6 +122,13 @@ test.each([
   const { after, senders } = await meet({ by: 'namesakes', founded, report: listing(moved) })
   expect(await after(4_000)).toBe('reports')
   expect(senders.at(-1)).toEqual(sender)
+})
+
+test('a slow clock does not make its cluster the older one', async () => {
+  const report = { ...listing(moved), wallMs: Date.now() + 86_400_000 }
+  const { after, senders } = await meet({ by: 'namesakes', founded: 1, report })
+  expect(await after(4_000)).toBe('reports')
+  expect(new Set(senders)).toEqual(new Set([undefined]))
 })
 
 test('a server that identifies itself is reported only while it asks, and is not reminded in return', async () => {

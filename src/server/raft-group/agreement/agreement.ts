@@ -25,7 +25,6 @@ interface AgreementParts {
   readonly nodeId: string
   readonly dataDir: string | undefined
   readonly address: string
-  readonly firstAddress: string
   readonly foundsAlone: boolean
 }
 
@@ -54,7 +53,7 @@ export class Agreement {
   }
 
   start(raft: RaftServer, transport: GrpcPeerTransport): void {
-    const { state, servers, nodeName, clock, address, firstAddress, foundsAlone } = this.#parts
+    const { state, servers, nodeName, clock, address, foundsAlone } = this.#parts
     const samples = (): readonly Sample[] => this.samples.upTo(raft.status().applied)
     const sinceSetAsideMs = (): number => Date.now() - (this.files?.newestAtMs ?? 0)
     const notify = (): void => this.changes.notify()
@@ -78,7 +77,6 @@ export class Agreement {
         clock,
         nodeName,
         address,
-        firstAddress,
         founded,
         foundsAlone,
         onChange: notify,

@@ -30,8 +30,6 @@ export interface ClusterCheckParts {
   readonly nodeName: string
   /** Where others reach this server. */
   readonly address: string
-  /** Where it first ran with this data directory. */
-  readonly firstAddress: string
   /** When our cluster was formed; see `Report`. */
   readonly founded: () => number | undefined
   /** This server has `bootstrap_expect = 1`. */
@@ -206,7 +204,8 @@ export class ClusterCheck {
     if (report) Object.assign(foreign, { answeredAtMs: nowMs, isYounger: this.#isOlderThan(report) })
     if (foreign.isNeighbour && report?.hasLeader && report.cluster === server.cluster) {
       foreign.ledAtMs = nowMs
-      if (report.group?.some((member) => this.#isFormerSelf(member, foreign))) this.#former = server.cluster
+      if (report.group?.some((member) => this.#isFormerSelf(member, server.cluster)))
+        this.#former = server.cluster
     }
     const hasMoved = !this.#isOther(report?.cluster ?? (servers.byId(server.id)?.cluster || server.cluster))
     const isSilent =
@@ -217,19 +216,11 @@ export class ClusterCheck {
   }
 
   /** A member at our address is silent, because we answer there. */
-  #isFormerSelf({ id, node, address, voter, isSilent }: GroupMember, foreign: ForeignServer): boolean {
-    const { raft, nodeName, address: own, firstAddress } = this.#parts
-    // Two StatefulSets have the same pod names, and a restarted pod may get the address of its namesake. It then looks like
-    // that voter, although its data is intact. A wiped server may move too, but its empty cluster cannot be the older one.
-    const isNamesake = own !== firstAddress && foreign.isYounger
-    const hasItsAddress = address === own && !isNamesake
+  #isFormerSelf({ id, node, address, voter, isSilent }: GroupMember, cluster: string): boolean {
+    const { raft, nodeName, address: own } = this.#parts
     // A leader that saw this server before it had a cluster has already replaced the voter with it.
     const wasVoter = voter || id === raft.status().id
-    return (
-      wasVoter &&
-      node === nodeName &&
-      (hasItsAddress || (isSilent && this.#joined.has(foreign.server.cluster)))
-    )
+    return wasVoter && node === nodeName && (address === own || (isSilent && this.#joined.has(cluster)))
   }
 
   #decide(): void {
