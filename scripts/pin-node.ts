@@ -1,8 +1,8 @@
 /**
  * `npm run pin-node -- VERSION`: makes packages contain this release of Node.js, from its official archives.
  *
- *     npm run pin-node -- 26.15.0
- *     NODEJS_ORG_MIRROR=https://mirror.example.org/node npm run pin-node -- 26.15.0 --keyring=pubring.kbx
+ *     npm run pin-node -- 26.15.1
+ *     NODEJS_ORG_MIRROR=https://mirror.example.org/node npm run pin-node -- 26.15.1 --keyring=pubring.kbx
  */
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
