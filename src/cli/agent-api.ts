@@ -106,6 +106,11 @@ export class AgentApi {
     }
   }
 
+  /** From `-datacenter`. */
+  get datacenter(): string | undefined {
+    return this.#scope['dc'] as string | undefined
+  }
+
   get address(): string {
     return this.#client.address
   }

@@ -1,7 +1,6 @@
 import type { ApiResponse } from '../api/client/client.ts'
 import { keyPath } from '../base/rules/key-path.ts'
 import type { AgentApi, Query } from './agent-api.ts'
-import { CliError } from './cli-error.ts'
 
 /**
  * The response body for a key or a prefix; undefined if it does not exist. Scripts with an extra slash request `config//port`. If there
@@ -20,17 +19,5 @@ export async function findKeysResponse(api: AgentApi, key: string, query: Query)
 
 export const isMarkedFiltered = ({ headers }: Pick<ApiResponse, 'headers'>): boolean =>
   headers['x-consul-results-filtered-by-acls'] === 'true'
-
-/** Such a caller is not told when a response omits something. Rejects if the agent cannot say whether ACLs are enabled. */
-export async function isAnonymousUnderAcls(api: AgentApi, timeoutMs: number): Promise<boolean> {
-  if (api.token !== undefined && api.token !== 'anonymous') return false
-  const { status, body } = await api.open('GET', '/v1/acl/token/self', {
-    signal: AbortSignal.timeout(timeoutMs),
-  })
-  body.destroy()
-  if (status === 429 || status >= 500)
-    throw new CliError(`Error! Cannot tell whether ACLs hide keys: status ${status}; try again`)
-  return status !== 401
-}
 
 export const withoutEmptyParts = (key: string): string => key.replaceAll(/\/{2,}/g, '/')

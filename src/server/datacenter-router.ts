@@ -10,6 +10,7 @@ import { type ApiReply, hadNoEffect, isLagging, replyOf } from '../ports/request
 import {
   clusterHeader,
   forCluster,
+  omissionsHeader,
   routedHeader,
   type ClassifiedHandler,
   type ClassifiedRequest,
@@ -94,7 +95,15 @@ export class DatacenterRouter {
     // The sender expected the cluster of this datacenter.
     const { [clusterHeader]: _, 'x-consul-token': secret, ...others } = headers
     const isSent = secret !== undefined && (route.isAboutToken || !this.#parts.isLocalToken(secret))
-    return { ...others, ...(isSent && { 'x-consul-token': secret }), [routedHeader]: '1' }
+    // An anonymous caller is not told of hidden keys, but this one expects to be. It would take them for
+    // absent, and a sync would prune them from its target.
+    const reportsOmissions = secret !== undefined && !isSent && route.consumes?.kind === 'key'
+    return {
+      ...others,
+      ...(isSent && { 'x-consul-token': secret }),
+      ...(reportsOmissions && { [omissionsHeader]: '1' }),
+      [routedHeader]: '1',
+    }
   }
 
   /** Undefined if none of these servers can be reached. */

@@ -131,6 +131,13 @@ test('a local token does not leave its datacenter, so the request is anonymous t
   expect(lastHeaders).toEqual({ 'x-proconsul-routed': '1' })
 })
 
+test('a local token is told of hidden keys in another datacenter, but a caller without a token is not', async () => {
+  await ask('GET /v1/kv/config/?dc2', { 'x-consul-token': 'local' })
+  expect(lastHeaders).toEqual({ 'x-proconsul-routed': '1', 'x-proconsul-omissions': '1' })
+  await ask('GET /v1/kv/config/?dc2')
+  expect(lastHeaders).toEqual({ 'x-proconsul-routed': '1' })
+})
+
 test.each(['GET /v1/internal/acl/rights', 'GET /v1/acl/token/self', 'POST /v1/acl/logout'])(
   '%s never takes a local token for the anonymous one',
   async (line) => {

@@ -10,7 +10,8 @@ import { observerHeader } from '../../ports/route.ts'
 import { clusterFlags, type AgentApi, type ApiCall } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { describeJsonError } from '../json-error.ts'
-import { findKeysResponse, isAnonymousUnderAcls, isMarkedFiltered } from '../keys.ts'
+import { findKeysResponse, isMarkedFiltered } from '../keys.ts'
+import { mayHideKeys } from '../kv/requests.ts'
 import { CliError } from '../cli-error.ts'
 import { decodeBase64, flagsAndExpiry, readValue } from './kv-put.ts'
 import type { Pair } from './kv-get.ts'
@@ -38,7 +39,11 @@ export const kvExport = agentCommand({
       return { key, flags, value: Value ?? '', ...(expire !== undefined && { expire }) }
     })
     cli.print(`${exactText(entries, '\t')}\n`)
-    if (isMarkedFiltered(found) || (await isAnonymousUnderAcls(api, 2_000).catch(() => false)))
+    // A terminal merges the warning into the export, which then does not import. So it needs a reason.
+    const mayBeIncomplete =
+      isMarkedFiltered(found) ||
+      (await mayHideKeys(api, prefix, api.datacenter, { timeoutMs: 2_000 }).catch(() => false))
+    if (mayBeIncomplete)
       cli.printError(
         'Warning: ACLs may have hidden keys from this export; use a token that can read the whole prefix.',
       )

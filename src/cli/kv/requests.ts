@@ -4,15 +4,16 @@ import { keyPath } from '../../base/rules/key-path.ts'
 import { parseExact } from '../../base/syntax/exact-json.ts'
 import type { KeyReply, KeyRequest, Send } from '../../key-plan/apply.ts'
 import { storedKeyOf, type KeyJson, type StoredKey } from '../../key-plan/content.ts'
+import { countsAsAnonymous, mayHideSilently } from '../../key-plan/hidden.ts'
 import type { RecordedChange } from '../../key-plan/revert.ts'
 import { observerHeader } from '../../ports/route.ts'
 import type { AgentApi, Query } from '../agent-api.ts'
 import { CliError } from '../cli-error.ts'
-import { isAnonymousUnderAcls, isMarkedFiltered } from '../keys.ts'
+import { isMarkedFiltered } from '../keys.ts'
 import { checkSize, sideBytesMax, tooLarge } from './limits.ts'
 import { refusal } from './report.ts'
 
-export const requestMsMax = 120_000
+const requestMsMax = 120_000
 
 export interface Reply extends KeyReply {
   readonly isFiltered: boolean
@@ -50,12 +51,16 @@ export async function request(
     }
   } catch (error) {
     if (stop?.aborted) throw refusal('The command was interrupted')
-    if (timeout.aborted) throw refusal(`No reply from ${api.address} within ${timeoutMs / 1_000}s`)
+    const address = withoutLogin(api.address)
+    if (timeout.aborted) throw refusal(`No reply from ${address} within ${timeoutMs / 1_000}s`)
     throw error instanceof CliError
       ? error
-      : refusal(`The reply from ${api.address} broke off: ${(error as Error).message}`)
+      : refusal(`The reply from ${address} broke off: ${(error as Error).message}`)
   }
 }
+
+/** Messages end up in the logs of pipelines. */
+export const withoutLogin = (address: string): string => address.replace(/^(\w+:\/\/)?[^/]*@/, '$1')
 
 /** The list in a reply with status 200. */
 export function rowsOf<T>({ status, text }: Reply): T[] {
@@ -93,7 +98,7 @@ export interface Listing {
 export async function listKeys(
   api: AgentApi,
   prefix: string,
-  query: Query,
+  query: { readonly consistent?: true; readonly dc?: string },
   bytesMax = sideBytesMax,
 ): Promise<Listing> {
   const path = `/v1/kv/${keyPath(prefix)}`
@@ -103,7 +108,25 @@ export async function listKeys(
     reply.status === 404 && reply.index !== undefined ? [] : rowsOf<KeyJson>(reply).map(storedKeyOf)
   const bytes = keys.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
   checkSize(`The prefix ${prefix || '/'}`, keys.length, bytes, bytesMax)
-  return { keys, isFiltered: reply.isFiltered || (await isAnonymousUnderAcls(api, requestMsMax)) }
+  return { keys, isFiltered: reply.isFiltered || (await mayHideKeys(api, prefix, query.dc)) }
+}
+
+/** For a listing that is not marked as filtered. */
+export function mayHideKeys(
+  api: AgentApi,
+  prefix: string,
+  datacenter = api.datacenter,
+  bounds?: Bounds,
+): Promise<boolean> {
+  const send: Send = (wanted) => request(api, wanted, bounds)
+  return mayHideSilently(prefix, { datacenter, token: api.token }, send).catch(cannotTell)
+}
+
+export const isAnonymous = (api: AgentApi): Promise<boolean> =>
+  countsAsAnonymous(api, (wanted) => request(api, wanted)).catch(cannotTell)
+
+function cannotTell({ message }: Error): never {
+  throw refusal(`Cannot tell whether ACLs hide keys: ${reasonOf(message)}; try again`)
 }
 
 export interface ListedChange extends RecordedChange {

@@ -97,8 +97,11 @@ async function fromPrefix(call: SourceCall, prefix: string, target: string): Pro
       `${prefix || '/'} and ${target || '/'} overlap; choose separate prefixes, or another -source-datacenter`,
     )
   const { keys, isFiltered } = await listKeys(call.api, prefix, { consistent: true, ...(dc && { dc }) })
+  const hint = dc || call.flags.datacenter ? ' (a local token counts as anonymous in another datacenter)' : ''
   if (isFiltered)
-    throw refusal(`ACLs may hide keys of the source ${prefix || '/'}; use a token that can read all of it`)
+    throw refusal(
+      `ACLs may hide keys of the source ${prefix || '/'}; use a token that can read all of it${hint}`,
+    )
   return keys.map((each) => ({ ...each, name: each.key.slice(prefix.length), origin: each.key }))
 }
 

@@ -9,10 +9,9 @@ import { batches, isFullyGuarded, operationsMax } from '../../key-plan/batches.t
 import { invert, type Edit } from '../../key-plan/plan.ts'
 import type { Timing } from '../../key-plan/verdict.ts'
 import type { AgentApi } from '../agent-api.ts'
-import { isAnonymousUnderAcls } from '../keys.ts'
 import { baseline, watchHealth, type WantedService } from './health.ts'
 import { exit, refusal, type KeyCall } from './report.ts'
-import { reasonOf, request, requestMsMax, rowsOf, sender } from './requests.ts'
+import { isAnonymous, reasonOf, request, rowsOf, sender } from './requests.ts'
 import { describeFailure, listed, namesOf, write, type writeFlags } from './write.ts'
 
 export const verifyFlags = {
@@ -94,8 +93,8 @@ async function checkVerifiable(api: AgentApi, edits: readonly Edit[]): Promise<v
     throw refusal(
       `With -verify, the change and its rollback must each fit into one transaction (about 380 KiB, and ${operationsMax} keys, with deletions counting twice); sync fewer keys at a time`,
     )
-  if (await isAnonymousUnderAcls(api, requestMsMax))
-    throw refusal('ACLs may hide instances; -verify needs a token')
+  if (await isAnonymous(api))
+    throw refusal('ACLs may hide instances; -verify needs a token that is valid in this datacenter')
   await consumersOf(api, (edits[0] as Edit).key)
 }
 

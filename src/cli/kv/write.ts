@@ -6,7 +6,7 @@ import { contentOf, isSame } from '../../key-plan/content.ts'
 import { invert, type Edit } from '../../key-plan/plan.ts'
 import { reachFlags } from '../agent-api.ts'
 import { exit, refusal, type KeyCall } from './report.ts'
-import { listChanges, reasonOf, sender } from './requests.ts'
+import { listChanges, reasonOf, sender, withoutLogin } from './requests.ts'
 
 export const writeFlags = {
   split: { kind: 'boolean', help: 'Allow several transactions; readers see the states in between' },
@@ -103,8 +103,7 @@ async function undoCommand(
   const reach = Object.entries(flags)
     .filter(([name]) => name === 'datacenter' || (name in reachFlags && name !== 'token'))
     .map(
-      ([name, value]) =>
-        `-${name}=${quoted(name === 'http-addr' ? `${value}`.replace(/^(\w+:\/\/)?[^/]*@/, '$1') : `${value}`)}`,
+      ([name, value]) => `-${name}=${quoted(name === 'http-addr' ? withoutLogin(`${value}`) : `${value}`)}`,
     )
   const split = batches(invert(edits, 0)).length > 1 ? ['-split'] : []
   const folder = quoted(/^(?:$|-|kv:)/.test(prefix) ? `/${prefix}` : prefix)

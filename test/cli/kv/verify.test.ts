@@ -49,7 +49,7 @@ test('a harmless change passes on a degraded service, shows its progress, and is
   })
   expect([lines[0], lines.at(-1)]).toEqual(['1s left; shop: 2 healthy, 2 needed', ''])
   const unmarked = world.requests.filter(({ headers }) => !headers['x-proconsul-observer'])
-  expect(new Set(unmarked.map(({ path }) => path))).toEqual(new Set(['/v1/acl/token/self']))
+  expect(unmarked).toEqual([])
 })
 
 test.each([0, 1, 2])(
