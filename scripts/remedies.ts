@@ -5,7 +5,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'raft.no-leader':
     'Nothing was changed; retry. If the error persists, [most servers are down](recovery.md#losing-the-majority).',
   'raft.not-leader': 'Nothing was changed, except perhaps by a restore, which may be repeated; retry.',
-  'raft.outcome-unknown': 'Read the data before you retry. Writes with `?cas` can simply be repeated.',
+  'raft.outcome-unknown':
+    'The write [can still take effect later](failover.md#when-the-outcome-is-unknown). Use `?cas`, which is safe to repeat and cannot overwrite a later write.',
   'raft.stamp-refused': 'None. The agent that sent the write handles this, and applications never see it.',
   'sync.ticket-void': 'None. The agent fetches a new ticket, and applications never see this.',
   'raft.overloaded': 'Reduce the write rate, or find the slow disk.',
@@ -39,7 +40,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'No action needed. If the server will not come back, [remove it](operating.md#removing-a-server).',
   'agent.stopping': 'Use another agent.',
   'agent.no-servers': 'This client cannot reach a server. Compare `proconsul members` here and on a server.',
-  'link.lost': 'The connection to the server broke during the request. Read the data before you retry.',
+  'link.lost':
+    'The connection to the server broke during the request. A write [can still take effect later](failover.md#when-the-outcome-is-unknown), so use `?cas`.',
   'client.bad-address': 'Correct `-http-addr` or `CONSUL_HTTP_ADDR`.',
   'client.unreachable': 'Start the agent, or set the address of another with `-http-addr`.',
   'gossip.cannot-listen':

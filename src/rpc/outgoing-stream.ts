@@ -8,7 +8,7 @@ import {
 } from '@grpc/grpc-js'
 import type { CallTarget, ChannelSecurity, OutgoingCredentials } from './credentials.ts'
 import { windowBytes } from './receive-window.ts'
-import { watchReceivedData, type DataWatch } from './received-data.ts'
+import { watchTransport, type CallTransport } from './call-transport.ts'
 import { levelMetadata } from './stream-level.ts'
 
 /** For both ends; a server adds its limits in `serverOptions`. */
@@ -70,7 +70,7 @@ export class OutgoingStream<Sent, Received> {
   readonly #client: Client
   readonly #call: ClientDuplexStream<Sent, Received>
   readonly #events: StreamEvents<Received>
-  readonly #dataWatch: DataWatch | undefined
+  readonly #transport: CallTransport | undefined
   readonly #openTimer: NodeJS.Timeout
   readonly #follow: ChannelSecurity['follow']
   /** Undefined once the stream is open. */
@@ -85,18 +85,22 @@ export class OutgoingStream<Sent, Received> {
     this.#events = events
     this.#follow = security.follow
     this.#onFailure = security.onFailure
-    this.#dataWatch = events.onData && watchReceivedData(events.onData)
+    this.#transport = events.onData && watchTransport(events.onData)
     this.#client = new Client(target.address, channel, { ...clientOptions, ...options })
     this.#call = this.#client.makeBidiStreamRequest(
       method.path,
       method.requestSerialize,
       method.responseDeserialize,
-      Metadata.fromHttp2Headers({ ...levelMetadata, ...metadata, ...this.#dataWatch?.metadata }),
+      Metadata.fromHttp2Headers({ ...levelMetadata, ...metadata, ...this.#transport?.metadata }),
     )
     this.#openTimer = setTimeout(() => this.#end(`no answer within ${openTimeoutMs} ms`), openTimeoutMs)
     this.#call.on('metadata', (metadata: Metadata) => this.#opened(metadata))
     this.#call.on('data', events.onMessage)
-    this.#call.on('status', ({ code, details }: StatusObject) => this.#end(details || `${status[code]}`))
+    this.#call.on('status', ({ code, details }: StatusObject) => {
+      // The keepalive has given up, or the connection is gone anyway.
+      if (code === status.UNAVAILABLE) this.reset()
+      this.#end(details || `${status[code]}`)
+    })
     // Every error is also reported as a status.
     this.#call.on('error', () => {})
   }
@@ -113,12 +117,21 @@ export class OutgoingStream<Sent, Received> {
     this.#call.once(event, run)
   }
 
+  /**
+   * Call before `close` if the server no longer responds. After an orderly close, the kernel keeps
+   * retransmitting, with growing pauses. When the network returns, a write that has already failed would then
+   * arrive after its successor, and overwrite it. Only affects streams with `onData`.
+   */
+  reset(): void {
+    if (!this.#ended) this.#transport?.reset()
+  }
+
   close(): void {
     if (this.#ended) return
     this.#ended = true
     clearTimeout(this.#openTimer)
     this.#forget()
-    this.#dataWatch?.stop()
+    this.#transport?.stop()
     this.#call.cancel()
     this.#client.close()
   }
@@ -126,7 +139,7 @@ export class OutgoingStream<Sent, Received> {
   #opened(metadata: Metadata): void {
     if (this.#ended) return
     clearTimeout(this.#openTimer)
-    this.#dataWatch?.stop()
+    this.#transport?.stop()
     this.#onFailure = undefined
     const certificate = this.#call.getAuthContext()?.sslPeerCertificate?.raw
     if (this.#follow && certificate)

@@ -77,11 +77,13 @@ export class AgentLink {
     this.#backoff.clear()
   }
 
-  /** Closes the streams to a server that no longer responds. Its pending requests reject with `LinkLost`. */
+  /** Resets the streams to a server that no longer responds. Its pending requests reject with `LinkLost`. */
   hangUp(address: string, datacenter: string): void {
     const key = keyOf({ address, datacenter })
     for (const connection of this.#all()) {
-      if (keyOf(connection.target) === key) this.#end(connection, 'it no longer responds')
+      if (keyOf(connection.target) !== key) continue
+      connection.reset()
+      this.#end(connection, 'it no longer responds')
     }
   }
 

@@ -124,6 +124,11 @@ export class LinkConnection {
     return isUnused
   }
 
+  /** Discards the requests that the network has not delivered yet. */
+  reset(): void {
+    this.#stream.reset()
+  }
+
   close(): void {
     this.#stream.close()
     this.#loseAll()
