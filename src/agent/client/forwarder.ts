@@ -71,13 +71,7 @@ export class Forwarder {
     const choice = new ServerChoice({ ...parts, serverHealth }, settings.rebalanceMs)
     const probes = new LeaderProbes({ ...parts, serverHealth }, silentMs * raftMultiplier)
     const monitor = new ServerMonitor(
-      {
-        ...parts,
-        probes,
-        alternativesTo: (server) => choice.alternativesTo(server),
-        onMove: (from, to) => choice.move(from, to),
-        onNoLeader: () => this.health.reset(),
-      },
+      { ...parts, probes, choice, onNoLeader: () => this.health.reset() },
       patienceMs * raftMultiplier,
     )
     this.#parts = {

@@ -73,6 +73,10 @@ export class ServerChoice {
     return link.isReady(leader.address) ? leader : undefined
   }
 
+  isUsual({ address }: ServerMember): boolean {
+    return this.#usual?.address === address
+  }
+
   untried(tried: Tried): readonly ServerMember[] {
     const alive = this.#parts.servers.alive()
     return tried.length === 0 ? alive : alive.filter(({ id }) => !tried.includes(id))
@@ -111,13 +115,13 @@ export class ServerChoice {
   }
 
   /** Probes have found a better server. */
-  move(from: ServerMember, to: ServerMember): void {
+  move(from: ServerMember, to: ServerMember, fault: string): void {
     const { serverHealth, log } = this.#parts
     serverHealth.avoid(from.address)
     serverHealth.trust(to.address)
     this.#usual = to
     this.#lastToReply = undefined
     const fields = { server: from.node, address: from.address, next: to.node }
-    log.warn('server is silent or without a leader, switching to another', fields)
+    log.warn(`server is ${fault}, switching to another`, fields)
   }
 }

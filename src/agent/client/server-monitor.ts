@@ -1,24 +1,23 @@
 /**
  * Decides when a client agent leaves a server that keeps requests waiting: if that server is silent or has no
- * leader, while another one names a leader. It judges servers, not requests, and closes no connection.
+ * leader, while another one names a leader, or if it lags, while another one is current. A server that is only
+ * slow keeps its requests, but gets no new ones. It judges servers, not requests, and closes no connection.
  */
 import type { Clock } from '../../base/clock.ts'
 import type { Random } from '../../base/random.ts'
 import { TransientList } from '../../base/transient-map.ts'
 import type { AgentLink } from '../link/index.ts'
 import type { ServerMember } from '../membership/tags.ts'
-import type { LeaderProbes } from './leader-probes.ts'
+import { namesLeader, type LeaderProbes, type ProbeResult } from './leader-probes.ts'
+import type { ServerChoice } from './server-choice.ts'
 import type { Cancellation } from '../../base/cancellation.ts'
 
 interface MonitorParts {
-  readonly probes: Pick<LeaderProbes, 'probe'>
+  readonly probes: Pick<LeaderProbes, 'probe' | 'isPrompt'>
   readonly link: Pick<AgentLink, 'arrivalsFrom'>
   readonly clock: Clock
   readonly random: Random
-  /** The servers that could replace this one, best first. */
-  readonly alternativesTo: (server: ServerMember) => readonly ServerMember[]
-  /** Called before the requests leave. */
-  readonly onMove: (from: ServerMember, to: ServerMember) => void
+  readonly choice: Pick<ServerChoice, 'alternativesTo' | 'isUsual' | 'move'>
   readonly onNoLeader: () => void
 }
 
@@ -43,6 +42,8 @@ const followJitterMs = 1_000
 /** A transfer that starts on a full link needs about this many to deliver its first TLS record. */
 const congestedRoundTrips = 8
 const congestedMsMax = 4_000
+/** A shorter backlog is an ordinary large reply. */
+const backlogMsMax = 3_000
 const pauseMsMin = 100
 const pauseMsMax = 2_000
 
@@ -122,25 +123,62 @@ export class ServerMonitor {
 
   /** Probes for as long as a request is overdue, because a server that is only slow now may still fail. */
   async #examine(load: Load): Promise<void> {
-    const { clock } = this.#parts
+    const { clock, probes } = this.#parts
     const beganAtMs = clock.nowMs()
-    while (this.#dueInMs(load) === 0) {
-      const better = await this.#findBetter(load, beganAtMs)
-      if (better) return this.#move(load, better)
+    for (let turn = 0; this.#dueInMs(load) === 0; turn++) {
+      const probedAtMs = clock.nowMs()
+      const own = await probes.probe(load.server)
+      // Not awaited, because on a slow link that would delay noticing a failure.
+      if (own === 'backlogged' && clock.nowMs() - beganAtMs >= backlogMsMax) void this.#divert(load, turn)
+      const better = await (own === 'lagging'
+        ? this.#findCurrent(load, turn)
+        : this.#findBetter(load, own, { beganAtMs, probedAtMs }))
+      if (better)
+        return this.#move(load, better, own === 'lagging' ? 'lagging' : 'silent or without a leader')
       await this.#pause(beganAtMs, 2 * pauseMsMin)
     }
     this.#schedule(load)
+  }
+
+  #alternative({ server }: Load, turn: number): ServerMember | undefined {
+    const others = this.#parts.choice.alternativesTo(server)
+    return others[turn % others.length]
+  }
+
+  /**
+   * If one server's link carries less than its agents ask for, the backlog grows until session renewals time
+   * out behind it. So new requests go elsewhere. Running ones stay: the slow link may be the agent's own, and
+   * repeating them would only fill it further. The other server's answer is then usually slow too.
+   */
+  async #divert(load: Load, turn: number): Promise<void> {
+    const { choice, probes } = this.#parts
+    const other = choice.isUsual(load.server) ? this.#alternative(load, turn) : undefined
+    if (other && (await probes.isPrompt(other)) && choice.isUsual(load.server))
+      choice.move(load.server, other, 'slow')
+  }
+
+  /**
+   * A follower with a full disk still names its leader, but every request waits in vain for it to apply the
+   * log. If the others lag too, a move would only add to their load.
+   */
+  async #findCurrent(load: Load, turn: number): Promise<ServerMember | undefined> {
+    const other = this.#alternative(load, turn)
+    const isCurrent = other && (await this.#parts.probes.probe(other)) === 'has-leader'
+    return isCurrent && this.#dueInMs(load) === 0 ? other : undefined
   }
 
   /**
    * Probes one other server at a time, until one names a leader. Undefined as soon as the agent's own server
    * turns out to work, or no request is overdue.
    */
-  async #findBetter(load: Load, beganAtMs: number): Promise<ServerMember | undefined> {
-    const { clock, link, probes, alternativesTo, onNoLeader } = this.#parts
+  async #findBetter(
+    load: Load,
+    firstResult: ProbeResult,
+    { beganAtMs, probedAtMs }: { readonly beganAtMs: number; readonly probedAtMs: number },
+  ): Promise<ServerMember | undefined> {
+    const { clock, link, probes, onNoLeader } = this.#parts
     const { server } = load
-    const probedAtMs = clock.nowMs()
-    let own = await probes.probe(server)
+    let own = firstResult
     let arrivals = link.arrivalsFrom(server.address)
     // Any data since the probe ends the silence: the server is then only busy, or behind a slow link.
     const isSilent = (): boolean => own === 'silent' && link.arrivalsFrom(server.address) === arrivals
@@ -148,10 +186,9 @@ export class ServerMonitor {
     for (let turn = 0; isSuspect(); turn++) {
       // The server may wake, so it is probed again. Waiting for that probe would only delay the move.
       if (own === 'silent') void probes.probe(server).then((result) => (own = result))
-      const others = alternativesTo(server)
-      const other = others[turn % others.length]
+      const other = this.#alternative(load, turn)
       const result = other && (await probes.probe(other))
-      if (result !== 'has-leader') {
+      if (!namesLeader(result)) {
         // A missing leader explains failed writes, which must then not be blamed on the network.
         if (own === 'no-leader' || result === 'no-leader') onNoLeader()
         // Without a quorum, all agents probe at once, and a move would not help.
@@ -163,7 +200,7 @@ export class ServerMonitor {
         own = await probes.probe(server)
         arrivals = link.arrivalsFrom(server.address)
       }
-      if (result === 'has-leader' && isSuspect()) return other
+      if (namesLeader(result) && isSuspect()) return other
     }
     return undefined
   }
@@ -190,10 +227,10 @@ export class ServerMonitor {
     return new Promise((resolve) => void clock.after(pauseMs, resolve))
   }
 
-  #move({ server, waiting, following }: Load, to: ServerMember): void {
-    const { clock, random, onMove } = this.#parts
+  #move({ server, waiting, following }: Load, to: ServerMember, fault: string): void {
+    const { clock, random, choice } = this.#parts
     this.#loads.delete(server.address)
-    onMove(server, to)
+    choice.move(server, to, fault)
     for (const { leave } of waiting) leave()
     // A query that has ended during its delay is no longer in the set.
     for (const leave of following)

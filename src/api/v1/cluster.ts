@@ -1,13 +1,15 @@
 import type { RaftEvent, ServerIdentity } from '../../ports/operator.ts'
-import type { ApiReply } from '../../ports/request.ts'
+import { probeHeader, type ApiReply } from '../../ports/request.ts'
 import type { Call } from '../call.ts'
 import { refuseForeign } from '../reading/read-options.ts'
-import { checkOptions, type RegistryContext } from '../reading/registry-context.ts'
+import { checkOptions, type RegistryContext, freshness } from '../reading/registry-context.ts'
 import { jsonReply } from '../replies.ts'
 
 export function readLeader(context: RegistryContext, call: Call): ApiReply {
   checkOptions(context, call)
-  return jsonReply(context.registry.raft().leaderAddress)
+  const reply = jsonReply(context.registry.raft().leaderAddress)
+  if (!call.request.headers[probeHeader]) return reply
+  return { ...reply, headers: { ...reply.headers, ...freshness(context.registry, 0) } }
 }
 
 export function readPeers(context: RegistryContext, call: Call): ApiReply {

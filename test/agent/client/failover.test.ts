@@ -12,7 +12,7 @@ import { ManualClock } from '../../support/manual-clock.ts'
 import { clientAgent, done } from './client-agent.ts'
 import { isBlocking, waitMsOf } from '../../../src/ports/blocking-query.ts'
 
-type Fault = 'silent' | 'cut-off' | 'slow' | 'rate-limited' | 'streaming'
+type Fault = 'silent' | 'cut-off' | 'slow' | 'rate-limited' | 'streaming' | 'lagging'
 
 const probePath = '/v1/status/leader'
 const cancelled = ({ cancellation }: ApiRequest) =>
@@ -45,6 +45,8 @@ async function cluster(
       if (!state)
         return { ...done, hasReceipt: true, commit: hasStamps ? { cluster: 'c', position: 1 } : undefined }
       if (request.path !== probePath || state === 'silent' || state === 'streaming') return cancelled(request)
+      if (state === 'lagging')
+        return { ...done, headers: { 'X-Consul-Knownleader': 'true', 'X-Consul-Lastcontact': '3001' } }
       if (state === 'rate-limited') return { ...done, status: 429 }
       return { ...done, body: Buffer.from(state === 'cut-off' ? '""' : '"s1:8300"') }
     },
@@ -69,6 +71,8 @@ test.each([
   ['PUT /v1/session/renew/a', 'silent'],
   ['GET /v1/kv/a', 'cut-off'],
   ['PUT /v1/kv/a', 'cut-off'],
+  ['GET /v1/kv/a', 'lagging'],
+  ['PUT /v1/kv/a', 'lagging'],
 ] as const)(
   '%s leaves a server that is %s within a second, and so do later requests',
   async (line, fault) => {
@@ -89,7 +93,7 @@ test.each(['PUT /v1/kv/a', 'PUT /v1/snapshot'])(
   },
 )
 
-test.each(['slow', 'rate-limited', 'streaming'] as const)(
+test.each(['slow', 'rate-limited'] as const)(
   'a server that is only %s keeps its agent, and gets few probes',
   async (fault) => {
     const { asked, send, timeOf } = await cluster(fault)
@@ -98,6 +102,38 @@ test.each(['slow', 'rate-limited', 'streaming'] as const)(
     expect(asked.length - 100).toBeLessThan(20)
   },
 )
+
+test.each([
+  { own: 'streaming', others: undefined, roundTripMs: 0, running: 'stay', next: 'move' },
+  { own: 'streaming', others: undefined, roundTripMs: 200, running: 'stay', next: 'stay' },
+  { own: 'streaming', others: 'streaming', roundTripMs: 0, running: 'stay', next: 'stay' },
+  { own: 'streaming', others: 'cut-off', roundTripMs: 0, running: 'stay', next: 'stay' },
+  { own: 'streaming', others: 'lagging', roundTripMs: 0, running: 'stay', next: 'stay' },
+  { own: 'lagging', others: 'lagging', roundTripMs: 0, running: 'stay', next: 'stay' },
+  { own: 'lagging', others: 'cut-off', roundTripMs: 0, running: 'stay', next: 'stay' },
+  { own: 'lagging', others: 'silent', roundTripMs: 0, running: 'stay', next: 'stay' },
+  { own: 'silent', others: 'lagging', roundTripMs: 0, running: 'move', next: 'move' },
+  { own: 'cut-off', others: 'lagging', roundTripMs: 0, running: 'move', next: 'move' },
+] as const)(
+  'its server is $own, the others $others, at $roundTripMs ms: running requests $running, new ones $next',
+  async ({ own, running, next, ...options }) => {
+    const { asked, send, timeOf } = await cluster(own, options)
+    const outcome = (key: string) =>
+      asked.some(({ path, isOwn }) => path.endsWith(key) && !isOwn) ? 'move' : 'stay'
+    await timeOf(Promise.any(Array.from({ length: 100 }, () => send('PUT /v1/kv/running'))))
+    expect(asked.filter(({ path, isOwn }) => path === probePath && isOwn).length).toBeLessThan(20)
+    expect(asked.filter(({ path }) => path === probePath).length).toBeLessThan(40)
+    await timeOf(send('GET /v1/kv/next'))
+    expect([outcome('running'), outcome('next')]).toEqual([running, next])
+  },
+)
+
+test('a short backlog opens no other connection', async () => {
+  const { asked, send, clock } = await cluster('streaming')
+  void send('GET /v1/kv/a')
+  await clock.advanceUntil(() => clock.nowMs() > 3_000, 10)
+  expect(asked.every(({ isOwn }) => isOwn)).toBe(true)
+})
 
 test('a blocking query waits on the next server only for the rest of its time', async () => {
   const { asked, send, timeOf } = await cluster('silent')
