@@ -4,7 +4,7 @@ import { gates } from '../../base/format-level.ts'
 import { seesNode, seesService } from '../../api/reading/visibility.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
-import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
+import { nodeMaintenanceId } from '../../base/rules/check-ids.ts'
 import type { ReportedConditions } from '../../ports/conditions.ts'
 import type { StateReader } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
@@ -94,10 +94,16 @@ function instancesAsOf(state: StateReader, service: string, entryId: number): nu
   return healthOf(state, service).instances + departed.length
 }
 
-/** When the SDK stops all instances, the first to leave seems to leave only standbys behind. But the others are about to follow. */
-function isShuttingDown(state: StateReader, instance: Timeline | undefined): boolean {
-  const check = instance && state.catalog.check(instance.node, maintenanceCheckId(instance.serviceId))
-  return check !== undefined && isShutdownMark(check)
+/** With its defaults, the SDK deregisters an instance at most 32 s after it began to drain it. */
+const shutdownSecondsMax = 45
+
+/** Whether the SDK drains an instance on a node that no operator has drained. */
+function isShuttingDown(state: StateReader, service: string): boolean {
+  if (state.formatLevel < gates.departures) return false
+  const instances = state.instances(service).run().value
+  return instances.some(
+    ({ checks }) => checks.some(isShutdownMark) && checks.every(({ id }) => id !== nodeMaintenanceId),
+  )
 }
 
 export class Selection {
@@ -329,13 +335,23 @@ export class Selection {
     return !instance || isFlapping(instance)
   }
 
+  /**
+   * When the SDK stops all instances, the first to leave seems to leave only standbys behind, but the others are
+   * about to follow. Yet a process that is killed while it drains never ends its maintenance. So the SDK's drain
+   * counts as planned only for as long as one can last, and never resolves an open alert.
+   */
+  #isDrained(service: Timeline): boolean {
+    const { state, nowMs } = this.#at
+    if (service.status !== 'maintenance') return false
+    if (!isShuttingDown(state, service.serviceName)) return !service.isUnplanned
+    return this.#criticalOf(service).length === 0 && nowMs / 1_000 - service.since < shutdownSecondsMax
+  }
+
   /** The instance count can also drop too low through deregistrations, without any failing check. */
   #selectTooFew(serviceName: string, sample?: Timeline): void {
     const { state, filter, viewer } = this.#at
     const timeline = timelineOf(state, serviceName)
-    const isDrained =
-      timeline?.status === 'maintenance' && (!timeline.isUnplanned || isShuttingDown(state, sample))
-    if (isDrained || (timeline && outageOf(timeline) !== undefined)) return
+    if (timeline && (this.#isDrained(timeline) || outageOf(timeline) !== undefined)) return
     const absent = {
       serviceName,
       service: serviceName,
