@@ -124,10 +124,17 @@ function listServices(parts: ReadParts, core: AgentContext, call: Call): Promise
   })
 }
 
+/**
+ * Each new worker of the SDK sends this filter every second for a minute. If it were applied to the checks of all
+ * instances, one deployment could occupy a server.
+ */
+const maintenanceFilter = /^CheckID == "_service_maintenance:([^"\\]+)"$/
+
 function listChecks(parts: ReadParts, core: AgentContext, call: Call): Promise<ApiReply> {
   const { keep } = filterOf(call.query, checkFields)
   return extendList(parts, call, {
     own: () => checks.list(core, call),
+    onlyInstance: maintenanceFilter.exec(call.query.first('filter') ?? '')?.[1],
     entriesOf: (instance) =>
       checksOf(parts.view, instance).map((check) => [check.id, agentCheckJson(check, check.node, instance)]),
     keep,
@@ -136,6 +143,8 @@ function listChecks(parts: ReadParts, core: AgentContext, call: Call): Promise<A
 
 interface List {
   readonly own: () => Promise<ApiReply>
+  /** The ID of the only instance whose entries can match. */
+  readonly onlyInstance?: string | undefined
   readonly entriesOf: (instance: ServiceRecord) => readonly (readonly [id: string, json: object])[]
   readonly keep: (json: object) => boolean
 }
@@ -152,7 +161,7 @@ async function extendList({ registry, view }: ReadParts, call: Call, list: List)
   }
   for (const [id, json] of own) add(id, json)
   let isPartial = false
-  const rows = view.rows(instanceTable).all()
+  const rows = list.onlyInstance ? [{ id: list.onlyInstance }] : view.rows(instanceTable).all()
   const addOthers = function* (): Steps<void> {
     for (const row of rows) {
       const instance = instanceOf(view, row.id)
