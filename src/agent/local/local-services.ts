@@ -1,3 +1,4 @@
+import { setsReason } from '../../base/rules/maintenance.ts'
 import { failure } from '../../base/failure.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import type { Ending } from '../../base/rules/ending.ts'
@@ -205,11 +206,10 @@ export class LocalServices implements LocalAgent {
   ): Promise<boolean> {
     if (serviceId !== undefined && !this.table.shown.has(serviceId)) return false
     const id = maintenanceCheckId(serviceId)
-    const isEnabled = this.#checks.shown.has(id)
+    const current = this.#checks.shown.get(id)
     if (serviceId === undefined) this.tokens.ofMaintenance = token
-    if (reason === undefined && isEnabled) return this.deregisterCheck(id)
-    // The first reason is kept until maintenance ends.
-    if (reason !== undefined && !isEnabled)
+    if (reason === undefined && current) return this.deregisterCheck(id)
+    if (reason !== undefined && setsReason(current, reason))
       return this.#published(this.#registrations.addHeldCheck(holdMaintenance(serviceId, reason)))
     // A repeated request may bring the token that the catalog accepts.
     if (serviceId === undefined && token !== '' && this.#sync.denials().size > 0) await this.#sync.syncAll()

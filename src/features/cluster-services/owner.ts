@@ -1,4 +1,5 @@
 /** The cluster as the owner of services. It serves one request on the leader, through the agent's own handlers. */
+import { setsReason } from '../../base/rules/maintenance.ts'
 import { holdCheck, holdMaintenance, holdServiceChecks } from '../../agent/local/checks/held-check.ts'
 import { failure } from '../../base/failure.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -192,8 +193,7 @@ export class ClusterOwner implements ServiceOwner {
     if (!node) return false
     const id = maintenanceCheckId(serviceId)
     if (reason === undefined) await this.deregisterCheck(id)
-    // The first reason is kept until maintenance ends.
-    else if (!checkOf(this.#view, id)) {
+    else if (setsReason(checkOf(this.#view, id), reason)) {
       const { createIndex: _created, modifyIndex: _modified, ...data } = node
       const checks = [holdMaintenance(serviceId, reason).data]
       await this.#write({ type: 'register', node: data, skipNodeUpdate: true, service: undefined, checks })

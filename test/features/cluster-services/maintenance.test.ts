@@ -1,0 +1,53 @@
+import { describe, expect, test } from 'vitest'
+import { eventually } from '../../support/eventually.ts'
+import { shutdownReason } from '../../../src/base/rules/maintenance.ts'
+import { clusterWorld } from './world.ts'
+
+const maintain = (id: string, reason: string): string =>
+  `PUT service/maintenance/${id}?enable=true&reason=${encodeURIComponent(reason)}`
+
+describe.each([
+  ['a cluster service', '10.1.0.7'],
+  ["an agent's service", '10.2.0.7'],
+])('%s', (_, address) => {
+  test.each([
+    ['repairs', 'more repairs', 'repairs'],
+    ['repairs', shutdownReason, 'repairs'],
+    [shutdownReason, shutdownReason, shutdownReason],
+    [shutdownReason, 'repairs', 'repairs'],
+    [shutdownReason, '', 'no reason was provided'],
+  ])('maintenance for "%s" and then "%s" has the reason "%s"', async (first, second, kept) => {
+    const world = await clusterWorld()
+    await world.register('a', address)
+    for (const reason of [first, second]) await world.send(maintain('a', reason))
+    expect((await world.send('GET checks')).json).toMatchObject({
+      '_service_maintenance:a': { Notes: expect.stringContaining(kept), Status: 'critical' },
+    })
+  })
+})
+
+test.each([
+  ['drained', 1],
+  ['serving', 0],
+  ['local', 1],
+  ['unknown', 0],
+])("the SDK's filter for the %s instance gives the result of a scan, without one", async (id, count) => {
+  const world = await clusterWorld()
+  for (const each of ['drained', 'serving', 'other'])
+    await world.register(each, '10.1.0.7', { Check: { TTL: '9s' } })
+  await world.register('local', '10.2.0.7')
+  for (const each of ['drained', 'local', 'other']) await world.send(maintain(each, shutdownReason))
+  const { catalog } = world.registry.state
+  const [readCheck, seen] = [catalog.check.bind(catalog), new Set<string>()]
+  catalog.check = (node, checkId) => (seen.add(checkId), readCheck(node, checkId))
+  const read = async (filter: string) => {
+    const { json } = await world.send(`GET checks?filter=${encodeURIComponent(filter)}`)
+    return { json, hasScanned: seen.delete('service:other') }
+  }
+  const filter = `CheckID == "_service_maintenance:${id}"`
+  const { json, hasScanned } = await read(`(${filter})`)
+  expect([Object.keys(json as object).length, hasScanned]).toEqual([count, true])
+  expect((await read(filter)).json).toEqual(json)
+  // The leader's tasks read all checks too, for a moment after the registrations.
+  await eventually('a read touches no other instance', async () => !(await read(filter)).hasScanned)
+})
