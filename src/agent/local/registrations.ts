@@ -240,7 +240,8 @@ export class Registrations {
     this.expired.delete(service.id)
     for (const each of services) {
       restoreToken('service', each.id)
-      this.table.set(each)
+      // As in `reviewTags`, an override would bring back a second primary.
+      this.table.set({ ...each, tags: each.registeredTags ?? each.tags })
     }
     for (const { data } of held) restoreToken('check', data.id)
     this.table.notify()
@@ -281,8 +282,9 @@ export class Registrations {
     this.#parts.log.info('deregistering a critical service', { service: serviceId, check: checkId })
     // The heartbeats of a container come from this agent, which registers it again by itself.
     if (isTtlExpired && ownerOf(service) === undefined) {
+      const inFile = this.tags.recordOf(serviceId)?.inFile
       const services = [
-        service,
+        inFile ? { ...service, registeredTags: inFile } : service,
         ...sidecarOf(serviceId, registered).flatMap((id) => registered.get(id) ?? []),
       ] as const
       const checkIds = services.flatMap(({ id }) => this.checks.idsOf(id))
