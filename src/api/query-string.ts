@@ -68,10 +68,16 @@ function split(raw: string): string[] {
     const name = equals < 0 ? part : part.slice(0, equals)
     const value = equals < 0 ? '' : ownPart(part.slice(equals + 1), raw)
     if (isPlain) parts.push(name, value)
-    else parts.push(decode(name), decode(value))
+    else parts.push(decode(name), comments.has(name) ? decodeLeniently(value) : decode(value))
   }
   return parts
 }
+
+/** A note in Latin-1, or cut within a character, must not fail a heartbeat or a drain. */
+const comments = new Set(['note', 'reason'])
+
+/** Invalid bytes become U+FFFD, and a stray percent sign stays. */
+const decodeLeniently = (text: string): string => new URLSearchParams(`text=${text}`).get('text') ?? ''
 
 function decode(text: string): string {
   const spaced = text.includes('+') ? text.replaceAll('+', ' ') : text
@@ -79,7 +85,9 @@ function decode(text: string): string {
   try {
     return decodeURIComponent(spaced)
   } catch {
-    throw failure('api.failed', { reason: `invalid URL escape in the query: ${text}` })
+    throw failure('api.failed', {
+      reason: `invalid URL escape in the query: ${text}; use percent-encoding of UTF-8`,
+    })
   }
 }
 

@@ -15,6 +15,8 @@ export class InFlightRequests {
   lastAnswer: ServerResponse | undefined
   /** Invalid data followed the last request. It is rejected after that request was answered. */
   isMalformed = false
+  /** A `StandInSocket` has taken over, so further errors of the connection's own parser mean nothing. */
+  hasStandIn = false
 
   has(kind: Kind): boolean {
     return this.requests.some((request) => request.kind === kind)
@@ -45,6 +47,11 @@ export class Connections {
   add(socket: Socket): void {
     const refusal = this.#clients && admit(socket, this.#clients)
     if (refusal) return refuse(socket, refusal)
+    this.track(socket)
+  }
+
+  /** Like `add`, for a connection that has passed the limits. */
+  track(socket: Socket): void {
     const inFlight = new InFlightRequests()
     this.#inFlight.set(socket, inFlight)
     // A client that closed its sending side still receives quick responses. If it would have to wait, it has more

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { Server as SocketServer, type AddressInfo, type Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { allowHalfOpen } from '../../base/node-internals/http-server.ts'
 import type { Address } from '../../base/net/address.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
@@ -17,6 +18,7 @@ import { Responder, type ListenerParts } from './responder.ts'
 import { clearSocketFile, setSocketPermissions } from './socket-file.ts'
 import { stalledMsMax } from './stalled.ts'
 import { TlsFront, type TlsFrontParts } from './tls-front.ts'
+import { escapedRequest, StandInSocket } from './unescaped-target.ts'
 
 export type { ListenerParts }
 
@@ -85,6 +87,8 @@ class HttpListener implements Listener {
   readonly #responder: Responder
   readonly #rules: HttpRules
   readonly #server: Server
+  /** Node's own handler of new connections. */
+  readonly #attachParser: (this: Server, socket: Socket) => void
   readonly #connections: Connections
   readonly #http2: Http2Connections | undefined
   readonly #tls: TlsFront | undefined
@@ -124,6 +128,7 @@ class HttpListener implements Listener {
       },
       (incoming, response) => this.#answer(incoming, response),
     )
+    this.#attachParser = this.#server.listeners('connection')[0] as (socket: Socket) => void
     // As in Go, a client that closed its sending side, like `printf … | ncat`, can still read.
     allowHalfOpen(this.#server)
     this.#server.on('connection', watchHeads)
@@ -192,12 +197,24 @@ class HttpListener implements Listener {
   #answer(incoming: IncomingMessage, response: ServerResponse): void {
     const inFlight = this.#connections.requestsOn(incoming.socket)
     if (!endHead(incoming.socket) || !inFlight) return void incoming.resume()
+    if (incoming.socket instanceof StandInSocket) response.shouldKeepAlive = false
     this.#responder.answer(new Http1Exchange(response, inFlight, this.#responder))
+  }
+
+  /** Returns whether the request lacked only percent-encoding, and is now being handled. */
+  #parseEscaped({ code, rawPacket }: ClientError, socket: Socket): boolean {
+    const request = code === 'HPE_INVALID_URL' && rawPacket && escapedRequest(rawPacket, socket)
+    if (!request || !socket.writable) return false
+    const standIn = new StandInSocket(socket, request) as Duplex as Socket
+    this.#attachParser.call(this.#server, standIn)
+    this.#connections.track(standIn)
+    return true
   }
 
   /** Complete requests are answered first. Otherwise the client would mistake the error for one of those responses. */
   #refuse(error: Error, socket: Socket): void {
     const inFlight = this.#connections.requestsOn(socket)
+    if (inFlight && (inFlight.hasStandIn ||= this.#parseEscaped(error, socket))) return
     const answer = inFlight?.lastAnswer
     const refuse = (): void => {
       if (!socket.writable) return void socket.destroy()
@@ -213,7 +230,7 @@ class HttpListener implements Listener {
   }
 }
 
-type ClientError = NodeJS.ErrnoException & { readonly reason?: string }
+type ClientError = NodeJS.ErrnoException & { readonly reason?: string; readonly rawPacket?: Buffer }
 
 function refusalOfMalformed(
   error: ClientError,
@@ -224,5 +241,6 @@ function refusalOfMalformed(
     return ['408 Request Timeout', 'the request took too long to arrive']
   if (code === 'HPE_HEADER_OVERFLOW')
     return ['431 Request Header Fields Too Large', headersTooLarge(headerBytesMax)]
-  return ['400 Bad Request', `400 Bad Request: ${reason}`]
+  const remedy = code === 'HPE_INVALID_URL' ? '; use percent-encoding in the URL, such as %C3%A9 for é' : ''
+  return ['400 Bad Request', `400 Bad Request: ${reason}${remedy}`]
 }
