@@ -73,6 +73,8 @@ test.each([
   ['1.40.2', 'cert.pem', 'Invalid path', '/own/.'],
   ['1.37.0', 'cert.pem', 'Invalid path', '/own/.'],
   ['1.36.4', 'ca.pem', 'Invalid path', '/ca/.'],
+  ['1.36.4', 'ca.pem', 'Failed to load trusted CA certificates from /ca/ca.pem', '/./.'],
+  ['1.40.2', 'ca.pem', 'Failed to load trusted CA certificates from /ca/ca.pem', '/ca/.'],
   ['', 'cert.pem', 'Invalid path', '/./.'],
   ['1.40.2', 'ca.pem', 'unable to add filesystem watch for file /ca/./', '/./.'],
 ])('after Envoy %j has rejected %s with "%s", it watches %s', (version, file, message, directory) => {

@@ -40,6 +40,7 @@ export class Variants {
   /**
    * Envoy 1.36 watches a certificate's directory before it reads the files, and attaches the callback afterwards.
    * If a file is missing, the watch stays without a callback, and moving the file into place aborts Envoy.
+   * The same happens to a CA file that exists but cannot be parsed.
    * Every version also rejects a directory that it may not list. Such a secret is replaced at once by
    * one without that watch, and the periodic resends load its files. All others keep it, for prompt renewals.
    */
@@ -53,7 +54,8 @@ export class Variants {
       const isCertificate = this.#resources.some(
         (each) => each.name === name && 'tls_certificate' in each.json,
       )
-      const mayAbort = isCertificate && !survivesLateCertificate(envoyVersion)
+      const isUnparsable = message.includes('Failed to load')
+      const mayAbort = (isCertificate || isUnparsable) && !survivesLateCertificate(envoyVersion)
       const isUnlistable = message.includes('filesystem watch')
       if (!mayAbort && !isUnlistable) continue
       this.#unwatched.set(name, isUnlistable ? 'unlistable' : 'unread')
