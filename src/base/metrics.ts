@@ -278,8 +278,11 @@ export interface Meter {
 export interface Metrics {
   /** Returns the same object for the same name and labels. Call it once, not for every measurement. */
   meter(name: MeterName, labels?: Labels): Meter
-  /** `read` returns undefined if there is no value. */
-  gauge(name: GaugeName, read: () => number | undefined): void
+  /**
+   * `read` returns undefined if there is no value. statsd cannot delete a gauge, and would keep showing the last
+   * one. So push sinks then get `neutral`, once.
+   */
+  gauge(name: GaugeName, read: () => number | undefined, neutral?: () => number): void
 }
 
 const ignore = (): void => {}

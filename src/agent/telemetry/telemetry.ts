@@ -23,6 +23,19 @@ interface TelemetrySettings {
   readonly filter?: MetricFilter
 }
 
+interface Gauge {
+  readonly read: () => number | undefined
+  readonly neutral: (() => number) | undefined
+  lastPushed?: number | undefined
+}
+
+/** The neutral value is not repeated, because without host names it would overwrite another agent's real one. */
+function valueToPush(gauge: Gauge): number | undefined {
+  const [value, before] = [gauge.read(), gauge.lastPushed]
+  gauge.lastPushed = value ?? gauge.neutral?.()
+  return gauge.lastPushed === before ? value : gauge.lastPushed
+}
+
 class Series implements Meter {
   readonly name: MeterName
   readonly labels: Labels
@@ -59,7 +72,7 @@ export class Telemetry implements Metrics {
   readonly #parts: TelemetryParts
   #settings: TelemetrySettings
   readonly #series = new Map<string, Series>()
-  readonly #gauges = new Map<GaugeName, () => number | undefined>()
+  readonly #gauges = new Map<GaugeName, Gauge>()
   #beganMs: number
   /** Undefined during the first interval. */
   #lastBeganMs: number | undefined
@@ -77,8 +90,8 @@ export class Telemetry implements Metrics {
     return series
   }
 
-  gauge(name: GaugeName, read: () => number | undefined): void {
-    this.#gauges.set(name, read)
+  gauge(name: GaugeName, read: () => number | undefined, neutral?: () => number): void {
+    this.#gauges.set(name, { read, neutral })
   }
 
   /** Takes effect with the next report. */
@@ -99,7 +112,7 @@ export class Telemetry implements Metrics {
       this.#lastBeganMs = this.#beganMs
       this.#beganMs = wallNowMs()
       for (const series of this.#series.values()) series.turn()
-      onInterval?.(this.report())
+      onInterval?.(this.#report(valueToPush))
     }
     let cancelTimer = next()
     return () => cancelTimer()
@@ -107,12 +120,16 @@ export class Telemetry implements Metrics {
 
   /** Metrics of the last complete interval, or of the first one while it lasts. Gauges have their current values. */
   report(): MetricReport {
+    return this.#report(({ read }) => read())
+  }
+
+  #report(valueOf: (gauge: Gauge) => number | undefined): MetricReport {
     const { prefix, hostName, filter } = this.#settings
     const { table } = this.#parts
     const isReported = ({ name }: { readonly name: string }): boolean => !filter || isWanted(filter, name)
     const gaugePrefix = hostName === undefined ? prefix : `${prefix}.${hostName}`
-    const gauges = [...this.#gauges].flatMap(([name, read]) => {
-      const value = read()
+    const gauges = [...this.#gauges].flatMap(([name, gauge]) => {
+      const value = valueOf(gauge)
       return value === undefined ? [] : [{ name: `${gaugePrefix}.${name}`, help: table[name].help, value }]
     })
     const meters = Array.from(this.#series.values(), (series): MeterReport => ({

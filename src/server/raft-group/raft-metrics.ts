@@ -97,6 +97,7 @@ export function measureRaft(raft: RaftServer, { metrics, clock }: Tools): () => 
 /**
  * Only the leader knows the health of the servers, so its followers report nothing. A server without a leader
  * reports 0. If the series vanished instead, an alert on it would resolve just when the quorum is lost.
+ * The neutral values are the best possible, so that the minimum over all servers is the leader's.
  */
 export function measureGroup(
   operator: GroupOperator,
@@ -107,9 +108,14 @@ export function measureGroup(
     if (role === 'leader') return operator.health()
     return leader === undefined ? { healthy: false, failureTolerance: 0 } : undefined
   }
-  metrics.gauge('autopilot.failure_tolerance', () => judged()?.failureTolerance)
-  metrics.gauge('autopilot.healthy', () => {
+  const healthy = (): number | undefined => {
     const health = judged()
     return health && Number(health.healthy)
-  })
+  }
+  const toleranceMax = (): number => {
+    const voters = raft.status().configuration.servers.filter(({ voter }) => voter)
+    return Math.max(0, Math.floor((voters.length - 1) / 2))
+  }
+  metrics.gauge('autopilot.failure_tolerance', () => judged()?.failureTolerance, toleranceMax)
+  metrics.gauge('autopilot.healthy', healthy, () => 1)
 }
