@@ -32,6 +32,14 @@ export function datedCertificates(
   return [...own.map((each) => dated(each, certFile)), ...issuers.map((each) => dated(each, authorityFile))]
 }
 
+/** A file often keeps a CA's old certificate beside its renewal. The end of the old one then breaks nothing. */
+export function withoutRenewedIssuers(chain: readonly DatedCertificate[]): readonly DatedCertificate[] {
+  const issuers = chain.slice(1)
+  const isRenewed = ({ name, endMs }: DatedCertificate): boolean =>
+    issuers.some((other) => other.name === name && other.endMs > endMs)
+  return chain.filter((each, at) => at === 0 || !isRenewed(each))
+}
+
 function dated({ subject, validFrom, validTo }: X509Certificate, file: string): DatedCertificate {
   const name = subject?.replaceAll('\n', ', ') || 'without a name'
   return { file, name, startMs: Date.parse(validFrom), endMs: Date.parse(validTo) }

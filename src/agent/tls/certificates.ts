@@ -11,6 +11,7 @@ import {
   dateWarning,
   isRenewalOverdue,
   stageOf,
+  withoutRenewedIssuers,
   type DatedCertificate,
 } from '../../config/tls-dates.ts'
 import { readTlsFiles, type TlsFiles } from '../../config/tls-files.ts'
@@ -43,7 +44,7 @@ export class Certificates {
   /** What the gRPC port uses. Undefined until the files were first read. */
   #grpcSection: Section | undefined
   #dated: readonly DatedCertificate[] = []
-  #leaves: readonly DatedCertificate[] = []
+  #chains: readonly DatedCertificate[] = []
   /** The last warning about each file, to log each only once. */
   #warned = new Map<string, string>()
   #config: TlsConfig
@@ -92,8 +93,8 @@ export class Certificates {
 
   conditions(): readonly Condition[] {
     const nowMs = this.#parts.wallNowMs()
-    const overdue = this.#leaves.filter((leaf) => isRenewalOverdue(leaf, nowMs))
-    const warnings = new Set(overdue.map((leaf) => dateWarning(leaf, nowMs)))
+    const overdue = this.#chains.filter((each) => isRenewalOverdue(each, nowMs))
+    const warnings = new Set(overdue.map((each) => dateWarning(each, nowMs)))
     const conditions: Condition[] = []
     if (warnings.size > 0)
       conditions.push({ code: 'certificate-expiring', message: [...warnings].join('; ') })
@@ -124,7 +125,7 @@ export class Certificates {
       const before = new Set(this.#dated.map(keyOf))
       if (before.size > 0) for (const [key, each] of dated) if (!before.has(key)) this.#logNew(each)
       this.#dated = [...dated.values()]
-      this.#leaves = found.flatMap((section) => section.dated.slice(0, 1))
+      this.#chains = found.flatMap((section) => withoutRenewedIssuers(section.dated))
       this.#config = config
       if (this.#internalRpc.set(found[0].settings)) void this.#checkTrust()
       this.#https.set(found[1].settings)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { X509Certificate } from 'node:crypto'
 import { afterAll, beforeEach, expect, test } from 'vitest'
 import type { TlsConfig, TlsRules } from '../../../src/config/tls.ts'
-import { tlsWarnings } from '../../../src/config/tls-dates.ts'
+import { tlsWarnings, withoutRenewedIssuers } from '../../../src/config/tls-dates.ts'
 import { Certificates } from '../../../src/agent/tls/certificates.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
@@ -88,6 +88,29 @@ test.each([
     ])
   },
 )
+
+test('an expiring CA raises the condition, although the certificate is fresh', () => {
+  const leftMs = Date.parse(new X509Certificate(authority.pem).validTo) - Date.now()
+  install(authority.issue('outlives-ca', { days: Math.round((2 * leftMs) / dayMs) }))
+  const { clock, certificates } = open()
+  expect(certificates.conditions()).toEqual([])
+  clock.advance(leftMs - dayMs)
+  expect(certificates.conditions()).toEqual([
+    { code: 'certificate-expiring', message: expect.stringContaining(`${authority.file} expires`) },
+  ])
+})
+
+test.each([
+  ['leaf:1 ca:2 ca:3', 'leaf:1 ca:3'],
+  ['leaf:3 intermediate:1 root:2', 'leaf:3 intermediate:1 root:2'],
+  ['same:1 same:2', 'same:1 same:2'],
+])('of the names and ends %s, %s count', (all, counting) => {
+  const chainOf = (text: string) =>
+    text
+      .split(' ')
+      .map((each) => ({ file: '', name: each.slice(0, -2), startMs: 0, endMs: Number(each.at(-1)) }))
+  expect(withoutRenewedIssuers(chainOf(all))).toEqual(chainOf(counting))
+})
 
 test('an expired certificate raises a condition until it is renewed', () => {
   install(expired)
