@@ -204,7 +204,7 @@ export class AgentApi {
   #expectDone({ status, headers }: Pick<ApiResponse, 'status' | 'headers'>, body: Buffer): void {
     if (status === 200) return
     const bodyText = body.toString().trim()
-    const sentence = `${this.#errorPrefix}: Unexpected response code: ${status}${bodyText && ` (${bodyText})`}${remedyForOlder(bodyText)}${remedyForRedirect(headers.location)}`
+    const sentence = `${this.#errorPrefix}: Unexpected response code: ${status}${bodyText && ` (${bodyText})`}${remedyForOlder(bodyText)}${remedyForRedirect(headers.location)}${status === 401 ? remedyForLogin : ''}`
     const Kind = status >= 500 || status === 429 ? TransientCliError : CliError
     throw new Kind(sentence, 1, headers['x-proconsul-error']?.toString())
   }
@@ -222,6 +222,9 @@ export class AgentApi {
     return new TransientCliError(`${this.#errorPrefix}: ${message}; ${this.#remedy}`)
   }
 }
+
+const remedyForLogin =
+  "; set a proxy's login as CONSUL_HTTP_AUTH=user:password, because one in the address is not sent"
 
 /** For a redirect to another server that the client has not followed. */
 function remedyForRedirect(location = ''): string {

@@ -68,7 +68,9 @@ function overview(argv: readonly string[], cli: CliEnvironment): number {
     cli.print(`${text}\n`)
     return 0
   }
-  if (next !== undefined) cli.printError(`${unknownCommand([...group, next].join(' '), names)}\n`)
+  // A flag in front of the command may have a token or a password as its value.
+  const word = next?.replace(/=[^]*/, '')
+  if (word !== undefined) cli.printError(`${unknownCommand([...group, word].join(' '), names)}\n`)
   cli.printError(text)
   return group.length === 0 ? 127 : 1
 }

@@ -1,4 +1,5 @@
 /** Watches: which data to follow, and what to run after a change. */
+import { withoutLogin } from '../base/net/without-login.ts'
 import { formatDurationMs, parseDurationMs } from '../base/duration.ts'
 import { nearest } from '../base/syntax/nearest.ts'
 import type { Resolver } from './resolver.ts'
@@ -159,7 +160,9 @@ function httpHandler(given: unknown): WatchHandler {
   if (unknown !== undefined) throw new Error(`http_handler_config: unknown field ${unknown}`)
   const url = required(json, 'path', 'http_handler_config: Requires path to be set')
   if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) {
-    throw new Error(`http_handler_config.path: expected an http:// or https:// URL, got "${url}"`)
+    // The path of a webhook is often its secret.
+    const shown = withoutLogin(url).replace(/(?<=[^:/][/?])[^/][^]*/, '…')
+    throw new Error(`http_handler_config.path: expected an http:// or https:// URL, got "${shown}"`)
   }
   return {
     kind: 'http',

@@ -56,13 +56,15 @@ export function targetOf(wanted: string | undefined, environment: Environment): 
   const url = URL.canParse(address) ? new URL(address) : undefined
   if (!url || !/^https?:$/.test(url.protocol) || url.hostname === '') {
     throw new TypeError(
-      `${JSON.stringify(given)} is not the address of an agent; use host:port, http://…, https://… or unix:///path`,
+      `${JSON.stringify(given.replace(/^(\w+:\/\/)?[^]*@/, '$1'))} is not the address of an agent; use host:port, http://…, https://… or unix:///path`,
     )
   }
   const secure = url.protocol === 'https:'
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1')
   const port = Number(url.port) || (secure ? 443 : 80)
-  return { address, secure, place: { host, port }, prefix: url.pathname.replace(/\/+$/, '') }
+  // The address appears in errors, and its login is never sent.
+  const shown = address.replace(/\/\/[^/?#]*@/, '//')
+  return { address: shown, secure, place: { host, port }, prefix: url.pathname.replace(/\/+$/, '') }
 }
 
 export function tokenOf(

@@ -1,5 +1,6 @@
 /** A client for an agent's HTTP API, used by the command line, tests and benchmarks. */
 import type { Readable } from 'node:stream'
+import { withoutLogin } from '../../base/net/without-login.ts'
 import { failure, type RegistryError } from '../../base/failure.ts'
 import {
   type ClientTls,
@@ -43,12 +44,13 @@ export class ApiClient {
   readonly #redirects: RedirectRule | undefined
 
   constructor({ address, token, login, tls, followsRedirects }: ApiClientSettings) {
-    this.address = address.includes('://') ? address : `http://${address}`
+    const full = address.includes('://') ? address : `http://${address}`
+    this.address = withoutLogin(full)
     this.#headers = {
       ...(token && { 'X-Consul-Token': token }),
       ...(login && { Authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
     }
-    const { url, socketPath } = targetOf(this.address)
+    const { url, socketPath } = targetOf(full)
     this.#url = url
     this.#client = new HttpClient({ tls, socketPath, keepAlive: true })
     const isAnonymous = !token && !login
@@ -103,6 +105,7 @@ function targetOf(address: string): { readonly url: URL; readonly socketPath?: s
   if (address.startsWith('unix://'))
     return { url: new URL('http://localhost'), socketPath: address.slice('unix://'.length) }
   const url = URL.parse(address)
-  if (!url || !/^https?:$/.test(url.protocol)) throw failure('client.bad-address', { address })
+  if (!url || !/^https?:$/.test(url.protocol))
+    throw failure('client.bad-address', { address: withoutLogin(address) })
   return { url: new URL(url.origin + url.pathname) }
 }

@@ -1,3 +1,4 @@
+import { withoutLogin } from '../../base/net/without-login.ts'
 import { parseFlags, type FlagTable, type FlagValues } from '../../config/flags.ts'
 import { type AgentApi, idleFlags, reachFlags } from '../agent-api.ts'
 import { expectNoFlags, type Command } from '../command.ts'
@@ -111,7 +112,7 @@ function withConsulToken(values: Values): Values {
 }
 
 const separate = (typed: readonly string[]): readonly string[] =>
-  typed.flatMap((each) => each.split(',').map((address) => address.trim())).filter(Boolean)
+  typed.flatMap((each) => each.split(',').map((address) => withoutLogin(address.trim()))).filter(Boolean)
 
 async function report(consul: Consul, values: Values, cli: CliEnvironment): Promise<number> {
   const ours = await newClusterOf(values, cli)
@@ -119,7 +120,9 @@ async function report(consul: Consul, values: Values, cli: CliEnvironment): Prom
     .catch(() => undefined)
   const facts = await inspected({ consul, ours, attemptsMax: 7 }, cli)
   const findings = findingsOf(facts)
-  const where = values['http-addr']?.join(',') ?? (facts.ours ? undefined : 'NEW_SERVER:8500')
+  const where =
+    (values['http-addr'] && separate(values['http-addr']).join(',')) ??
+    (facts.ours ? undefined : 'NEW_SERVER:8500')
   const next = `${cli.program} migrate -copy ${where === undefined ? '' : `-http-addr=${where} `}${consul.given}`
   const shown = { address: consul.given, facts, findings, next }
   cli.print(values.format === 'json' ? reportJson(shown) : reportText(shown))

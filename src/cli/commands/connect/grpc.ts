@@ -1,5 +1,6 @@
 /** The commands for gRPC without a proxy. */
 import { resolve } from 'node:path'
+import { withoutLogin } from '../../../base/net/without-login.ts'
 import { Cancellation } from '../../../base/cancellation.ts'
 import { parseAddress } from '../../../base/net/address.ts'
 import { pause } from '../../../base/pause.ts'
@@ -131,7 +132,7 @@ async function agentPort(
   if (scheme.toLowerCase() === 'unix') return { target: `unix://${resolve(rest)}`, tls: undefined }
   const target = rest.replace(/^:(?=\d+$)/, '127.0.0.1:')
   if ((parseAddress(target, -1)?.port ?? -1) < 0)
-    throw new CliError(`-grpc-addr=${url}: expected a host and a port, such as 127.0.0.1:8502`)
+    throw new CliError(`-grpc-addr=${withoutLogin(url)}: expected a host and a port, such as 127.0.0.1:8502`)
   if (scheme.toLowerCase() === 'http') return { target, tls: undefined }
   if (!caFile)
     throw new CliError(

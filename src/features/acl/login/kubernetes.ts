@@ -1,5 +1,6 @@
 /** The auth method for Kubernetes service accounts. The Kubernetes API server verifies their tokens. */
 import { X509Certificate } from 'node:crypto'
+import { withoutLogin } from '../../../base/net/without-login.ts'
 import { realEnvironment } from '../../../agent/discovery/ask.ts'
 import { readPodAccount, type Account, type Pod } from '../../../agent/discovery/pod-account.ts'
 import { each, list, object, text } from '../../../records/decode.ts'
@@ -126,7 +127,7 @@ function accountOf(settings: Readonly<Record<'Host' | 'CACert' | 'ServiceAccount
 function addressOf(host: string): string {
   const url = URL.parse(host.includes('://') ? host : `https://${host}`)
   if (url && /^https?:$/.test(url.protocol)) return url.href.replace(/\/$/, '')
-  throw authFailure(`Config.Host is not an address such as https://10.0.0.1:6443: ${host}`)
+  throw authFailure(`Config.Host is not an address such as https://10.0.0.1:6443: ${withoutLogin(host)}`)
 }
 
 function isCertificate(pem: string): boolean {

@@ -1,4 +1,5 @@
 /** Finds the gRPC port of the agent. */
+import { withoutLogin } from '../../../../base/net/without-login.ts'
 import { lookupOne } from '../../../../base/dial/lookup.ts'
 import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -69,7 +70,7 @@ export function authoritiesIn(place: Parameters<typeof readAuthorities>[0], flag
 export async function resolveAddress(flag: string, text: string): Promise<Address> {
   const address = parseAddress(text.replace(/^:(?=\d+$)/, '127.0.0.1:'), -1)
   if (!address || address.port < 0)
-    throw new CliError(`${flag}=${text}: expected a host and a port, such as 127.0.0.1:8502`)
+    throw new CliError(`${flag}=${withoutLogin(text)}: expected a host and a port, such as 127.0.0.1:8502`)
   try {
     return { host: await lookupOne(address.host), port: address.port }
   } catch (error) {
