@@ -64,14 +64,12 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   conditions.add(() => [...followMonitor.conditions(), ...certificates.conditions()])
   tokens?.onChange(followMonitor.notifyInputChange)
 
-  const role = await openRole(
-    { config, nodeId, limits, tools, network, resources, routes, access, onFatal },
-    shutdown,
-  )
+  const base = { config, nodeId, tools, network, onFatal }
+  const role = await openRole({ ...base, limits, resources, routes, access }, shutdown)
   const { server } = role
   const used = [...opened.used, ...role.features]
   const clusterId = () => server?.clusterId()
-  const pools = await openGossip({ config, nodeId, tools, network, tokens, clusterId, onFatal }, shutdown)
+  const pools = await openGossip({ ...base, tokens, clusterId, conditions }, shutdown)
   const joiners = createJoiners({ config, tools, pools, network, server, onFatal })
   role.joinCluster?.(pools, joiners)
 

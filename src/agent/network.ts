@@ -1,4 +1,5 @@
 /** How this agent reaches the others: its credentials, its link, and the gossip pools that provide their addresses. */
+import type { ConditionSink } from '../ports/conditions.ts'
 import { join } from 'node:path'
 import type { Shutdown } from '../base/shutdown.ts'
 import { stopAll, type Stop } from '../base/stop.ts'
@@ -75,6 +76,7 @@ export async function openNetwork(
 
 interface GossipParts extends NetworkParts {
   readonly network: Network
+  readonly conditions: ConditionSink
   /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
   /** ID of the cluster whose data this agent stores, if any. */
@@ -84,7 +86,7 @@ interface GossipParts extends NetworkParts {
 
 /** Opens the gossip pools, and lets the network follow their members. */
 export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promise<Pools> {
-  const { config, nodeId, clusterId, onFatal } = parts
+  const { config, nodeId, clusterId, conditions, onFatal } = parts
   const { clock, random, log, metrics } = parts.tools
   const { keyrings, credentials, link, servers, datacenters, choice } = parts.network
   const owner = {
@@ -105,7 +107,16 @@ export async function openGossip(parts: GossipParts, shutdown: Shutdown): Promis
   measureMembers(metrics, lan)
   if (choice)
     shutdown.push(
-      followChoice({ choice, servers, link, pool: lan, datacenter: config.datacenter, clock, log }),
+      followChoice({
+        choice,
+        servers,
+        link,
+        pool: lan,
+        datacenter: config.datacenter,
+        clock,
+        log,
+        conditions,
+      }),
     )
   servers.follow(lan)
   leaveFailedServers({ pool: lan, link, datacenter: config.datacenter })

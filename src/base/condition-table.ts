@@ -70,7 +70,7 @@ export const conditionTable = {
     'Free up disk space',
   ),
   'certificate-expiring': action(
-    "The agent's own certificate has expired, or has less than 30 days and less than a thirtieth of its lifetime left. After its end, open connections keep working, but new ones fail",
+    "The agent's own certificate, or a CA that issued it, has expired, or has less than 30 days and less than a thirtieth of its lifetime left. After its end, open connections keep working, but new ones fail",
     'Replace the file that the message names, and run `proconsul reload`',
   ),
   'certificate-missing': action(
@@ -201,6 +201,10 @@ export const conditionTable = {
   'two-clusters': action(
     "A server in this datacenter has another cluster's data. Both keep serving, unless one is a member of the other that has lost its data. On a client agent: its new `retry_join` leads to another cluster than the one that it uses",
     '[Separate the clusters, or stop the wrong one](recovery.md#two-clusters). Keep all data directories. On a client agent, correct `retry_join`, or run `proconsul leave` and start it again',
+  ),
+  'cluster-changed': action(
+    "Within the last hour, the client agent has [moved to another cluster](reference/recovery.md#which-cluster-a-client-agent-uses). Its applications now use that cluster's data",
+    'None if you have rebuilt or replaced the cluster. Otherwise [bring the agent back](recovery.md#two-clusters)',
   ),
   'replication-stalled': action(
     'For 30 s, the leader has failed to [replicate](datacenters.md#replication) policies, roles, tokens or config entries from the primary datacenter. Token revocations and new deny rules have no effect here',

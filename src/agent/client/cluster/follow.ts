@@ -1,4 +1,5 @@
 /** Connects the choice of a cluster with the link and gossip. */
+import type { ConditionSink } from '../../../ports/conditions.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { poll } from '../../../base/poll.ts'
 import { stopAll, type Stop } from '../../../base/stop.ts'
@@ -6,6 +7,7 @@ import type { GossipPool } from '../../../gossip/index.ts'
 import type { AgentLink } from '../../link/index.ts'
 import { publishTag, shortId, usesTag } from '../../membership/tags.ts'
 import { processWithLeader, watchCoexistence, type CoexistenceParts } from './coexistence.ts'
+import { LastMove } from './last-move.ts'
 
 const askEveryMs = 2_000
 
@@ -14,10 +16,13 @@ interface FollowParts extends CoexistenceParts {
   readonly pool: GossipPool
   readonly datacenter: string
   readonly log: Logger
+  readonly conditions: ConditionSink
 }
 
 export function followChoice(parts: FollowParts): Stop {
   const { choice, servers, link, pool, datacenter, log } = parts
+  const lastMove = new LastMove(parts.clock)
+  parts.conditions.add(() => lastMove.conditions())
   let current = choice.clusterId
   const announceMove = (): void => {
     const [before, now] = [current, choice.clusterId]
@@ -26,6 +31,7 @@ export function followChoice(parts: FollowParts): Stop {
     publishTag(pool, usesTag, shortId(now))
     if (before === undefined) return
     log.warn('this agent now uses another cluster', { before, now })
+    lastMove.note(before, now)
     // Blocking queries and the cache would stay with the former servers.
     for (const { cluster, address } of servers.alive())
       if (cluster === before) link.hangUp(address, datacenter)

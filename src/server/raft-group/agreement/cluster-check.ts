@@ -125,7 +125,7 @@ export class ClusterCheck {
     const names = confirmed.map(({ server }) => `${server.node} at ${server.address}`).toSorted()
     const outcome = this.#yields
       ? foundedEmpty
-      : 'separate the clusters, or stop the servers of the wrong one, and keep their data directories; see "Two clusters" in docs/recovery.md'
+      : 'separate the clusters, or stop the servers of the wrong one, and keep their data directories; stop a replaced server before you restart its replacement; see "Two clusters" in docs/recovery.md'
     return [{ code: 'two-clusters', message: `another cluster has ${names.join(', ')}; ${outcome}` }]
   }
 
@@ -240,5 +240,5 @@ export class ClusterCheck {
 }
 
 const foundedEmpty =
-  'this server has bootstrapped an empty cluster alongside the one that it belonged to, so it rejects requests; stop it, remove ' +
-  'bootstrap_expect = 1, move its data directory aside, and start it with the other servers in retry_join'
+  "another cluster lists this server's name, so it rejects requests; if its data is intact, restart it without bootstrap_expect; " +
+  'if it was wiped and has bootstrapped an empty cluster, also move its data directory aside, and list the other servers in retry_join'
