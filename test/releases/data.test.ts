@@ -28,6 +28,7 @@ import { SimulatedEnvoy } from '../support/simulated-envoy.ts'
 import { rootTable } from '../../src/features/mesh/ca/tables.ts'
 import { definitionOf } from '../../src/features/cluster-services/expired-instances.ts'
 import { expiredTable } from '../../src/features/cluster-services/expired-table.ts'
+import { historyEntries, historyTimelines } from '../../src/features/history/tables.ts'
 import { outageTable } from '../../src/features/notifications/tables.ts'
 import { instanceTable } from '../../src/features/cluster-services/tables.ts'
 import { overrideTable } from '../../src/features/overrides/table.ts'
@@ -93,7 +94,7 @@ const jsonOf = <T>(release: string, name: string): T =>
 
 const bytesOf = (state: StateStore): Buffer => Buffer.concat([...state.snapshot()])
 
-const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0']
+const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0']
 
 /** Starting an agent is what costs time, so CI does it only for the first and the last release that has a kind of data. */
 function startedSince(first: string): readonly string[] {
@@ -183,16 +184,16 @@ const written = [
     ),
     missing: [kinds.indexOffset] as number[],
   })),
-  {
-    release: '0.7.0',
-    level: 6,
+  ...Object.entries({ '0.7.0': 6, '0.8.0': 7 }).map(([release, level]) => ({
+    release,
+    level,
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat(
       [2, 71, 73, 76, 77, 80, 81, 83, 84, 86, 87, 90, 91, 93, 100, 105, 110, 111, 122],
       [72, 92, 130, 140, 141, 142, 170, 175],
       [94, 190, 191, 192, 193, 194],
     ),
     missing: [kinds.indexOffset] as number[],
-  },
+  })),
 ]
 
 test.each(written)('every kind of entry, command and record of $release is there', async (expected) => {
@@ -342,7 +343,7 @@ describe.each(startedSince('0.4.0'))('the records of the features of %s', (relea
   })
 })
 
-test.each(['0.5.0', '0.6.0', '0.7.0'])(
+test.each(['0.5.0', '0.6.0', '0.7.0', '0.8.0'])(
   'a server of %s has silences, logins of people, callers and the IDs of overridden nodes',
   async (release) => {
     const state = await stateIn(release)
@@ -369,7 +370,7 @@ test('a client of 0.5.0 still knows why its container has ended', async () => {
   ])
 })
 
-describe.each(['0.6.0', '0.7.0'])('the local files of %s', (release) => {
+describe.each(['0.6.0', '0.7.0', '0.8.0'])('the local files of %s', (release) => {
   async function load(name: string) {
     const files = new RegistrationFiles(unpack(release, name), silentLogger)
     const registered = await files.load()
@@ -426,9 +427,9 @@ describe.each(['0.6.0', '0.7.0'])('the local files of %s', (release) => {
 })
 
 // These tests start no agent, which would drop the expired instances a day after they were recorded.
-describe('the data of 0.7.0', () => {
+describe.each(['0.7.0', '0.8.0'])('the data of %s', (release) => {
   test('has the owners of entries, announced outages and expired cluster services', async () => {
-    const state = await stateIn('0.7.0')
+    const state = await stateIn(release)
     for (const id of ['claimed', 'owned']) expect(state.catalog.service('killed', id)?.isOwned, id).toBe(true)
     expect(state.table(outageTable).rows().where('watch', 'pager')).toMatchObject([
       { serviceName: 'sleeper' },
@@ -439,16 +440,33 @@ describe('the data of 0.7.0', () => {
   })
 
   test('has the tags from the files of an agent, and its expired instances', async () => {
-    expect(await new RegistrationFiles(unpack('0.7.0', 'local-files'), silentLogger).load()).toMatchObject({
+    expect(await new RegistrationFiles(unpack(release, 'local-files'), silentLogger).load()).toMatchObject({
       definedTags: [{ id: 'tagged', inFile: ['standby'], isPending: false }],
       expired: [{ checkId: 'service:sleeper', services: [{ id: 'sleeper', port: 80 }] }],
     })
   })
 
   test('has the cluster that a client uses', () => {
-    const file = join(unpack('0.7.0', 'cached'), 'serf/cluster.json')
+    const file = join(unpack(release, 'cached'), 'serf/cluster.json')
     const { cluster, joining } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>
     expect(cluster).toMatch(/./)
     expect(readChoice(file)).toMatchObject({ cluster, joining })
+  })
+})
+
+describe('the data of 0.8.0', () => {
+  test('has the labels of lost instances, and which departures were unplanned', async () => {
+    const state = await stateIn('0.8.0')
+    expect(state.store(historyEntries).current().copy()).toContainEqual(
+      expect.objectContaining({ labels: expect.objectContaining({ tags: ['basket-1'] }) }),
+    )
+    expect(state.store(historyTimelines).current().copy()).toContainEqual(
+      expect.objectContaining({ isUnplanned: true }),
+    )
+  })
+
+  test('has the tags with which an instance was registered', async () => {
+    const { services } = await new RegistrationFiles(unpack('0.8.0', 'client'), silentLogger).load()
+    expect(services.find(({ id }) => id === 'web-1')?.registeredTags).toEqual(['a', 'b'])
   })
 })

@@ -2,7 +2,7 @@
  * Writes the data directories that later releases must open: runs an older release, has it write every kind of command
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
  *
- *     node scripts/run.mjs test/releases/record.ts 0.7.0
+ *     node scripts/run.mjs test/releases/record.ts 0.8.0
  */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
@@ -24,6 +24,7 @@ import {
   writeTagsAndExpiry,
   writeUnowned,
 } from './record-level-6.ts'
+import { writeLevel7 } from './record-level-7.ts'
 import { writeConfirmedRemoval, writeLocalFiles, writePendingRemovals } from './record-local-files.ts'
 
 const release = process.argv[2] as Release
@@ -44,6 +45,7 @@ const isBefore040 = isBefore030 || release === '0.3.0'
 const isBefore050 = isBefore040 || release === '0.4.0'
 const isBefore060 = isBefore050 || release === '0.5.0'
 const isBefore070 = isBefore060 || release === '0.6.0'
+const isBefore080 = isBefore070 || release === '0.7.0'
 /** Since 0.5.0, a server begins at format level 4. */
 const levelFile = join(folder, 'level.hcl')
 const agents: AgentProcess[] = []
@@ -259,6 +261,7 @@ async function fill(server: AgentProcess): Promise<void> {
     const flags = [`-retry-join=${server.host}`, ...accessFlags]
     await writeLevel6(server, agent('127.0.44.10', `client-of-${server.name}`, flags))
   }
+  if (!isBefore080) await writeLevel7(server)
   await writeLockDelay(server)
 }
 
