@@ -6,8 +6,8 @@ import { buildBundle } from './build-bundle.ts'
 export type Release = '0.1.0' | '0.2.0' | '0.3.0' | '0.4.0' | '0.5.0' | '0.6.0' | '0.7.0' | '0.8.0'
 
 /** The only release that runs beside this one. */
-export const lastRelease: Release = '0.7.0'
-export const lastReleaseLevel = 6
+export const lastRelease: Release = '0.8.0'
+export const lastReleaseLevel = 7
 
 const root = join(import.meta.dirname, '../..')
 

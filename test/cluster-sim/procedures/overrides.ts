@@ -1,6 +1,6 @@
 /** Drains and silences while a server fails. */
 import { expect } from 'vitest'
-import { lastRelease, type Release } from '../host/world.ts'
+import { lastRelease, lastReleaseLevel, type Release } from '../host/world.ts'
 import type { Agent, Procedure, Site } from './site.ts'
 
 const body = { Node: 'a', Reason: 'deployment', TTL: '1h' }
@@ -15,7 +15,7 @@ async function start(site: Site, releases: readonly Release[]): Promise<{ server
   const servers = releases.map((release, at) =>
     Object.assign(site.server(at + 1, [1, 2, 3]), { release }).start({
       bootstrap_expect: 3,
-      format_level: 6,
+      format_level: lastReleaseLevel,
     }),
   )
   const client = site.client('a', 11, [1, 2, 3]).start()
@@ -54,8 +54,7 @@ const killDuringCalls =
         expect(await client.json('status/leader')).toBe(`${victim.machine.address}:8300`)
         const killed = site.world.sleep(delayMs).then(() => victim.stop())
         const answers = await Promise.all(pair.map((each) => call(client, each)))
-        // Without a stamp, the second run of a removal finds nothing.
-        if (release === 'current') expect(answers).toEqual(['true', 'true'])
+        expect(answers).toEqual(['true', 'true'])
         expect(await counts(client)).toEqual([count, count])
         await (await killed).start().reads('first')
         await site.world.sleep(5_000)
