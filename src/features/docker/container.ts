@@ -12,6 +12,8 @@ export interface Container {
   /** Undefined without a `HEALTHCHECK`. */
   readonly health: string | undefined
   readonly usesHostNetwork: boolean
+  /** A one-off container on the host's network. Only a check can tell whether its port is served. */
+  readonly needsCheck: boolean
   /** The ID of the container whose network this container uses, usually its own ID. */
   readonly networkOwnerId: string
   /** Sorted by name. Without Swarm's `ingress`. */
@@ -74,6 +76,24 @@ export interface Inspection {
  * `networkOwner` is the container whose network it uses.
  */
 export function containerOf(inspection: Inspection, networkOwner = inspection): Container | undefined {
+  return withOneOffRule(inspection, runningContainerOf(inspection, networkOwner))
+}
+
+/**
+ * `docker compose run` copies the labels of a service to a container for a migration or a console, where nothing listens. As an
+ * instance, it would get traffic and hide the crash of the real one. Compose publishes its ports only on request.
+ */
+function withOneOffRule(
+  { Config, HostConfig }: Inspection,
+  container: Container | undefined,
+): Container | undefined {
+  if (!container || Config.Labels?.['com.docker.compose.oneoff'] !== 'True') return container
+  if (HostConfig?.NetworkMode === 'host') return { ...container, needsCheck: true }
+  const publishesPort = Object.values(HostConfig?.PortBindings ?? {}).some((bindings) => bindings?.length)
+  return publishesPort ? container : undefined
+}
+
+function runningContainerOf(inspection: Inspection, networkOwner = inspection): Container | undefined {
   const { Id, Name, State, Config } = inspection
   const labels = serviceEntries(Object.entries(Config.Labels ?? {}))
   const variables = serviceEntries((Config.Env ?? []).map(splitVariable))
@@ -99,6 +119,7 @@ export function containerOf(inspection: Inspection, networkOwner = inspection): 
     variables,
     health: health && health !== 'none' ? health : undefined,
     usesHostNetwork,
+    needsCheck: false,
     networkOwnerId: networkOwner.Id,
     networks: usable,
     isInRoutingMesh: usable.length < networks.length,
@@ -116,12 +137,13 @@ export function remainsOf(inspection: Inspection): Container | undefined {
       HostPort: Number(HostPort) > 0 ? HostPort : key.split('/')[0],
     })),
   ])
-  return containerOf({
+  const remains = runningContainerOf({
     ...inspection,
     State: { ...inspection.State, Status: 'running' },
     HostConfig: { NetworkMode: 'host' },
     NetworkSettings: { Ports: Object.fromEntries(published) },
   })
+  return withOneOffRule(inspection, remains)
 }
 
 export const stopSignalOf = ({ Config }: Inspection): number =>
@@ -151,13 +173,19 @@ export function networksOf(settings: NetworkSettings | null | undefined): Networ
 
 function portsOf(inspection: Inspection, networkOwner: Inspection): Port[] {
   const published = networkOwner.NetworkSettings?.Ports ?? {}
-  return Object.keys({ ...inspection.Config.ExposedPorts, ...published })
-    .map((key) => {
-      const [number, protocol = 'tcp'] = key.split('/')
-      const bindings = (published[key] ?? []).map(({ HostIp = '', HostPort }) => ({
-        host: HostIp,
-        port: Number(HostPort),
-      }))
+  // For `expose:`, Compose 2 writes `80` beside the engine's `80/tcp`. As a second port, it would hide the bindings of the first.
+  const spellings = Map.groupBy(Object.keys({ ...inspection.Config.ExposedPorts, ...published }), (key) =>
+    key.includes('/') ? key : `${key}/tcp`,
+  )
+  return [...spellings]
+    .map(([name, keys]) => {
+      const [number, protocol = 'tcp'] = name.split('/')
+      const bindings = keys
+        .flatMap((key) => published[key] ?? [])
+        .map(({ HostIp = '', HostPort }) => ({
+          host: HostIp,
+          port: Number(HostPort),
+        }))
       return { number: Number(number), protocol, bindings: bindings.filter(({ port }) => port > 0) }
     })
     .toSorted((a, b) => a.number - b.number || compareText(a.protocol, b.protocol))

@@ -42,7 +42,7 @@ export function planOf(container: Container, site: Site): Plan {
   const choices = isNamed(container) ? choosePorts(container, problems) : []
   for (const choice of choices) {
     const planned = planService(container, choice, site, problems)
-    if (!planned) continue
+    if (!planned || (container.needsCheck && planned.checks.length === 0)) continue
     const { id } = planned.service
     if (services.size === servicesMax) {
       problems.add(`it has more than ${servicesMax} services; name individual ports, as in SERVICE_80_NAME`)
