@@ -6,6 +6,7 @@ import { compareKeys, compareText } from '../../base/order.ts'
 import { isInNamespaces } from './annotations.ts'
 import type { ApiServer } from './api-server.ts'
 import { podUidOf, type Entries, type Entry } from './difference.ts'
+import { collisionsOf } from './collisions.ts'
 import { byId, planOf, type Instance, type Plan } from './instances.ts'
 import { Mirror } from './mirror.ts'
 import {
@@ -105,7 +106,8 @@ export class Cluster {
       if (!this.#plans.has(key)) this.#plans.set(key, this.#planOf(key, service))
     }
     // Services may share a name and a pod. Sorting makes the same Service win on every agent.
-    const plans = [...this.#plans].toSorted(compareKeys).map(([, plan]) => plan)
+    const sorted = [...this.#plans].toSorted(compareKeys)
+    const plans = sorted.map(([, plan]) => plan)
     const instances = byId(
       plans.flatMap((plan) => plan.instances),
       (id) => stored.get(id)?.service,
@@ -121,6 +123,7 @@ export class Cluster {
       problems: [
         ...[...new Set(foreign.map(namespaceOf))].map(foreignProblem),
         ...plans.flatMap(({ problems }) => problems),
+        ...collisionsOf(sorted),
       ],
     }
   }
