@@ -153,7 +153,9 @@ export class ServerMonitor {
   async #divert(load: Load, turn: number): Promise<void> {
     const { choice, probes } = this.#parts
     const other = choice.isUsual(load.server) ? this.#alternative(load, turn) : undefined
-    if (other && (await probes.isPrompt(other)) && choice.isUsual(load.server))
+    if (!other || !(await probes.isPrompt(other))) return
+    // The other may have been prompt only because the transfer that filled the agent's own link has ended.
+    if ((await probes.probe(load.server)) === 'backlogged' && choice.isUsual(load.server))
       choice.move(load.server, other, 'slow')
   }
 
