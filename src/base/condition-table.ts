@@ -203,8 +203,8 @@ export const conditionTable = {
     '[Separate the clusters, or stop the wrong one](recovery.md#two-clusters). Keep all data directories. On a client agent, correct `retry_join`, or run `proconsul leave` and start it again',
   ),
   'cluster-changed': action(
-    "Within the last hour, the client agent has [moved to another cluster](reference/recovery.md#which-cluster-a-client-agent-uses). Its applications now use that cluster's data",
-    'None if you have rebuilt or replaced the cluster. Otherwise [bring the agent back](recovery.md#two-clusters)',
+    "Within the last hour, the client agent has moved to another cluster. Its applications now use that cluster's data",
+    'None if you have rebuilt or replaced the cluster. Otherwise [bring the agent back](reference/recovery.md#which-cluster-a-client-agent-uses)',
   ),
   'replication-stalled': action(
     'For 30 s, the leader has failed to [replicate](datacenters.md#replication) policies, roles, tokens or config entries from the primary datacenter. Token revocations and new deny rules have no effect here',

@@ -21,7 +21,7 @@ export class LastMove {
     this.#untilMs = this.#clock.nowMs() + reportedMs
     this.#message =
       `this agent has moved from cluster ${shortId(from)} to cluster ${shortId(to)}; ` +
-      'unless you intended that, see "Two clusters" in docs/recovery.md'
+      'unless you intended that, see "Which cluster a client agent uses" in docs/reference/recovery.md'
   }
 
   conditions(): readonly Condition[] {
