@@ -25,10 +25,13 @@ export class BenchCluster {
   readonly servers: readonly BenchAgent[]
   /** The servers first. */
   readonly agents: readonly BenchAgent[]
+  /** As root, client agents run in this group, by which the firewall knows their packets. */
+  readonly clientGroup: number
   readonly #folder = mkdtempSync(join(tmpdir(), 'proconsul-bench-'))
 
   constructor(product: Product, net: number, clients = 0) {
     this.product = product
+    this.clientGroup = 60_000 + net
     this.agents = Array.from({ length: 3 + clients }, (_, index) => {
       const host = `127.0.${net}.${index + 1}`
       const url = `http://${host}:${product.port}`
@@ -56,7 +59,8 @@ export class BenchCluster {
     const hosts = this.agents.map(({ host }) => host)
     const args = this.product.args({ number, hosts, dataDir: this.dataDir(agent) })
     const output = openSync(this.outputFile(agent), 'a')
-    agent.process = spawn(this.product.program, args, { stdio: ['ignore', output, 'ignore'] })
+    const gid = number > 3 && process.getuid?.() === 0 ? this.clientGroup : undefined
+    agent.process = spawn(this.product.program, args, { gid, stdio: ['ignore', output, 'ignore'] })
     closeSync(output)
   }
 

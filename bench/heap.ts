@@ -18,7 +18,8 @@ interface Workload {
 const slicesAtOnce = 10
 
 const workloadFor = (scenario: Scenario): Workload => ({
-  name: scenario.name,
+  // Here the client agent chooses its server itself.
+  name: scenario.via ? scenario.name.replace(/,.*/, '') : scenario.name,
   async run(cluster, pass) {
     const requests = slicesAtOnce * (scenario.requests ?? 2_500)
     const run = await measureSlice({ ...scenario, requests }, cluster, pass)
@@ -41,7 +42,7 @@ async function wakeQueries(cluster: BenchCluster): Promise<number> {
 }
 
 const workloads: readonly Workload[] = [
-  ...scenarios.map(workloadFor),
+  ...scenarios.filter(({ via }) => via !== 'follower').map(workloadFor),
   workloadFor({ name: 'Heartbeat, follower', at: 'follower', script: 'heartbeat.lua' }),
   { name: 'Blocking query, follower', run: wakeQueries },
 ]
@@ -94,7 +95,7 @@ export async function measureHeap(
       await registerClusterService(cluster)
       for (const workload of workloads.filter(({ name }) => isChosen(name))) {
         const measured = await measure(workload, cluster)
-        const problem = at === 0 && workload.name === putThroughClient.name && judgePuts(...measured)
+        const problem = at === 0 && putThroughClient.name.startsWith(workload.name) && judgePuts(...measured)
         if (!problem) continue
         console.error(`FAILED: ${problem}`)
         process.exitCode = 1

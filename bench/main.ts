@@ -4,8 +4,8 @@
  *
  *     npm run bench                       all; Consul and etcd are found in PATH or .peers, or by CONSUL=FILE
  *     npm run bench -- put-leader get     scenarios whose names contain one of the words; also dns, failover, applications
- *     npm run bench -- --release=0.7.0    also beside that release; both run from their bundles
- *     npm run bench -- --threads=2        ours with `http_threads` beside ours without, and the time of the main thread
+ *     npm run bench -- --release=0.8.0    also beside that release; both run from their bundles
+ *     npm run bench -- --threads=2        ours with `http_threads` beside ours without
  *     npm run bench -- --encryption       ours with a gossip key beside ours without
  *     npm run bench -- --access-control   ours with access control beside ours without
  *     npm run bench -- --heap             the bytes that each agent allocates and promotes for a request, instead of rates
@@ -19,6 +19,7 @@ import { measureDns } from './dns.ts'
 import { failover, failoverForApplications } from './failover.ts'
 import { measureHeap } from './heap.ts'
 import { option, planOf, readWork, textOption } from './option.ts'
+import { enterOwnNetwork } from './own-network.ts'
 import {
   isOurs,
   products,
@@ -36,6 +37,9 @@ const [kills, threads] = [option('kills', 20), option('threads', 0)]
 const slugOf = (name: string): string => name.toLowerCase().replaceAll(/\W+/g, '-')
 const chosen = (name: string): boolean =>
   words.length === 0 || words.some((word) => slugOf(name).includes(word))
+const wanted = scenarios.filter(({ name }) => chosen(name))
+const isForHeap = process.argv.includes('--heap')
+if (!isForHeap && wanted.some(({ via }) => via)) enterOwnNetwork()
 
 function bundledProducts(): readonly Product[] {
   const program = process.env['PROCONSUL'] ?? ourBundle()
@@ -52,12 +56,10 @@ const compared = (comparisons[comparison] ?? bundledProducts)().filter(({ name }
 const withoutEtcd = compared.filter(({ name }) => name !== 'etcd')
 
 async function measureRates(): Promise<void> {
-  const wanted = scenarios.filter(({ name }) => chosen(name))
   // The first product once more. Its ratio shows what the run can resolve.
   const control = omitted.includes('control') ? [] : [{ ...(compared[0] as Product), name: 'control' }]
   const work = readWork({ slices: 28, warmUpSlices: 12 })
-  const options = { starts: option('starts', 3), showsMainThread: threads > 0 }
-  if (wanted.length > 0) await measureRequests(wanted, [...compared, ...control], work, options)
+  if (wanted.length > 0) await measureRequests(wanted, [...compared, ...control], work, option('starts', 3))
   if (chosen('dns')) {
     await withClusters(withoutEtcd, { hasClient: false }, async (clusters) => {
       await Promise.all(clusters.map(prepare))
@@ -72,4 +74,4 @@ async function measureRates(): Promise<void> {
     )
 }
 
-await (process.argv.includes('--heap') ? measureHeap(compared.filter(isOurs), chosen) : measureRates())
+await (isForHeap ? measureHeap(compared.filter(isOurs), chosen) : measureRates())

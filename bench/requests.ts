@@ -1,4 +1,5 @@
 /** Measures the scenarios of the HTTP API on fresh clusters, several times, and prints their table. */
+import { releaseClients, routeClient } from './client-route.ts'
 import { withClusters } from './clusters.ts'
 import { inAlternatingSlices, totalOf, type Work } from './equal-work.ts'
 import { isOurs, titleOf, withHttps, type Product } from './products.ts'
@@ -40,7 +41,7 @@ export async function measureRequests(
   wanted: readonly Scenario[],
   compared: readonly Product[],
   work: Work,
-  { starts, showsMainThread }: { readonly starts: number; readonly showsMainThread: boolean },
+  starts: number,
 ): Promise<void> {
   const needed = compared.filter(({ name }) => name !== 'etcd' || wanted.some(({ etcdScript }) => etcdScript))
   const products = wanted.some(({ tls }) => tls) ? withHttps(needed) : needed
@@ -52,9 +53,11 @@ export async function measureRequests(
       async (clusters) => {
         for (const cluster of clusters) await prepare(cluster)
         for (const { scenario, results } of rows) {
-          const totals = await inAlternatingSlices(clusters, work, (cluster, slice) =>
-            measureSlice(scenario, cluster, slice),
-          )
+          const totals = await inAlternatingSlices(clusters, work, async (cluster, slice) => {
+            if (scenario.via) await routeClient(cluster, scenario.via)
+            return measureSlice(scenario, cluster, slice)
+          })
+          releaseClients()
           for (const [at, total] of totals.entries()) if (total) results[at]?.push(total)
         }
       },
@@ -64,9 +67,7 @@ export async function measureRequests(
   console.log(`Bold: how many times as fast the first is, as a range over ${starts} starts.\n`)
   console.log(`| Request | ${products.map(titleOf).join(' | ')} |\n|${' --- |'.repeat(products.length + 1)}`)
   for (const { scenario, results } of rows) {
-    const cells = products.map((product, at) =>
-      cellOf(results[at] ?? [], results[0] ?? [], showsMainThread && isOurs(product)),
-    )
+    const cells = products.map((product, at) => cellOf(results[at] ?? [], results[0] ?? [], isOurs(product)))
     console.log(`| ${[scenario.name, ...cells].join(' | ')} |`)
     if (scenario.showsMemory)
       console.log(`| That agent's memory afterwards | ${results.map(memoryCell).join(' | ')} |`)

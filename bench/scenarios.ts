@@ -4,6 +4,8 @@ import { registerPatiently } from './wake-ups.ts'
 export interface Scenario {
   readonly name: string
   readonly at: 'leader' | 'follower' | 'client'
+  /** The server that the client agent must use. */
+  readonly via?: 'leader' | 'follower'
   /** 64 unless given. */
   readonly connections?: number
   /** In each slice; 2,500 unless given. */
@@ -20,8 +22,9 @@ export interface Scenario {
 }
 
 export const putThroughClient: Scenario = {
-  name: 'Put through a client agent',
+  name: 'Put through a client agent, to the leader',
   at: 'client',
+  via: 'leader',
   script: 'put.lua',
 }
 export const putAtLeader: Scenario = {
@@ -34,7 +37,19 @@ export const putAtLeader: Scenario = {
 
 export const scenarios: readonly Scenario[] = [
   putThroughClient,
-  { name: 'Get through a client agent', at: 'client', script: 'get-distinct.lua', showsMemory: true },
+  {
+    name: 'Get through a client agent, from the leader',
+    at: 'client',
+    via: 'leader',
+    script: 'get-distinct.lua',
+  },
+  {
+    name: 'Get through a client agent, from a follower',
+    at: 'client',
+    via: 'follower',
+    script: 'get-distinct.lua',
+    showsMemory: true,
+  },
   { name: 'Put, follower', at: 'follower', script: 'put.lua', etcdScript: 'etcd-put.lua' },
   putAtLeader,
   {
@@ -77,7 +92,13 @@ export const scenarios: readonly Scenario[] = [
   { name: 'Catalog, list of 1,000 services', at: 'leader', requests: 500, path: '/v1/catalog/services' },
   { name: 'Register', at: 'leader', requests: 1_000, script: 'register.lua' },
   { name: 'Register with a check', at: 'leader', requests: 1_000, script: 'register-check.lua' },
-  { name: 'Register through a client agent', at: 'client', requests: 1_000, script: 'register.lua' },
+  {
+    name: 'Register through a client agent, to the leader',
+    at: 'client',
+    via: 'leader',
+    requests: 1_000,
+    script: 'register.lua',
+  },
   { name: 'TLS, stale key', at: 'follower', path: '/v1/kv/read?stale', tls: 'kept' },
   { name: 'TLS, stale key, from Go', at: 'follower', path: '/v1/kv/read?stale', tls: 'go' },
   { name: 'TLS, 50 instances', at: 'leader', path: '/v1/health/service/fifty?passing', tls: 'kept' },
