@@ -27,6 +27,7 @@ export class BodyReader {
    */
   read(exchange: Exchange): Promise<Buffer | ApiReply> | Buffer {
     if (!exchange.hasBody) return noBody
+    if (exchange.wholeBody) return exchange.wholeBody
     const { body: incoming, headers } = exchange
     const { bodyBytesMax } = this.#limits
     const arrived = exchange.watchBody()
