@@ -4,7 +4,7 @@
  * message layout increases `newestLevel`, at most once. See "Format levels" in src/state/DESIGN.md.
  */
 export const firstLevel = 1
-export const newestLevel = 7
+export const newestLevel = 8
 
 /**
  * Every behaviour that depends on the format level of the cluster, with the level that enables it. Code looks up a gate by its name. The
@@ -98,4 +98,8 @@ export const gates = {
   departures: 7,
   /** An open row that reports a new outage gets a new identity at its receiver. */
   outageLabels: 7,
+
+  // Level 8
+  /** The history keeps a lost instance's labels as registered, without overrides. */
+  registeredLabels: 8,
 } as const

@@ -98,7 +98,7 @@ describe('defaults', () => {
         autoReload: false,
         sessionTtlMinMs: 10_000,
         raftMultiplier: 1,
-        formatLevel: 7,
+        formatLevel: 8,
         receiptsMax: 262_144,
         holdMs: 7_000,
         autopilot: {

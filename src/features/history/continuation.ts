@@ -26,6 +26,8 @@ export interface EntryContext {
   readonly hasOutages?: boolean
   /** True from `gates.departures`. */
   readonly hasDepartures?: boolean
+  /** True from `gates.registeredLabels`. */
+  readonly hasRegisteredLabels?: boolean
 }
 
 export interface Revision {

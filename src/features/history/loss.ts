@@ -26,8 +26,9 @@ export function leavingOf(
   old: Timeline,
   node: Timeline | undefined,
   departure: Departure | undefined,
-  { time, index, hasDepartures }: EntryContext,
+  context: EntryContext,
 ): RemovalCause {
+  const { time, index, hasDepartures } = context
   const { ending, nodeChecks = [], checks = [] } = departure ?? {}
   const isStopping = ending?.cause === 'stopped' && time - old.since <= stoppingSeconds
   const fails = old.status === 'critical' && !isStopping
@@ -55,7 +56,7 @@ export function leavingOf(
   const sidecarOf = departure?.service.proxy?.destinationServiceName ?? ''
   return {
     reason,
-    loss: { ...subject, ...reason, ...about, sidecarOf, ...(labelsOf(departure) ?? noLabels) },
+    loss: { ...subject, ...reason, ...about, sidecarOf, ...(labelsOf(departure, context) ?? noLabels) },
   }
 }
 
@@ -70,9 +71,10 @@ type Labels = Pick<Loss, 'tags' | 'meta' | 'nodeMeta'>
 const noLabels: Labels = { tags: [], meta: {}, nodeMeta: {} }
 
 /** Undefined if they are unknown or too long. */
-export function labelsOf(departure: Departure | undefined): Labels | undefined {
+export function labelsOf(departure: Departure | undefined, context: EntryContext): Labels | undefined {
   if (!departure) return undefined
-  const { tags, meta = {} } = departure.service
+  // Filters see failing checks with their registered tags. An override must not hide a crash from them.
+  const { tags, meta = {} } = context.hasRegisteredLabels ? departure.registered : departure.service
   const labels = { tags, meta, nodeMeta: departure.node.meta ?? {} }
   return labelsLength(labels) <= labelsLengthMax ? labels : undefined
 }

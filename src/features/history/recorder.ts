@@ -138,7 +138,7 @@ function recordRemoval(recording: Recording, old: Timeline): void {
     isLost: loss !== undefined,
     leftUndrained: hasDepartures && !wasDrainedByOperator(old, departure),
   } as const
-  const labels = hasDepartures && loss && labelsOf(departure)
+  const labels = hasDepartures && loss && labelsOf(departure, recording)
   append(recording, old, seen, {
     ...plainChange('deregistration', old.status, '', reason),
     ...(labels && { labels }),

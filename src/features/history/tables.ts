@@ -205,7 +205,19 @@ function recordingOf(state: StateWriter, index: number): Recording | undefined {
     state.rows(historyLimit).put({ bytesMax, beganAt, lastId, hasStates }, index)
   const [hasOutages, time] = [state.formatLevel >= gates.outages, state.writtenAt ?? beganAt]
   const hasDepartures = state.formatLevel >= gates.departures
-  return { catalog: state.catalog, timelines, log, limit, index, hasStates, hasOutages, hasDepartures, time }
+  const hasRegisteredLabels = state.formatLevel >= gates.registeredLabels
+  return {
+    catalog: state.catalog,
+    timelines,
+    log,
+    limit,
+    index,
+    hasStates,
+    hasOutages,
+    hasDepartures,
+    hasRegisteredLabels,
+    time,
+  }
 }
 
 /** Resets the timelines: creates one for everything in the catalog, or none if the history is disabled. */

@@ -8,6 +8,8 @@ import type { Host } from './host.ts'
 export interface Departure {
   readonly node: NodeRecord
   readonly service: ServiceRecord
+  /** Without overrides. */
+  readonly registered: ServiceRecord
   readonly nodeChecks: readonly CheckRecord[]
   readonly checks: readonly CheckRecord[]
   readonly ending: Ending | undefined
@@ -22,9 +24,17 @@ export class Departures {
     if (serviceId === '' && checkId !== '') return
     const nodeChecks = host.shownChecksOf('')
     for (const { id } of serviceId === '' ? host.services() : [{ id: serviceId }]) {
-      const service = host.instance(id)?.overlaid
-      if (!service) continue
-      const departure = { node: host.record, service, nodeChecks, checks: host.shownChecksOf(id), ending }
+      const instance = host.instance(id)
+      if (!instance) continue
+      const { overlaid: service, service: registered } = instance
+      const departure = {
+        node: host.record,
+        service,
+        registered,
+        nodeChecks,
+        checks: host.shownChecksOf(id),
+        ending,
+      }
       this.#byKey.set(keyOf(host.record.name, id), departure)
     }
   }

@@ -1,5 +1,6 @@
 /** What the way in which an instance leaves means for alerts, at format level 6 and from level 7. */
 import { expect, test } from 'vitest'
+import { changeOverrides } from '../../../src/features/overrides/table.ts'
 import { historyEntries, historyTimelines } from '../../../src/features/history/tables.ts'
 import { ledgerOf } from '../../../src/features/notifications/ledger.ts'
 import type { CheckData, Command, ServiceData } from '../../../src/state/index.ts'
@@ -204,6 +205,26 @@ test.each<[string, Steps, string, string, string?]>([
     results.push(world.open.length > 0 ? `${length} open` : `${length}`)
   }
   expect(results).toEqual([before, after])
+})
+
+const retag = (id: string, tag: string): Command => {
+  const origin = { accessorId: '', description: '', reason: '', setAt: 1 }
+  return changeOverrides([
+    { node: id, serviceId: id, serviceName: 'web', set: { parts: { tags: [tag] }, origin } },
+  ])
+}
+
+test.each<[string, Steps, number[]]>([
+  ['hides the tag of one that crashes', [up('a'), up('b'), retag('a', '!prod'), die('a')], [0, 1]],
+  ['hides the tag of the last one, which crashes', [up('a'), retag('a', '!prod'), die('a')], [0, 1]],
+  ['hides the tag of one that fails', [up('a'), retag('a', '!prod'), down('a')], [1, 1]],
+  ['gives the tag to one that crashes', [up('a'), up('s'), retag('s', 'prod'), die('s')], [1, 0]],
+  ['gives the tag to one that fails', [up('a'), up('s'), retag('s', 'prod'), down('s')], [0, 0]],
+])('pages of a tag filter at levels 7 and 8, if an override %s', async (_, steps, expected) => {
+  const pages: number[] = []
+  for (const level of [7, 8])
+    pages.push((await new PagedWorld({ for: '5s', filter: prod }, level).pagesDuring(...steps, 25)).length)
+  expect(pages).toEqual(expected)
 })
 
 const flapsAndDies = [...times(3, () => [up('a'), 1, die('a')]), 15]
