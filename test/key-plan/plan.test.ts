@@ -86,3 +86,11 @@ test('protection does not make an instance healthy', () => {
   const Checks = [{ Status: 'passing', Output: maskedOutput('critical', '') }]
   expect([isHealthy({ Checks, Protected: true }), isHealthy({ Checks })]).toEqual([false, true])
 })
+
+test('the watch ends only when all its services are well', () => {
+  const kindWith = (healthy: number | undefined) => {
+    const all = [1, healthy].map((count) => observe(observe(watch('a', 1, 1), 1, 1_000), count, 1_000))
+    return verdict(all, { durationMs: 1_000, graceMs: 15_000 }).kind
+  }
+  expect([0, undefined, 1].map(kindWith)).toEqual(['watching', 'watching', 'passed'])
+})

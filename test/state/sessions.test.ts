@@ -305,3 +305,16 @@ test('servers that differ in a session or in a lock delay have different hashes'
   })
   expect(new Set(hashes).size).toBe(histories.length)
 })
+
+test('a session ends when a transaction makes its check critical', () => {
+  const registry = withSessions(first)
+  const idsAfter = (status: 'warning' | 'critical'): string[] => {
+    const check = aCheck({ id: 'serfHealth', status })
+    registry.write({
+      type: 'transaction',
+      operations: [{ on: 'check', verb: 'set', node: 'host-1', check, index: 0 }],
+    })
+    return idsIn(registry)
+  }
+  expect([idsAfter('warning'), idsAfter('critical')]).toEqual([[first], []])
+})

@@ -41,6 +41,8 @@ export const cores: Readonly<Record<string, Core>> = {
     sources: ['access/{rule,rule-set,rule-table,authorizers,token-policies,read-policy}'],
     tests: ['access/*', 'features/acl/tokens/*'],
   },
+  'key-plan': { sources: ['key-plan/**/*'], tests: ['key-plan/*', 'cli/kv/*', 'ui/formats'] },
+  lock: { sources: ['cli/lock/*'], tests: ['cli/lock', 'cli/lock/*'] },
 }
 
 /** By path, relative to the project's root. */

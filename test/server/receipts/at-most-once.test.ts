@@ -299,3 +299,20 @@ test('attempts that have waited for a new leader to catch up share one log entry
   leader.commit()
   expect((await Promise.all(replies)).map(({ json }) => json)).toEqual([true, true])
 })
+
+test('the retry of an abandoned proposal waits for its entry, and adds no second one', async () => {
+  const leader = new Leader()
+  const { waitApplied } = leader.raft
+  // Like the real one, it does not wait for what is already applied.
+  leader.raft.waitApplied = async (index, ms) =>
+    index > leader.raft.status().applied ? waitApplied(index, ms) : undefined
+  const [write, before] = [leader.stamp('PUT /v1/kv/a'), leader.lastIndex]
+  leader.isSlow = true
+  const abandoned = write.first()
+  await settle()
+  leader.abandon()
+  await abandoned
+  void write.retry()
+  await settle()
+  expect(leader.lastIndex).toBe(before + 1)
+})

@@ -1,0 +1,82 @@
+/** The races and failures of locks, which the command's tests cannot time. */
+import { expect, test } from 'vitest'
+import { jsonReply, textReply } from '../../../src/api/replies.ts'
+import { semaphoreFlags } from '../../../src/base/rules/semaphore.ts'
+import { AgentApi } from '../../../src/cli/agent-api.ts'
+import { untilLost } from '../../../src/cli/lock/guard.ts'
+import type { HeldSession } from '../../../src/cli/lock/held-session.ts'
+import { LockKeys } from '../../../src/cli/lock/lock-keys.ts'
+import { Mutex } from '../../../src/cli/lock/mutex.ts'
+import { Semaphore } from '../../../src/cli/lock/semaphore.ts'
+import { atWrite, keyWorld } from '../kv/world.ts'
+
+const never = new AbortController().signal
+const refuse = () => jsonReply(false)
+
+/** `holders` are listed in a semaphore for two, but have no session any more. */
+async function lockWorld(...holders: readonly string[]) {
+  const list = JSON.stringify({ Limit: 2, Holders: Object.fromEntries(holders.map((id) => [id, true])) })
+  const world = await keyWorld(holders.length > 0 ? { [`.lock?flags=${semaphoreFlags}`]: list } : {})
+  await world.lock('other')
+  const keys = new LockKeys(
+    new AgentApi({ flags: { 'http-addr': world.address }, environment: {}, errorPrefix: '' }),
+  )
+  return {
+    world,
+    id: world.registry.state.sessions().run().value[0]?.id as string,
+    mutex: new Mutex(keys, 'p/.lock'),
+    semaphore: new Semaphore(keys, 'p', 2),
+    listed: () => Object.keys((JSON.parse(world.keys()['.lock'] ?? '') as { Holders: object }).Holders),
+  }
+}
+
+test('a new holder keeps the place of one whose lock delay still runs, and frees the others', async () => {
+  const { world, semaphore, id, listed } = await lockWorld('delayed', 'gone', '../other')
+  world.intercept = ({ path }, pass) => (path.endsWith('/delayed') ? refuse() : pass())
+  expect(await semaphore.acquire(id, never)).toBe(true)
+  expect(listed()).toEqual(['delayed', id])
+  expect(Object.keys(world.keys())).toEqual(['.lock', id])
+  expect(world.requests.map(({ path }) => path)).not.toContain('/v1/kv/other')
+})
+
+test('a semaphore is acquired and released again after a concurrent write', async () => {
+  const { world, semaphore, id, listed } = await lockWorld()
+  world.intercept = atWrite(2, refuse)
+  await semaphore.acquire(id, never)
+  expect(listed()).toEqual([id])
+  world.intercept = atWrite(1, refuse)
+  await semaphore.release(id)
+  expect([listed(), Object.keys(world.keys())]).toEqual([[], ['.lock']])
+})
+
+test('a refused write acquires nothing', async () => {
+  const { world, mutex, semaphore, id } = await lockWorld()
+  world.intercept = ({ method }, pass) => (method === 'PUT' ? refuse() : pass())
+  expect(await mutex.acquire(id, never, AbortSignal.abort())).toBe(false)
+  await expect(semaphore.acquire(id, never)).rejects.toThrow('failed to make contender entry')
+})
+
+test.each(['mutex', 'semaphore'] as const)('a %s is cleaned up only while nobody holds it', async (kind) => {
+  const { world, id, [kind]: contest } = await lockWorld()
+  expect(await contest.cleanUp()).toBe(true)
+  await contest.acquire(id, never)
+  expect(await contest.cleanUp()).toBe(false)
+  await contest.release(id)
+  expect([await contest.cleanUp(), world.keys()]).toEqual([true, {}])
+  expect(await contest.acquire(id, AbortSignal.abort())).toBe(false)
+})
+
+test.each([
+  ['its key is overwritten', jsonReply([{ Key: 'p/.lock', Flags: 0 }]), 3, 1],
+  ['a read fails without retries', textReply(500, 'No cluster leader'), 0, 1],
+  ['the last retry fails', textReply(500, 'No cluster leader'), 1, 2],
+])('a lock counts as lost when %s', async (_, reply, retries, reads) => {
+  const { world, semaphore: contest, id } = await lockWorld()
+  await contest.acquire(id, never)
+  const first = await contest.look({})
+  world.requests.length = 0
+  world.intercept = () => reply
+  await untilLost({ contest, session: { id, lost: never } as HeldSession, retries }, first, never)
+  // A retry must answer at once, so only the first read blocks.
+  expect(world.requests.map(({ query }) => query.includes('index='))).toEqual([true, false].slice(0, reads))
+})
