@@ -121,7 +121,8 @@ export const keys: Topic = {
       examples: [{ target: '/v1/kv/config/shop/colour?raw' }, { target: '/v1/kv/config/?recurse' }],
     }),
     operation('listKeyChangeSets', 'GET /v1/kv-changes/{key}', 'List the changes below a prefix', {
-      needs: '`key:read` on everything below the prefix, and `key:list` with `acl.enable_key_list_policy`',
+      needs:
+        '`key:read` on everything below the prefix (with `change`, on the keys that it wrote there), and `key:list` with `acl.enable_key_list_policy`',
       read: 'modes',
       parameters: {
         key: 'The prefix. It may be empty, or contain slashes.',

@@ -35,7 +35,7 @@ export async function listChanges(context: RegistryContext, call: Call): Promise
   await registry.readBarrier(mode)
   await rights.renew()
   noteAllBelow(rights.authorizer, 'key', prefix)
-  rights.requireAllBelow('key', 'read', prefix)
+  if (wanted === undefined) rights.requireAllBelow('key', 'read', prefix)
   if (rights.isListingRestricted) rights.require('key', 'list', prefix)
   const { index, value: edits } = registry.state.kvEdits().run()
   const reply = (body: Encoded): Promise<ApiReply> =>
@@ -45,6 +45,10 @@ export async function listChanges(context: RegistryContext, call: Call): Promise
   const { perKey } = registry.state.versionLimits
   const isReadable = (key: string): boolean => rights.allows('key', 'read', key)
   const found = await runSteps(findChangeSet(edits, { prefix, index: wanted, perKey, isReadable }))
+  // A pipeline that may not read the secrets beside its keys must still be able to undo its own change. Any
+  // other number is denied alike, so that it learns nothing about the changes of hidden keys.
+  const isWhollyReadable = found && found.set.keys.size > 0 && found.set.keys.keys().every(isReadable)
+  if (!isWhollyReadable) rights.requireAllBelow('key', 'read', prefix)
   return reply(found ? await encodeOne(found.set, found.gaps, rights) : Buffer.from('[]'))
 }
 
