@@ -75,7 +75,9 @@ export const lock = agentCommand({
     if (args.length < 2) throw new CliError('Key prefix and child command must be specified')
     if (timeout < 0) throw new CliError('Timeout must be positive')
     if (retries < 0) throw new CliError(`Number for 'monitor-retry' must be >= 0`)
-    await api.get('/v1/agent/self')
+    // This only shows that an agent answers. A token that may hold the lock needs no `agent:read`.
+    const self = await api.send('GET', '/v1/agent/self', { accept: 403 })
+    if (self.status === 200) api.read(self.body)
     const prefix = (args[0] ?? '').replace(/^\//, '')
     const words = args.slice(1)
     const graceMs = Math.min(graceMsMax, ttlMs)
