@@ -17,7 +17,9 @@ const without = (all: readonly string[], some: readonly string[]): string[] =>
   all.filter((file) => !some.includes(file))
 
 /** Most of their time goes to the compilers of Go and Java. */
-const languages = filesOf('interop/{examples,generated-client,openapi-generator,spring,cluster-services}')
+const languages = filesOf(
+  'interop/{examples,generated-client,openapi-generator,spring,spring-keys,cluster-services}',
+)
 const patroni = filesOf('interop/patroni')
 
 /** Suites that start agents or other programs. */

@@ -14,8 +14,8 @@ export interface CliEnvironment {
   printError(line: string): void
   /** Replaces the status line, which an empty text removes. Undefined unless stderr is a terminal. */
   readonly showStatus?: ((line: string) => void) | undefined
-  /** Reads standard input to its end. */
-  readInput(): Promise<Buffer>
+  /** Reads standard input to its end, or until the result is longer than `bytesMax`. */
+  readInput(bytesMax?: number): Promise<Buffer>
   /** Calls `take` with each line of standard input, as soon as it is complete. */
   readLines(take: (line: string) => void): void
   /** Whether to print colors. */

@@ -1,7 +1,7 @@
 /** Connects the command line to this process. Started by `bin/proconsul`. */
-import { buffer } from 'node:stream/consumers'
 import { readLater, setAside } from '../base/application-variables.ts'
 import { flushLogs, flushLogsSync } from '../base/files/line-writer.ts'
+import { readUpTo } from './bounded-input.ts'
 import {
   binaryArguments,
   completeWriter,
@@ -50,7 +50,7 @@ const cli: CliEnvironment = {
   showStatus: process.stderr.isTTY
     ? (line) => printError(`\r${line.slice(0, (process.stderr.columns || 80) - 1)}\u001B[K`)
     : undefined,
-  readInput: () => buffer(process.stdin),
+  readInput: (bytesMax) => readUpTo(process.stdin, bytesMax),
   readLines: (take) =>
     void import('node:readline').then(({ createInterface }) =>
       createInterface(process.stdin).on('line', take),

@@ -51,18 +51,54 @@ export async function apply(
 ): Promise<Outcome> {
   const applied: Applied[] = []
   for (const batch of batches.length > 1 ? batches : []) {
-    const { failure } = await attempt(batch, send, true, max)
+    const failure = await tryOut(batch, send, max)
+    // A trial run writes nothing, even if its reply is lost.
     if (failure)
       return { applied, failure: failure.kind === 'unknown' ? { ...failure, kind: 'refused' } : failure }
   }
   for (const edits of batches) {
-    const { failure, index } = await attempt(edits, send, false, max)
-    if (failure && failure.kind !== 'unknown') return { applied, failure }
-    const found = index === undefined ? await readBack(edits, send).catch(() => undefined) : undefined
-    if (failure && found?.differing.length !== 0) return { applied, failure }
-    applied.push({ edits, index: index ?? found?.index })
+    const { failure, index } = await settle(await attempt(edits, send, false, max), edits, send)
+    if (failure) return { applied, failure }
+    applied.push({ edits, index })
   }
   return { applied }
+}
+
+/** Lets the servers check a batch without writing it. */
+export async function tryOut(
+  batch: readonly Edit[],
+  send: Send,
+  max = operationsMax,
+): Promise<Failure | undefined> {
+  return (await attempt(batch, send, true, max)).failure
+}
+
+/** Reads the keys if the reply leaves open whether they were written, or as which change. */
+async function settle(reply: Attempt, edits: readonly Edit[], send: Send): Promise<Attempt> {
+  const { failure, index } = reply
+  if (index !== undefined || failure?.kind === 'refused') return reply
+  const found = await readBack(edits, send).catch(() => undefined)
+  if (!failure) return { index: found?.index }
+  if (failure.kind === 'conflict') return settleConflict(failure, edits, found)
+  // The reply was lost, as in an election. If the keys match, the write has arrived. If they do not, it may
+  // still be in a log, and be applied later.
+  return found?.differing.length === 0 ? { index: found.index } : reply
+}
+
+/**
+ * A proxy that loses a reply may repeat the request, which then conflicts with its own first attempt. Reporting
+ * that nothing was written would leave the change in place, unwatched and without an undo.
+ */
+function settleConflict(failure: Failure, edits: readonly Edit[], found: ReadBack | undefined): Attempt {
+  const unknown = (reason: string): Attempt => ({ failure: { ...failure, kind: 'unknown', reason } })
+  if (!found)
+    return unknown('it met a conflict, perhaps with its own repetition, and the keys could not be read back')
+  if (found.differing.length > 0) return { failure }
+  // All deletions look alike, and a rollback must not bring back what somebody else has deleted.
+  if (!edits.some(({ after }) => after))
+    return unknown('the keys are gone, but somebody else may have deleted them')
+  // One transaction leaves one index. Several show that others wrote the same values.
+  return found.index === undefined ? { failure } : { index: found.index }
 }
 
 interface Attempt {

@@ -1,7 +1,8 @@
 /** Turns the maps of a JSON or YAML file into one key for each property. */
 import { bytesOf } from './content.ts'
 import { isGoodName } from './plan.ts'
-import { faultAt, type Fault } from './problem.ts'
+import { faultAt, locator, type Fault, type ProblemCode } from './problem.ts'
+import { numberText } from './spring/scalars.ts'
 import { asTooDeep, checkSyntax, decode } from './syntax.ts'
 import type { Tree } from './tree.ts'
 
@@ -9,6 +10,8 @@ export interface Property {
   /** The names that lead to it, each after a slash. */
   readonly path: string
   readonly value: Uint8Array
+  /** How Spring would read the key differently from the YAML. */
+  readonly mistake?: Fault
 }
 
 export async function expand(
@@ -27,19 +30,30 @@ async function expandText(text: string, isYaml: boolean): Promise<Property[] | F
     : (await import('./json.ts')).jsonTree(text)
   if ('text' in root) return faultAt('not-a-map', text, 0)
   const properties: Property[] = []
-  const collect = (tree: Tree, path: string): Fault | undefined => {
+  const locate = locator(text)
+  const collect = (tree: Tree, path: string, mistake?: Fault): Fault | undefined => {
     if ('refused' in tree) return faultAt(tree.refused, text, tree.offset)
-    if ('text' in tree) return void properties.push({ path, value: bytesOf(tree.text) })
+    if ('text' in tree)
+      return void properties.push({ path, value: bytesOf(tree.text), ...(mistake && { mistake }) })
     const names = new Set<string>()
     for (const { name, offset, value } of tree.members) {
       if (!isGoodName(`${name}/`)) return faultAt('bad-name', text, offset)
+      const code = isYaml ? differenceForSpring(name, value) : undefined
       const fault = names.has(name)
         ? faultAt('duplicate-name', text, offset)
-        : collect(value, `${path}/${name}`)
+        : collect(value, `${path}/${name}`, code ? { code, ...locate(offset) } : mistake)
       if (fault) return fault
       names.add(name)
     }
     return undefined
   }
   return collect(root, '') ?? properties
+}
+
+function differenceForSpring(name: string, value: Tree): ProblemCode | undefined {
+  if (name.includes('/')) return 'slash-in-name'
+  if (!('text' in value)) return undefined
+  if (value.text === '') return 'empty-property'
+  const number = value.isUnquoted ? numberText(value.text) : undefined
+  return number === undefined || number === value.text ? undefined : 'other-number'
 }

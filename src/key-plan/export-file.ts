@@ -26,6 +26,21 @@ export async function readExport(bytes: Uint8Array): Promise<SourceEntry[] | Fau
     .catch(asTooDeep)
 }
 
+/** Counts the items of the outermost list without building them, which takes 800 MB for a million. */
+export function countEntries(bytes: Uint8Array, max: number): number {
+  let [count, depth, isInString] = [1, 0, false]
+  for (let at = 0; at < bytes.length && count <= max; at++) {
+    const mark = String.fromCharCode(bytes[at] as number)
+    if (mark === '\\') at++
+    else if (mark === '"') isInString = !isInString
+    else if (isInString) continue
+    else if (mark === '[' || mark === '{') depth++
+    else if (mark === ']' || mark === '}') depth--
+    else if (mark === ',' && depth === 1) count++
+  }
+  return count
+}
+
 /** Returns the name of the wrong member, if there is one. */
 function entryOf(row: unknown): SourceEntry | 'key' | 'flags' | 'value' | 'expire' {
   const members = new Map<string, unknown>(

@@ -1,5 +1,5 @@
 /** JSON, also with comments and trailing commas. */
-import { parseTree, printParseErrorCode, visit, type Node } from 'jsonc-parser'
+import { parseTree, printParseErrorCode, visit, type JSONVisitor, type Node } from 'jsonc-parser'
 import { faultAt, type Fault } from './problem.ts'
 import type { Tree } from './tree.ts'
 
@@ -37,6 +37,26 @@ export function jsonTree(text: string): Tree {
     }
   }
   return treeOf(parseTree(text, [], { allowTrailingComma: true }) as Node)
+}
+
+/** .NET ignores the case of names, and joins them with colons. It refuses a file that sets one twice. */
+export function duplicateSetting(text: string): Fault | undefined {
+  const paths = new Set<string>()
+  let fault: Fault | undefined
+  const onObjectProperty: JSONVisitor['onObjectProperty'] = (
+    name,
+    offset,
+    _length,
+    _line,
+    _column,
+    parents,
+  ) => {
+    const path = [...parents(), name].join(':').toUpperCase()
+    if (paths.has(path)) fault ??= faultAt('duplicate-setting', text, offset)
+    paths.add(path)
+  }
+  visit(text, { onObjectProperty }, { allowTrailingComma: true })
+  return fault
 }
 
 /** Where an item of the outermost list begins. */

@@ -1,10 +1,9 @@
 /** What a reviewer cannot see in the lines of an edit. */
 import { textOf } from './content.ts'
 import type { Edit } from './plan.ts'
+import { withLf } from './syntax.ts'
 
 export type Note = 'bom' | 'only-line-endings' | 'final-newline'
-
-const withLf = (text: string): string => text.replaceAll(/\r\n?/g, '\n')
 
 export function notesOf({ before, after }: Edit): Note[] {
   const [old, text] = [before && textOf(before.value), after && textOf(after.value)]

@@ -1,4 +1,4 @@
-/** Why a source or a plan is refused. Problems never quote a value, which may be a secret. */
+/** Why a source or a plan is refused, or gets a warning. Problems never quote a value, which may be a secret. */
 
 export type ProblemCode =
   | 'bad-name'
@@ -21,6 +21,33 @@ export type ProblemCode =
   | 'several-documents'
   | 'not-an-export'
   | 'bad-entry'
+  | 'lfs-pointer'
+  | 'missing-submodule'
+  // What keys cannot express for Spring.
+  | 'slash-in-name'
+  | 'empty-list'
+  | 'condition'
+  | 'legacy-profile'
+  | 'unclear-profile'
+  | 'document-order'
+  | 'set-twice'
+  | 'too-many-properties'
+  | 'unclear-separator'
+  | 'not-latin1'
+  | 'list-shorthand'
+  | 'bad-escape'
+  // Likely mistakes.
+  | 'conflict-marker'
+  | 'not-for-spring'
+  | 'duplicate-setting'
+  | 'empty-file'
+  | 'no-match'
+  | 'not-expanded'
+  | 'empty-property'
+  | 'other-number'
+  | 'profile-in-name'
+  | 'ignored-in-keys'
+  | 'leftover-item'
 
 /** A problem within one text. Lines and columns start at 1. */
 export interface Fault {
@@ -37,7 +64,15 @@ export interface Problem extends Fault {
 }
 
 export function faultAt(code: ProblemCode, text: string, offset: number, detail?: string): Fault {
-  const before = text.slice(0, offset)
-  const place = { line: before.split('\n').length, column: before.length - before.lastIndexOf('\n') }
-  return { code, ...place, ...(detail !== undefined && { detail }) }
+  return { code, ...locator(text)(offset), ...(detail !== undefined && { detail }) }
+}
+
+/** For ascending offsets. It reads the text only once, however many faults there are. */
+export function locator(text: string): (offset: number) => { line: number; column: number } {
+  let [at, line, lineStart] = [0, 1, 0]
+  return (offset) => {
+    for (; at < Math.min(offset, text.length); at++)
+      if (text[at] === '\n') [line, lineStart] = [line + 1, at + 1]
+    return { line, column: at - lineStart + 1 }
+  }
 }

@@ -5,8 +5,13 @@ import { faultAt, type Fault } from './problem.ts'
 export const formats = ['json', 'jsonc', 'yaml', 'toml', 'xml', 'none'] as const
 export type Format = (typeof formats)[number]
 
+/** The configuration files of .NET. */
+export const isAppSettings = (name: string): boolean => /(?:^|\/)appsettings[^/]*\.json$/i.test(name)
+
+export const withLf = (text: string): string => text.replaceAll(/\r\n?/g, '\n')
+
 export function formatOf(name: string): Format {
-  if (/(?:^|\/)appsettings[^/]*\.json$/i.test(name)) return 'jsonc'
+  if (isAppSettings(name)) return 'jsonc'
   const extension = /\.(\w+)$/.exec(name)?.[1]?.toLowerCase()
   return extension === 'yml' ? 'yaml' : (formats.find((format) => format === extension) ?? 'none')
 }
@@ -15,7 +20,7 @@ export function formatOf(name: string): Format {
 export function decode(bytes: Uint8Array): string | Fault {
   if (looksLikeUtf16(bytes)) return { code: 'utf16', line: 1, column: 1 }
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes).replaceAll(/\r\n?/g, '\n')
+    return withLf(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
   } catch {
     const text = new TextDecoder().decode(bytes)
     return faultAt('not-utf8', text, text.indexOf('\uFFFD'))

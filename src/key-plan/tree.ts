@@ -2,7 +2,7 @@ import type { ProblemCode } from './problem.ts'
 
 /** A JSON or YAML value, as far as keys can hold it. Offsets are positions in the text. */
 export type Tree =
-  | { readonly text: string }
+  | { readonly text: string; readonly isUnquoted?: boolean }
   | { readonly members: readonly Member[] }
   | { readonly refused: ProblemCode; readonly offset: number }
 

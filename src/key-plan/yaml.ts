@@ -1,13 +1,14 @@
 /** YAML in the failsafe schema, where every scalar is text. */
 import { isAlias, isMap, isNode, isScalar, parseAllDocuments, visit, type Document, type Pair } from 'yaml'
 import { faultAt, type Fault } from './problem.ts'
+import { isNull } from './spring/scalars.ts'
 import type { Member, Tree } from './tree.ts'
 
 /** The library's check for duplicate names takes quadratic time. */
-const documentsOf = (text: string): readonly Document.Parsed[] =>
+export const documentsOf = (text: string): readonly Document.Parsed[] =>
   parseAllDocuments(text, { schema: 'failsafe', uniqueKeys: false, prettyErrors: false })
 
-const offsetOf = (node: unknown): number => (isNode(node) ? (node.range?.[0] ?? 0) : 0)
+export const offsetOf = (node: unknown): number => (isNode(node) ? (node.range?.[0] ?? 0) : 0)
 
 export function checkYaml(text: string): Fault | undefined {
   for (const document of documentsOf(text)) {
@@ -56,9 +57,8 @@ function treeOf(node: unknown, offset: number): Tree {
   if (isMap(node)) return { members: node.items.map(memberOf) }
   if (!isScalar(node)) return { refused: 'list', offset }
   const text = node.source ?? ''
-  return node.type === 'PLAIN' && /^(?:~|null|Null|NULL)?$/.test(text)
-    ? { refused: 'null', offset }
-    : { text }
+  const isUnquoted = node.type === 'PLAIN'
+  return isUnquoted && isNull(text) ? { refused: 'null', offset } : { text, isUnquoted }
 }
 
 function memberOf({ key, value }: Pair): Member {

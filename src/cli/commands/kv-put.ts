@@ -90,13 +90,24 @@ export function flagsAndExpiry(flags: string | undefined, expire: string | undef
 
 /** The argument itself, the content of a `@FILE`, or standard input for `-`. */
 export async function readValue(data: string | undefined, cli: CliEnvironment): Promise<Buffer> {
-  if (data === '-') return cli.readInput()
+  if (data === '-') return readPipe(cli)
   if (!data?.startsWith('@')) return cli.binaryArguments?.get(data ?? '') ?? Buffer.from(data ?? '')
   try {
     return readFileSync(data.slice(1))
   } catch (error) {
     throw new CliError(`Error! Failed to read file: ${(error as Error).message}`)
   }
+}
+
+/** No string is longer, so more could neither be parsed nor be returned by a server. */
+const pipeBytesMax = 512 * 2 ** 20
+
+async function readPipe(cli: CliEnvironment): Promise<Buffer> {
+  const bytes = await cli.readInput(pipeBytesMax)
+  if (bytes.length <= pipeBytesMax) return bytes
+  throw new CliError(
+    `Error! The standard input has more than ${pipeBytesMax / 2 ** 20} MiB; send it in smaller parts`,
+  )
 }
 
 /** Like `readValue`, but for text. Editors on Windows add a byte-order mark, and PowerShell writes UTF-16. */

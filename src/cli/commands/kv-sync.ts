@@ -2,7 +2,7 @@ import { batches } from '../../key-plan/batches.ts'
 import { exit, keyCommand, prefixOf, refusal } from '../kv/report.ts'
 import { review, reviewFlags } from '../kv/review.ts'
 import { kindOf } from '../kv/source.ts'
-import { verificationOf, verifyFlags, writeAndVerify } from '../kv/verify.ts'
+import { checkHealth, verificationOf, verifyFlags, writeAndVerify } from '../kv/verify.ts'
 import { needsSplit, write, writeFlags } from '../kv/write.ts'
 
 export const kvDiff = keyCommand({
@@ -30,6 +30,7 @@ export const kvSync = keyCommand({
   examples: [
     ['Apply a directory, and delete the keys that it lacks', '-prune ./shop config/shop'],
     ['Roll back if the service loses healthy instances', '-verify=5m -service=shop ./shop config/shop'],
+    ['Write one key for each property, as Spring reads them', '-spring -prune ./apps config'],
     ['Promote the plan that kv diff printed', '-expect=7c1e90ab42d3 kv:test/shop config/shop'],
   ],
   flags: { ...reviewFlags, ...writeFlags, ...verifyFlags },
@@ -41,10 +42,11 @@ export const kvSync = keyCommand({
       throw refusal(
         'An export does not show whether ACLs hid keys from it; review kv diff -prune, and pass its plan with -expect',
       )
-    const edits = await review(call, source, prefix)
-    if (edits.length === 0)
+    const edits = await review(call, source, prefix, { writes: true })
+    if (edits.length === 0) {
       report.say(`Nothing to write${verification ? ', so nothing was verified' : ''}.`, { Changes: [] })
-    else if (verification) return writeAndVerify(call, prefix, edits, verification)
+      if (verification && flags.strict) await checkHealth(call, verification)
+    } else if (verification) return writeAndVerify(call, prefix, edits, verification)
     else await write(call, prefix, edits)
     return exit.done
   },

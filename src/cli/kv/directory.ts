@@ -43,8 +43,8 @@ function listFiles(
     const path = join(root, folder)
     for (const entry of reading(path, () => readdirSync(path, { withFileTypes: true }))) {
       const name = folder + entry.name
-      if (entry.name.startsWith('.')) continue
       if (isExcluded(name)) excluded.push(entry.isDirectory() ? `${name}/` : name)
+      else if (entry.name.startsWith('.')) continue
       else if (entry.isDirectory()) folders.push(`${name}/`)
       else if (entry.isFile()) names.push(name)
       else {
@@ -63,8 +63,9 @@ export function reading<T>(path: string, read: () => T): T {
   try {
     return read()
   } catch (error) {
-    throw refusal(
-      `Cannot read "${path}": ${(error as Error).message.split(',')[0]}; check its name and permissions`,
-    )
+    throw unreadable(path, error)
   }
 }
+
+export const unreadable = (path: string, error: unknown): Error =>
+  refusal(`Cannot read "${path}": ${(error as Error).message.split(',')[0]}; check its name and permissions`)

@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
-import { formatDurationMs } from '../../base/duration.ts'
+import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import {
   isHealthy,
@@ -16,7 +16,7 @@ import {
 } from '../../key-plan/verdict.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { refusal, type KeyCall } from './report.ts'
-import { request, rowsOf } from './requests.ts'
+import { request, rowsOf, type Sender } from './requests.ts'
 
 export interface WantedService {
   readonly service: string
@@ -24,23 +24,32 @@ export interface WantedService {
 }
 
 /** `consistent` keeps an agent from answering out of its cache. */
-async function healthyInstances(api: AgentApi, service: string, stop?: AbortSignal): Promise<InstanceJson[]> {
+export async function instancesOf(service: string, send: Sender): Promise<InstanceJson[]> {
   const path = `/v1/health/service/${encodeURIComponent(service)}`
-  const reply = await request(
-    api,
-    { method: 'GET', path, query: { consistent: true } },
-    { timeoutMs: 10_000, stop },
-  )
+  const reply = await send({ method: 'GET', path, query: { consistent: true } })
   if (reply.isFiltered)
     throw refusal(
       `ACLs hide instances of ${service}; -verify needs service:read and node:read for all of them`,
     )
-  return rowsOf<InstanceJson>(reply).filter(isHealthy)
+  return rowsOf<InstanceJson>(reply)
+}
+
+const withoutRetries =
+  (api: AgentApi, stop?: AbortSignal): Sender =>
+  (wanted) =>
+    request(api, wanted, { timeoutMs: 10_000, stop })
+
+export interface Baseline extends Watched {
+  readonly healthy: number
+  readonly instances: number
+  /** Of the slowest check of a healthy instance. */
+  readonly intervalMs: number
 }
 
 /** Throws if the service's health could not tell a good change from a bad one. */
-export async function baseline(api: AgentApi, { service, min }: WantedService): Promise<Watched> {
-  const healthy = await healthyInstances(api, service)
+export async function baseline(api: AgentApi, { service, min }: WantedService): Promise<Baseline> {
+  const instances = await instancesOf(service, withoutRetries(api))
+  const healthy = instances.filter(isHealthy)
   if (healthy.length === 0)
     throw refusal(`${service} has no healthy instance; check its name, or apply a repair without -verify`)
   if (healthy.length < (min ?? 0))
@@ -49,7 +58,29 @@ export async function baseline(api: AgentApi, { service, min }: WantedService): 
     )
   if (!healthy.some(({ Checks }) => Checks.some(({ ServiceID }) => ServiceID)))
     throw refusal(`${service} has no health checks, so it cannot fail; add one, or leave out -verify`)
-  return watch(service, min ?? healthy.length, healthy.length)
+  const intervalMs = healthy
+    .flatMap(({ Checks }) => Checks)
+    .reduce((max, { Interval = '' }) => Math.max(max, parseDurationMs(Interval) ?? 0), 0)
+  return {
+    ...watch(service, min ?? healthy.length, healthy.length),
+    healthy: healthy.length,
+    instances: instances.length,
+    intervalMs,
+  }
+}
+
+/** A check that fails once stays critical until its next probe. That alone can roll back a good change. */
+export function warnOfShortGrace(
+  { report }: KeyCall,
+  { service, min, healthy, intervalMs }: Baseline,
+  graceMs: number,
+): void {
+  const hasSpareInstance = healthy > min
+  if (hasSpareInstance || intervalMs === 0 || intervalMs < graceMs) return
+  const lowerMinimum = min > 1 ? `, or -service=${service}:${min - 1}` : ''
+  report.warn(
+    `${service} is checked every ${formatDurationMs(intervalMs)}, so one failed probe outlasts -grace=${formatDurationMs(graceMs)} and rolls the change back; consider -grace=${formatDurationMs(2 * intervalMs)}${lowerMinimum}.`,
+  )
 }
 
 /** Rejects when `stop` is aborted. */
@@ -64,8 +95,8 @@ export async function watchHealth(
     Math.max(20, Math.min(timing.durationMs, timing.graceMs || Infinity) / 2),
   )
   const count = ({ service }: Watched): Promise<number | undefined> =>
-    healthyInstances(api, service, stop).then(
-      ({ length }) => length,
+    instancesOf(service, withoutRetries(api, stop)).then(
+      (instances) => instances.filter(isHealthy).length,
       () => undefined,
     )
   try {

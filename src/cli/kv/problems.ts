@@ -2,10 +2,23 @@
 import { expiryRange } from '../../base/rules/key-expiry.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import type { Problem, ProblemCode } from '../../key-plan/problem.ts'
+import type { Rejected } from '../../key-plan/spring/yaml-dialect.ts'
 import { CliError } from '../cli-error.ts'
 
 const skipCheck = 'skip the check with -syntax=GLOB=none'
 const keepWhole = 'or leave the file out of -expand'
+const springOrWhole = `use -spring for Spring's YAML, ${keepWhole}`
+const wholeFiles = "or sync whole files, for Spring's format=files"
+
+const rejectedBySpring: Readonly<Record<Rejected, string>> = {
+  tab: 'a tab here; use spaces',
+  tag: 'this tag; quote a value that starts with !',
+  control: 'this control character; remove it',
+  escape: 'a backslash before a slash or a tab; remove it',
+  nameless: 'a colon without a name; put both on one line',
+  anchor: 'the name of this anchor; use letters, digits, - and _',
+  unquoted: 'a ? or a leading : between brackets or braces; quote the value',
+}
 
 const expectedMembers: Readonly<Record<string, string>> = {
   key: 'a string',
@@ -30,25 +43,61 @@ const sentences: Readonly<Record<ProblemCode, string | ((detail: string) => stri
   'too-deep': `it is nested too deeply; flatten it, or ${skipCheck}`,
   'duplicate-name': 'this name appears twice in its map; remove one',
   'not-a-map': `only a map can be expanded; write one, ${keepWhole}`,
-  list: `a list cannot be expanded; write it as a string or a map, ${keepWhole}`,
-  null: `null cannot be expanded; write "" for an empty value, ${keepWhole}`,
+  list: `a list cannot be expanded; write it as a string or a map, ${springOrWhole}`,
+  null: `null cannot be expanded; remove it, ${springOrWhole}`,
   tag: `a tag cannot be expanded; remove it, ${keepWhole}`,
   'merge-key': `a merge key cannot be expanded; write out its properties, ${keepWhole}`,
-  alias: `an alias cannot be expanded; write out its value, ${keepWhole}`,
-  'several-documents': `several documents cannot be expanded; give each its own file, ${keepWhole}`,
+  alias: `an alias cannot be expanded; write out its value, ${springOrWhole}`,
+  'several-documents': `several documents cannot be expanded; give each its own file, ${springOrWhole}`,
   'not-an-export': (syntax) =>
     `${syntax && `invalid ${syntax}; `}expected the JSON of kv export, such as [{"key": "a", "flags": 0, "value": "aGk="}]`,
   'bad-entry': (member) => `"${member}" of this entry must be ${expectedMembers[member]}`,
+  'lfs-pointer': 'this is a Git LFS pointer, not the file; run git lfs pull, or leave it out with -exclude',
+  'missing-submodule':
+    'this submodule of .gitmodules is not checked out, and -prune would delete its keys; run git submodule update --init --recursive, or leave it out with -exclude',
+  'slash-in-name': `Spring would read the slashes in this name as dots; rename it, ${wholeFiles}`,
+  'empty-list': `keys cannot express an empty list; remove it, write "" for a list of scalars, ${wholeFiles}`,
+  condition: `keys can depend on one plain profile, but not on this condition; simplify it, ${wholeFiles}`,
+  'legacy-profile': 'Spring Boot 3 rejects spring.profiles; write spring.config.activate.on-profile',
+  'unclear-profile': (profile) =>
+    `the name may end with a profile; if so, add -profiles=${profile}, and otherwise -profiles=''`,
+  'document-order': `keys cannot express how this overrides an earlier document; remove one of the two, ${wholeFiles}`,
+  'set-twice': (detail) => `it sets ${detail}; remove one of the two, ${wholeFiles}`,
+  'too-many-properties': `it expands to too many properties; use fewer aliases, ${wholeFiles}`,
+  'unclear-separator': 'beside a comment, Spring may not take this line for a separator; move the comment',
+  'not-latin1':
+    'Spring reads .properties as Latin-1, and would garble this UTF-8; write \\uXXXX, or use YAML',
+  'list-shorthand': 'a name that ends with [] cannot be expanded; write name[0], name[1] and so on',
+  'bad-escape': 'Spring rejects or misreads a backslash in this line; remove it, or write \\\\',
+  'conflict-marker': 'this looks like the marker of a merge conflict; resolve the conflict',
+  'not-for-spring': (kind) =>
+    `Spring's parser rejects ${rejectedBySpring[kind as Rejected]}, or ${skipCheck}`,
+  'duplicate-setting':
+    'this name appears twice, ignoring case, and .NET rejects duplicate settings; remove one',
+  'empty-file': 'this empty file would erase what is stored; restore it, or delete it and use -prune',
+  'no-match': 'this pattern matches nothing; correct or remove it',
+  'not-expanded': 'this file matches -expand, but stays whole; add -spring to expand it',
+  'empty-property':
+    'Spring takes an empty key for absent, and uses its default; add -spring, or remove the property',
+  'other-number':
+    'the key keeps this text, but Spring would convert it as a number; quote it, or add -spring',
+  'profile-in-name':
+    'Spring reads a profile from NAME,PROFILE, not NAME-PROFILE; add -spring, or rename the file',
+  'ignored-in-keys': (name) => `${name} has no effect in a key; set it in the application itself`,
+  'leftover-item': 'Spring would still read this key as part of a list that no longer has it; add -prune',
 }
 
 const shownMax = 20
 
-export function refusalOf(problems: readonly Problem[]): CliError {
+export function describeProblems(problems: readonly Problem[], label = ''): string[] {
   const lines = problems.slice(0, shownMax).map(({ code, name, line, column, detail = '' }) => {
     const sentence = sentences[code]
     const place = [name, line, column].filter(Boolean).join(':')
-    return printable(`Error! ${place}: ${typeof sentence === 'string' ? sentence : sentence(detail)}`)
+    return printable(`${label}${place}: ${typeof sentence === 'string' ? sentence : sentence(detail)}`)
   })
-  if (problems.length > shownMax) lines.push(`… and ${problems.length - shownMax} more.`)
-  return new CliError([...lines, 'Nothing was written.'].join('\n'))
+  return problems.length > shownMax ? [...lines, `… and ${problems.length - shownMax} more.`] : lines
+}
+
+export function refusalOf(problems: readonly Problem[], conclusion = 'Nothing was written.'): CliError {
+  return new CliError([...describeProblems(problems, 'Error! '), conclusion].join('\n'))
 }

@@ -74,10 +74,12 @@ export function rowsOf<T>({ status, text }: Reply): T[] {
   throw refusal('The reply is not that of an agent; check -http-addr')
 }
 
+export type Sender = (wanted: KeyRequest) => Promise<Reply>
+
 const retryDelaysMs = [250, 1_000, 3_000]
 
 /** Repeats only reads. They tell what became of a write, often during the election that lost its reply. */
-export function sender(api: AgentApi, stop?: AbortSignal): Send {
+export function sender(api: AgentApi, stop?: AbortSignal): Sender {
   return async (wanted) => {
     for (const delayMs of wanted.method === 'GET' ? retryDelaysMs : []) {
       const reply = await request(api, wanted, { stop, timeoutMs: 15_000 }).catch(() => undefined)
@@ -140,9 +142,13 @@ export interface ListedChange extends RecordedChange {
 export async function listChanges(api: AgentApi, prefix: string, query: Query): Promise<ListedChange[]> {
   const path = `/v1/kv-changes/${keyPath(prefix)}`
   const reply = await request(api, { method: 'GET', path, query }, { timeoutMs: 30_000 })
+  return changesIn(reply, 'to go back, sync the earlier files')
+}
+
+export function changesIn(reply: Reply, remedy: string): ListedChange[] {
   if (reply.status !== 404) return rowsOf(reply)
   throw refusal(
-    'This cluster does not list changes, which needs Proconsul 0.8.0 on the agent and the servers; to go back, sync the earlier files',
+    `This cluster does not list changes, which needs Proconsul 0.8.0 on the agent and the servers; ${remedy}`,
   )
 }
 

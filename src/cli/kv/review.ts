@@ -1,5 +1,4 @@
 /** What `kv diff` and `kv sync` both do: make the plan, print it, and refuse a dangerous one. */
-import { createHash } from 'node:crypto'
 import { counted } from '../../base/counted.ts'
 import type { FlagTable } from '../../config/flags.ts'
 import { finish } from '../../key-plan/content.ts'
@@ -7,16 +6,19 @@ import { actionOf, plan, type Edit, type Plan } from '../../key-plan/plan.ts'
 import type { Problem } from '../../key-plan/problem.ts'
 import { checkSyntax } from '../../key-plan/syntax.ts'
 import { checkName } from '../commands/kv-transfer.ts'
-import { conversionFlags, convert, type ConvertedEntry } from './conversion.ts'
-import { expectRelative, matcherOf } from './globs.ts'
-import { refusalOf } from './problems.ts'
+import { missingSubmodules } from './checkout.ts'
+import { conversionFlags, convert, problemIn, type ConvertedEntry } from './conversion.ts'
+import { excluderOf, expectRelative } from './globs.ts'
+import { withoutOversized } from './large-values.ts'
+import { emptiedFolders, idleExcludes, leftoverItems, mistakesInValues } from './mistakes.ts'
+import { planId } from './plan-id.ts'
+import { describeProblems, refusalOf } from './problems.ts'
 import { exit, refusal, type KeyCall } from './report.ts'
 import { listKeys, reasonOf } from './requests.ts'
 import { showEdits, showFlags, summaryOf } from './show-edits.ts'
 import { kindOf, readSource, rootsOf, sourceFlags } from './source.ts'
 
 const usualDeletesMax = 10
-const usualValueBytesMax = 524_288
 
 export const reviewFlags = {
   prune: { kind: 'boolean', help: 'Delete keys that the source lacks' },
@@ -27,6 +29,10 @@ export const reviewFlags = {
   },
   exclude: { kind: 'list', value: 'GLOB', help: 'Ignore these names on both sides; repeatable' },
   expect: { kind: 'text', value: 'PLAN', help: 'Refuse any plan but the one with this ID' },
+  strict: {
+    kind: 'boolean',
+    help: 'Refuse likely mistakes; with -verify, check health even if nothing differs',
+  },
   ...showFlags,
   ...conversionFlags,
   ...sourceFlags,
@@ -35,18 +41,37 @@ export const reviewFlags = {
 type ReviewCall = KeyCall<typeof reviewFlags>
 type Entries = ReadonlyMap<string, ConvertedEntry>
 
-export async function review(call: ReviewCall, source: string, prefix: string): Promise<readonly Edit[]> {
+interface SourcePlan extends Plan {
+  /** By key. */
+  readonly entries: Entries
+  /** Apart from those within values. */
+  readonly mistakes: readonly Problem[]
+}
+
+export async function review(
+  call: ReviewCall,
+  source: string,
+  prefix: string,
+  { writes = false } = {},
+): Promise<readonly Edit[]> {
   const { flags, api, report } = call
-  const { entries, ...planned } = await makePlan(call, source, prefix)
-  const { edits, skipped, unchanged } = planned
-  const problems = [...planned.problems, ...(await syntaxProblems(edits, entries))]
+  const planned = await makePlan(call, source, prefix)
+  const { entries, edits, skipped, unchanged } = planned
+  const checked = await withoutOversized(call, edits, writes)
+  const problems = [...planned.problems, ...(await syntaxProblems(checked, entries))]
   if (problems.length > 0) throw refusalOf(problems.map((each) => ({ ...each, name: each.name || source })))
   // A transaction accepts names that the agent would then refuse to read.
   for (const { key } of edits.filter(({ after }) => after))
     await checkName(api, key).catch(({ message }: Error) => {
       throw refusal(`${entries.get(key)?.origin}: ${reasonOf(message)}`)
     })
-  const id = idOf(edits, entries)
+  const mistakes = [
+    ...planned.mistakes,
+    ...(await mistakesInValues(checked, entries, kindOf(source) === 'directory')),
+  ]
+  if (flags.strict && mistakes.length > 0)
+    throw refusalOf(mistakes, 'Nothing was written, because of -strict.')
+  const id = planId(edits, entries, kindOf(source) === 'export')
   showEdits(call, edits)
   report.show(
     {
@@ -59,10 +84,7 @@ export async function review(call: ReviewCall, source: string, prefix: string): 
       `Plan ${id}: ${summaryOf(edits)}, ${unchanged} unchanged.`,
     ],
   )
-  for (const { key } of edits.filter(({ after }) => after && after.value.length > usualValueBytesMax))
-    report.warn(
-      `${key} has more than 512 KiB; unless limits.kv_max_value_size allows that, leave it out with -exclude.`,
-    )
+  for (const line of describeProblems(mistakes)) report.warn(line)
   if (flags.expect !== undefined && flags.expect !== id)
     throw refusal(
       `The plan is ${id}, not "${flags.expect}"; review it again with kv diff. Nothing was written.`,
@@ -72,29 +94,47 @@ export async function review(call: ReviewCall, source: string, prefix: string): 
   return edits
 }
 
-async function makePlan(
-  call: ReviewCall,
-  source: string,
-  prefix: string,
-): Promise<Plan & { readonly entries: Entries }> {
+async function makePlan(call: ReviewCall, source: string, prefix: string): Promise<SourcePlan> {
   const { flags, api, report } = call
   if ((flags['max-deletes'] ?? 0) < 0)
     throw refusal(`Invalid -max-deletes=${flags['max-deletes']}; use 0 or more`)
   expectRelative(flags.exclude ?? [], [prefix, ...rootsOf(source, flags['source-prefix'])])
-  const isExcluded = await matcherOf('exclude', flags.exclude)
-  const converted = await convert(await readSource(call, source, prefix, isExcluded), flags, flags.exclude)
-  const entries = converted.entries.filter(({ name }) => !isExcluded(name))
+  const isExcluded = excluderOf(flags.exclude)
+  const raw = await readSource(call, source, prefix, isExcluded)
+  const converted = await convert(raw, flags, prefix)
+  const wanted = converted.entries.filter(({ name }) => !isExcluded(name))
   const { keys, isFiltered } = await listKeys(api, prefix, { consistent: true })
-  const hidden = `ACLs may hide keys below ${prefix || '/'}`
-  if (isFiltered && flags.prune) throw refusal(`${hidden}; -prune needs a token that can read all of them`)
-  if (isFiltered) report.warn(`${hidden}, so a key that is shown as new may exist.`)
+  // Hidden keys of the target are safe: a plan deletes only what it saw, and creates only what does not exist.
+  if (isFiltered)
+    report.warn(
+      `ACLs may hide keys below ${prefix || '/'}, so a key that is shown as new may exist.${flags.prune ? ' Hidden keys are not pruned.' : ''}`,
+    )
   const isDirectory = kindOf(source) === 'directory'
   const prunes = (name: string): boolean =>
     name !== '' && !converted.isLeftOut(name) && !(isDirectory && dottedOrFolder.test(name))
-  const target = keys.filter(({ key }) => !isExcluded(key.slice(prefix.length)))
+  const nameOf = ({ key }: { readonly key: string }): string => key.slice(prefix.length)
+  const target = keys.filter((stored) => !isExcluded(nameOf(stored)))
+  const planned = finish(plan(wanted, target, { prefix, prunes: flags.prune ? prunes : undefined }))
+  const entries = new Map(wanted.map((entry) => [prefix + entry.name, entry]))
+  const deleted = planned.edits.filter(({ after }) => !after).map(nameOf)
   return {
-    ...finish(plan(entries, target, { prefix, prunes: flags.prune ? prunes : undefined })),
-    entries: new Map(entries.map((entry) => [prefix + entry.name, entry])),
+    ...planned,
+    entries,
+    problems: [...planned.problems, ...(isDirectory ? missingSubmodules(source, deleted) : [])],
+    mistakes: [
+      ...converted.mistakes,
+      ...emptiedFolders(converted, deleted),
+      // A narrow token cannot see the secrets that a pattern is meant to protect.
+      ...(flags.exclude && !isFiltered
+        ? idleExcludes(flags.exclude, converted, raw.excluded, keys.map(nameOf))
+        : []),
+      ...(flags.spring && !flags.prune
+        ? leftoverItems(
+            entries,
+            target.map(({ key }) => key),
+          )
+        : []),
+    ],
   }
 }
 
@@ -102,21 +142,11 @@ const dottedOrFolder = /(?:^|\/)\.|\/$/
 
 async function syntaxProblems(edits: readonly Edit[], entries: Entries): Promise<Problem[]> {
   const problems: Problem[] = []
-  for (const { value, format, name, origin = name, trimmedLines = 0 } of edits.flatMap(
-    ({ key }) => entries.get(key) ?? [],
-  )) {
-    const fault = await checkSyntax(value, format)
-    if (fault) problems.push({ ...fault, name: origin, line: fault.line && fault.line + trimmedLines })
+  for (const entry of edits.flatMap(({ key }) => entries.get(key) ?? [])) {
+    const fault = await checkSyntax(entry.value, entry.format)
+    if (fault) problems.push(problemIn(entry, fault))
   }
   return problems
-}
-
-/** Omits the values, because the hash of a weak password reveals it. */
-function idOf(edits: readonly Edit[], entries: Entries): string {
-  const hash = createHash('sha256')
-  for (const edit of edits)
-    hash.update(JSON.stringify([edit.key, actionOf(edit), edit.index, entries.get(edit.key)?.index ?? 0]))
-  return hash.digest('hex').slice(0, 12)
 }
 
 function checkDeletions({ edits, unchanged }: Plan, max: number | undefined): void {

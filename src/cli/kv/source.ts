@@ -1,13 +1,14 @@
 /** Reads the SOURCE of `kv diff` and `kv sync`: a directory, an export, or another prefix. */
-import { statSync } from 'node:fs'
+import { createReadStream, statSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
 import type { FlagTable } from '../../config/flags.ts'
-import { readExport } from '../../key-plan/export-file.ts'
+import { countEntries, readExport } from '../../key-plan/export-file.ts'
 import type { SourceEntry } from '../../key-plan/plan.ts'
-import { readValue } from '../commands/kv-put.ts'
-import { readDirectory, reading, type RawSource } from './directory.ts'
+import { readUpTo } from '../bounded-input.ts'
+import { lfsPointers } from './checkout.ts'
+import { readDirectory, reading, unreadable, type RawSource } from './directory.ts'
 import type { Matcher } from './globs.ts'
-import { checkSize } from './limits.ts'
+import { checkSize, sideBytesMax, sideKeysMax } from './limits.ts'
 import { refusalOf } from './problems.ts'
 import { prefixOf, refusal, type KeyCall } from './report.ts'
 import { listKeys } from './requests.ts'
@@ -53,7 +54,7 @@ export async function readSource(
     throw refusal('-source-prefix needs an export as the source: @FILE or -')
   if (call.flags['source-datacenter'] !== undefined && kind !== 'prefix')
     throw refusal('-source-datacenter needs a source such as kv:config/shop')
-  if (kind === 'directory') return readDirectory(source, isExcluded)
+  if (kind === 'directory') return fromDirectory(source, isExcluded)
   const all =
     kind === 'export'
       ? await fromExport(call, source, target)
@@ -65,6 +66,21 @@ export async function readSource(
   }
 }
 
+function fromDirectory(root: string, isExcluded: Matcher): RawSource {
+  const source = readDirectory(root, isExcluded)
+  const pointers = lfsPointers(source.entries)
+  if (pointers.length > 0) throw refusalOf(pointers)
+  return source
+}
+
+/** The file may be a pipe, as in `@<(…)`, whose size is not known in advance. */
+function readFile(file: string): Promise<Buffer> {
+  checkSize(file, 0, reading(file, () => statSync(file)).size)
+  return readUpTo(createReadStream(file), sideBytesMax).catch((error: unknown) => {
+    throw unreadable(file, error)
+  })
+}
+
 async function fromExport(
   { flags, cli }: SourceCall,
   source: string,
@@ -72,9 +88,9 @@ async function fromExport(
 ): Promise<SourceEntry[]> {
   const prefix = flags['source-prefix'] === undefined ? target : prefixOf(flags['source-prefix'])
   const file = source === '-' ? 'standard input' : source.slice(1)
-  if (source !== '-') checkSize(file, 0, reading(file, () => statSync(file)).size)
-  const bytes = await readValue(source, cli)
+  const bytes = await (source === '-' ? cli.readInput(sideBytesMax) : readFile(file))
   checkSize(file, 0, bytes.length)
+  checkSize(file, countEntries(bytes, sideKeysMax), 0)
   const entries = await readExport(bytes)
   if (!Array.isArray(entries)) throw refusalOf([{ ...entries, name: file }])
   const outside = entries.find(({ name }) => !name.startsWith(prefix))

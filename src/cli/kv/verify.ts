@@ -3,15 +3,15 @@ import { counted } from '../../base/counted.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import { keyPath } from '../../base/rules/key-path.ts'
 import type { FlagTable, FlagValues } from '../../config/flags.ts'
-import type { Consumer } from '../../features/consumers/listing.ts'
 import { apply, readBack, type Applied } from '../../key-plan/apply.ts'
 import { batches, isFullyGuarded, operationsMax } from '../../key-plan/batches.ts'
+import { deliveryOf, type Delivery, type Reader } from '../../key-plan/delivery.ts'
 import { invert, type Edit } from '../../key-plan/plan.ts'
 import type { Timing } from '../../key-plan/verdict.ts'
 import type { AgentApi } from '../agent-api.ts'
-import { baseline, watchHealth, type WantedService } from './health.ts'
+import { baseline, instancesOf, warnOfShortGrace, watchHealth, type WantedService } from './health.ts'
 import { exit, refusal, type KeyCall } from './report.ts'
-import { isAnonymous, reasonOf, request, rowsOf, sender } from './requests.ts'
+import { isAnonymous, reasonOf, rowsOf, sender, type Sender } from './requests.ts'
 import { describeFailure, listed, namesOf, write, type writeFlags } from './write.ts'
 
 export const verifyFlags = {
@@ -36,8 +36,6 @@ export interface Verification extends Timing {
   readonly services: readonly WantedService[]
 }
 
-const consumersMsMax = 30_000
-
 export function verificationOf({
   verify,
   service,
@@ -60,6 +58,18 @@ export function verificationOf({
   return { durationMs: verify, graceMs: grace ?? 15_000, services }
 }
 
+/**
+ * For a sync with nothing to write. A cancelled run leaves its change in place, so its retry finds no
+ * difference, and would end green during the outage that the change has caused.
+ */
+export async function checkHealth({ api, report }: KeyCall, { services }: Verification): Promise<void> {
+  await expectToken(api)
+  for (const wanted of services) {
+    const { service, healthy, instances } = await baseline(api, wanted)
+    report.say(`${service} has ${counted(healthy, 'healthy instance')} of ${instances}.`)
+  }
+}
+
 export async function writeAndVerify(
   call: KeyCall<typeof writeFlags>,
   prefix: string,
@@ -69,6 +79,7 @@ export async function writeAndVerify(
   const { api, report } = call
   await checkVerifiable(api, edits)
   const start = await Promise.all(wanted.services.map((each) => baseline(api, each)))
+  for (const each of start) warnOfShortGrace(call, each, wanted.graceMs)
   const { applied, undo, stop } = await write(call, prefix, edits)
   const change = applied[0] as Applied
   const grace = formatDurationMs(wanted.graceMs)
@@ -93,9 +104,13 @@ async function checkVerifiable(api: AgentApi, edits: readonly Edit[]): Promise<v
     throw refusal(
       `With -verify, the change and its rollback must each fit into one transaction (about 380 KiB, and ${operationsMax} keys, with deletions counting twice); sync fewer keys at a time`,
     )
+  await expectToken(api)
+  await readersOf((edits[0] as Edit).key, sender(api))
+}
+
+async function expectToken(api: AgentApi): Promise<void> {
   if (await isAnonymous(api))
     throw refusal('ACLs may hide instances; -verify needs a token that is valid in this datacenter')
-  await consumersOf(api, (edits[0] as Edit).key)
 }
 
 async function rollBack({ api, report }: KeyCall, { edits, index }: Applied, undo: string): Promise<number> {
@@ -118,7 +133,7 @@ async function rollBack({ api, report }: KeyCall, { edits, index }: Applied, und
   return exit.rolledBack
 }
 
-/** Health proves something only if the change is still there, and somebody has read it. */
+/** Health proves something only if the change is still there, and the healthy instances have read it. */
 async function confirm(
   { api, report }: KeyCall,
   { edits, index }: Applied,
@@ -129,37 +144,46 @@ async function confirm(
   if (now.differing.length > 0) throw new Error(`Somebody else has changed ${listed(now.differing)}`)
   if (index !== undefined && now.index !== index && edits.some(({ after }) => after))
     throw new Error('Somebody else has written the keys meanwhile')
-  const count = await countReceivers(api, edits, stop)
-  if (count === 0)
-    throw new Error('No consumer is known to have received the change, so health proves nothing')
+  const { receivers, outdated, unread, unproven } = await readDelivery(edits, wanted, sender(api, stop))
+  Object.assign(report.fields, { Consumers: receivers, Outdated: outdated, Unread: unread })
+  const gaps = [
+    ...(unread.length > 0 ? [`Nobody is known to have read ${listed(unread)} since the change`] : []),
+    ...(outdated > 0 ? [`${counted(outdated, 'consumer')} ${outdated === 1 ? 'is' : 'are'} outdated`] : []),
+  ]
+  const withGaps = (sentence: string): string => [sentence, ...gaps].join('. ')
   const names = wanted.services.map(({ service }) => service).join(', ')
-  report.say(
-    `Verified ${names} for ${formatDurationMs(wanted.durationMs)}. ${counted(count, 'consumer')} received the change.`,
-    { Consumers: count },
-  )
+  if (unproven.length > 0)
+    throw new Error(
+      withGaps(`No healthy instance of ${names} has received ${listed(unproven)}, so health proves nothing`),
+    )
+  if (receivers === 0)
+    throw new Error(withGaps('No consumer is known to have received the change, so health proves nothing'))
+  const received = withGaps(`${counted(receivers, 'consumer')} received the change`)
+  report.say(`Verified ${names} for ${formatDurationMs(wanted.durationMs)}. ${received}.`)
   return exit.done
 }
 
-/** Each key costs a gossip round, so they take turns. */
-async function countReceivers(api: AgentApi, edits: readonly Edit[], stop: AbortSignal): Promise<number> {
-  const timeout = AbortSignal.timeout(consumersMsMax)
-  const receivers = new Set<string>()
+/** Rejects unless the readers of every key are listed, since a key without readers needs no proof. */
+async function readDelivery(
+  edits: readonly Edit[],
+  { services }: Verification,
+  send: Sender,
+): Promise<Delivery> {
+  const readers = new Map<string, Reader[]>()
+  // Each key costs a gossip round, so they take turns.
   for (const { key } of edits) {
-    const consumers = await consumersOf(api, key, AbortSignal.any([stop, timeout])).catch(() => [])
-    for (const { UpToDate, Node, Address, AccessorID } of consumers)
-      if (UpToDate) receivers.add(`${Node} ${Address} ${AccessorID}`)
-    stop.throwIfAborted()
-    if (timeout.aborted) break
+    const found = await readersOf(key, send).catch(({ message }: Error) => {
+      throw new Error(`The consumers of ${key} could not be listed: ${reasonOf(message)}`)
+    })
+    readers.set(key, found)
   }
-  return receivers.size
+  // Health comes last. Otherwise an instance could count as healthy from before it read the change.
+  const instances = await Promise.all(services.map(({ service }) => instancesOf(service, send)))
+  return deliveryOf(readers, instances.flat())
 }
 
-async function consumersOf(api: AgentApi, key: string, stop?: AbortSignal): Promise<Consumer[]> {
-  const reply = await request(
-    api,
-    { method: 'GET', path: `/v1/catalog/key-consumers/${keyPath(key)}` },
-    { stop },
-  )
+async function readersOf(key: string, send: Sender): Promise<Reader[]> {
+  const reply = await send({ method: 'GET', path: `/v1/catalog/key-consumers/${keyPath(key)}` })
   if (reply.status !== 404) return rowsOf(reply)
   throw refusal(
     'This cluster does not list the consumers of keys, which -verify needs and Consul lacks; sync without -verify',

@@ -34,7 +34,8 @@ export async function write(
   const parts = batches(edits, max)
   if (parts.length > 1 && !flags.split) throw refusal(`${needsSplit(max)} Nothing was written.`)
   const stop = new AbortController()
-  void cli.nextStop().then(() => stop.abort())
+  // Wrappers such as `timeout` deliver a signal twice. The second must not end us before we say what was written.
+  cli.onStop(() => stop.abort())
   const { applied, failure } = await apply(parts, sender(api, stop.signal), max)
   // Older releases of Consul take fewer operations, and only their refusal shows it.
   if (

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { jsonReply, textReply } from '../../../src/api/replies.ts'
 import { anonymousAccessorId } from '../../../src/base/failure.ts'
 import type { ApiReply } from '../../../src/ports/request.ts'
-import { keyWorld } from './world.ts'
+import { keyWorld, saying, undoIn } from './world.ts'
 
 const token = (Local: boolean, AccessorID = 'a1') => jsonReply({ AccessorID, Local })
 const [global, local, anonymous] = [token(false), token(true), token(false, anonymousAccessorId)]
@@ -59,4 +59,22 @@ test.each([
     stderr: expect.stringContaining(message),
   })
   expect(world.keys()).toEqual({ a: '1', secret: '1' })
+})
+
+test('a token that may not read the secrets prunes around them, and can undo that but nothing else', async () => {
+  const stored = { a: '1', old: '1', 'secrets/db': '1' }
+  const world = await keyWorld(stored, { hasAcls: true })
+  const hiddenChange = world.registry.index
+  const narrow = await world.token(
+    'key_prefix "p/" { policy = "write" } key_prefix "p/secrets/" { policy = "deny" }',
+  )
+  const { code, stdout } = await world.from(`sync ${narrow} -strict -prune -exclude=secrets`, { a: '2' })
+  expect([code, world.keys()]).toEqual([0, { a: '2', 'secrets/db': '1' }])
+  expect((await world.kv(undoIn(stdout).replace(' ', ` ${narrow} `))).code).toBe(0)
+  expect(world.keys()).toEqual(stored)
+  await world.ask('DELETE /v1/kv/p/?recurse')
+  for (const change of [hiddenChange, world.registry.index, 9_999])
+    expect(await world.kv(`revert ${narrow} -dry-run p ${change}`)).toMatchObject(
+      saying(1, 'Permission denied'),
+    )
 })

@@ -5,10 +5,9 @@ import { expect, test } from 'vitest'
 import { KeyValue, type KeyRecord } from '../../../sdk/src/records/keys.ts'
 import { jsonReply, textReply } from '../../../src/api/replies.ts'
 import { checkSize, sideBytesMax, sideKeysMax } from '../../../src/cli/kv/limits.ts'
-import { atWrite, directoryOf, keyWorld, lostLeader, numbered, undoIn, type Files } from './world.ts'
+import { atWrite, directoryOf, keyWorld, lostLeader, numbered, saying, undoIn, type Files } from './world.ts'
 
 const planIn = ({ stdout }: { stdout: string }): string => /^Plan (\w+)/m.exec(stdout)?.[1] ?? 'no plan'
-const saying = (code: number, text: string) => ({ code, stderr: expect.stringContaining(text) })
 
 test('diff prints what sync then does in one transaction, without values', async () => {
   const world = await keyWorld({ data: 'a\nsecret\n', old: '1', same: '1', ends: 'a\nb' })
@@ -61,14 +60,32 @@ test.each<[string, Files, Files, Files]>([
   [
     '-prune -strip-extension -expand=* -exclude=s.yml',
     { 's/a': '1' },
-    { 's.yml': '', 'a.yml': 'b: {c: 010}', d: '1' },
+    { 's.yml': '', 'a.yml': 'b: {c: "010"}', d: '1' },
     { 's/a': '1', 'a/b/c': '010', d: '1' },
   ],
   [
     '-prune -strip-extension -exclude=absent.yml -exclude=*.md',
     { absent: '1', old: '1', a: '1' },
-    { a: '1' },
+    { a: '1', 'b.md': '' },
     { absent: '1', a: '1' },
+  ],
+  [
+    '-prune -strip-extension -exclude=db/s.yml',
+    { 'db/s': '1' },
+    { 'db/s.yml': '2', a: '1' },
+    { 'db/s': '1', a: '1' },
+  ],
+  [
+    '-prune -strip-extension -exclude=db/*.yml',
+    { 'db/s': '1' },
+    { 'db/s.yml': '2', a: '1' },
+    { 'db/s': '1', a: '1' },
+  ],
+  [
+    '-prune -strip-extension -exclude=db-[!t]* -exclude=s{1..12}',
+    { 'db-prod': '1', s7: '1' },
+    { 'db-prod': '2', 'db-test': '2' },
+    { 'db-prod': '1', s7: '1', 'db-test': '2' },
   ],
   ['-prune -exclude=f//s', { 'f/s': '1', 'f//s': '1' }, { a: '1' }, { 'f/s': '1', 'f//s': '1', a: '1' }],
   ['-prune -exclude=/p/s', { 'p/s': '1' }, { a: '1' }, { 'p/s': '1', a: '1' }],
@@ -97,6 +114,12 @@ test.each<[string, string, Files]>([
   ['sync', '-split allows several', numbered(129, 'new')],
   ['sync', 'Cannot write p/a: status 413', { a: 'x'.repeat(524_289) }],
   ['sync', 'leave it out with -exclude', { a: Buffer.alloc(9_000_000) }],
+  ['sync', 'Cannot write p/a.yml: status 413', { 'a.yml': 'never: parsed: '.repeat(35_000) }],
+  ['sync -spring', 'or sync whole files', { 'a.yml': '"[/**]": hunter2' }],
+  ['sync -spring', 'add -profiles=eu', { 'a.yml': 'a: 1', 'a-eu.yml': 'a: 2' }],
+  ['sync -spring', 'a.yml: it sets a/maxSize, as', { 'a.properties': 'max-size=1', 'a.yml': 'maxSize: 2' }],
+  ['sync -spring', '-spring matches no .properties or YAML file', { 'a.json': '{}' }],
+  ['sync -profiles=eu', '-profiles needs -spring', { a: '' }],
   ['sync -stale', 'remove -stale', { a: '' }],
   ['sync -format=yaml', 'use pretty or json', { a: '' }],
   ['sync -syntax=json', 'write GLOB=FORMAT', { a: '' }],
@@ -281,7 +304,7 @@ test.each([
   const token = rules ? await world.token(rules) : '-token='
   expect(await world.kv(`diff ${token} kv:p q`)).toMatchObject(saying(1, 'hide keys of the source'))
   expect(await world.from(`diff ${token} -prune`, { a: '2' })).toMatchObject(
-    saying(1, '-prune needs a token'),
+    saying(2, 'Hidden keys are not pruned'),
   )
   expect(await world.from(`diff ${token}`, { a: '2' })).toMatchObject(saying(2, 'Warning: ACLs'))
   expect(await world.from(`sync ${token}`, { a: '2' })).toMatchObject(saying(1, 'Permission denied'))
@@ -320,3 +343,71 @@ test('the undo omits the password of an address, and escapes an ambiguous prefix
     `revert -http-addr=http://${world.address} -keys=1 /kv:q/ ${world.registry.index}`,
   )
 })
+
+test("the ID of an export's plan also covers the values and flags that it writes", async () => {
+  const world = await keyWorld({ a: 'old' })
+  const piping = (value: string, flags = 0) => ({
+    readInput: async () => Buffer.from(JSON.stringify([{ key: 'p/a', flags, value: btoa(value) }])),
+  })
+  const sync = `sync -prune -expect=${planIn(await world.kv('diff -prune - p', piping('new')))} - p`
+  for (const other of [piping('off'), piping('new', 1)]) expect((await world.kv(sync, other)).code).toBe(3)
+  expect(world.keys()).toEqual({ a: 'old' })
+  expect((await world.kv(sync, piping('new'))).code).toBe(0)
+})
+
+test.each<[string, number, Files]>([
+  ['a transaction', 0, { a: '2', c: '2' }],
+  ['a large value', 0, { a: '1', b: 'x'.repeat(500_000) }],
+  ['only deletions', 5, { a: '1' }],
+])('if a proxy repeats %s, sync exits with %d, and does not deny the write', async (_, code, files) => {
+  const world = await keyWorld({ a: '1', b: '1' })
+  world.intercept = atWrite(1, (_, pass) => pass().then(pass))
+  const outcome = await world.from('sync -prune', files)
+  expect([outcome.code, world.keys()]).toEqual([code, files])
+  expect(outcome.stdout + outcome.stderr).toContain(code === 0 ? 'To undo' : 'the keys are gone')
+})
+
+test.each([
+  [true, saying(3, 'Nothing was written')],
+  [false, saying(5, 'could not be read back')],
+])(
+  'others write the same values one by one, and the keys can be read back: %s',
+  async (isReadable, expected) => {
+    const world = await keyWorld()
+    world.intercept = atWrite(1, async (_, pass) => {
+      for (const key of ['a', 'b']) await world.ask(`PUT /v1/kv/p/${key}`, '1')
+      if (!isReadable) world.intercept = () => textReply(403, 'ACL not found')
+      return pass()
+    })
+    expect(await world.from('sync', { a: '1', b: '1' })).toMatchObject(expected)
+  },
+)
+
+test('search -history finds overwritten and deleted values, as far back as a revert shows them', async () => {
+  const world = await keyWorld({ a: 'hunter2', b: '\nhunter2', c: 'hunter2' }, { perKey: 2 })
+  const { index } = world.registry
+  for (const value of ['1', '2']) await world.ask('PUT /v1/kv/p/a', value)
+  await world.ask('DELETE /v1/kv/p/b')
+  expect((await world.kv('search hunter2')).stdout).toBe('p/c:1\n')
+  expect(await world.kv('search -history hunter2')).toEqual({
+    code: 0,
+    stdout: `p/c:1\np/b:2 (before change ${index + 3})\np/a:1 (before change ${index + 1})\n`,
+    stderr: '',
+  })
+})
+
+test.each([
+  ['that needs key:read', textReply(403, 'Permission denied')],
+  ['choose a narrower prefix', jsonReply(Array.from({ length: 1_000 }, () => ({ Index: 9_999, Keys: [] })))],
+])(
+  'without all changes, search -history reads the existing keys, and warns: %s',
+  async (warning, changes) => {
+    const world = await keyWorld({ a: 'hunter2' })
+    await world.ask('PUT /v1/kv/p/a', 'new')
+    world.intercept = ({ path }, pass) => (path.includes('kv-changes') ? changes : pass())
+    expect(await world.kv('search -history hunter2')).toMatchObject({
+      ...saying(0, warning),
+      stdout: `p/a:1 (before change ${world.registry.index})\n`,
+    })
+  },
+)

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { jsonReply, textReply } from '../../../src/api/replies.ts'
 import type { ApiReply } from '../../../src/ports/request.ts'
-import { atWrite, keyWorld, lostLeader, numbered, type Interceptor } from './world.ts'
+import { atWrite, keyWorld, lostLeader, numbered, saying, type Interceptor } from './world.ts'
 
 const stored = { a: 'good', old: '1' }
 const bad = { a: 'bad', new: '1' }
@@ -126,8 +126,8 @@ test('a change that has reached nobody yet is unverified, and stays', async () =
 
 test('a signal leaves the change in place, and repeats the undo', async () => {
   const { world, shop } = await shopWorld()
-  const nextStop = () => new Promise<'SIGINT'>((resolve) => (shop.meanwhile = () => resolve('SIGINT')))
-  expect(await world.from(verify, bad, { nextStop })).toMatchObject({
+  const onStop = (run: (name: 'SIGINT') => void) => void (shop.meanwhile = () => run('SIGINT'))
+  expect(await world.from(verify, bad, { onStop })).toMatchObject({
     code: 5,
     stderr: expect.stringMatching(/interrupted.+To undo/),
   })
@@ -156,4 +156,106 @@ test('a change whose rollback needs two transactions is refused', async () => {
     code: 1,
     stderr: expect.stringContaining('its rollback must'),
   })
+})
+
+/** `node address`, and `!` for an instance that fails or a reader that is outdated. */
+type Place = string
+
+async function placedWorld(instances: readonly Place[], readers: Readonly<Record<string, readonly Place[]>>) {
+  const world = await keyWorld(stored)
+  const rows = (places: readonly Place[] = []) => places.map((place) => place.split(' '))
+  const health = rows(instances).map(([Node, Address, fails]) => ({
+    ...instance(fails ? 'critical' : 'passing'),
+    Node: { Node, Address: `ip-${Node}` },
+    Service: { Address },
+  }))
+  world.intercept = ({ path }, pass) => {
+    if (path.includes('/health/')) return jsonReply(health)
+    const key = path.split('key-consumers/p/')[1]
+    return key
+      ? jsonReply(rows(readers[key]).map(([Node, Address, isOld]) => ({ Node, Address, UpToDate: !isOld })))
+      : pass()
+  }
+  return world
+}
+
+test.each<[string, number, Place[], Record<string, Place[]>]>([
+  ['a healthy reader', 0, ['n1 x', 'n1 y'], { a: ['n1 x', 'n1 y !'] }],
+  ['a stalled deployment', 5, ['n1 x', 'n1 y !'], { a: ['n1 x !', 'n1 y'] }],
+  ['a stalled deployment, and a person elsewhere', 5, ['n1 x', 'n1 y !'], { a: ['n1 y', 'n9 z'] }],
+  ['a second key that is read only at the start', 5, ['n1 x'], { a: ['n1 x'], new: ['n1 x !'] }],
+  ['a deleted key that is read only at the start', 5, ['n1 x'], { a: ['n1 x'], old: ['n1 x !'] }],
+  ['a second key that only a stranger once read', 0, ['n1 x'], { a: ['n1 x'], new: ['n9 z !'] }],
+  ['only a reader that belongs to no instance', 0, ['n1 x'], { a: ['n9 z'] }],
+  ['a reader on a node where one of two instances fails', 0, ['n1 x', 'n1 y !'], { a: ['n1 z'] }],
+  ['a reader on a node where all fail', 5, ['n1 x', 'n2 y !'], { a: ['n2 z'] }],
+  ["a failing instance that asks another node's agent", 5, ['n1 x', 'n2 y !'], { a: ['n1 y'] }],
+  ["the same, at its node's address", 5, ['n1 x', 'n2  !'], { a: ['n1 ip-n2'] }],
+  ['an address that two hosts use', 5, ['n1 x', 'n2 x !'], { a: ['n2 x'] }],
+  ["another host's loopback address", 5, ['n1 127.0.0.1', 'n2 y !'], { a: ['n2 127.0.0.1'] }],
+])('with %s, the change stays and the exit code is %d', async (_, code, instances, readers) => {
+  const world = await placedWorld(instances, readers)
+  expect(await world.from(verify, bad)).toMatchObject(
+    saying(code, code === 5 ? 'No healthy instance of shop has received p/' : ''),
+  )
+  expect(world.keys()).toEqual(bad)
+})
+
+test('the verdict names unread keys, counts outdated readers once, and no failing ones as receivers', async () => {
+  const world = await placedWorld(['n1 x', 'n1 y !'], {
+    a: ['n1 x', 'n1 x !', 'n1 y', 'n9 z !'],
+    new: ['n9 z !'],
+  })
+  const { stdout, stderr } = await world.from(`${verify} -format=json`, bad)
+  expect(JSON.parse(stdout)).toMatchObject({
+    ExitCode: 0,
+    Consumers: 1,
+    Outdated: 1,
+    Unread: ['p/new', 'p/old'],
+  })
+  expect(stderr).toContain(
+    '1 consumer received the change. Nobody is known to have read p/new, p/old since the change. 1 consumer is outdated.',
+  )
+})
+
+test('a key whose readers cannot be listed is not taken for unread', async () => {
+  const { world } = await shopWorld()
+  const usual = world.intercept
+  world.intercept = (request, pass) =>
+    request.path.endsWith('key-consumers/p/old') ? textReply(403, 'no') : usual(request, pass)
+  expect(await world.from(verify, { a: 'fine' })).toMatchObject(
+    saying(5, 'consumers of p/old could not be listed'),
+  )
+})
+
+test.each([
+  ['30s', 'shop', true],
+  ['15s', 'shop', true],
+  ['10s', 'shop', false],
+  ['30s', 'shop:1', false],
+])(
+  'with probes every %s and -service=%s, -grace gets a warning before the write: %s',
+  async (Interval, service, warns) => {
+    const { world, shop } = await shopWorld()
+    shop.health = () => jsonReply([instance('passing'), { Checks: [{ Status: 'passing', Interval }] }])
+    shop.writes = atWrite(1, () => textReply(403, 'no'))
+    const { stderr } = await world.from(`sync -strict -verify=1m -service=${service}`, bad)
+    expect(stderr).toMatch(
+      warns
+        ? /^Warning: .+one failed probe outlasts -grace=15s.+\nError! Cannot write/
+        : /^Error! Cannot write/,
+    )
+  },
+)
+
+test('with nothing to write, only -strict looks at health', async () => {
+  const { world, shop } = await shopWorld()
+  expect(await world.from(`${verify} -strict`, stored)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('2 healthy instances of 3'),
+  })
+  expect(await world.from(`${verify}:3 -strict`, stored)).toMatchObject(saying(1, 'fewer than 3'))
+  shop.health = () => jsonReply([instance('critical')])
+  expect(await world.from(`${verify} -strict`, stored)).toMatchObject(saying(1, 'no healthy instance'))
+  expect((await world.from(verify, stored)).code).toBe(0)
 })

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { onTestFinished } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { startListener } from '../../../src/api/http/listener.ts'
 import { textReply } from '../../../src/api/replies.ts'
 import type { CliEnvironment } from '../../../src/cli/environment.ts'
@@ -28,6 +28,8 @@ export function directoryOf(files: Files): string {
 
 export const numbered = (count: number, value = 'v'): Record<string, string> =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${at}`, value]))
+
+export const saying = (code: number, text: string) => ({ code, stderr: expect.stringContaining(text) })
 
 export const undoIn = (output: string): string => /To undo: proconsul kv (.+)/.exec(output)?.[1] ?? 'no undo'
 

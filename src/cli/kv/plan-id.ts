@@ -1,0 +1,27 @@
+/** The ID that `-expect` compares. It is printed in logs, where the fast hash of a weak password would reveal it. */
+import { createHash, scryptSync } from 'node:crypto'
+import { actionOf, type Edit, type SourceEntry } from '../../key-plan/plan.ts'
+
+/** Each guess takes 32 MiB, and about a quarter of a second. */
+const cost = { N: 2 ** 15, r: 8, p: 3, maxmem: 2 ** 26 }
+const idBytes = 6
+
+/**
+ * An index pins the value of another key, and a commit pins a file. Nothing pins a piped export: a value that
+ * changed after the review would be applied under the same ID. So there, the ID also covers the values.
+ */
+export function planId(
+  edits: readonly Edit[],
+  entries: ReadonlyMap<string, SourceEntry>,
+  isExport: boolean,
+): string {
+  const outline = createHash('sha256')
+  for (const edit of edits)
+    outline.update(JSON.stringify([edit.key, actionOf(edit), edit.index, entries.get(edit.key)?.index ?? 0]))
+  const written = edits.flatMap(({ after }) => after ?? [])
+  if (!isExport || written.length === 0) return outline.digest().toString('hex', 0, idBytes)
+  const values = createHash('sha256')
+  for (const { flags, value } of written) values.update(`${flags} ${value.length} `).update(value)
+  // The outline is the salt, since two commands must arrive at the same ID.
+  return scryptSync(values.digest(), outline.digest(), idBytes, cost).toString('hex')
+}
