@@ -90,7 +90,10 @@ test.each<[string, string[] | undefined, object]>([
   expect(contextOfFile(stem, new Set(['shop']), profiles)).toEqual(expected)
 })
 
-test.each(dialectSamples)('in the valid YAML %j, Spring rejects: %s', async (text, rejected = undefined) => {
-  expect(await checkSyntax(bytesOf(text), 'yaml')).toBeUndefined()
-  expect((await findMistake(bytesOf(text), 'yaml', 'a.yml'))?.detail).toBe(rejected)
-})
+test.for(dialectSamples)(
+  'the valid YAML %j gets a warning if Spring rejects it',
+  async ([text, rejected]) => {
+    expect(await checkSyntax(bytesOf(text), 'yaml')).toBeUndefined()
+    expect((await findMistake(bytesOf(text), 'yaml', 'a.yml'))?.detail).toBe(rejected)
+  },
+)

@@ -304,8 +304,8 @@ test('the retry of an abandoned proposal waits for its entry, and adds no second
   const leader = new Leader()
   const { waitApplied } = leader.raft
   // Like the real one, it does not wait for what is already applied.
-  leader.raft.waitApplied = async (index, ms) =>
-    index > leader.raft.status().applied ? waitApplied(index, ms) : undefined
+  leader.raft.waitApplied = async (index = Infinity) =>
+    index > leader.raft.status().applied ? waitApplied() : undefined
   const [write, before] = [leader.stamp('PUT /v1/kv/a'), leader.lastIndex]
   leader.isSlow = true
   const abandoned = write.first()
