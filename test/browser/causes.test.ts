@@ -1,4 +1,4 @@
-/** Among 150 services, the first screen of a phone names the cause of an incident. */
+/** Among 150 services, the first screen of a phone names what is down, and the cause. */
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Page } from 'playwright-core'
@@ -16,14 +16,24 @@ let page: Page
 pageForEachTest({ ...served(agent), start: () => startCompany(agent) }, (opened) => (page = opened))
 
 test.each([
-  ['zone', 'Zone eu-west-1b is down', '10 of its 10 nodes are critical', 'worker-29'],
-  ['database', 'payment-db is down', 'config/payment-db/max-connections was created', 'checkout-web'],
-  ['intention', 'An intention denies calls to identity-api', /Just before.*identity-api/, 'support-sync'],
-] as const)('%s: %s', async (kind, name, detail, victim) => {
+  [
+    'zone',
+    /export.* are downLikely cause: Zone eu-west-1b is down/,
+    '10 of its 10 nodes are critical',
+    'worker-29',
+  ],
+  [
+    'database',
+    /^payment-db, .* and 5 more are downLikely cause: payment-db is down/,
+    'config/payment-db/max-connections was created',
+    'checkout-web',
+  ],
+  ['intention', /^An intention denies calls to identity-api/, /Just before.*identity-api/, 'support-sync'],
+] as const)('%s: %s', async (kind, headline, detail, victim) => {
   const repair = await incidents[kind](agent)
   await page.setViewportSize(phone)
   await page.goto(`http://${agent.host}:8500/ui/`)
-  await page.getByRole('heading', { name }).waitFor()
+  await page.locator('.headline', { hasText: headline }).waitFor()
   const incident = page.locator('.incidents > li')
   await incident.getByText(detail).waitFor()
   await incident.getByText(/for .*min/i).waitFor()

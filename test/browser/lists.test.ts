@@ -59,7 +59,8 @@ const onlyRow = (text: string) =>
 
 test('the overview has one row and one line for each cause, and says why', async () => {
   await open()
-  await page.getByRole('heading', { name: '1 node and 1 service need attention' }).waitFor()
+  await page.getByRole('heading', { name: 'auth, search are down' }).waitFor()
+  await page.locator('.headline').getByText('host-7 needs attention').waitFor()
   expect(await rows().count()).toBe(2)
   await rows().nth(0).getByText('disk: 99 % full').waitFor()
   await rows().nth(0).getByText('2 services').waitFor()

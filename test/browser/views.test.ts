@@ -102,7 +102,8 @@ test('failed services come first, and the overview lists a failed node', async (
   await open('services')
   await page.locator('.rows > :first-child', { hasText: 'zebra' }).waitFor()
   await open()
-  await heading('1 node and 1 service need attention').waitFor()
+  await heading('zebra is down').waitFor()
+  await page.locator('.headline').getByText('1 other incident').waitFor()
   await page.locator('.rows').getByRole('link', { name: 'printer' }).waitFor()
 })
 

@@ -16,8 +16,8 @@ import { clusterNodes } from '../../ui/catalog/cluster-nodes.ts'
 import { listedServices } from '../../ui/catalog/listed.ts'
 import { failingCallsByService } from '../../ui/catalog/needed-calls.ts'
 import { callsOf } from '../../ui/graph/calls.ts'
-import { eventsOf, textOf } from '../../ui/history/events.ts'
-import { incidentsOf } from '../../ui/incidents/incidents.ts'
+import { eventsOf, type KeyEvent } from '../../ui/history/events.ts'
+import { downIn, incidentsOf } from '../../ui/incidents/incidents.ts'
 import { failureOf } from '../../ui/incidents/suspect.ts'
 
 interface Scene {
@@ -25,12 +25,15 @@ interface Scene {
   failed?: Record<string, number>
   /** Failed services that still have a healthy instance. */
   degraded?: string[]
+  /** Of each degraded service, of which one fails. */
+  instances?: number
   /** The minute at which a failed service was deregistered. */
   gone?: Record<string, number>
   /** `web>db` is a call, `web?db` an inferred one, and `web!db` one that `* => db` denies. */
   calls?: string[]
   /** Moves services to other hosts. The letter of a host is its zone. */
   hosts?: Record<string, string>
+  /** The minute of a write. `-key` is a deletion without an author, and `-key@` one with an author. */
   keys?: Record<string, number>
   intentions?: [minute: number, source: string, name: string, from: string, to: string][]
 }
@@ -42,6 +45,7 @@ const timeAt = (minute = 0) => new Date(minute * 60_000).toISOString()
 function analyse({
   failed = {},
   degraded = [],
+  instances = 2,
   gone = {},
   calls = [],
   hosts,
@@ -55,7 +59,10 @@ function analyse({
       ServiceName,
       State: since(ServiceName) === undefined ? 'passing' : 'down',
       StateSince: timeAt(since(ServiceName)),
-      ...(degraded.includes(ServiceName) && { State: 'degraded' }),
+      ...(degraded.includes(ServiceName) && {
+        State: 'degraded',
+        Instances: { Critical: 1, Warning: 0, Starting: 0, Maintenance: 0, Passing: instances - 1 },
+      }),
       ...(ServiceName in gone && {
         State: 'gone',
         StateSince: timeAt(gone[ServiceName]),
@@ -103,7 +110,16 @@ function analyse({
   })
   const { events } = eventsOf(
     {
-      keys: Object.entries(keys).map(([Key, minute]) => ({ Key, Time: timeAt(minute) }) as KeyEdit),
+      keys: Object.entries(keys).map(
+        ([name, minute]) =>
+          ({
+            Key: name.replaceAll(/^-|@$/g, ''),
+            Kind: name.startsWith('-') ? 'deleted' : 'changed',
+            Index: minute,
+            Time: timeAt(minute),
+            ...(name.endsWith('@') && { Author: { AccessorID: 'mei' } }),
+          }) as KeyEdit,
+      ),
       traffic: intentions.map(
         ([minute, Source, Name, From, To]) =>
           ({
@@ -120,7 +136,17 @@ function analyse({
     100,
   )
   const failures = causesOf(nodes, services, failing, timelineOf)
-  return { failures, incidents: incidentsOf(failures, { nodes, services, calls: callsOf(graph), events }) }
+  return {
+    services,
+    failures,
+    incidents: incidentsOf(failures, { nodes, services, calls: callsOf(graph), events }),
+  }
+}
+
+const afterDegradation = {
+  failed: { db: 20, api: 23, web: 23 },
+  degraded: ['db'],
+  calls: ['web>api', 'api>db', 'web>db'],
 }
 
 test.each<[string, Scene, string[]]>([
@@ -206,6 +232,45 @@ test.each<[string, Scene, string[]]>([
     ['failure mail: api / api', 'failure db:  / '],
   ],
   [
+    'a change that names the victim outranks one lost instance of ten',
+    { ...afterDegradation, instances: 10, keys: { 'config/db/ttl': 19, 'config/api/app.yml': 22 } },
+    ['failure api: web / web', 'failure db:  / '],
+  ],
+  [
+    'also if the change came first',
+    { ...afterDegradation, instances: 10, keys: { 'config/api/app.yml': 19 } },
+    ['failure api: web / web', 'failure db:  / '],
+  ],
+  [
+    'and if the instance failed with its host',
+    { ...afterDegradation, failed: { c1: 20, api: 23 }, instances: 10, keys: { 'config/api/app.yml': 19 } },
+    ['failure api:  / web', 'failure c1:  / db'],
+  ],
+  [
+    'it outranks the loss of one of two if the victim worked until the change',
+    { ...afterDegradation, keys: { 'config/api/app.yml': 22 } },
+    ['failure api: web / web', 'failure db:  / '],
+  ],
+  [
+    'but not if it worked until that loss',
+    { ...afterDegradation, keys: { 'config/api/app.yml': 10 } },
+    ['failure db: api web / api web'],
+  ],
+  [
+    'old, late and unrelated changes, and lost locks, outrank nothing',
+    {
+      ...afterDegradation,
+      instances: 10,
+      keys: { 'api/old': 1, motd: 21, '-api/leader': 22, 'api/late': 24 },
+    },
+    ['failure db: api web / api web'],
+  ],
+  [
+    'no change outranks an upstream that is down',
+    { ...afterDegradation, degraded: [], keys: { 'config/api/app.yml': 22 } },
+    ['failure db: api web / api web'],
+  ],
+  [
     'an outage outranks a denial that breaks nothing',
     { failed: { web: 1 }, calls: ['mail!db'] },
     ['failure web:  / ', 'intention db:  / mail'],
@@ -216,11 +281,14 @@ test.each<[string, Scene, string[]]>([
     ['intention db:  / mail', 'failure a3:  / '],
   ],
 ])('%s', (_, scene, expected) => {
-  const lines = analyse(scene).incidents.map(
+  const { incidents, services } = analyse(scene)
+  const lines = incidents.map(
     ({ subject, name, victims, affected }) =>
       `${subject.kind} ${name}: ${victims.map((each) => each.name).join(' ')} / ${affected.join(' ')}`,
   )
   expect(lines).toEqual(expected)
+  const down = services.filter(({ state }) => state === 'down' || state === 'gone').map(({ Name }) => Name)
+  expect(downIn(incidents).sort()).toEqual(down)
 })
 
 test.each([
@@ -228,9 +296,16 @@ test.each([
   [{ 'config/api.yaml': 25, motd: 29 }, 'config/api.yaml'],
   [{ 'db/long-ago': 1, motd: 29 }, 'motd'],
   [{ 'db/long-ago': 1, motd: 25 }, undefined],
+  [{ 'config/db/pool': 20, '-service/db/leader': 29 }, 'config/db/pool'],
+  [{ 'config/db/pool': 20, '-service/db/leader@': 28, 'service/db/leader': 29 }, 'config/db/pool'],
+  [{ '-service/db/members/db-1': 29 }, undefined],
+  [{ '-db/pool@': 29 }, 'db/pool'],
+  [{ '-db/pool': 29, motd: 29 }, 'db/pool'],
+  [{ '-config/db/pool': 29 }, 'config/db/pool'],
+  [{ '-db/app.yml': 29 }, 'db/app.yml'],
 ])('of %j, the change before is %s', (keys, expected) => {
   const change = analyse({ failed: { db: 30 }, calls: ['api>db'], keys }).incidents[0]?.change
-  expect(change && textOf(change)).toBe(expected)
+  expect(change && (change as KeyEvent).edit.Key).toBe(expected)
 })
 
 test('an upstream without instances is no outage while its callers take traffic', () => {

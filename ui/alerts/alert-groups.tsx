@@ -4,7 +4,7 @@ import { useMemo, useState } from 'preact/hooks'
 import type { OpenAlert } from '../api.d.ts'
 import { useFeed } from '../history/feed.ts'
 import { firstFew } from '../history/names.tsx'
-import { CauseRow } from '../incidents/rows.tsx'
+import { CauseRow, DownServices } from '../incidents/rows.tsx'
 import { useFacts, useNodeTimelines } from '../overview/facts.ts'
 import { verdictOf } from '../overview/verdict.ts'
 import { useAllConditions } from '../overview/warnings.tsx'
@@ -46,8 +46,9 @@ export function AlertGroups({ alerts, actions }: Props): ComponentChildren {
       items={groups}
       textOf={textOf}
       idOf={({ key }) => key}
-      row={({ key, head, victims }) => (
+      row={({ key, head, victims, incident }) => (
         <li key={key}>
+          {incident && <DownServices incident={incident} />}
           {'Kind' in head ? (
             <AlertRow alert={head} isCause={victims.length > 0} actions={actions} />
           ) : (

@@ -7,6 +7,8 @@ export interface AlertGroup {
   /** The incident stands for a cause without an alert, such as an intention or a silenced service. */
   readonly head: OpenAlert | Incident
   readonly victims: readonly OpenAlert[]
+  /** Why they are folded. */
+  readonly incident?: Incident
 }
 
 const keyOf = (kind: string, name: string): string => `${kind} ${name.toLowerCase()}`
@@ -22,7 +24,7 @@ export function folded(alerts: readonly OpenAlert[], incidents: readonly Inciden
   const groups = incidents.flatMap((incident) => {
     const own = bySubject.get(incident.key)
     const victims = incident.victims.flatMap(({ kind, name }) => bySubject.get(keyOf(kind, name)) ?? [])
-    const group = { key: own ? idOf(own) : `cause ${incident.key}`, head: own ?? incident, victims }
+    const group = { key: own ? idOf(own) : `cause ${incident.key}`, head: own ?? incident, victims, incident }
     return alertsOf(group).length > 1 ? group : []
   })
   const grouped = new Set(groups.flatMap(alertsOf))

@@ -1,6 +1,8 @@
 /** Finds the change that may have started an incident. Events are newest first. Pure. */
+import type { KeyEdit } from '../api.d.ts'
 import type { Calls, Edge } from '../graph/calls.ts'
 import type { Event, TrafficEvent } from '../history/events.ts'
+import { isNamedLikeLock, mayBeAutomatic } from '../keys/ownership.ts'
 
 const lookBackMs = 15 * 60_000
 /** For a change that names nobody involved. */
@@ -33,6 +35,26 @@ function namesIn(event: Event): readonly string[] | undefined {
   return Kind === 'registration' || (Kind === 'deregistration' && !Cause) ? [ServiceName] : undefined
 }
 
+/** Without access control no deletion has an author, so only its name shows that a person deleted a key. */
+const configurationName =
+  /(?:^|\/)(?:conf|configs?|configuration|settings)\/|\.(?:ya?ml|jsonc?|toml|xml|hcl|ini|properties)$/i
+
+/** A service that dies loses its locks and expiring keys just before its checks fail. That is a symptom. */
+function changesUntil(time: number, events: readonly Event[]): Event[] {
+  const recent = events.filter((event) => event.at <= time && event.at >= time - lookBackMs && namesIn(event))
+  const byIndex = Map.groupBy(
+    recent.flatMap((event) => (event.kind === 'keys' ? event.edit : [])),
+    ({ Index }) => Index,
+  )
+  const isSymptom = ({ Key, Index }: KeyEdit): boolean =>
+    isNamedLikeLock(Key) || (mayBeAutomatic(byIndex.get(Index) ?? []) && !configurationName.test(Key))
+  return recent.filter((event) => event.kind !== 'keys' || !isSymptom(event.edit))
+}
+
+/** The last change of a key or of traffic that names a service, shortly before it failed. */
+export const changeNaming = (service: string, since: number, events: readonly Event[]): Event | undefined =>
+  changesUntil(since, events).find((event) => event.kind !== 'health' && namesIn(event)?.includes(service))
+
 /** Prefers a change that names the cause, then one that names a victim, and then the last change of a key or of traffic. */
 export function changeBefore(
   since: number,
@@ -40,9 +62,7 @@ export function changeBefore(
   victims: ReadonlySet<string>,
   events: readonly Event[],
 ): Event | undefined {
-  const recent = events.filter(
-    (event) => event.at <= since && event.at >= since - lookBackMs && namesIn(event),
-  )
+  const recent = changesUntil(since, events)
   const edits = recent.filter(({ kind }) => kind !== 'health')
   return (
     recent.find((event) => namesIn(event)?.includes(cause)) ??

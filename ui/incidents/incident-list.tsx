@@ -8,7 +8,7 @@ import { list, say, sentence, timeOf } from '../parts/language.tsx'
 import { useFirst } from '../parts/show-more.tsx'
 import { useSteadyRows } from '../parts/steady-rows.ts'
 import type { Incident } from './incidents.ts'
-import { CauseRow, FailureRow } from './rows.tsx'
+import { CauseRow, DownServices, FailureRow } from './rows.tsx'
 
 /** Shows its children if there is no incident. */
 export function IncidentList({
@@ -27,6 +27,7 @@ export function IncidentList({
       <ul class="rows incidents">
         {shown.map((incident) => (
           <li key={incident.key}>
+            <DownServices incident={incident} />
             <CauseRow incident={incident} actions={actions} />
             <ChangeBefore incident={incident} />
             {incident.hasSpread && <Impact incident={incident} actions={actions} />}

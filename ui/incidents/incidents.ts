@@ -46,7 +46,7 @@ export function incidentsOf(
     ...(calls?.edges.length ? explainByCalls(own, calls, services, events) : []),
     ...explainBySharedPlace(own, nodes, services),
   ]
-  if (calls?.edges.length) explainByDegradedUpstreams(own, calls)
+  if (calls?.edges.length) explainByDegradedUpstreams(own, calls, events)
   const reach = ({ hasSpread, affected, victims, down }: Incident): number =>
     hasSpread ? affected.length + victims.length : down.length
   const isAnyServiceDown = failures.some((each) => (each.service ? takesNoTraffic(each) : each.down?.length))
@@ -59,6 +59,15 @@ export function incidentsOf(
       (a, b) =>
         Number(b.isOutage) - Number(a.isOutage) || Number(hurts(b)) - Number(hurts(a)) || reach(b) - reach(a),
     )
+}
+
+/** The services that take no traffic, whether they are causes or victims. */
+export function downIn(incidents: readonly Incident[]): string[] {
+  const names = incidents.flatMap((incident) => {
+    const own = failureOf(incident)
+    return own?.service && takesNoTraffic(own) ? [own.name, ...incident.down] : incident.down
+  })
+  return [...new Set(names)]
 }
 
 function incidentOf(root: Suspect, tree: readonly Suspect[], events: readonly Event[]): Incident {

@@ -11,9 +11,9 @@ import { clusterNow } from '../parts/clock.ts'
 import { dateOf, lengthOf, say, sentence, verbatim } from '../parts/language.tsx'
 import { StateMark, stateWord, toneOf } from '../parts/states.tsx'
 import { isFailure } from '../parts/vocabulary.ts'
-import type { Incident } from './incidents.ts'
+import { downIn, type Incident } from './incidents.ts'
 import type { Subject } from './suspect.ts'
-import { reasonOf } from './wording.tsx'
+import { areDown, reasonOf } from './wording.tsx'
 
 export function CauseRow({ incident, actions }: { incident: Incident; actions: Actions }): ComponentChildren {
   const { subject, state, since } = incident
@@ -122,8 +122,20 @@ function LikelyLabel({ incident }: { incident: Incident }): ComponentChildren {
   return incident.victims.length > 0 && <span class="kind likely">{say('likelyCause')}</span>
 }
 
-/** That a node takes its instances down is a fact. That one service takes another down is inferred. */
+/** That a node takes its instances down is a fact. With victims, `DownServices` names them all. */
 function TakenDown({ incident: { down, victims } }: { incident: Incident }): ComponentChildren {
-  const text = victims.some(({ service }) => service) ? 'likelyTakesDown' : 'takesDown'
-  return down.length > 0 && <span class="critical">{sentence(text, { names: firstFew(down) })}</span>
+  if (down.length === 0 || victims.length > 0) return undefined
+  return <span class="critical">{sentence('takesDown', { names: firstFew(down) })}</span>
+}
+
+/** Stands above a likely cause. If that guess is wrong, it must not have folded an outage away. */
+export function DownServices({ incident }: { incident: Incident }): ComponentChildren {
+  const names = downIn([incident])
+  if (names.length === 0 || incident.victims.length === 0) return undefined
+  return (
+    <div class="row down-services">
+      <StateMark state="down" label="" />
+      <span>{areDown(names)}</span>
+    </div>
+  )
 }

@@ -2,8 +2,9 @@
 import type { ComponentChildren } from 'preact'
 import type { Cause } from '../catalog/causes.ts'
 import { lossOf } from '../catalog/service-health.tsx'
+import { firstFew } from '../history/names.tsx'
 import { reason } from '../parts/health.tsx'
-import { say, sentence } from '../parts/language.tsx'
+import { say, sentence, verbatim } from '../parts/language.tsx'
 import { stateWord } from '../parts/states.tsx'
 import type { Incident } from './incidents.ts'
 
@@ -31,6 +32,9 @@ export function titleOf({ name, subject, state }: Incident): ComponentChildren {
         : sentence('intentionDeniesFromTo', { source: subject.source, name: endOf(name) })
   }
 }
+
+export const areDown = (names: readonly string[], namesMax?: number): ComponentChildren =>
+  sentence(names.length === 1 ? 'isDown' : 'areDown', { names: firstFew(names, verbatim, namesMax) })
 
 /** Why it fails, in a line. */
 export function reasonOf({ isSilent, checks, timeline, state }: Cause): ComponentChildren {

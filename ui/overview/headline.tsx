@@ -1,9 +1,10 @@
 /** The state of the cluster in one sentence. */
 import type { ComponentChildren } from 'preact'
 import { facts } from '../history/names.tsx'
-import type { Incident } from '../incidents/incidents.ts'
-import { titleOf } from '../incidents/wording.tsx'
-import { say } from '../parts/language.tsx'
+import { downIn, type Incident } from '../incidents/incidents.ts'
+import { failureOf } from '../incidents/suspect.ts'
+import { areDown, titleOf } from '../incidents/wording.tsx'
+import { say, sentence } from '../parts/language.tsx'
 import { StateMark } from '../parts/states.tsx'
 import { outlook } from './servers.tsx'
 import type { Verdict } from './verdict.ts'
@@ -22,20 +23,51 @@ const titles = {
 } as const
 
 export function Headline({ verdict }: { verdict: Verdict }): ComponentChildren {
-  const { kind, count, state, servers, incidents } = verdict
-  const [first] = incidents
+  const { kind, state, servers } = verdict
+  const [title, detail] = linesOf(verdict)
   return (
     <header class="headline">
       <h1 tabIndex={-1}>
         <StateMark state={state} />
-        <span>{kind === 'failures' ? inNeed(verdict) : say(titles[kind], { count })}</span>
+        <span>{title}</span>
       </h1>
-      {kind === 'failures' && first?.hasSpread && (
-        <p class="impact">{reachOf(first, incidents.length - 1)}</p>
-      )}
+      {detail && <p class="impact">{detail}</p>}
       <p>{kind !== 'unknown' && outlook(servers)}</p>
     </header>
   )
+}
+
+/** What is down is a fact, and its cause a guess. “cache is degraded” must not stand in for two outages. */
+function linesOf(verdict: Verdict): [title: ComponentChildren, detail: ComponentChildren] {
+  const { kind, count, incidents } = verdict
+  const [[first], others, down] = [incidents, incidents.length - 1, downIn(incidents)]
+  if (kind !== 'failures')
+    return [
+      say(titles[kind], { count }),
+      kind !== 'unknown' && down.length > 0 && <b class="critical">{areDown(down)}</b>,
+    ]
+  if (!first || down.length === 0) return [inNeed(verdict), first?.hasSpread && reachOf(first, others)]
+  const isCauseDown = failureOf(first)?.kind === 'service' && down[0] === first.name
+  if (isCauseDown && down.length === 1) return [titleOf(first), reachOf(first, others)]
+  const title = areDown(down, namesThatFit(down))
+  if (isCauseDown && !first.hasSpread) return [title, undefined]
+  return [title, causeOf(first, others)]
+}
+
+/** Long names would push the incidents off the screen of a phone. */
+const namesThatFit = (names: readonly string[]): number =>
+  [3, 2].find((count) => names.slice(0, count).join().length <= 60) ?? 1
+
+function causeOf(incident: Incident, others: number): ComponentChildren {
+  const { victims, affected } = incident
+  const cause = <b>{titleOf(incident)}</b>
+  // It does not explain the services of other incidents, which the title names too.
+  const likely = others > 0 ? say('likelyCauseOf', { count: victims.length }) : say('likelyCause')
+  return facts([
+    victims.length > 0 ? sentence('isNow', { name: [likely], state: cause }) : cause,
+    affected.length > 0 && say('incidentAffects', { count: affected.length }),
+    others > 0 && say('otherIncidents', { count: others }),
+  ])
 }
 
 const reachOf = ({ victims, affected }: Incident, others: number): ComponentChildren =>

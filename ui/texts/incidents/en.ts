@@ -14,7 +14,6 @@ export const texts = {
     one: 'Likely cause of {count} related failure',
     other: 'Likely cause of {count} related failures',
   },
-  likelyTakesDown: 'Likely down as a result: {names}',
   incidentFor: 'For {time}',
   incidentAffects: { one: 'Affects {count} service', other: 'Affects {count} services' },
   relatedFailures: { one: '{count} related failure', other: '{count} related failures' },
@@ -27,4 +26,6 @@ export const texts = {
   neededCallsDenied: { one: '{count} needed call is denied', other: '{count} needed calls are denied' },
   nodesFailHere: '{count} of its {total} nodes are critical',
   servicesFailHere: '{count} of its {total} services fail, and only here',
+  isDown: '{names} is down',
+  areDown: '{names} are down',
 } as const

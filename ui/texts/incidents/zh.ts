@@ -14,7 +14,6 @@ export const texts: Translation<typeof english> = {
   kindIntention: '调用规则',
   likelyCause: '可能的根因',
   likelyCauseOf: '可能是 {count} 个相关故障的根因',
-  likelyTakesDown: '可能因此不可用：{names}',
   incidentFor: '已持续 {time}',
   incidentAffects: '影响 {count} 个服务',
   relatedFailures: '{count} 个相关故障',
@@ -27,4 +26,6 @@ export const texts: Translation<typeof english> = {
   neededCallsDenied: '{count} 个必需的调用被拒绝',
   nodesFailHere: '其 {total} 个节点中有 {count} 个出现严重故障',
   servicesFailHere: '其 {total} 个服务中有 {count} 个仅在此处出现故障',
+  isDown: '{names} 不可用',
+  areDown: '{names} 不可用',
 }
