@@ -102,3 +102,19 @@ test('an import writes all keys or none, also if it needs several requests', asy
   await eventually('the last key is there', async () => (await read('many/large')).length === 450_000)
   expect(JSON.parse(await read('many/', 'keys'))).toHaveLength(201)
 })
+
+test('an import reports broken syntax, and the undo of its last part points to the first', async () => {
+  await open('kv/split/')
+  await choose([
+    entry('split/app.json', '{"a": }'),
+    ...Array.from({ length: 129 }, (_, at) => entry(`split/${at}`, 'x')),
+  ])
+  await page.getByText('split/app.json · invalid JSON in line 1').waitFor()
+  await button('Import despite errors').click()
+  await page.locator('.done').getByRole('link').click()
+  await page.getByRole('link', { name: /Created.*app.json/ }).click()
+  await button('Undo this change').click()
+  await page.locator('dialog li', { hasText: '127 keys in split/' }).getByRole('link').click()
+  await button('Undo this change').click()
+  await button('Delete 127 keys').waitFor()
+})

@@ -119,7 +119,7 @@ test('a folder is exported, deleted and imported again', async () => {
   ])
   await button('Delete folder').click()
   await page.getByRole('dialog').getByText('old/ and 2 keys in it').waitFor()
-  await inDialog('Delete').click()
+  await inDialog('Delete 2 keys').click()
   await page.getByRole('heading', { name: 'Key/Value' }).waitFor()
   expect((await agent.api.request('GET', '/v1/kv/old/a')).status).toBe(404)
   await page.getByLabel('Import').setInputFiles(file)

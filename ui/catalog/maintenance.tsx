@@ -39,7 +39,7 @@ export function MaintenanceButtons({
     <>
       <button onClick={() => void toggle()}>{say(isOn ? 'endMaintenance' : 'startMaintenance')}</button>
       {isAbandoned && (
-        <button onClick={() => actions.ask(removal(target, gossip !== undefined))}>
+        <button class="destructive" onClick={() => actions.ask(removal(target, gossip !== undefined))}>
           {say(target.ServiceID ? 'deregister' : 'removeNode')}
         </button>
       )}

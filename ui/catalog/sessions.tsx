@@ -22,7 +22,7 @@ export function SessionList({ node, actions }: { node: string; actions: Actions 
               {session.TTL !== '' && (
                 <span class="role">{say('timeToLive', { time: duration(session.TTL) })}</span>
               )}
-              <button class="end" onClick={() => askToEnd(actions, session)}>
+              <button class="destructive end" onClick={() => askToEnd(actions, session)}>
                 {say('endSession')}
               </button>
             </div>

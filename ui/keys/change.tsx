@@ -6,14 +6,18 @@ import { actionOf, type Edit } from '../../src/key-plan/plan.ts'
 import { planRevert } from '../../src/key-plan/revert.ts'
 import type { KeyChangeSet } from '../api.d.ts'
 import { request } from '../data/request.ts'
-import { facts, tokenOf } from '../history/names.tsx'
-import { otherDatacenter } from '../parts/addresses.ts'
+import { facts, firstFew, tokenOf } from '../history/names.tsx'
+import { changeLink, otherDatacenter } from '../parts/addresses.ts'
 import { dateOf, say, sentence } from '../parts/language.tsx'
 import { secret } from '../parts/session.ts'
+import { useFirst } from '../parts/show-more.tsx'
 import { inSlices, useTask } from '../parts/task.ts'
+import { otherPartsOf, type Part } from './change-parts.ts'
 import { EditList, SkippedKeys } from './edit-list.tsx'
 import { folderOf, sharedFolder } from './folder-names.ts'
 import { Unfinished } from './notices.tsx'
+import { isNamedLikeLock, mayBeAutomatic } from './ownership.ts'
+import { deletingLabelOf } from './plan-label.ts'
 import { Denied, readFolder, readKeys, readRows, type Place } from './requests.ts'
 import type { Proposal } from './review.ts'
 import type { FolderProps } from './tabs.tsx'
@@ -29,6 +33,7 @@ interface Found {
   readonly edits: readonly Edit[]
   /** Otherwise, the servers do not say whether the change wrote keys that are hidden from the user. */
   readonly readsAllKeys: boolean
+  readonly otherParts: readonly Part[]
 }
 
 export function ChangeView({ folder, index, review }: FolderProps & { index: number }): ComponentChildren {
@@ -48,6 +53,7 @@ export function ChangeView({ folder, index, review }: FolderProps & { index: num
         </button>
       </header>
       <Gaps found={value} />
+      <OtherParts parts={value.otherParts} />
       <EditList
         edits={edits}
         labelOf={(edit) => say(labels[actionOf(edit)])}
@@ -65,6 +71,40 @@ function Gaps({ found: { change, readsAllKeys } }: { found: Found }): ComponentC
     <p class="notice warning of-keys">
       {say(reachesOutside(change) ? 'changeReachesOutside' : 'changeUnproven')}
     </p>
+  )
+}
+
+function OtherParts({ parts }: { parts: readonly Part[] }): ComponentChildren {
+  const [shown, more] = useFirst(parts, 3)
+  if (parts.length === 0) return undefined
+  return (
+    <div class="notice warning of-keys">
+      <b>{say('changeMayBePart')}</b>
+      <p>{say('otherParts', { count: parts.reduce((sum, { keys }) => sum + keys.length, 0) })}</p>
+      <ul>
+        {shown.map(({ index, keys }) => {
+          const folder = sharedFolder(keys.map((key) => ({ key })))
+          return (
+            <li key={index}>
+              <a href={changeLink(folder, index)}>{say('changeNumber', { index: String(index) })}</a> ·{' '}
+              {sentence('keysInFolder', { count: keys.length, folder: folder || '/' })}
+            </li>
+          )
+        })}
+      </ul>
+      {more}
+    </div>
+  )
+}
+
+function OwnedKeys({ names }: { names: readonly string[] }): ComponentChildren {
+  return (
+    names.length > 0 && (
+      <div class="notice of-keys">
+        <b>{sentence('mayHaveBeenOwned', { names: firstFew(names) })}</b>
+        <p>{say('restoringOwned')}</p>
+      </div>
+    )
   )
 }
 
@@ -91,7 +131,9 @@ async function find({ folder, datacenter }: Place, index: number, signal: AbortS
     after: After && contentOf(After),
     index,
   }))
-  return { change, edits, readsAllKeys: root !== undefined }
+  const recent = request('GET /v1/internal/ui/key-changes', { query: { limit: 10_000, stale: true } })
+  const { rows = [] } = await readRows(datacenter, recent, signal)
+  return { change, edits, readsAllKeys: root !== undefined, otherParts: otherPartsOf(index, rows) }
 }
 
 async function undoOf(found: Found, datacenter: string): Promise<Proposal> {
@@ -105,14 +147,19 @@ async function undoOf(found: Found, datacenter: string): Promise<Proposal> {
         )
       : (await readFolder({ folder: sharedFolder(made), datacenter })).keys
   const { edits, conflicts } = await inSlices(planRevert([change], stored))
-  const isWhole = change.Complete && conflicts.length === 0
+  const isWhole = change.Complete && conflicts.length === 0 && found.otherParts.length === 0
+  const isAutomatic = mayBeAutomatic(change.Keys.map(({ Kind }) => ({ Kind, Author: change.Author })))
+  const owned = edits.filter(({ key, after }) => after && (isAutomatic || isNamedLikeLock(key)))
+  const usualName = isWhole ? say('undo') : say('undoPartly', { count: edits.length })
   return {
     title: edits.length > 0 ? say('undoQuestion', { index: String(change.Index) }) : say('nothingToUndo'),
-    name: isWhole ? say('undo') : say('undoPartly', { count: edits.length }),
+    name: deletingLabelOf(edits, 'restoreAndDelete') ?? (owned.length > 0 ? say('restoreAnyway') : usualName),
     edits,
     about: (
       <>
+        <OwnedKeys names={owned.map(({ key }) => key)} />
         <Gaps found={found} />
+        <OtherParts parts={found.otherParts} />
         <SkippedKeys keys={conflicts} />
         {edits.length > 0 && <p>{say('undoMeans')}</p>}
       </>

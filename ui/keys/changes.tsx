@@ -11,6 +11,7 @@ import { useSteadyRows } from '../parts/steady-rows.ts'
 import { ChangeView, originOf } from './change.tsx'
 import { HiddenKeys, Unfinished } from './notices.tsx'
 import type { FolderProps } from './tabs.tsx'
+import { recordedKeysMax } from './undo-limits.ts'
 
 const limitMax = 1_000
 const none: readonly KeyChangeSet[] = []
@@ -51,7 +52,9 @@ function ChangeList({ folder }: { folder: string }): ComponentChildren {
           <button onClick={() => setLimit(Math.min(5 * limit, limitMax))}>{say('olderChanges')}</button>
         )}
       </div>
-      {(!isCut || limit === limitMax) && <p class="empty">{say('changesAreLimited')}</p>}
+      {(!isCut || limit === limitMax) && (
+        <p class="empty">{say('changesAreLimited', { max: recordedKeysMax })}</p>
+      )}
     </>
   )
 }

@@ -1,10 +1,12 @@
 /** Compares the open folder with another, and copies chosen differences into the open one. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
+import { isSame } from '../../src/key-plan/content.ts'
 import type { Edit } from '../../src/key-plan/plan.ts'
 import { useDatacenters } from '../data/cluster.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { firstFew } from '../history/names.tsx'
 import {
   encodeKey,
   inDatacenter,
@@ -21,6 +23,7 @@ import { comparisonOf, type Comparison } from './comparison.ts'
 import { EditList, SkippedKeys } from './edit-list.tsx'
 import { folderOf } from './folder-names.ts'
 import { HiddenKeys, Unfinished } from './notices.tsx'
+import { deletingLabelOf } from './plan-label.ts'
 import { readFolder, type Place } from './requests.ts'
 import type { Proposal, Review } from './review.ts'
 import type { FolderProps } from './tabs.tsx'
@@ -169,9 +172,11 @@ function Result({ pair, round, review }: { pair: Pair; round: number; review: Re
     if (isUnsure(edit)) return sentence('notVisibleIn', { folder: edit.after ? target : source })
     return sentence('onlyIn', { folder: edit.after ? source : target })
   }
+  const deletingLabel = deletingLabelOf(chosen, 'copyAndDelete')
+  // The comparison may be old, and check-and-set guards only the target. Without a new read, the copy would
+  // write a typo that a colleague has corrected, and delete a key that the source has gained.
   const copy = (): void => {
-    if (chosen.length > 0)
-      void review.open(async (isRepeated) => copyOf(pair, isRepeated ? await compare(pair) : value, chosen))
+    if (chosen.length > 0) void review.open(async () => copyOf(pair, await compare(pair), chosen))
   }
   return (
     <>
@@ -189,8 +194,12 @@ function Result({ pair, round, review }: { pair: Pair; round: number; review: Re
           <>
             <button onClick={() => choose(copyable, true)}>{say('selectAll')}</button>
             <button onClick={() => choose(copyable, false)}>{say('selectNone')}</button>
-            <button class="main" aria-disabled={chosen.length === 0 || undefined} onClick={copy}>
-              {sentence('copyChosen', { count: chosen.length, target })}
+            <button
+              class={deletingLabel ? 'danger' : 'main'}
+              aria-disabled={chosen.length === 0 || undefined}
+              onClick={copy}
+            >
+              {deletingLabel ?? sentence('copyChosen', { count: chosen.length, target })}
             </button>
           </>
         )}
@@ -220,10 +229,24 @@ const idOf = ({ key, after }: Edit): string => `${after ? '+' : '-'}${key}`
 function copyOf(pair: Pair, { copyable, isTargetPartial }: Comparison, chosen: readonly Edit[]): Proposal {
   const ids = new Set(chosen.map(idOf))
   const edits = [...copyable].filter((edit) => ids.has(idOf(edit)))
+  const current = new Map(edits.map((edit) => [edit.key, edit]))
+  const changed = chosen.filter(
+    ({ key, before, after }) =>
+      !isSame(before, current.get(key)?.before) || !isSame(after, current.get(key)?.after),
+  )
   return {
     title: edits.length > 0 ? say('copyQuestion', { count: edits.length }) : say('nothingToCopy'),
-    name: say('copy'),
-    about: <p>{sentence('copyDirection', namesOf(pair))}</p>,
+    name: deletingLabelOf(edits, 'copyAndDelete') ?? say('copyKeys', { count: edits.length }),
+    about: (
+      <>
+        <p>{sentence('copyDirection', namesOf(pair))}</p>
+        {changed.length > 0 && (
+          <p class="notice warning of-keys">
+            {sentence('changedSinceComparison', { names: firstFew(changed.map(({ key }) => key)) })}
+          </p>
+        )}
+      </>
+    ),
     edits,
     isTargetPartial,
   }

@@ -179,7 +179,7 @@ function FolderMenu({ folder, actions, review }: FolderProps & { actions: Action
         />
       </label>
       {folder !== '' && (
-        <button onClick={() => actions.run(() => askToDeleteFolder(actions, folder))}>
+        <button class="destructive" onClick={() => actions.run(() => askToDeleteFolder(actions, folder))}>
           {say('deleteFolder')}
         </button>
       )}

@@ -10,6 +10,7 @@ import type { Action, Actions } from '../parts/actions.tsx'
 import type { WithExactFlags } from '../parts/exact-flags.ts'
 import { dateOf, say, sentence } from '../parts/language.tsx'
 import { DifferenceView } from './difference-view.tsx'
+import { isNamedLikeLock } from './ownership.ts'
 import { bytesOf, contentsOf, type KeyRecord } from './value.tsx'
 
 type Version = WithExactFlags<KeyVersion>
@@ -30,6 +31,7 @@ interface HistoryProps {
 export function History({ name, current, actions }: HistoryProps): ComponentChildren {
   const versions = useVersions(name)
   if (versions.length < 2 && !versions[0]?.Time) return undefined
+  const mayBeOwned = isNamedLikeLock(name) || (!current && !versions[0]?.Author)
   return (
     <section class="history">
       <h2>{say('versions')}</h2>
@@ -41,7 +43,7 @@ export function History({ name, current, actions }: HistoryProps): ComponentChil
             version={version}
             previous={versions[place + 1]}
             isNewest={place === 0}
-            onRestore={() => actions.ask(restorationOf(name, version, current))}
+            onRestore={() => actions.ask(restorationOf(name, version, current, mayBeOwned))}
           />
         ))}
       </ol>
@@ -91,10 +93,18 @@ function VersionItem({ version, previous, isNewest, onRestore }: VersionProps): 
 }
 
 /** Uses check-and-set, so it only overwrites the value that the user sees. */
-function restorationOf(key: string, version: Version, current: KeyRecord | undefined): Action {
+function restorationOf(
+  key: string,
+  version: Version,
+  current: KeyRecord | undefined,
+  mayBeOwned: boolean,
+): Action {
   const query = { cas: current?.ModifyIndex ?? 0, flags: version.Flags, expire: current?.Expire }
   return {
     title: say('restoreVersion'),
+    warning: mayBeOwned
+      ? say('mayHaveBeenOwned', { names: key }) + say('space') + say('restoringOwned')
+      : undefined,
     about: (
       <>
         <p>{say('restoreChanges')}</p>
@@ -102,7 +112,7 @@ function restorationOf(key: string, version: Version, current: KeyRecord | undef
       </>
     ),
     name: say('restore'),
-    isHarmless: true,
+    isHarmless: !mayBeOwned,
     async run() {
       if (!(await send(request('PUT /v1/kv/{key}', { path: { key }, query, rawBody: bytesOf(version) }))))
         throw new Error(say('notRestored'))

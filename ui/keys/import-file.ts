@@ -1,11 +1,11 @@
 /** What an import does differently from `kv sync`: it moves keys, keeps flags that the file omits, and overwrites locked keys. */
-import { bytesOf, isSame, type Steps, type StoredKey } from '../../src/key-plan/content.ts'
+import { bytesOf, isSame, textOf, type Steps, type StoredKey } from '../../src/key-plan/content.ts'
 import { readExport } from '../../src/key-plan/export-file.ts'
 import { plan, type Edit, type SourceEntry } from '../../src/key-plan/plan.ts'
 import { parseWithFlags, stringifyWithFlags } from '../parts/exact-flags.ts'
 import type { TextWith } from '../texts/types.ts'
 import { sharedFolders } from './folder-names.ts'
-import { faultIn, type Fault } from './formats.ts'
+import { faultIn, formatOf, type Fault, type Format } from './formats.ts'
 
 export type Entry = Omit<SourceEntry, 'name'> & { readonly key: string }
 
@@ -89,4 +89,21 @@ export function* planImport(
     ({ before, after }) => !isSame(before && { ...before, expire: undefined }, after),
   )
   return { edits, unchanged: planned.unchanged + planned.edits.length - edits.length }
+}
+
+export interface InvalidValue {
+  readonly key: string
+  readonly format: Format
+  readonly fault: Fault
+}
+
+/** What the editor would report for the new value. */
+export async function checkValue({
+  key,
+  after,
+}: Pick<Edit, 'key' | 'after'>): Promise<InvalidValue | undefined> {
+  const text = (after && textOf(after.value))?.replaceAll('\r\n', '\n') ?? ''
+  const format = formatOf(key, text)
+  const fault = format && (await faultIn(format, text))
+  return format && fault && { key, format, fault }
 }

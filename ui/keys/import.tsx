@@ -1,11 +1,20 @@
 /** Imports a file of `proconsul kv export` into the open folder, after showing what that changes. */
 import type { ComponentChildren } from 'preact'
 import { firstFew } from '../history/names.tsx'
-import { say, sentence } from '../parts/language.tsx'
-import { inSlices } from '../parts/task.ts'
+import { say, sentence, verbatim } from '../parts/language.tsx'
+import { useFirst } from '../parts/show-more.tsx'
+import { inSlices, mapInSlices } from '../parts/task.ts'
 import { mayOmit } from '../parts/visibility.tsx'
 import { sharedFolder, sharedFolders } from './folder-names.ts'
-import { likelySource, planImport, readImport, type Entry } from './import-file.ts'
+import { formats } from './formats.ts'
+import {
+  checkValue,
+  likelySource,
+  planImport,
+  readImport,
+  type Entry,
+  type InvalidValue,
+} from './import-file.ts'
 import { decoded } from './requests.ts'
 import type { Proposal, Review } from './review.ts'
 import { recordsIn } from './transfer.tsx'
@@ -28,10 +37,13 @@ async function importOf(
   const { edits, unchanged } = await inSlices(planImport(entries, stored, source, folder))
   const written = new Set(edits.map(({ key }) => key))
   const locked = stored.filter(({ key, isLocked }) => isLocked && written.has(key)).map(({ key }) => key)
+  const invalid = (await mapInSlices(edits, checkValue)).filter((each) => each !== undefined)
+  const count = edits.filter(({ before }) => before).length
+  const name = count > 0 ? say('importAndOverwrite', { all: edits.length, count }) : say('import')
   const choose = (other: string): void => void review.open(() => importOf(review, folder, entries, other))
   return {
     title: edits.length === 0 ? say('nothingToImport') : say('importKeys', { count: edits.length }),
-    name: say('import'),
+    name: invalid.length > 0 ? say('despiteErrors', { action: name }) : name,
     edits,
     isTargetPartial: mayOmit(found),
     about: (
@@ -39,6 +51,7 @@ async function importOf(
         {likely !== folder && (
           <SourceSelect entries={entries} source={source} folder={folder} onChoose={choose} />
         )}
+        <InvalidValues values={invalid} />
         {locked.length > 0 && (
           <p class="notice warning of-keys">{sentence('importOverLocks', { names: firstFew(locked) })}</p>
         )}
@@ -46,6 +59,25 @@ async function importOf(
       </>
     ),
   }
+}
+
+/** Quotes nothing of the values, which stay folded because many are secrets. */
+function InvalidValues({ values }: { values: readonly InvalidValue[] }): ComponentChildren {
+  const [shown, more] = useFirst(values, 5)
+  if (values.length === 0) return undefined
+  return (
+    <div class="notice of-keys">
+      <b>{say('invalidValues', { count: values.length })}</b>
+      <ul>
+        {shown.map(({ key, format, fault }) => (
+          <li key={key}>
+            {verbatim(key)} · {say('invalidAt', { format: formats[format], line: String(fault.line) })}
+          </li>
+        ))}
+      </ul>
+      {more}
+    </div>
+  )
 }
 
 async function entriesIn(file: File): Promise<Entry[]> {

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { KeyConsumers } from '../catalog/consumers.tsx'
 import { send } from '../data/client.ts'
-import { useLive } from '../data/live.ts'
+import { useLive, useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { ActionOutlet, useActions, type Action, type Actions } from '../parts/actions.tsx'
 import { keyLink } from '../parts/addresses.ts'
@@ -112,6 +112,8 @@ interface KeyButtonsProps {
 
 function KeyButtons({ record, actions, wasEdited }: KeyButtonsProps): ComponentChildren {
   const { text, obstacle } = contentsOf(record)
+  const versions = useOptional(request('GET /v1/internal/ui/key-changes', { query: { limit: 1 } }), 30_000)
+  const lacksVersions = versions.status !== 'pending' && !versions.value?.length
   const returnFocus = useMounted<HTMLButtonElement>((button) => wasEdited && takeFocus(button))
   const edit = (): void => {
     const begunWith = editableText(record) ?? ''
@@ -127,15 +129,18 @@ function KeyButtons({ record, actions, wasEdited }: KeyButtonsProps): ComponentC
       )}
       {text && <CopyButton text={text} />}
       <button onClick={() => download(record)}>{say('download')}</button>
-      <button onClick={() => actions.ask(deletionOf(record))}>{say('delete')}</button>
+      <button class="destructive" onClick={() => actions.ask(deletionOf(record, lacksVersions))}>
+        {say('delete')}
+      </button>
     </span>
   )
 }
 
-function deletionOf({ Key: key, Session, ModifyIndex: cas }: KeyRecord): Action {
+function deletionOf({ Key: key, Session, ModifyIndex: cas }: KeyRecord, lacksVersions: boolean): Action {
   const opened = visit.value
   return {
     title: say('deleteKey'),
+    warning: lacksVersions ? say('noVersionsToUndo') : undefined,
     about: [
       sentence('keyWillBeDeleted', { key: <b class="mono">{verbatim(key)}</b> }),
       Session !== undefined && [say('space'), say('deletingLocked')],

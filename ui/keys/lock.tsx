@@ -34,7 +34,7 @@ export function LockNotice({ name, id, isEditing, actions }: LockProps): Compone
         {isEditing && say('editingLocked')}
       </p>
       {session && (
-        <button type="button" onClick={() => askToEnd(actions, session)}>
+        <button class="destructive" type="button" onClick={() => askToEnd(actions, session)}>
           {say('endSession')}
         </button>
       )}

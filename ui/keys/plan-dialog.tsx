@@ -1,13 +1,16 @@
 /** The dialog in which an undo, a copy or an import shows what it will write. */
+import { effect } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import type { Outcome } from '../../src/key-plan/apply.ts'
 import { actionOf, type Edit } from '../../src/key-plan/plan.ts'
 import { firstFew } from '../history/names.tsx'
 import { changeLink, folderLink, otherDatacenter } from '../parts/addresses.ts'
+import { DialogTitle } from '../parts/dialog-title.tsx'
 import { placeOf } from '../parts/focus.ts'
 import { say, sentence } from '../parts/language.tsx'
 import { useMounted } from '../parts/mount.ts'
+import { secret } from '../parts/session.ts'
 import { LoginLink } from '../parts/visibility.tsx'
 import { EditList } from './edit-list.tsx'
 import { sharedFolder } from './folder-names.ts'
@@ -15,6 +18,11 @@ import { Unfinished } from './notices.tsx'
 import { Review, type OpenPlan } from './review.ts'
 
 const latest = new Map<string, Review>()
+
+// A failed plan contains values, which must not come back after a logout.
+effect(() => {
+  if (secret() === '') latest.clear()
+})
 
 /** The browser's Back button leaves a view during a write. The next folder view then shows its progress or failure. */
 function reviewIn(datacenter: string): Review {
@@ -77,7 +85,7 @@ function PlanDialog({ plan, review }: { plan: OpenPlan; review: Review }): Compo
       onCancel={(event) => isWriting && event.preventDefault()}
       onClose={() => review.close()}
     >
-      <h2 id="question">{title}</h2>
+      <DialogTitle title={title} />
       <div class="contents">
         {failed && <FailureNotice outcome={failed} all={edits.length} />}
         {about}

@@ -18,7 +18,7 @@ export interface Proposal {
 }
 
 /** Rejects with a message for the user. After a failed write, it is called again, and must read the keys anew. */
-export type Propose = (isRepeated: boolean) => Promise<Proposal>
+export type Propose = () => Promise<Proposal>
 
 export interface OpenPlan extends Proposal {
   readonly propose: Propose
@@ -43,12 +43,12 @@ export class Review {
     this.#datacenter = datacenter
   }
 
-  async open(propose: Propose, isRepeated = false): Promise<void> {
+  async open(propose: Propose): Promise<void> {
     if (this.activity.value === 'writing') return
     const turn = ++this.#turn
     this.activity.value = 'planning'
     this.error.value = this.succeeded.value = undefined
-    const made = await propose(isRepeated).catch((error: Error) => error)
+    const made = await propose().catch((error: Error) => error)
     if (turn !== this.#turn) return
     this.activity.value = undefined
     if (made instanceof Error) this.error.value = made
@@ -66,7 +66,7 @@ export class Review {
   async confirm(): Promise<void> {
     const plan = this.plan.value
     if (!plan || this.activity.value) return
-    if (plan.failed) return this.open(plan.propose, true)
+    if (plan.failed) return this.open(plan.propose)
     this.activity.value = 'writing'
     addEventListener('beforeunload', askBeforeLeaving)
     const outcome = await apply(plan.batches, senderTo(this.#datacenter))

@@ -8,6 +8,7 @@ import { say, sentence, verbatim } from '../parts/language.tsx'
 import { navigate, visit } from '../parts/navigation.ts'
 import { mayOmit } from '../parts/visibility.tsx'
 import { parentLink } from './parents.tsx'
+import { obstacleToUndo, recordedKeysMax } from './undo-limits.ts'
 import type { KeyRecord } from './value.tsx'
 
 interface Found<Row> {
@@ -44,14 +45,25 @@ export async function exportFolder(folder: string): Promise<void> {
 export async function askToDeleteFolder(actions: Actions, folder: string): Promise<void> {
   const opened = visit.value
   const path = { key: folder }
-  const { rows: keys } = await read(request('GET /v1/kv/{key}', { path, query: { keys: true } }))
+  const [{ rows: keys }, entries, versions] = await Promise.all([
+    read(request('GET /v1/kv/{key}', { path, query: { keys: true } })),
+    // Consul's servers lack these two, and keep no versions.
+    send(request('GET /v1/internal/ui/folder', { query: { prefix: folder } })).catch(() => []),
+    send(request('GET /v1/internal/ui/key-changes', { query: { limit: 1 } })).catch(() => []),
+  ])
+  const obstacle = obstacleToUndo({
+    count: keys.length,
+    bytes: entries.reduce((sum, { Bytes }) => sum + Bytes, 0),
+    hasVersions: versions.length > 0,
+  })
   actions.ask({
     title: say('deleteThisFolder'),
+    warning: obstacle && say(obstacle, { max: recordedKeysMax }),
     about: sentence('folderWillBeDeleted', {
       folder: <b class="mono">{verbatim(folder)}</b>,
       count: keys.length,
     }),
-    name: say('delete'),
+    name: say('deleteKeys', { count: keys.length }),
     async run() {
       await send(request('DELETE /v1/kv/{key}', { path, query: { recurse: true } }))
       if (visit.value === opened) navigate(parentLink(folder.slice(0, -1)))

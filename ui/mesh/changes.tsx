@@ -52,6 +52,7 @@ export function reversal(intention: Intention): Action {
   const action = intention.Action === 'allow' ? 'deny' : 'allow'
   return {
     title: say(action === 'allow' ? 'allowCalls' : 'denyCalls'),
+    isReplicated: true,
     about: (
       <>
         <CallEnds ends={intention} />
@@ -80,6 +81,8 @@ export function reversal(intention: Intention): Action {
 export function deletion(intention: Intention): Action {
   return {
     title: say('deleteIntention'),
+    warning: say('cannotBeUndone'),
+    isReplicated: true,
     about: (
       <>
         <CallEnds ends={intention} />

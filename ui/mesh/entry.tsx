@@ -62,7 +62,9 @@ export function EntryView({ id }: { id: EntryId }): ComponentChildren {
             <button class="main" ref={returnFocus} onClick={edit}>
               {say('edit')}
             </button>
-            <button onClick={() => actions.ask(deletionOf(stored))}>{say('delete')}</button>
+            <button class="destructive" onClick={() => actions.ask(deletionOf(stored))}>
+              {say('delete')}
+            </button>
           </span>
         )}
       </Heading>
@@ -100,6 +102,8 @@ function deletionOf(entry: ConfigEntry): Action {
   const version = { path: { kind: id.Kind, name: id.Name }, query: { cas: entry.ModifyIndex ?? 0 } }
   return {
     title: say('deleteEntry'),
+    warning: say('cannotBeUndone'),
+    isReplicated: true,
     about: sentence('entryDeletionApplies', { name: fullName(id) }),
     name: say('delete'),
     async run() {

@@ -94,7 +94,11 @@ function IntentionRow({
   const { SourceName, DestinationName, SourcePeer, Action, Description, Precedence } = intention
   const labelOf = (name: string) => say('isNow', { name, state: `${SourceName} → ${DestinationName}` })
   const button = (name: string, dialog: typeof deletion) => (
-    <button aria-label={labelOf(name)} onClick={() => actions.ask(dialog(intention))}>
+    <button
+      class={dialog === deletion ? 'destructive' : undefined}
+      aria-label={labelOf(name)}
+      onClick={() => actions.ask(dialog(intention))}
+    >
       {name}
     </button>
   )

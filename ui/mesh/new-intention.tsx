@@ -39,6 +39,7 @@ export function NewIntentionButton({ actions }: { actions: Actions }): Component
     ),
     name: say(draft.value.Action === 'rules' ? 'goOnToRules' : 'create'),
     isHarmless: true,
+    isReplicated: true,
     async run() {
       await create(trimmed(draft.value), newest.current)
       draft.value = emptyDraft

@@ -155,6 +155,7 @@ function askToShift({ name, entry, actions, byWeights }: ButtonProps): void {
       ),
       ...(sum === 100 && { name: say('shiftTraffic'), run: () => save(entry, weights) }),
       isHarmless: true,
+      isReplicated: true,
     }
   })
 }

@@ -3,6 +3,7 @@ import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
 import { Outage, whenAvailable } from '../data/client.ts'
+import { DialogTitle } from './dialog-title.tsx'
 import { placeOf } from './focus.ts'
 import { say } from './language.tsx'
 import { useMounted } from './mount.ts'
@@ -10,6 +11,10 @@ import { useMounted } from './mount.ts'
 export interface Action {
   /** The question. */
   readonly title: string
+  /** Comes before everything else, for example that the action cannot be undone. */
+  readonly warning?: string | undefined
+  /** Other datacenters may replicate what it changes. */
+  readonly isReplicated?: boolean
   /** Its consequences. */
   readonly about: ComponentChildren
   /** Inputs, for what the action needs to know. */
@@ -82,7 +87,7 @@ export function ActionOutlet({ actions }: { actions: Actions }): ComponentChildr
 const closeAround = (element: Element): void => element.closest('dialog')?.close()
 
 function Dialog({ action, actions }: { action: Action; actions: Actions }): ComponentChildren {
-  const { title, about, name, isHarmless = false, fields, run } = action
+  const { title, warning, isReplicated, about, name, isHarmless = false, fields, run } = action
   const show = useMounted<HTMLDialogElement>((dialog) => dialog.showModal())
   const submit = (form: HTMLFormElement): void => {
     closeAround(form)
@@ -97,7 +102,8 @@ function Dialog({ action, actions }: { action: Action; actions: Actions }): Comp
           submit(event.currentTarget)
         }}
       >
-        <h2 id="question">{title}</h2>
+        <DialogTitle title={title} isReplicated={isReplicated} />
+        {warning && <p class="notice">{warning}</p>}
         <div>{about}</div>
         {fields}
         <span class="actions">

@@ -25,6 +25,23 @@ export async function inSlices<T>(steps: Steps<T>, signal?: AbortSignal): Promis
   }
 }
 
+/** For work that is asynchronous, but never waits, and so would not let the page draw. */
+export async function mapInSlices<T, Result>(
+  items: readonly T[],
+  map: (item: T) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = []
+  let end = 0
+  for (const item of items) {
+    if (performance.now() >= end) {
+      await nextTask()
+      end = performance.now() + sliceMs
+    }
+    results.push(await map(item))
+  }
+  return results
+}
+
 /** Has neither member while it runs. */
 export interface Task<T> {
   readonly value?: T

@@ -331,4 +331,8 @@ export const texts = {
   description: 'Description',
   rules: 'Rules (HCL or JSON)',
   created: 'Created',
+  inNamedDatacenter: 'In datacenter {name}',
+  inDatacenterAndReplicas: 'In datacenter {name}, and all that share this record',
+  cannotBeUndone: 'This cannot be undone.',
+  copyFailed: 'Could not copy',
 } as const

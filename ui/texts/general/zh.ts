@@ -308,4 +308,8 @@ export const texts: Translation<typeof english> = {
   description: '描述',
   rules: '规则（HCL 或 JSON）',
   created: '创建时间',
+  inNamedDatacenter: '数据中心：{name}',
+  inDatacenterAndReplicas: '数据中心：{name}，以及共用此记录的其他数据中心',
+  cannotBeUndone: '此操作无法撤销。',
+  copyFailed: '无法复制',
 }

@@ -238,7 +238,7 @@ export const texts = {
   entryExists: 'Nothing was saved, because {name} already exists. Edit that entry, or choose another name.',
   entryIsNoJson: 'Nothing was saved, because the text is not a JSON object.',
   deleteEntry: 'Delete this entry?',
-  entryDeletionApplies: 'Proxies will stop using {name} immediately. This cannot be undone.',
+  entryDeletionApplies: 'Proxies will stop using {name} immediately.',
   entryNotDeleted: 'Nothing was deleted, because somebody changed the entry before you confirmed.',
   savedWithWarnings: 'Saved with warnings:',
 

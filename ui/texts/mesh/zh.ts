@@ -229,7 +229,7 @@ export const texts: Translation<typeof english> = {
   entryExists: '未保存，因为 {name} 已存在。请编辑该条目，或换一个名称。',
   entryIsNoJson: '未保存，因为文本不是 JSON 对象。',
   deleteEntry: '删除此配置条目？',
-  entryDeletionApplies: '代理会立即停止使用 {name}，且无法恢复。',
+  entryDeletionApplies: '代理会立即停止使用 {name}。',
   entryNotDeleted: '未删除，因为在您确认之前，此配置条目已被修改。',
   savedWithWarnings: '已保存，但 Server 给出了警告：',
 

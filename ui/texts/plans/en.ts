@@ -20,7 +20,8 @@ export const texts = {
   keyDeleted: 'deleted',
   olderChanges: 'Show older changes',
   noChangesKept: 'The servers have kept no changes of this folder.',
-  changesAreLimited: 'Older changes may be missing, because the servers keep a limited number of versions.',
+  changesAreLimited:
+    'Older changes may be missing, because the servers keep a limited number of versions. A deletion of more than {max} keys is never listed.',
   changesDenied:
     'To see and undo changes, you need permission to read the whole folder. Open a subfolder, or the versions of a key.',
   changesUnsupported:
@@ -92,4 +93,29 @@ export const texts = {
   planUnconfirmed: 'The last write was not confirmed, so it may or may not have been saved: {reason}',
   keysRefused: 'The agent rejected {names}: “{reason}”.',
   reviewAgain: 'Review again',
+  deleteKeys: { one: 'Delete {count} key', other: 'Delete {count} keys' },
+  copyKeys: { one: 'Copy {count} key', other: 'Copy {count} keys' },
+  copyAndDelete: 'Copy {written}, delete {count}',
+  restoreAndDelete: 'Restore {written}, delete {count}',
+  importAndOverwrite: 'Import {all}, overwriting {count}',
+  despiteErrors: '{action} despite errors',
+  invalidValues: { one: '{count} value has a syntax error', other: '{count} values have syntax errors' },
+  invalidAt: 'invalid {format} in line {line}',
+  changedSinceComparison: 'Changed since you compared: {names}. This plan uses the current values.',
+  mayHaveBeenOwned: '{names} may have belonged to a lock, or have expired.',
+  restoringOwned:
+    'A restored key stays for good, without a session or expiry. Applications may then follow a dead leader, and elect no new one.',
+  restoreAnyway: 'Restore anyway',
+  changeMayBePart: 'This may be one part of a larger import',
+  otherParts: {
+    one: '{count} more key was written within seconds. Each change is undone separately:',
+    other: '{count} more keys were written within seconds. Each change is undone separately:',
+  },
+  keysInFolder: { one: '{count} key in {folder}', other: '{count} keys in {folder}' },
+  tooManyToUndo:
+    'This cannot be undone: the servers do not record a deletion of more than {max} keys. Export the folder first.',
+  tooLargeToUndo:
+    'You may be unable to undo this: the values exceed what the servers keep by default. Export the folder first.',
+  noVersionsToUndo:
+    'You may be unable to undo this: the servers show no versions of any key. Save a copy first.',
 } as const
