@@ -352,10 +352,29 @@ test('an ACL form keeps its text through another view and a new login', async ()
   await page.locator('.renewal').getByRole('link').click()
   await page.getByLabel('Secret ID').fill(management)
   await button('Log in').click()
-  await button('Discard my edits').waitFor()
+  await button('Restore draft').click()
   expect(await page.getByLabel('Rules').inputValue()).toBe('# long work')
   await button('Discard my edits').click()
   expect(await page.getByLabel('Rules').inputValue()).toBe('')
+})
+
+test('an abandoned grant does not look saved, and the next edit does not apply it', async () => {
+  const { AccessorID } = JSON.parse(await agent.put('/v1/acl/token', { Description: 'contractor' }))
+  await logIn()
+  await open(`access/tokens/${AccessorID}`)
+  await page.getByRole('option', { name: 'global-management' }).dblclick()
+  expect(await page.locator('.attached summary').allTextContents()).toEqual([
+    expect.stringMatching(/^global-management.*will be added/),
+  ])
+  await expectSound()
+  await page.getByRole('link', { name: 'Tokens' }).click()
+  await page.getByRole('link', { name: 'contractor' }).click()
+  await button('Restore draft').waitFor()
+  await sees('None attached')
+  await page.getByLabel('Description').fill('renamed')
+  await page.keyboard.press('Enter')
+  await page.getByRole('heading', { name: 'renamed' }).waitFor()
+  expect(JSON.stringify(await agent.get(`/v1/acl/token/${AccessorID}`))).not.toContain('global-management')
 })
 
 test('a logout in another tab takes the token and the searched text from a tab with unsaved edits', async () => {

@@ -233,7 +233,7 @@ test('keys are compared, copied, undone and searched with the keyboard alone', a
   await arrive('Cancel')
   await follow(/will be changed/, /will be changed/, 'Shift+Tab')
   await moveTo('Changes')
-  await follow('Copy', '# prod')
+  await follow('Copy 1 key', '# prod')
   await follow('View change', '# prod')
   await follow('Undo this change', 'Cancel')
   await follow('Undo', 'Undo this change')

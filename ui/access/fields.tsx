@@ -9,6 +9,7 @@ export type EditedRecord = AccessRecord & { readonly configText?: string }
 export interface RecordForm {
   /** With the user's changes. */
   readonly record: EditedRecord
+  readonly stored: AccessRecord | undefined
   readonly isNew: boolean
   readonly isBuiltIn: boolean
   readonly change: (changes: EditedRecord) => void

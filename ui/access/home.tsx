@@ -5,6 +5,7 @@ import type { Token } from '../api.d.ts'
 import { useLive, useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { accessLink, parameter } from '../parts/addresses.ts'
+import { CopyButton } from '../parts/files.tsx'
 import { Heading } from '../parts/heading.tsx'
 import { dateOf, list, say, sentence, verbatim, written } from '../parts/language.tsx'
 import { useTitle } from '../parts/navigation.ts'
@@ -65,6 +66,7 @@ function OwnToken({ token }: { token: Token }): ComponentChildren {
       <p class="title">
         <b>{verbatim(titleOf(token))}</b>
         <span class="mono">{verbatim(token.AccessorID)}</span>
+        <CopyButton text={token.AccessorID} label={say('copyId')} />
       </p>
       {names.length + identitiesOf(token).length === 0 && <p>{say('noRights')}</p>}
       {names.length > 0 && <p>{sentence('rightsOfToken', { names: list(names.map(verbatim)) })}</p>}

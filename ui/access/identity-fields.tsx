@@ -6,7 +6,6 @@ import { say } from '../parts/language.tsx'
 import { useMounted } from '../parts/mount.ts'
 import type { RecordForm } from './fields.tsx'
 import { IdentityList } from './identities.tsx'
-import type { AccessRecord } from './kinds.ts'
 
 type Row = readonly [name: string, datacenters: string]
 
@@ -52,13 +51,6 @@ export function IdentityFields({ form: { record, change } }: { form: RecordForm 
     </>
   )
 }
-
-/** The form keeps the spaces and commas that the user has typed. */
-export const serviceIdentitiesOf = ({ ServiceIdentities }: AccessRecord): AccessRecord['ServiceIdentities'] =>
-  ServiceIdentities?.map(({ ServiceName, Datacenters }) => ({
-    ServiceName,
-    Datacenters: Datacenters?.join().match(/[^\s,，]+/g) ?? [],
-  }))
 
 interface IdentitiesProps {
   readonly kind: keyof typeof texts

@@ -9,10 +9,13 @@ import { Listing } from '../parts/listing.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { identitiesOf, linkedNames } from './identities.tsx'
 import { kinds, titleOf, type AccessRecord, type KindName } from './kinds.ts'
+import { DangerLabel } from './right-changes.tsx'
+import { grantsEverything } from './rights.ts'
 
 export function RecordList({ kind }: { kind: KindName }): ComponentChildren {
   const { texts, list, idOf } = kinds[kind]
   const records = useLive(list).value
+  const roles = useLive(kind === 'tokens' && kinds.roles.list).value
   useTitle(say(texts.title))
   return (
     <>
@@ -36,7 +39,14 @@ export function RecordList({ kind }: { kind: KindName }): ComponentChildren {
           textOf={(record) =>
             [titleOf(record), record.Description, record.Selector, idOf(record), ...tagsOf(record)].join(' ')
           }
-          row={(record) => <RecordRow key={idOf(record)} kind={kind} record={record} />}
+          row={(record) => (
+            <RecordRow
+              key={idOf(record)}
+              kind={kind}
+              record={record}
+              isDangerous={grantsEverything(record, roles)}
+            />
+          )}
         />
       )}
     </>
@@ -59,13 +69,23 @@ export function Subtitle({ record }: { record: AccessRecord }): ComponentChildre
   return <small>{verbatim(Description || DisplayName)}</small>
 }
 
-export function RecordRow({ kind, record }: { kind: KindName; record: AccessRecord }): ComponentChildren {
+export function RecordRow({
+  kind,
+  record,
+  isDangerous,
+}: {
+  kind: KindName
+  record: AccessRecord
+  isDangerous?: boolean
+}): ComponentChildren {
   const { CreateTime, ExpirationTime, BindType, Description, MaxTokenTTL } = record
   return (
     <li>
       <a class="row plain cells record" href={accessLink(kind, kinds[kind].idOf(record))}>
         <span class="name">
-          <b>{verbatim(titleOf(record))}</b>
+          <b>
+            {verbatim(titleOf(record))} {isDangerous && <DangerLabel />}
+          </b>
           {titleOf(record) !== record.AccessorID && <Subtitle record={record} />}
         </span>
         <span class="about always">

@@ -1,20 +1,23 @@
 /** Shows, edits, creates and deletes a token, policy, role, auth method or binding rule. */
 import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { send } from '../data/client.ts'
 import { useLive } from '../data/live.ts'
-import { ActionOutlet, useActions, type Action } from '../parts/actions.tsx'
+import { ActionOutlet, useActions, type Action, type Actions } from '../parts/actions.tsx'
 import { accessLink, parameter, viewLink } from '../parts/addresses.ts'
+import { DraftOffer } from '../parts/draft-notices.tsx'
 import { Drafts, type DraftHandle } from '../parts/drafts.ts'
 import { Breadcrumbs, Heading } from '../parts/heading.tsx'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { navigate, useTitle, visit } from '../parts/navigation.ts'
 import type { EditedRecord, RecordForm } from './fields.tsx'
 import { PolicyFields, RoleFields, TokenFields } from './grant-fields.tsx'
-import { serviceIdentitiesOf } from './identity-fields.tsx'
 import { kinds, titleOf, type AccessRecord, type KindName } from './kinds.ts'
 import { MethodFields, MethodRules, RuleFields } from './login-fields.tsx'
 import { methodBody } from './method-config.ts'
+import { RecordFacts } from './record-facts.tsx'
+import { DangerLabel, RightChanges, saveLabelOf } from './right-changes.tsx'
+import { grantsEverything, rightChangesOf, serviceIdentitiesOf } from './rights.ts'
 
 const fieldsByKind = {
   tokens: TokenFields,
@@ -40,19 +43,19 @@ const draftOf = (kind: KindName, id: string): DraftHandle<Draft> =>
 /** `id` is empty for a record that does not exist yet. */
 export function RecordView({ kind, id }: { kind: KindName; id: string }): ComponentChildren {
   const { texts } = kinds[kind]
-  const { stored, isMissing, form, save } = useRecordEditor(kind, id)
   const actions = useActions()
+  const { isMissing, isDenied, form, submit } = useRecordEditor(kind, id, actions)
+  const { stored } = form
   const draft = draftOf(kind, id)
-  const discard = (): void => {
-    draft.drop()
-    actions.clear()
-  }
   const title = say(form.isNew ? texts.new : texts.title)
   const Fields = fieldsByKind[kind]
   const onSubmit = (event: Event): void => {
     event.preventDefault()
-    void actions.run(save)
+    void actions.run(submit)
   }
+  useLayoutEffect(() => {
+    if (!draft.get()?.isCreating) draft.setAside()
+  }, [])
   useTitle(title)
   return (
     <>
@@ -63,27 +66,22 @@ export function RecordView({ kind, id }: { kind: KindName; id: string }): Compon
         ]}
       />
       <Heading title={stored ? verbatim(titleOf(stored)) : title}>
+        {stored && grantsEverything(stored) && <DangerLabel />}
         {stored && !form.isBuiltIn && (
-          <button onClick={() => actions.ask(deletionOf(kind, id, stored))}>{say('delete')}</button>
+          <button class="destructive" onClick={() => actions.ask(deletionOf(kind, id, stored))}>
+            {say('delete')}
+          </button>
         )}
       </Heading>
       <ActionOutlet actions={actions} />
+      <DraftOffer draft={draft} />
+      {stored && !isDenied && <RecordFacts record={stored} />}
       {isMissing && <p class="empty">{say(texts.missing)}</p>}
       {(form.isNew || stored || (isMissing && draft.get())) && (
         <form class="editor" onSubmit={onSubmit}>
           <Fields form={form} />
-          {!form.isBuiltIn && (
-            <span class="actions">
-              <button class="main">
-                {say(draft.get()?.isCreating ? 'saving' : form.isNew ? 'create' : 'save')}
-              </button>
-              {draft.get() && !draft.get()?.isCreating && (
-                <button type="button" onClick={discard}>
-                  {say('discardEdits')}
-                </button>
-              )}
-            </span>
-          )}
+          {form.isNew && <RightChanges changes={rightChangesOf({}, form.record)} />}
+          {!form.isBuiltIn && <SaveBar isNew={form.isNew} draft={draft} actions={actions} />}
         </form>
       )}
       {kind === 'auth-methods' && stored?.Name && <MethodRules method={stored.Name} />}
@@ -91,21 +89,52 @@ export function RecordView({ kind, id }: { kind: KindName; id: string }): Compon
   )
 }
 
+interface SaveBarProps {
+  readonly isNew: boolean
+  readonly draft: DraftHandle<Draft>
+  readonly actions: Actions
+}
+
+/** Stays on the screen while there are unsaved changes. */
+function SaveBar({ isNew, draft, actions }: SaveBarProps): ComponentChildren {
+  const current = draft.get()
+  const discard = (): void => {
+    draft.drop()
+    actions.clear()
+  }
+  return (
+    <span class={current ? 'actions save-bar' : 'actions'}>
+      <button class="main">{say(current?.isCreating ? 'saving' : isNew ? 'create' : 'save')}</button>
+      {current && !current.isCreating && (
+        <>
+          <button type="button" onClick={discard}>
+            {say('discardEdits')}
+          </button>
+          <span class="kind warning">{say('unsaved')}</span>
+        </>
+      )}
+    </span>
+  )
+}
+
 interface RecordEditor {
-  readonly stored: AccessRecord | undefined
   readonly isMissing: boolean
+  /** The login has ended. The form stays, so that the user keeps their text. */
+  readonly isDenied: boolean
   readonly form: RecordForm
-  readonly save: () => Promise<void>
+  readonly submit: () => Promise<void>
 }
 
 const indexOf = (record: AccessRecord | undefined): number => record?.ModifyIndex ?? 0
 
-function useRecordEditor(kind: KindName, id: string): RecordEditor {
+function useRecordEditor(kind: KindName, id: string, actions: Actions): RecordEditor {
   const isNew = id === ''
   const live = useLive(!isNew && kinds[kind].read(id))
   // Without the response to a write, the form would show the old values until the next update.
   const [written, setWritten] = useState<AccessRecord>()
   const stored = live.value && indexOf(written) > indexOf(live.value) ? written : live.value
+  const newestIndex = useRef(0)
+  newestIndex.current = indexOf(stored)
   const draft = draftOf(kind, id)
   const record = { ...(isNew ? defaultsOf(kind) : stored), ...draft.get()?.changes }
   const update = (next: Partial<Draft>): void =>
@@ -124,26 +153,52 @@ function useRecordEditor(kind: KindName, id: string): RecordEditor {
     }
   }
 
-  async function save(): Promise<void> {
+  /** The API has no check-and-set for these records. Warns once, so that saving again overwrites. */
+  function requireUnchanged(): void {
+    if (newestIndex.current <= (draft.get()?.base ?? Infinity)) return
+    update({ base: newestIndex.current })
+    throw new Error(say('recordChanged'))
+  }
+
+  async function submit(): Promise<void> {
     if (isNew) return createOnce()
+    requireUnchanged()
+    const review = stored && reviewOf(kind, stored, record)
+    return review ? actions.ask({ ...review, run: save }) : save()
+  }
+
+  async function save(): Promise<void> {
+    // Somebody may have revoked a right while the dialog was open.
+    requireUnchanged()
     const sent = draft.get()
-    // The API has no check-and-set for these records. Warn once, so that saving again overwrites.
-    if (sent && indexOf(stored) > sent.base) {
-      update({ base: indexOf(stored) })
-      throw new Error(say('recordChanged'))
-    }
     // The path names a stored method, perhaps in another case.
     const saved = await send(
       kinds[kind].update(id, jsonOf(kind, kind === 'auth-methods' ? { ...record, Name: '' } : record)),
     )
     setWritten(saved)
     // Keep anything that the user has typed in the meantime.
-    if (draft.get() === sent) draft.drop()
-    else if (draft.get()) update({ base: indexOf(saved) })
+    if (draft.get() && draft.get() !== sent) update({ base: indexOf(saved) })
+    else if (sent) draft.drop()
   }
 
   const isBuiltIn = kind === 'policies' && id.startsWith('00000000-0000-0000-0000-')
-  return { stored, isMissing: live.isLoaded && !stored, form: { record, isNew, isBuiltIn, change }, save }
+  const form = { record, stored, isNew, isBuiltIn, change }
+  return { isMissing: live.isLoaded && !stored, isDenied: live.status === 'denied', form, submit }
+}
+
+const isReplicated = (kind: KindName, { Local }: AccessRecord): boolean =>
+  kind === 'policies' || kind === 'roles' || (kind === 'tokens' && !Local)
+
+/** Undefined if the edit changes no rights. */
+function reviewOf(kind: KindName, stored: AccessRecord, edited: EditedRecord): Action | undefined {
+  const changes = rightChangesOf(stored, edited)
+  if (changes.length === 0) return undefined
+  return {
+    title: say(kind === 'roles' ? 'changeRoleRights' : 'changeTokenRights'),
+    isReplicated: isReplicated(kind, stored),
+    about: <RightChanges changes={changes} />,
+    name: saveLabelOf(changes),
+  }
 }
 
 function defaultsOf(kind: KindName): AccessRecord {
@@ -184,6 +239,8 @@ function deletionOf(kind: KindName, id: string, record: AccessRecord): Action {
         : 'recordWillBeDeleted'
   return {
     title: say(kinds[kind].texts.delete),
+    warning: say('cannotBeUndone'),
+    isReplicated: isReplicated(kind, record),
     about: sentence(consequence, { name: <b>{verbatim(titleOf(record))}</b> }),
     name: say('delete'),
     async run() {

@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact'
 import { send } from '../data/client.ts'
 import { request } from '../data/request.ts'
 import type { Actions } from '../parts/actions.tsx'
+import { ResumedDraft } from '../parts/draft-notices.tsx'
 import { say } from '../parts/language.tsx'
 import { navigate } from '../parts/navigation.ts'
 import { draftSlot, isUnsaved, type Draft, type DraftSlot } from './drafts.ts'
@@ -57,6 +58,7 @@ export function KeyEditor(props: KeyEditorProps): ComponentChildren {
         if (key === 'Escape' && !isUnsaved(draft)) cancel()
       }}
     >
+      <ResumedDraft isUnsaved={isUnsaved(draft)} />
       {index === 0 && draft.base === 0 && <p>{say('newKeyValue')}</p>}
       <CodeField
         label={say('valueOf', { key: name })}

@@ -7,6 +7,7 @@ import { DifferenceView } from '../keys/difference-view.tsx'
 import { Changes, CodeField, FaultNotice, useSyntaxFault } from '../keys/editor.tsx'
 import { ActionOutlet, useActions } from '../parts/actions.tsx'
 import { entryLink, parameter, viewLink } from '../parts/addresses.ts'
+import { ResumedDraft } from '../parts/draft-notices.tsx'
 import { Drafts, type DraftHandle } from '../parts/drafts.ts'
 import { say } from '../parts/language.tsx'
 import { navigate } from '../parts/navigation.ts'
@@ -61,6 +62,7 @@ export function EntryEditor({
   }
   return (
     <div class="editor entry" onKeyDown={onKeyDown}>
+      <ResumedDraft isUnsaved={isChanged(draft)} />
       {!id && <KindSelect draft={draft} onChange={handle.set} />}
       {stored && hasLegacyIds(stored) && <p class="empty">{say('entryEndsIds')}</p>}
       <CodeField

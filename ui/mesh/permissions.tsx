@@ -6,6 +6,7 @@ import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { ActionOutlet, useActions } from '../parts/actions.tsx'
 import { entryLink, viewLink } from '../parts/addresses.ts'
+import { DraftOffer } from '../parts/draft-notices.tsx'
 import { Drafts, type DraftHandle } from '../parts/drafts.ts'
 import { Breadcrumbs, Heading } from '../parts/heading.tsx'
 import { say, sentence } from '../parts/language.tsx'
@@ -45,8 +46,8 @@ export function PermissionsView({ ends }: { ends: Ends }): ComponentChildren {
   useLayoutEffect(() => {
     if (source.status === 'ok' && !handle.get()) handle.set(draftOf(source.value))
   }, [source.status])
-  // Without changes, the next visit starts from the stored intention.
-  useLayoutEffect(() => () => (handle.isUnsaved() ? undefined : handle.drop()), [])
+  // The next visit starts from the stored intention.
+  useLayoutEffect(() => handle.setAside, [])
   const draft = handle.get()
   const entry = (
     <u>
@@ -66,6 +67,7 @@ export function PermissionsView({ ends }: { ends: Ends }): ComponentChildren {
           </>
         }
       />
+      <DraftOffer draft={handle} />
       {chain?.Protocol === 'tcp' && (
         <p class="notice warning">{sentence('rulesNeedHttp', { name, entry })}</p>
       )}

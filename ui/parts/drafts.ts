@@ -5,8 +5,14 @@ import { otherDatacenter } from './addresses.ts'
 export interface DraftHandle<T> {
   readonly get: () => T | undefined
   readonly set: (draft: T) => void
+  /** Also drops the draft that was set aside. */
   readonly drop: () => void
   readonly isUnsaved: () => boolean
+  /** Takes the draft out of the form, until the user restores or discards it. */
+  readonly setAside: () => void
+  readonly hasAside: () => boolean
+  readonly restore: () => void
+  readonly dropAside: () => void
 }
 
 export class Drafts<T> {
@@ -22,15 +28,37 @@ export class Drafts<T> {
 
   /** A draft in the current datacenter. The handle stays bound to it if the user navigates away during a save. */
   at(name: string): DraftHandle<T> {
-    const key = `${otherDatacenter()} ${name}`
-    const all = this.#byKey
+    const active = this.#slot(`active ${otherDatacenter()} ${name}`)
+    const aside = this.#slot(`aside ${otherDatacenter()} ${name}`)
+    const isUnsaved = (draft = active.get()): boolean => draft !== undefined && this.#isUnsaved(draft)
     return {
-      get: () => all.value.get(key),
-      set: (draft) => void (all.value = new Map(all.value).set(key, draft)),
-      drop: () => void (all.value = new Map([...all.value].filter(([each]) => each !== key))),
-      isUnsaved: () => {
-        const draft = all.value.get(key)
-        return draft !== undefined && this.#isUnsaved(draft)
+      ...active,
+      isUnsaved,
+      drop() {
+        active.set(undefined)
+        aside.set(undefined)
+      },
+      setAside() {
+        if (isUnsaved()) aside.set(active.get())
+        active.set(undefined)
+      },
+      hasAside: () => aside.get() !== undefined,
+      restore() {
+        active.set(aside.get() ?? active.get())
+        aside.set(undefined)
+      },
+      dropAside: () => aside.set(undefined),
+    }
+  }
+
+  #slot(key: string): { get: () => T | undefined; set: (draft: T | undefined) => void } {
+    return {
+      get: () => this.#byKey.value.get(key),
+      set: (draft) => {
+        const next = new Map(this.#byKey.value)
+        if (draft === undefined) next.delete(key)
+        else next.set(key, draft)
+        this.#byKey.value = next
       },
     }
   }

@@ -12,30 +12,38 @@ export function CopyButton({
   text: string
   label?: string
 }): ComponentChildren {
-  const [copied, setCopied] = useState<string>()
+  const [last, setLast] = useState<{ text: string; isCopied: boolean }>()
   const onClick = async (): Promise<void> => {
-    await copy(text)
-    setCopied(text)
-    setTimeout(() => setCopied(undefined), thanksMs)
+    setLast({ text, isCopied: await copy(text) })
+    setTimeout(() => setLast(undefined), thanksMs)
   }
   return (
     <button type="button" onClick={onClick}>
-      {copied === text ? say('copied') : label}
+      {last?.text === text ? say(last.isCopied ? 'copied' : 'copyFailed') : label}
     </button>
   )
 }
 
-/** Browsers offer the clipboard only to pages over HTTPS, or on the same host. */
-async function copy(text: string) {
-  if (navigator.clipboard) return navigator.clipboard.writeText(text)
+async function copy(text: string): Promise<boolean> {
+  try {
+    await navigator.clipboard.writeText(text)
+    return true
+  } catch {
+    // Browsers offer the clipboard only to pages over HTTPS, or on the same host.
+    return copyBySelection(text)
+  }
+}
+
+function copyBySelection(text: string): boolean {
   const holder = document.createElement('textarea')
   holder.value = text
   const focused = document.activeElement
   document.body.append(holder)
   holder.select()
-  document.execCommand('copy')
+  const isCopied = document.execCommand('copy')
   holder.remove()
   if (focused instanceof HTMLElement) focused.focus()
+  return isCopied
 }
 
 /** Characters that file systems reject, or that would reorder the displayed name. */

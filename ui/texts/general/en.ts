@@ -335,4 +335,8 @@ export const texts = {
   inDatacenterAndReplicas: 'In datacenter {name}, and all that share this record',
   cannotBeUndone: 'This cannot be undone.',
   copyFailed: 'Could not copy',
+  draftSetAside: 'You left an unsaved draft here. The form does not include it.',
+  restoreDraft: 'Restore draft',
+  dropDraft: 'Discard draft',
+  draftResumed: 'This is your earlier draft. It is not saved.',
 } as const

@@ -312,4 +312,8 @@ export const texts: Translation<typeof english> = {
   inDatacenterAndReplicas: '数据中心：{name}，以及共用此记录的其他数据中心',
   cannotBeUndone: '此操作无法撤销。',
   copyFailed: '无法复制',
+  draftSetAside: '您在此留有未保存的草稿，下方表单不包含其内容。',
+  restoreDraft: '恢复草稿',
+  dropDraft: '丢弃草稿',
+  draftResumed: '这是您之前的草稿，尚未保存。',
 }
