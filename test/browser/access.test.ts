@@ -92,7 +92,7 @@ test('a new token has the permissions of its policy, and other tabs do not show 
   const secret = (await page.locator('code').textContent()) ?? ''
 
   await open('access')
-  await button('Log out').click()
+  await Promise.all([page.waitForEvent('load'), button('Log out').click()])
   await page.getByLabel('Secret ID').waitFor()
   await logIn(secret)
   await page.getByText('Policies and roles of this token: shop.').waitFor()
@@ -250,3 +250,26 @@ test('what the reader may not see is not called absent, and the login returns th
   await first.locator('.rows').getByRole('link', { name: 'rate' }).waitFor()
   await context.close()
 })
+
+test.each(['this tab', 'another tab'])(
+  'after a logout in %s, Back shows no secret, even without a reload',
+  async (where) => {
+    await agent.put(`/v1/kv/vault/password?token=${management}`, 'hunter2')
+    await page.addInitScript(`sessionStorage.setItem('proconsul-token', '${management}')`)
+    await open('kv/vault/password')
+    await page.locator('.value').getByText('hunter2').waitFor()
+    await page.getByRole('link', { name: 'Access', exact: true }).click()
+    await page.getByRole('link', { name: 'New policy' }).click()
+    await page.getByLabel('Rules (HCL').fill('# long work')
+    await page.goBack()
+    await Promise.all([
+      page.waitForEvent('dialog').then((question) => question.dismiss()),
+      where === 'this tab'
+        ? button('Log out').dispatchEvent('click')
+        : page.evaluate(`new BroadcastChannel('proconsul-token').postMessage({ ended: '${management}' })`),
+    ])
+    await page.evaluate('history.back()')
+    await page.getByRole('alert').getByText('vault/password').waitFor()
+    expect(await page.content()).not.toContain('hunter2')
+  },
+)

@@ -1,7 +1,8 @@
 /** Hooks for live data. Components that use the same request with the same options share one query. */
-import { signal } from '@preact/signals'
+import { effect, signal } from '@preact/signals'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
 import { inDatacenter } from '../parts/addresses.ts'
+import { secret } from '../parts/session.ts'
 import { LiveQuery, isForLeader, pending, type Live, type QueryOptions } from './live-query.ts'
 import type { ApiRequest } from './request.ts'
 
@@ -21,6 +22,14 @@ export const requiredQueries = signal<readonly Pick<LiveQuery<unknown>, 'state'>
 const cache = new Map<string, Live<unknown>>()
 const cachedMax = 40
 const shared = new Map<string, SharedQuery>()
+
+// A user with unsaved edits can decline the reload after a logout. Back would then show what the old token
+// has read. The open view keeps its queries, so that the edits stay, but passes them on to no other view.
+effect(() => {
+  if (secret() !== '') return
+  cache.clear()
+  shared.clear()
+})
 
 class SharedQuery extends LiveQuery<unknown> {
   readonly url: string
@@ -57,8 +66,10 @@ class SharedQuery extends LiveQuery<unknown> {
 
   #stop(): void {
     this.#running?.abort()
-    shared.delete(this.#key)
     requiredQueries.value = requiredQueries.value.filter((each) => each !== this)
+    const isFromBeforeLogout = shared.get(this.#key) !== this
+    if (isFromBeforeLogout) return
+    shared.delete(this.#key)
     cache.delete(this.url)
     cache.set(this.url, this.state.value)
     const [oldest = ''] = cache.keys()

@@ -24,9 +24,23 @@ const answerMs = 10_000
  * @param token empty to log out, in all tabs
  */
 export function logInWith(token: string) {
-  if (token === '') tabs.postMessage({ ended: stored.value })
-  use(token)
+  if (token !== '') return use(token)
+  tabs.postMessage({ ended: stored.value })
+  forgetToken()
 }
+
+/** Does not rely on the reload, which a user with unsaved edits can decline. */
+function forgetToken() {
+  continueWith('')
+  reloadAt('h1')
+}
+
+// Back may revive a whole page from before the logout, with its token and whatever it showed.
+addEventListener('pageshow', ({ persisted }) => {
+  if (!persisted || stored.value === (sessionStorage.getItem(place) ?? '')) return
+  document.body.replaceChildren()
+  location.reload()
+})
 
 function use(token: string) {
   sessionStorage.setItem(place, token)
@@ -49,11 +63,8 @@ if (isAsking) tabs.postMessage({ isAsking })
 setTimeout(() => (isAsking = false), answerMs)
 
 tabs.addEventListener('message', ({ data }) => {
-  if (stored.value !== '' && data.ended === stored.value) {
-    // Unsaved edits let the user cancel the reload.
-    continueWith('')
-    reloadAt('h1')
-  } else if (stored.value !== '' && data.replaced === stored.value) continueWith(data.token)
+  if (stored.value !== '' && data.ended === stored.value) forgetToken()
+  else if (stored.value !== '' && data.replaced === stored.value) continueWith(data.token)
   else if (data.isAsking && sessionStorage.getItem(place))
     tabs.postMessage({ token: sessionStorage.getItem(place) })
   else if (isAsking && data.token) {
@@ -66,7 +77,8 @@ tabs.addEventListener('message', ({ data }) => {
 export async function ask(address: string, options: RequestInit = {}, token = secret()) {
   // Agents do not list an observer as a consumer of what it reads.
   const headers = { 'X-Proconsul-Observer': 'true', ...(token === '' ? {} : { 'X-Consul-Token': token }) }
-  const response = await fetch(address, { ...options, headers })
+  // The browser's cache ignores the token, and may answer a page that Back has loaded after a logout.
+  const response = await fetch(address, { ...options, headers, cache: 'no-store' })
   if (response.headers.get('X-Proconsul-Error') === 'access.unknown-token') session.isDoubted = true
   return response
 }
