@@ -1,14 +1,15 @@
 /** The reads and writes behind key plans. Each names its datacenter, because the user may switch to another meanwhile. */
 import type { Send } from '../../src/key-plan/apply.ts'
 import { storedKeyOf, type KeyJson, type Steps, type StoredKey } from '../../src/key-plan/content.ts'
+import { mayHideSilently } from '../../src/key-plan/hidden.ts'
 import { searchBytesMax } from '../../src/key-plan/search.ts'
 import { codeOf, fetchApi, isFiltered, isForeign, parseBody, reasonOf } from '../data/client.ts'
 import { request, withQuery, type ApiRequest } from '../data/request.ts'
 import { inDatacenter } from '../parts/addresses.ts'
 import { say } from '../parts/language.tsx'
-import { selfWhenKnown } from '../parts/self.ts'
+import { hasAccessControl, selfWhenKnown } from '../parts/self.ts'
+import { secret } from '../parts/session.ts'
 import { inSlices } from '../parts/task.ts'
-import { mayOmit } from '../parts/visibility.tsx'
 
 const requestMsMax = 120_000
 /** Leaves room for Base64 and the other members. */
@@ -80,7 +81,18 @@ export async function readFolder(
 ): Promise<FolderKeys> {
   const list = request('GET /v1/kv/{key}', { path: { key: folder }, query: { recurse: true, stale } })
   const [found] = await Promise.all([readRows(datacenter, list, signal), selfWhenKnown()])
-  return { keys: await inSlices(decoded(found.rows ?? []), signal), isPartial: mayOmit(found) }
+  return {
+    keys: await inSlices(decoded(found.rows ?? []), signal),
+    isPartial: found.isFiltered || (await mayHideKeys({ folder, datacenter })),
+  }
+}
+
+/** Whether a listing that is not marked as filtered may still lack keys. In doubt it may, so that no copy deletes them. */
+async function mayHideKeys({ folder, datacenter }: Place): Promise<boolean> {
+  // Without ACLs, the question would get a 401, which makes browsers forget a proxy's password.
+  if (hasAccessControl() === false) return false
+  if (secret() === '' || !hasAccessControl()) return true
+  return mayHideSilently(folder, { datacenter, token: secret() }, senderTo('')).catch(() => true)
 }
 
 /** Those that exist. */

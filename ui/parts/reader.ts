@@ -15,6 +15,9 @@ const current = (): typeof lookup.value => (lookup.value?.secret === secret() ? 
 /** The name of the user who logged in through an identity provider. */
 export const person = (): string | undefined => current()?.token?.Person
 
+/** False until the agent has confirmed it. */
+export const hasGlobalToken = (): boolean => current()?.token !== undefined && !current()?.token?.Local
+
 /** Whether the token has expired or was deleted. */
 export const hasLoginEnded = (): boolean => current() !== undefined && !current()?.token
 

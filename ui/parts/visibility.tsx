@@ -1,16 +1,20 @@
 /** The agent omits what the user may not see, so an empty response does not prove that nothing is there. */
 import type { ComponentChildren } from 'preact'
-import { root, urlVersion, viewLink, withParameters } from './addresses.ts'
+import { otherDatacenter, root, urlVersion, viewLink, withParameters } from './addresses.ts'
 import { say } from './language.tsx'
+import { hasGlobalToken } from './reader.ts'
 import { hasAccessControl } from './self.ts'
 import { secret } from './session.ts'
 import { track } from './track.ts'
 
 type Responses = readonly { readonly isFiltered: boolean }[]
 
+/** A local token counts as anonymous in another datacenter. */
+const mayBeAnonymous = (): boolean => secret() === '' || (otherDatacenter() !== '' && !hasGlobalToken())
+
 /** The agent reports omissions only to users with a token. */
 export const mayOmit = (...responses: Responses): boolean =>
-  responses.some(({ isFiltered }) => isFiltered) || (secret() === '' && hasAccessControl() !== false)
+  responses.some(({ isFiltered }) => isFiltered) || (mayBeAnonymous() && hasAccessControl() !== false)
 
 /** The login, which then returns to the open view. */
 export function loginAddress(): string {
