@@ -155,7 +155,7 @@ test('a victim folds under its likely cause, and a search still finds it', async
   await logIn()
   await open()
   await page.locator('.open-alert').first().filter({ hasText: 'ledgerLikely cause' }).waitFor()
-  await page.getByText('ledger, billing are down').waitFor()
+  await page.getByText('ledger and billing are down').waitFor()
   expect(await row('billing').count()).toBe(0)
   await page.locator('summary', { hasText: '1 related alert: billing' }).press('Enter')
   await row('billing').getByText('Sent to chat').waitFor()

@@ -59,7 +59,7 @@ const onlyRow = (text: string) =>
 
 test('the overview has one row and one line for each cause, and says why', async () => {
   await open()
-  await page.getByRole('heading', { name: 'auth, search are down' }).waitFor()
+  await page.getByRole('heading', { name: 'auth and search are down' }).waitFor()
   await page.locator('.headline').getByText('host-7 needs attention').waitFor()
   expect(await rows().count()).toBe(2)
   await rows().nth(0).getByText('disk: 99 % full').waitFor()

@@ -23,7 +23,7 @@ test.each<[string, Change[], number, number[]]>([
       [0, 'a/', 127],
       [4, 'b/', 127],
       [8, 'c/', 127],
-      [12, 'd/', 1],
+      [12, 'c/x', 1],
     ],
     1,
     [3, 2, 0],
@@ -45,7 +45,7 @@ test.each<[string, Change[], number, number[]]>([
       [0, 'a/y', 3],
     ],
     0,
-    [2, 1],
+    [2],
   ],
   [
     'another author is no part',

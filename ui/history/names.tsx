@@ -23,10 +23,9 @@ export function links(names: readonly string[], hrefOf: (name: string) => string
 export function firstFew(
   names: readonly string[],
   show: (name: string) => ComponentChildren = verbatim,
-  max = namesMax,
 ): ComponentChildren {
-  const shown = list(names.slice(0, max).map((name) => show(name)))
-  const count = names.length - max
+  const shown = list(names.slice(0, namesMax).map((name) => show(name)))
+  const count = names.length - namesMax
   return count > 0 ? sentence('andMore', { names: shown, count }) : shown
 }
 

@@ -135,7 +135,7 @@ export function DownServices({ incident }: { incident: Incident }): ComponentChi
   return (
     <div class="row down-services">
       <StateMark state="down" label="" />
-      <span>{areDown(names)}</span>
+      <span>{areDown(names, 90)}</span>
     </div>
   )
 }

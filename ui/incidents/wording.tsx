@@ -2,9 +2,8 @@
 import type { ComponentChildren } from 'preact'
 import type { Cause } from '../catalog/causes.ts'
 import { lossOf } from '../catalog/service-health.tsx'
-import { firstFew } from '../history/names.tsx'
 import { reason } from '../parts/health.tsx'
-import { say, sentence, verbatim } from '../parts/language.tsx'
+import { list, say, sentence, verbatim } from '../parts/language.tsx'
 import { stateWord } from '../parts/states.tsx'
 import type { Incident } from './incidents.ts'
 
@@ -33,8 +32,19 @@ export function titleOf({ name, subject, state }: Incident): ComponentChildren {
   }
 }
 
-export const areDown = (names: readonly string[], namesMax?: number): ComponentChildren =>
-  sentence(names.length === 1 ? 'isDown' : 'areDown', { names: firstFew(names, verbatim, namesMax) })
+/** Names as many as fit in `lengthMax` characters, because more would push the cause off the screen of a phone. */
+export function areDown(all: readonly string[], lengthMax: number): ComponentChildren {
+  const shown = all
+    .slice(0, lengthMax)
+    .filter((_, at) => at === 0 || all.slice(0, at + 1).join(', ').length <= lengthMax)
+    .map(verbatim)
+  if (shown.length < all.length)
+    return sentence('moreAreDown', { names: list(shown), count: all.length - shown.length })
+  const last = shown.pop()
+  return shown.length === 0
+    ? sentence('isDown', { name: last })
+    : sentence('areDown', { names: list(shown), last })
+}
 
 /** Why it fails, in a line. */
 export function reasonOf({ isSilent, checks, timeline, state }: Cause): ComponentChildren {

@@ -19,9 +19,11 @@ const topFolderOf = (key: string): string => key.slice(0, key.indexOf('/') + 1)
 
 function areNeighbours(one: Part, other: Part): boolean {
   if (Math.abs(one.at - other.at) > gapMsMax) return false
-  const folders = new Set(one.keys.map(topFolderOf))
-  const earlier = one.index < other.index ? one : other
-  return earlier.keys.length >= bulkKeysMin || other.keys.some((key) => folders.has(topFolderOf(key)))
+  const [earlier, later] = one.index < other.index ? [one, other] : [other, one]
+  const folders = new Set(earlier.keys.map(topFolderOf))
+  const isImportAtRoot =
+    earlier.keys.length >= bulkKeysMin && (folders.size > 1 || later.keys.length >= bulkKeysMin)
+  return isImportAtRoot || later.keys.some((key) => folders.has(topFolderOf(key)))
 }
 
 /** Edits and parts are newest first. */

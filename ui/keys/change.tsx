@@ -48,7 +48,11 @@ export function ChangeView({ folder, index, review }: FolderProps & { index: num
           <h2>{say('changeNumber', { index: String(index) })}</h2>
           <small>{originOf(change)}</small>
         </div>
-        <button class="main" onClick={() => review.open(() => undoOf(value, datacenter))}>
+        <button
+          class="main"
+          aria-busy={review.activity.value === 'planning'}
+          onClick={() => review.open(() => undoOf(value, datacenter))}
+        >
           {say('undoChange')}
         </button>
       </header>
@@ -132,7 +136,8 @@ async function find({ folder, datacenter }: Place, index: number, signal: AbortS
     index,
   }))
   const recent = request('GET /v1/internal/ui/key-changes', { query: { limit: 10_000, stale: true } })
-  const { rows = [] } = await readRows(datacenter, recent, signal)
+  // A hint that cannot be loaded must not block an undo during an outage.
+  const rows = (await readRows(datacenter, recent, signal).catch(() => undefined))?.rows ?? []
   return { change, edits, readsAllKeys: root !== undefined, otherParts: otherPartsOf(index, rows) }
 }
 

@@ -197,6 +197,7 @@ function Result({ pair, round, review }: { pair: Pair; round: number; review: Re
             <button
               class={deletingLabel ? 'danger' : 'main'}
               aria-disabled={chosen.length === 0 || undefined}
+              aria-busy={review.activity.value === 'planning'}
               onClick={copy}
             >
               {deletingLabel ?? sentence('copyChosen', { count: chosen.length, target })}

@@ -43,7 +43,7 @@ async function importOf(
   const choose = (other: string): void => void review.open(() => importOf(review, folder, entries, other))
   return {
     title: edits.length === 0 ? say('nothingToImport') : say('importKeys', { count: edits.length }),
-    name: invalid.length > 0 ? say('despiteErrors', { action: name }) : name,
+    name: invalid.length > 0 ? say('importAnyway') : name,
     edits,
     isTargetPartial: mayOmit(found),
     about: (

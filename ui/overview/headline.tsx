@@ -22,6 +22,8 @@ const titles = {
   'all-is-well': 'allIsWell',
 } as const
 
+const namesLengthMax = 45
+
 export function Headline({ verdict }: { verdict: Verdict }): ComponentChildren {
   const { kind, state, servers } = verdict
   const [title, detail] = linesOf(verdict)
@@ -44,25 +46,22 @@ function linesOf(verdict: Verdict): [title: ComponentChildren, detail: Component
   if (kind !== 'failures')
     return [
       say(titles[kind], { count }),
-      kind !== 'unknown' && down.length > 0 && <b class="critical">{areDown(down)}</b>,
+      kind !== 'unknown' && down.length > 0 && <b class="critical">{areDown(down, namesLengthMax)}</b>,
     ]
   if (!first || down.length === 0) return [inNeed(verdict), first?.hasSpread && reachOf(first, others)]
   const isCauseDown = failureOf(first)?.kind === 'service' && down[0] === first.name
   if (isCauseDown && down.length === 1) return [titleOf(first), reachOf(first, others)]
-  const title = areDown(down, namesThatFit(down))
-  if (isCauseDown && !first.hasSpread) return [title, undefined]
-  return [title, causeOf(first, others)]
+  const title = areDown(down, namesLengthMax)
+  if (!isCauseDown || first.victims.length > 0)
+    return [title, causeOf(first, others, downIn([first]).length === down.length)]
+  const { name, affected } = first
+  return [title, affected.length > 0 && sentence('causeAffects', { name, count: affected.length })]
 }
 
-/** Long names would push the incidents off the screen of a phone. */
-const namesThatFit = (names: readonly string[]): number =>
-  [3, 2].find((count) => names.slice(0, count).join().length <= 60) ?? 1
-
-function causeOf(incident: Incident, others: number): ComponentChildren {
+function causeOf(incident: Incident, others: number, explainsAll: boolean): ComponentChildren {
   const { victims, affected } = incident
   const cause = <b>{titleOf(incident)}</b>
-  // It does not explain the services of other incidents, which the title names too.
-  const likely = others > 0 ? say('likelyCauseOf', { count: victims.length }) : say('likelyCause')
+  const likely = explainsAll ? say('likelyCause') : say('likelyCauseOf', { count: victims.length })
   return facts([
     victims.length > 0 ? sentence('isNow', { name: [likely], state: cause }) : cause,
     affected.length > 0 && say('incidentAffects', { count: affected.length }),

@@ -26,6 +26,8 @@ export const texts = {
   neededCallsDenied: { one: '{count} needed call is denied', other: '{count} needed calls are denied' },
   nodesFailHere: '{count} of its {total} nodes are critical',
   servicesFailHere: '{count} of its {total} services fail, and only here',
-  isDown: '{names} is down',
-  areDown: '{names} are down',
+  isDown: '{name} is down',
+  areDown: '{names} and {last} are down',
+  moreAreDown: '{names} and {count} more are down',
+  causeAffects: { one: '{name} affects {count} service', other: '{name} affects {count} services' },
 } as const

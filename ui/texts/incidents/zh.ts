@@ -26,6 +26,8 @@ export const texts: Translation<typeof english> = {
   neededCallsDenied: '{count} 个必需的调用被拒绝',
   nodesFailHere: '其 {total} 个节点中有 {count} 个出现严重故障',
   servicesFailHere: '其 {total} 个服务中有 {count} 个仅在此处出现故障',
-  isDown: '{names} 不可用',
-  areDown: '{names} 不可用',
+  isDown: '{name} 不可用',
+  areDown: '{names} 和 {last} 不可用',
+  moreAreDown: '{names} 及另外 {count} 个服务不可用',
+  causeAffects: '{name} 影响 {count} 个服务',
 }

@@ -98,7 +98,6 @@ export const texts = {
   copyAndDelete: 'Copy {written}, delete {count}',
   restoreAndDelete: 'Restore {written}, delete {count}',
   importAndOverwrite: 'Import {all}, overwriting {count}',
-  despiteErrors: '{action} despite errors',
   invalidValues: { one: '{count} value has a syntax error', other: '{count} values have syntax errors' },
   invalidAt: 'invalid {format} in line {line}',
   changedSinceComparison: 'Changed since you compared: {names}. This plan uses the current values.',
@@ -118,4 +117,5 @@ export const texts = {
     'You may be unable to undo this: the values exceed what the servers keep by default. Export the folder first.',
   noVersionsToUndo:
     'You may be unable to undo this: the servers show no versions of any key. Save a copy first.',
+  importAnyway: 'Import despite errors',
 } as const

@@ -92,7 +92,6 @@ export const texts: Translation<typeof english> = {
   copyAndDelete: '复制 {written} 个，删除 {count} 个',
   restoreAndDelete: '恢复 {written} 个，删除 {count} 个',
   importAndOverwrite: '导入 {all} 个，覆盖 {count} 个',
-  despiteErrors: '忽略错误并{action}',
   invalidValues: '{count} 个值有语法错误',
   invalidAt: '第 {line} 行不是有效的 {format}',
   changedSinceComparison: '比较之后发生了变化：{names}。此计划使用当前的值。',
@@ -106,4 +105,5 @@ export const texts: Translation<typeof english> = {
   tooManyToUndo: '此操作无法撤销：Server 节点不会记录超过 {max} 个键的删除。请先导出文件夹。',
   tooLargeToUndo: '此操作可能无法撤销：这些值超出了 Server 节点默认保留的容量。请先导出文件夹。',
   noVersionsToUndo: '此操作可能无法撤销：Server 节点上看不到任何键的历史版本。请先保存一份副本。',
+  importAnyway: '忽略错误并导入',
 }
