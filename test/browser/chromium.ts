@@ -17,7 +17,7 @@ function chromiumOnPath(): string {
   return found
 }
 
-export function startBrowser(): Promise<Browser> {
+export function startBrowser(...args: readonly string[]): Promise<Browser> {
   return chromium.launch({
     executablePath: chromiumOnPath(),
     timeout: timeoutMs,
@@ -27,6 +27,7 @@ export function startBrowser(): Promise<Browser> {
       '--disable-background-networking',
       '--disable-component-update',
       '--disable-sync',
+      ...args,
     ],
   })
 }

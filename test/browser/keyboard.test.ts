@@ -110,7 +110,7 @@ async function follow(name: string | RegExp, heading: string | RegExp, key = 'Ta
 test('everything can be reached, seen and done with the keyboard alone', async () => {
   await page.goto(`http://${agent.host}:8500/ui/`)
   await page.getByRole('link', { name: 'host-7' }).first().waitFor()
-  await follow('Skip to content', '# host-7 needs attention')
+  await follow('Skip to content', '# router is down')
 
   // A node and its sessions
   await follow('Nodes', /^# Nodes/, 'Shift+Tab')

@@ -148,7 +148,7 @@ test('another datacenter has the same views, with its name in the URL', async ()
     await page.getByLabel('Source datacenter').selectOption('dc1')
     await button('Compare').click()
     await button('Copy 1 to promoted/ (dc2)').click()
-    await button('Copy').click()
+    await page.getByRole('dialog').getByRole('button', { name: 'Copy 1 key', exact: true }).click()
     await page.getByText('0 differences · 1 equal key').waitFor()
     expect(await other.get('/v1/kv/promoted/limit?raw')).toBe(20)
   } finally {
