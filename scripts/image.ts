@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, renameSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import './build.ts'
+import { installedAddon } from './package/addon-names.ts'
 import { makeExecutable } from './package/executable.ts'
 import { writeNotices } from './package/notices.ts'
 import { ownPlatform } from './package/platforms.ts'
@@ -29,3 +30,4 @@ cpSync(common, join(image, common), { recursive: true, verbatimSymlinks: true })
 
 mkdirSync(join(image, 'usr/local/bin'), { recursive: true })
 await makeExecutable(runtime, await runtimes.builder(), join(image, 'usr/local/bin/proconsul'))
+cpSync(join(import.meta.dirname, '../dist', ownPlatform.addon), join(image, installedAddon))

@@ -7,6 +7,9 @@ export const addons: Readonly<Record<string, string>> = {
   'win32-x64': 'win32-x64/classic-level.node',
 }
 
+/** The image has a copy here, because a read-only container may have no folder that is both writable and executable. */
+export const installedAddon = '/usr/local/lib/proconsul/classic-level.node'
+
 /** Throws if there is none for this system. */
 export function addonFor(platform: string, arch: string, isMusl: boolean): string {
   const name = platform === 'darwin' ? platform : `${platform}-${arch}${isMusl ? '-musl' : ''}`

@@ -2,12 +2,13 @@
  * Loads the native part of `classic-level` in bundled programs. Builds replace that package's own search with this
  * module, because the search expects the folders of an npm installation.
  */
-import { existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { getRawAsset, isSea } from 'node:sea'
-import { addonFor } from './addon-names.ts'
+import { addonFor, installedAddon } from './addon-names.ts'
 import { system } from '../../src/base/system/system.ts'
+import { libraryFolders } from '../../src/raft/store/leveldb/library-folders.ts'
 
 const name = 'classic-level.node'
 const prefix = 'proconsul-storage-'
@@ -31,9 +32,17 @@ function removeUnused(place: string): void {
   }
 }
 
+/** The copy may belong to another release, if somebody has replaced only the executable. */
+const isInstalled = (): boolean =>
+  !isWindows &&
+  existsSync(installedAddon) &&
+  readFileSync(installedAddon).equals(new Uint8Array(getRawAsset(name)))
+
 /** The system can only load libraries from files. This file can be deleted after loading. */
 function loadFromExecutable(): unknown {
-  const places = [...new Set([tmpdir(), ...(isWindows ? [] : ['/dev/shm', '/var/tmp']), process.cwd()])]
+  if (isInstalled()) return load(installedAddon)
+  const temporary = [tmpdir(), ...(isWindows ? [] : ['/dev/shm', '/var/tmp'])]
+  const places = new Set([...temporary, process.cwd(), ...libraryFolders.paths])
   const reasons: string[] = []
   for (const place of places) {
     let folder: string | undefined

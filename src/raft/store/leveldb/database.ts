@@ -1,10 +1,11 @@
 /** The LevelDB directory of the log. Only one process can open it at a time. */
 import { chmod, mkdir, readdir, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Level } from 'level'
 import { noteNativeFiles } from '../../../base/system/child-process.ts'
 import { damaged } from '../log-errors.ts'
 import { findJournalDamage } from './journal.ts'
+import { libraryFolders } from './library-folders.ts'
 import { refillReserve, releaseReserve } from './reserve.ts'
 import { findTableDamage } from './tables.ts'
 
@@ -16,6 +17,7 @@ export type Operation =
   | { readonly type: 'del'; readonly key: Buffer }
 
 export async function openDatabase(folder: string): Promise<Database> {
+  libraryFolders.paths.add(dirname(folder))
   // This loads native code, which client agents do not need.
   const { Level: Storage } = await import('level')
   noteNativeFiles()
