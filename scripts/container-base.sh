@@ -18,7 +18,7 @@ chmod 755 "$root"
 
 mkdir -p "$root/usr/local/bin" "$root/usr/local/etc"
 "$project/scripts/package/copy-tools.sh" "$root" "$node" sh env bash basename busybox cat chmod chown chroot cp curl \
-  dirname dpkg-query grep gzip id ldd ln mkdir mktemp readlink rm setpriv sort strip tar tini tr uname
+  dirname dpkg-query grep gzip id jq ldd ln mkdir mktemp nc.openbsd pgrep readlink rm setpriv sort strip tar tini tr uname
 cp -L "$node" "$root/usr/local/bin/node"
 # A part of glibc that only the bundler loads.
 cp -L --parents "$(ldd "$node" | grep -o '/[^ ]*/libc\.so' | sed 's/libc\.so/librt.so.1/')" "$root"

@@ -1,5 +1,5 @@
 /** What the image does before the agent starts; the image itself is tried in `test/containers`. */
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -27,13 +27,20 @@ install(
    command=$1; shift; exec "$command" "as$flags" "$@"`,
 )
 
-/** What `proconsul` is called with. */
-function run(args: readonly string[], environment: Readonly<Record<string, string>> = {}): string[] {
+type Variables = Readonly<Record<string, string>>
+
+function start(args: readonly string[], environment: Variables): { stdout: string; stderr: string } {
   const PATH = `${folder}:${process.env['PATH']}`
   const file = join(import.meta.dirname, '../../bin/container-entrypoint')
   const env = { PATH, TMPDIR: folder, FAKE_USER: '1000', ...environment }
-  return execFileSync(file, args, { env, encoding: 'utf8' }).split('\0').slice(0, -1)
+  const result = spawnSync(file, args, { env, encoding: 'utf8' })
+  expect(result.status, result.stderr).toBe(0)
+  return result
 }
+
+/** What `proconsul` is called with. */
+const run = (args: readonly string[], environment: Variables = {}): string[] =>
+  start(args, environment).stdout.split('\0').slice(0, -1)
 
 const usual = ['agent', '-data-dir=/consul/data', '-config-dir=/consul/config']
 
@@ -113,4 +120,32 @@ test("the variables of Consul's image have the same meaning", () => {
   expect(run(['agent'], { CONSUL_BIND: '-bind=10.0.0.9', CONSUL_BIND_INTERFACE: 'eth0' })).toContain(
     '-bind=10.0.0.9',
   )
+})
+
+const dockerfile = readFileSync(join(import.meta.dirname, '../../Dockerfile'), 'utf8')
+const defaultCommand = JSON.parse(/^CMD (.*)/m.exec(dockerfile)?.[1] ?? '') as string[]
+
+test.each<[Variables, string]>([
+  [
+    { CONSUL_BOOTSTRAP_EXPECT: '3', CONSUL_RETRY_JOIN_ADDRESS: 'node1' },
+    '-server -bootstrap-expect=3 -ui -client=0.0.0.0 -retry-join=node1',
+  ],
+  [
+    { CONSUL_AGENT_MODE: 'server', CONSUL_DATACENTER: 'eu' },
+    '-server -bootstrap-expect=1 -ui -client=0.0.0.0 -datacenter=eu',
+  ],
+  [{ CONSUL_SERVER_MODE: 'client', CONSUL_RETRY_JOIN: 'node1' }, '-ui -client=0.0.0.0 -retry-join=node1'],
+])(
+  "without a command, Bitnami's %j gives a warning with the flags, and the agent still starts",
+  (variables, flags) => {
+    const { stdout, stderr } = start(defaultCommand, variables)
+    expect(stderr).toContain('NOTHING IS SAVED')
+    expect(stderr).toContain(` agent ${flags}\n`)
+    expect(stdout).toContain('-dev')
+    expect(start(['agent', ...flags.split(' ')], variables).stderr).toBe('')
+  },
+)
+
+test("the variables of Consul's image give no warning", () => {
+  expect(start(defaultCommand, { CONSUL_BIND_INTERFACE: 'eth0', CONSUL_LOCAL_CONFIG: '{}' }).stderr).toBe('')
 })

@@ -1,10 +1,9 @@
-/** Images for a node without a registry and without Docker. Ours has the files that the `Dockerfile` gives it. */
+/** Images for a node without a registry and without Docker. Ours has the layout of the `Dockerfile`, and the tools that the chart uses. */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { version } from '../../src/base/version.ts'
-import { need } from '../interop/program.ts'
 
 export const repository = 'registry.example.org/proconsul'
 
@@ -14,16 +13,11 @@ const project = join(import.meta.dirname, '../..')
 export function makeImages(executable: string, folder: string): void {
   const work = join(folder, 'image')
   const root = join(work, 'root')
-  for (const path of ['usr/local/bin', 'consul/config', 'consul/data'])
-    mkdirSync(join(root, path), { recursive: true })
+  mkdirSync(join(root, 'usr/local/bin'), { recursive: true })
   const tools = ['busybox', 'curl', 'setpriv', 'tini']
   execFileSync(join(project, 'scripts/package/copy-tools.sh'), [root, executable, ...tools])
-  execFileSync('chroot', [root, need('busybox'), '--install', '-s'])
   copyFileSync(executable, join(root, 'usr/local/bin/proconsul'))
-  copyFileSync(join(project, 'bin/container-entrypoint'), join(root, 'usr/local/bin/container-entrypoint'))
-  writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0::/root:/bin/sh\nnode:x:1000:1000::/home/node:/bin/sh\n')
-  writeFileSync(join(root, 'etc/group'), 'root:x:0:\nnode:x:1000:\n')
-  writeFileSync(join(root, 'etc/nsswitch.conf'), 'hosts: files dns\n')
+  execFileSync(join(project, 'scripts/package/image/lay-out.sh'), [root])
   execFileSync('tar', ['-C', root, '-cf', join(work, 'layer.tar'), '.'])
 
   const dockerfile = readFileSync(join(project, 'Dockerfile'), 'utf8')
