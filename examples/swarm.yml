@@ -11,7 +11,9 @@ x-agent: &agent
   # Containers of a swarm have two networks.
   environment: { CONSUL_BIND_INTERFACE: eth0 }
   healthcheck:
-    test: [CMD-SHELL, 'curl -fs http://127.0.0.1:8500/v1/status/leader | grep -q :']
+    # Any answer counts. Swarm lists only healthy tasks in `tasks.server`, and kills the others, so servers
+    # whose check needs a leader never find each other.
+    test: [CMD, curl, -s, 'http://127.0.0.1:8500/v1/status/leader']
     interval: 10s
     start_period: 30s
 
