@@ -56,3 +56,19 @@ open cluster.
   {{- end }}
 {{- end }}
 {{- end }}
+
+{{/*
+Servers whose pods are removed stay voters, and the same upgrade restarts one of the others. If the rest is no majority, the API
+fails although Helm reports success. From three to one, the last pod never becomes ready again, which ends DNS too.
+*/}}
+{{- define "proconsul.checkReplicas" }}
+{{- $name := .Release.Name }}{{ $namespace := .Release.Namespace }}{{ $wanted := int .Values.servers.replicas }}
+{{- with lookup "apps/v1" "StatefulSet" $namespace $name }}
+  {{- $current := int .spec.replicas }}{{ $quorum := add1 (div $current 2) }}
+  {{- if and (lt $wanted $current) (lt (sub $wanted 1) $quorum) }}
+    {{- $remedy := printf "run `kubectl scale statefulset -n %s %s --replicas=%d`, remove the stopped servers with `proconsul force-leave`, and upgrade again" $namespace $name (max $wanted $quorum) }}
+    {{- if eq $wanted 1 }}{{ $remedy = printf "keep %d, or save a snapshot and restore it into a new installation with one server" $current }}{{ end }}
+    {{- fail (printf "servers.replicas is %d, but the StatefulSet has %d servers, and this upgrade would lose their quorum of %d: %s" $wanted $current $quorum $remedy) }}
+  {{- end }}
+{{- end }}
+{{- end }}

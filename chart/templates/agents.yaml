@@ -28,6 +28,7 @@
 
 {{- if $hasServers }}
 {{- include "proconsul.checkStorage" . }}
+{{- include "proconsul.checkReplicas" . }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet

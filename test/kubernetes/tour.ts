@@ -36,7 +36,8 @@ const manual = read('docs/kubernetes.md')
 const chart = packChart('.')
 const dnsAddress = '10.96.0.53'
 const machineDns = `${machineAddress}:8600`
-const [gossipKey, firstToken, agentToken] = [randomBytes(32).toString('base64'), randomUUID(), randomUUID()]
+const [gossipKey, agentToken] = [randomBytes(32).toString('base64'), randomUUID()]
+let firstToken = randomUUID()
 const authority = new OpensslAuthority(join(process.cwd(), 'ca'))
 const serverPair = authority.issue('server', { names: 'DNS:server.dc1.consul,DNS:proconsul.proconsul' })
 const clientPair = authority.issue('client', { names: 'DNS:client.dc1.consul,DNS:proconsul.outside' })
@@ -126,6 +127,28 @@ const inside = {
   logins: true,
   plainHttp: true,
 }
+const withAgentToken = { ...inside, secrets: { ...secrets, agentToken: 'agents' } }
+
+async function replacesServersUnnoticed(rollOut: () => Promise<unknown>): Promise<void> {
+  const [before, pod] = [await serverPods(), await addressOf('web-1')]
+  const lookups = {
+    'stub domain': () => finds(nodeAddress, 'orders.service.consul', machineAddress),
+    'DNS Service': () => finds(dnsAddress, 'web-shop.service.consul', pod),
+    'DNS Service, kept sockets': overKeptSockets(dnsAddress, 'web-shop.service.consul'),
+    'HTTP Service': async () =>
+      assert.ok((await ask('GET', '/v1/health/service/web-shop?passing')).includes(pod)),
+    'DNS of the machine': () => finds(machineDns, 'web-shop.service.consul', pod),
+    'pod to machine': () =>
+      inPod('web-1', 'for _ in 1 2 3 4 5; do sleep 1; curl -fsS -m 5 http://orders/; done'),
+  }
+  const tallies = await underLoad(lookups, rollOut)
+  console.table(tallies, ['lookups', 'slowestMs'])
+  assert.deepEqual(
+    Object.entries(tallies).filter(([, { failures }]) => failures.length > 0),
+    [],
+  )
+  assert.equal(new Set([...before, ...(await serverPods())]).size, 6)
+}
 
 const steps: Readonly<Record<string, () => Promise<unknown>>> = {
   async 'helm install gives three servers under Pod Security "restricted", with TLS and access control'() {
@@ -181,28 +204,36 @@ const steps: Readonly<Record<string, () => Promise<unknown>>> = {
   },
 
   async 'helm upgrade replaces every server under load, and fails no lookup'() {
-    const [before, pod] = [await serverPods(), await addressOf('web-1')]
-    const lookups = {
-      'stub domain': () => finds(nodeAddress, 'orders.service.consul', machineAddress),
-      'DNS Service': () => finds(dnsAddress, 'web-shop.service.consul', pod),
-      'DNS Service, kept sockets': overKeptSockets(dnsAddress, 'web-shop.service.consul'),
-      'HTTP Service': async () =>
-        assert.ok((await ask('GET', '/v1/health/service/web-shop?passing')).includes(pod)),
-      'DNS of the machine': () => finds(machineDns, 'web-shop.service.consul', pod),
-      'pod to machine': () =>
-        inPod('web-1', 'for _ in 1 2 3 4 5; do sleep 1; curl -fsS -m 5 http://orders/; done'),
-    }
-    const tallies = await underLoad(lookups, () =>
-      helm('upgrade', 'proconsul', { ...inside, secrets: { ...secrets, agentToken: 'agents' } }),
-    )
-    console.table(tallies, ['lookups', 'slowestMs'])
-    assert.deepEqual(
-      Object.entries(tallies).filter(([, { failures }]) => failures.length > 0),
-      [],
-    )
-    assert.equal(new Set([...before, ...(await serverPods())]).size, 6)
+    await replacesServersUnnoticed(() => helm('upgrade', 'proconsul', withAgentToken))
     await addWebPod('web-2')
     await machineFinds('web-2')
+  },
+
+  async 'changing the first token fails no lookup, and ends the old one'() {
+    const [old, next] = [firstToken, randomUUID()]
+    const { AccessorID } = JSON.parse(await ask('GET', '/v1/acl/token/self')) as { AccessorID: string }
+    await replacesServersUnnoticed(async () => {
+      await apply(secret('proconsul', 'first', { token: next }))
+      await kubectl('rollout restart -n proconsul statefulset/proconsul')
+      await kubectl('rollout status -n proconsul statefulset/proconsul --timeout=600s')
+      firstToken = next
+      await run([
+        'proconsul',
+        'acl',
+        'token',
+        'delete',
+        `-http-addr=${api}`,
+        `-token=${next}`,
+        `-accessor-id=${AccessorID}`,
+      ])
+    })
+    assert.equal((await client.send({ url: `${api}/v1/kv/colour`, token: old })).status, 403)
+  },
+
+  async 'helm upgrade refuses to go from three servers to one'() {
+    const servers = { ...inside.servers, replicas: 1 }
+    await assert.rejects(helm('upgrade', 'proconsul', { ...withAgentToken, servers }), /lose their quorum/)
+    assert.equal(await kubectl('get -n proconsul statefulset/proconsul -o jsonpath={.spec.replicas}'), '3')
   },
 
   async 'all servers come back at new addresses, with their data'() {

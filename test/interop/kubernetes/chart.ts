@@ -281,6 +281,28 @@ export function testChart(apiServer: () => ApiServer): void {
     expect(() => render({ ...least, ...values })).toThrow(text)
   })
 
+  test.each([
+    [1, 1, undefined],
+    [1, 3, undefined],
+    [0, 3, undefined],
+    [3, 3, undefined],
+    [7, 5, undefined],
+    [3, 1, /is 1, but the StatefulSet has 3 servers.* quorum of 2: keep 3, or save a snapshot/],
+    [5, 3, /quorum of 3: run `kubectl scale .* --replicas=3`.*force-leave/],
+    [7, 3, /quorum of 4: .* --replicas=4`/],
+  ])('going from %d servers to %d is refused only if it loses the quorum', async (from, to, refusal) => {
+    const name = `from-${from}-to-${to}`
+    const installed = render(least).find(({ kind }) => kind === 'StatefulSet')
+    await create(
+      { ...installed, metadata: { name }, spec: { ...installed?.spec, replicas: from } } as Manifest,
+      '',
+    )
+    const flags = ['--dry-run=server', '--take-ownership', `--kubeconfig=${apiServer().kubeconfig}`]
+    const upgrade = (): string => helm({ ...least, servers: { replicas: to } }, 'template', name, ...flags)
+    if (refusal) expect(upgrade).toThrow(refusal)
+    else expect(upgrade()).toContain(`replicas: ${to}`)
+  })
+
   test("with the chart's rights, a server reviews tokens with its own account, and only for its audience", async () => {
     const { hostname, port } = new URL(apiServer().url)
     const environment = { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port }
