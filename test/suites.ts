@@ -33,6 +33,7 @@ const processSuites = {
   browser: filesOf('browser/**/*'),
   containers: filesOf('containers/**/*'),
   install: filesOf('install/**/*'),
+  kubernetes: filesOf('kubernetes/*'),
   chaos: filesOf('chaos/**/*'),
   rehearsal: filesOf('rehearsal/**/*'),
   model: without(filesOf('model/**/*'), filesOf('model/deep')),
@@ -74,6 +75,7 @@ export const quickSuites: readonly string[] = ['unit', 'sim', 'smoke']
 /** What only `.ci/run --full` runs, before a release. Keep this list short. */
 export const prereleaseSuites: readonly string[] = [
   'install',
+  'kubernetes',
   'languages',
   'patroni',
   'rehearsal',
@@ -86,6 +88,7 @@ const heavy = [
   ...filesOf('e2e/{sdk-traffic,far-apart}'),
   ...filesOf('interop/migrate'),
   ...processSuites.rehearsal,
+  ...processSuites.kubernetes,
 ]
 
 /**

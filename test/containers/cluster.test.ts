@@ -7,8 +7,11 @@ import { Applications } from '../../scripts/example-applications.ts'
 import { eventually } from '../support/eventually.ts'
 import { ComposeProject, type Peer } from './compose-project.ts'
 import { output } from './engine.ts'
+import { testInPlaceOfConsul } from './in-place-of-consul.ts'
 import { playIncidents } from './incidents.ts'
 import { LabelsExample } from './labels-example.ts'
+import { testOwners } from './owners.ts'
+import { testSwarmExample } from './swarm-example.ts'
 
 const project = new ComposeProject()
 const servers = ['consul-1', 'consul-2', 'consul-3']
@@ -22,10 +25,12 @@ const complete = (peers: readonly Peer[]): boolean =>
 
 /** They mostly wait, so they run beside the first tests. */
 let incidents = Promise.resolve()
+let image = ''
 
 beforeAll(async () => {
   await project.build()
   await project.compose('up', '--detach')
+  image = await project.image()
   incidents = playIncidents()
   incidents.catch(() => {})
 })
@@ -74,14 +79,24 @@ test('the image lists its components, and has their licences', async () => {
     components: { name: string }[]
   }
   expect(components.map(({ name }) => name)).toEqual(
-    expect.arrayContaining(['node', '@grpc/grpc-js', 'busybox', 'curl', 'libc6', 'tini', 'util-linux']),
+    expect.arrayContaining([
+      'node',
+      '@grpc/grpc-js',
+      'busybox',
+      'curl',
+      'jq',
+      'libc6',
+      'netcat-openbsd',
+      'procps',
+      'tini',
+      'util-linux',
+    ]),
   )
   expect(await read('doc/proconsul/copyright')).toMatch(/^busybox .* from the source package busybox /m)
   expect(await read('common-licenses/GPL-2')).toContain('GNU GENERAL PUBLIC LICENSE')
 })
 
 test('a data folder that Docker makes for root is taken over, and serves every way to run the container', async () => {
-  const image = await project.image()
   const folder = join(mkdtempSync(join(tmpdir(), 'proconsul-host-')), 'data')
   const name = `proconsul-test-${process.pid}-alone`
   const inside = (...command: string[]): Promise<string> => output(['docker', 'exec', name, ...command])
@@ -136,12 +151,15 @@ test(
   },
 )
 
+testOwners(() => image)
+testInPlaceOfConsul(() => image)
+
 // Before the next test, whose agent would register their containers too.
 test('each way in which a container dies gives its message, and a healthy deployment gives none', () =>
   incidents)
 
-test('DNS follows a web server with labels that is scaled, loses a container and is stopped', async () => {
-  const example = new LabelsExample(await project.image())
+test('DNS follows a web server with labels that is scaled, loses a container and is stopped, but no one-off container', async () => {
+  const example = new LabelsExample(image)
   const dnsFollows = async (count: number): Promise<readonly string[]> => {
     const found = await eventually(
       `${count} addresses in DNS`,
@@ -154,12 +172,17 @@ test('DNS follows a web server with labels that is scaled, loses a container and
   try {
     await example.start()
     await eventually('the first web server', async () => (await example.resolve()).length === 1)
+    await example.compose('run', '--detach', 'plain')
     await example.compose('up', '--detach', '--scale', 'web=3', 'web')
     for (const address of await dnsFollows(3))
       expect(await (await fetch(`http://${address}/`)).text()).toBe('hello\n')
     const [lost] = await example.running('web')
     await output(['docker', 'kill', lost?.id as string])
     await dnsFollows(2)
+    const [plain] = await example.running('plain')
+    expect(await example.resolve('plain')).toEqual([plain?.address])
+    expect(await example.compose('logs', 'agent')).not.toContain('several ports')
+    await example.compose('stop', 'plain')
     await example.compose('stop', 'web')
     await dnsFollows(0)
     expect(await example.catalog()).toEqual({ consul: [] })
@@ -167,6 +190,8 @@ test('DNS follows a web server with labels that is scaled, loses a container and
     console.log(await example.compose('logs', '--no-color'))
     throw error
   } finally {
-    await example.compose('down', '--volumes', '--timeout', '0')
+    await example.compose('down', '--volumes', '--remove-orphans', '--timeout', '0')
   }
 })
+
+testSwarmExample(() => image)

@@ -94,7 +94,7 @@ export class ComposeProject {
     return Number(await output(['docker', 'inspect', '--format', '{{.RestartCount}}', id]))
   }
 
-  /** Leaves nothing behind, however far `build` got. */
+  /** Leaves nothing behind but the engine's build cache, however far `build` got. */
   async remove(): Promise<void> {
     try {
       if (this.#command.length === 0) return

@@ -1,6 +1,7 @@
 /** The Docker engine of this machine, with the commands that users type. */
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { eventually } from '../support/eventually.ts'
 
@@ -56,11 +57,8 @@ export async function startEngine(): Promise<() => Promise<void>> {
   }
 }
 
-/** `docker compose`, or `docker-compose` where the former is not installed. */
+/** Compose 2 or newer, as in the manual. Compose 1 describes containers differently, which once hid a fault. */
 export async function findCompose(): Promise<readonly string[]> {
   if (await succeeds('docker', 'compose', 'version')) return ['docker', 'compose']
-  if (await succeeds('docker-compose', 'version')) return ['docker-compose']
-  throw new Error(
-    'These tests need Docker Compose: neither `docker compose` nor `docker-compose` works here.',
-  )
+  return [(await output([join(import.meta.dirname, '../../scripts/get-compose.sh')])).trim()]
 }

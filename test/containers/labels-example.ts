@@ -39,7 +39,7 @@ export class LabelsExample {
   }
 
   async running(service: string): Promise<readonly { readonly id: string; readonly address: string }[]> {
-    const filters = [`project=${this.#name}`, `service=${service}`].map(
+    const filters = [`project=${this.#name}`, `service=${service}`, 'oneoff=False'].map(
       (each) => `--filter=label=com.docker.compose.${each}`,
     )
     const ids = (await output(['docker', 'ps', '--quiet', ...filters])).split('\n').filter(Boolean)
@@ -49,12 +49,12 @@ export class LabelsExample {
     )
   }
 
-  /** The addresses of `web.service.consul`, sorted. */
-  async resolve(): Promise<readonly string[]> {
+  /** The addresses of a service in DNS, sorted. */
+  async resolve(service = 'web'): Promise<readonly string[]> {
     const resolver = new Resolver({ timeout: 1_000, tries: 1 })
     resolver.setServers([`${this.#agentAddress}:8600`])
     try {
-      return (await resolver.resolve4('web.service.consul')).toSorted()
+      return (await resolver.resolve4(`${service}.service.consul`)).toSorted()
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOTFOUND') return []
       throw error

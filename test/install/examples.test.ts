@@ -1,4 +1,4 @@
-/** The examples for Kubernetes and Docker Swarm are what these systems accept. */
+/** The newest Kubernetes accepts the example. The suite `kubernetes` runs it. */
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,11 +19,4 @@ test('kubernetes.yaml follows the schemas of Kubernetes', () => {
     { encoding: 'utf8', env: { ...process.env, PYTHONPATH: schemas } },
   )
   expect(said.match(/ passed for resource /g)).toHaveLength(5)
-})
-
-test('swarm.yml follows the schema of Compose', () => {
-  const settings = execFileSync('docker-compose', ['-f', join(examples, 'swarm.yml'), 'config'], {
-    encoding: 'utf8',
-  })
-  expect(settings).toContain('max_replicas_per_node: 1')
 })
