@@ -118,3 +118,12 @@ test('an import reports broken syntax, and the undo of its last part points to t
   await button('Undo this change').click()
   await button('Delete 127 keys').waitFor()
 })
+
+test('an import that is sent twice does not conflict with itself', async () => {
+  await open('kv/twice/')
+  await page.route('**/v1/txn', (route) => route.fetch().then(() => route.continue()))
+  await choose([entry('twice/a', '1')])
+  await confirm()
+  expect(await page.locator('.done, dialog [role=alert]').textContent()).toContain('Done. 1 key')
+  expect(await read('twice/a')).toBe('1')
+})
