@@ -10,7 +10,7 @@ export interface Shot {
   readonly path: string
   /** Words of `lookWords`. Without any: light, English, desktop. */
   readonly look: readonly string[]
-  /** Selectors to click, `key=KEY` to press, and `type=TEXT`. */
+  /** Selectors to click, `key=KEY` to press, `type=TEXT`, and `import=JSON`. */
   readonly steps?: readonly string[]
   /** By path, changes what the agent answers. */
   readonly answers?: Readonly<Record<string, (json: object) => object>>
@@ -77,6 +77,12 @@ async function settled(page: Page): Promise<void> {
 function perform(page: Page, step: string): Promise<void> {
   if (step.startsWith('key=')) return page.keyboard.press(step.slice('key='.length))
   if (step.startsWith('type=')) return page.keyboard.type(step.slice('type='.length))
+  if (step.startsWith('import=')) {
+    const buffer = Buffer.from(step.slice('import='.length))
+    return page
+      .locator('[type=file]')
+      .setInputFiles({ name: 'keys.json', mimeType: 'application/json', buffer })
+  }
   return page.locator(step).first().click()
 }
 

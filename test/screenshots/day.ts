@@ -1,6 +1,7 @@
 /** A day of the company: deployments, a short outage at night, and an incident that still lasts. */
 import type { AgentProcess } from '../support/agent-process.ts'
 import { entries, instances, instancesOf, nodes, upstreams, type Instance } from './company.ts'
+import { addAwkwardChanges, addPolicies } from './large-records.ts'
 
 export const managementToken = '11111111-1111-4111-8111-111111111111'
 
@@ -115,6 +116,9 @@ export async function liveThroughDay(stage: Stage): Promise<void> {
     for (const instance of some) await report(agent, instance, status, output)
   }
   const { deploy, onCall } = await setUp(agent)
+  await addPolicies(agent)
+  stage.at(28 * 60)
+  await addAwkwardChanges(agent)
 
   stage.at(14 * 60)
   await set(instancesOf('mailer'), 'critical', 'dial tcp 10.0.4.2:587: i/o timeout')

@@ -1,6 +1,7 @@
 /** 150 services with sidecars on 30 nodes in three zones, and incidents that can happen to them. */
 import type { AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
+import { failLongNames } from './large-records.ts'
 
 const teams =
   'account billing cart catalog checkout delivery fraud identity inventory orders payment pricing reviews search support'.split(
@@ -145,6 +146,17 @@ export const misleadingIncidents = {
         await agent.put('/v1/catalog/deregister', { Node, ServiceID })
   },
   primary: (agent) => failDatabases(agent, 1),
+  longNames: failLongNames,
+  async badKey(agent) {
+    await agent.put('/v1/kv/config/checkout-cache/ttl', '60')
+    for (const [at, { Node }] of nodes.slice(0, 8).entries()) {
+      const Service = { ID: `cache-${at}`, Service: 'checkout-cache' }
+      await apply(agent, [{ Service: { Verb: 'set', Node, Service } }, checkOf(Node, Service.ID)])
+    }
+    await apply(agent, [checkOf('worker-1', 'cache-0', 'connection refused')])
+    await agent.put('/v1/kv/config/checkout-api/app.yml', 'pool: 0')
+    await report(agent, /^checkout-(api|web)/, '500: pool size must be positive')
+  },
   async denial(agent) {
     await agent.put('/v1/connect/intentions/exact?source=reviews-export&destination=reviews-db', {
       Action: 'deny',

@@ -12,6 +12,7 @@ import { ClockFile } from './clock-file.ts'
 import { managementToken } from './day.ts'
 import { incidents, misleadingIncidents, startCompany } from './incidents.ts'
 import { largeGraph } from './large-graph.ts'
+import { auditorId, brokenExport, leaderKey } from './large-records.ts'
 import { Servers } from './servers.ts'
 
 const graphPath = '/v1/internal/ui/graph'
@@ -31,6 +32,8 @@ const conditions = [
 
 const changes = 'kv/config/orders/?view=changes'
 const comparison = 'kv/config/orders/?view=compare&from=staging/orders/'
+const token = `access/tokens/${auditorId}`
+const grant = '[role=option]:has-text("global-management")'
 
 const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   overview: { path: '' },
@@ -39,6 +42,8 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   'wrong-intention': { path: '', incident: 'intention', height: 800 },
   'removed-database': { path: '', incident: 'removal', height: 800 },
   'failed-primary': { path: '', incident: 'primary', height: 800 },
+  'bad-key': { path: '', incident: 'badKey', height: 800 },
+  'long-names': { path: '', incident: 'longNames', height: 800 },
   'harmless-denial': { path: '', incident: 'denial', height: 800 },
   'folded-alerts': { path: 'alerts', incident: 'alerts', height: 800 },
   'unfolded-alerts': { path: 'alerts', incident: 'alerts', steps: ['.related-alerts summary'], height: 800 },
@@ -56,6 +61,16 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   'calm-graph': { path: 'graph', answers: { [graphPath]: () => largeGraph(false) } },
   intentions: { path: 'intentions' },
   rules: { path: 'intentions/rules?source=checkout&destination=payments' },
+  'rules-draft': {
+    path: 'intentions',
+    steps: ['.intention .button', 'form input >> nth=-1', 'type=x', '.path a', '.intention .button'],
+    height: 800,
+  },
+  'entry-draft': {
+    path: 'entries',
+    steps: ['.rows a', 'button.main', 'key=Enter', '.path a', '.rows a'],
+    height: 800,
+  },
   entries: { path: 'entries' },
   entry: { path: 'entries/service-splitter/checkout', steps: ['button.main'] },
   folder: { path: 'kv/config/' },
@@ -64,15 +79,37 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   change: { path: changes, steps: ['.rows a'] },
   undo: { path: changes, steps: ['.rows a', 'button.main', 'dialog summary'], height: 800 },
   compare: { path: comparison, steps: ['summary'] },
-  copy: { path: comparison, steps: ['.selection button', 'button.main'], height: 800 },
+  copy: { path: comparison, steps: ['.selection button', '.selection button:last-child'], height: 800 },
+  'undo-lock': { path: 'kv/service/?view=changes', steps: ['.rows a', 'button.main'], height: 800 },
+  'restore-lock': { path: `kv/${leaderKey}`, steps: ['.history .actions button:last-child'], height: 800 },
+  'undo-part': {
+    path: 'kv/tenants/?view=changes',
+    steps: ['.rows a', 'button.main', 'dialog h2'],
+    height: 800,
+  },
+  'delete-folder': { path: 'kv/tenants/', steps: ['.destructive'], height: 800 },
+  import: { path: 'kv/config/orders/', steps: [`import=${brokenExport}`], height: 800 },
+  'key-draft': {
+    path: 'kv/config/orders/application.yaml',
+    steps: ['button.main', 'type=#', '.path a:last-child', '.rows a:has-text("application")'],
+    height: 800,
+  },
   'value-search': {
     path: 'kv/config/?view=search',
     steps: ['.search', 'type=postgres-orders', 'key=Enter'],
     height: 800,
   },
   access: { path: 'access' },
+  policy: { path: 'access/policies', steps: ['.rows a:has-text("global-management")'] },
   tokens: { path: 'access/tokens' },
-  token: { path: 'access/tokens', steps: ['.rows a:has-text("deploy job")'] },
+  token: { path: token, steps: ['.attached summary'] },
+  'new-token': { path: 'access/tokens/new', steps: [grant, '[role=combobox]', 'type=team 43'] },
+  'token-draft': {
+    path: token,
+    steps: [grant, '.path a:last-child', '.rows a:has-text("audit")'],
+    height: 800,
+  },
+  'token-rights': { path: token, steps: [grant, '.attached li + li button', 'button.main'], height: 800 },
   login: { path: 'access', isAnonymous: true },
   search: { path: '', steps: ['key=Control+k', 'type=orders-1'], height: 800 },
 }
@@ -84,6 +121,7 @@ const pictures: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
   graph: { path: 'graph?show=trouble', height: 800 },
   'graph-groups': { path: 'graph?show=all', answers: { [graphPath]: () => largeGraph(true) }, height: 800 },
   'compare-folders': { path: comparison, steps: ['summary'], height: 760 },
+  token: { path: token, steps: ['.attached summary', grant], height: 800 },
   timeline: { path: 'timeline?range=1', height: 872 },
 }
 
