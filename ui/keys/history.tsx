@@ -102,9 +102,11 @@ function restorationOf(
   const query = { cas: current?.ModifyIndex ?? 0, flags: version.Flags, expire: current?.Expire }
   return {
     title: say('restoreVersion'),
-    warning: mayBeOwned
-      ? say('mayHaveBeenOwned', { names: key }) + say('space') + say('restoringOwned')
-      : undefined,
+    warning: mayBeOwned && [
+      sentence('mayHaveBeenOwned', { names: key }),
+      say('space'),
+      say('restoringOwned'),
+    ],
     about: (
       <>
         <p>{say('restoreChanges')}</p>

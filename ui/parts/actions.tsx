@@ -12,7 +12,7 @@ export interface Action {
   /** The question. */
   readonly title: string
   /** Comes before everything else, for example that the action cannot be undone. */
-  readonly warning?: string | undefined
+  readonly warning?: ComponentChildren
   /** Other datacenters may replicate what it changes. */
   readonly isReplicated?: boolean
   /** Its consequences. */
