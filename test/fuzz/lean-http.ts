@@ -8,7 +8,7 @@ export async function compareHttpPaths(firstSeed: number, durationMs: number): P
   let seed = firstSeed
   try {
     for (; performance.now() < untilMs; seed++) await comparison.check(randomScript(seed), `--seed=${seed}`)
-    return { inputs: seed - firstSeed }
+    return { inputs: seed - firstSeed, trouble: undefined }
   } catch (error) {
     return { inputs: seed - firstSeed, trouble: (error as Error).message }
   } finally {

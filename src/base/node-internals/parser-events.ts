@@ -63,11 +63,15 @@ function hook(parser: Parser): Originals {
   })
   wrapCallback(parser, 'kOnBody', (original) => {
     kept.kOnBody = original
-    return (bytes) => void (interceptors.get(parser.socket)?.takeBody(bytes) || original.call(parser, bytes))
+    return (bytes) => {
+      if (!interceptors.get(parser.socket)?.takeBody(bytes)) original.call(parser, bytes)
+    }
   })
   wrapCallback(parser, 'kOnMessageComplete', (original) => {
     kept.kOnMessageComplete = original
-    return () => void (interceptors.get(parser.socket)?.takeEnd() || original.call(parser))
+    return () => {
+      if (!interceptors.get(parser.socket)?.takeEnd()) original.call(parser)
+    }
   })
   return kept
 }
