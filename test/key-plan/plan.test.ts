@@ -94,3 +94,14 @@ test('the watch ends only when all its services are well', () => {
   }
   expect([0, undefined, 1].map(kindWith)).toEqual(['watching', 'watching', 'passed'])
 })
+
+test.each([
+  ['refused', { status: 500, text: 'No cluster leader' }],
+  ['conflict', { status: 409, text: '{"Errors": [{"OpIndex": 0, "What": "failed index check"}]}' }],
+])('a failed trial run has written nothing, and counts as %s', async (kind, reply) => {
+  const edit: Edit = { key: 'a', before: undefined, after: { value: bytesOf('1'), flags: '0' }, index: 0 }
+  expect(await apply([[edit], [{ ...edit, key: 'b' }]], async () => reply)).toMatchObject({
+    applied: [],
+    failure: { kind },
+  })
+})

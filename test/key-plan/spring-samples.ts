@@ -67,7 +67,7 @@ export const springSamples: readonly (readonly [file: string, text: string, keys
         'a/l': '=',
       },
     ],
-    ['a.properties', `b=1\nb=2\n#---\n${forProfile}=prod\nb=3\n`, { 'a/b': '2', 'a,prod/b': '3' }],
+    ['a.properties', `b=1\nb=2\n#---\n${forProfile}=prod\n #---\nb=3\n`, { 'a/b': '2', 'a,prod/b': '3' }],
     scalars({
       OFF: 'false',
       Yes: 'true',
@@ -114,6 +114,8 @@ export const dialectSamples: readonly (readonly [text: string, rejected?: string
   ['a: "\\/"', 'escape'],
   ['a: &b.c 1', 'anchor'],
   ['a:\n  b\n: 1', 'nameless'],
+  [' : 1', 'nameless'],
+  ['a: |\n x\n: 1', 'nameless'],
   ['? a\n: 1'],
   ['a: [b?c]', 'unquoted'],
   ['a: {b: :c}', 'unquoted'],

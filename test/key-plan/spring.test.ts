@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { bytesOf, textOf } from '../../src/key-plan/content.ts'
 import { findMistake } from '../../src/key-plan/mistakes.ts'
 import { expandForSpring } from '../../src/key-plan/spring/expand.ts'
-import { contextOfFile, type FileContext } from '../../src/key-plan/spring/file-names.ts'
+import { contextOfFile, endsWithProfile, type FileContext } from '../../src/key-plan/spring/file-names.ts'
 import { checkSyntax } from '../../src/key-plan/syntax.ts'
 import { dialectSamples, springSamples } from './spring-samples.ts'
 
@@ -97,3 +97,19 @@ test.for(dialectSamples)(
     expect((await findMistake(bytesOf(text), 'yaml', 'a.yml'))?.detail).toBe(rejected)
   },
 )
+
+test('a name alone shows only usual profiles, and those of all applications', () => {
+  expect(['application-eu', 'shop-prod', 'shop-eu', 'prod'].filter(endsWithProfile)).toEqual([
+    'application-eu',
+    'shop-prod',
+  ])
+})
+
+test('only a property that chooses what to load is a mistake in a key', async () => {
+  const value = bytesOf('spring.config.import=a\nspring.config.imported=b')
+  const keys = await expandForSpring({ application: 'a', value, format: 'properties' }, '')
+  expect(Array.isArray(keys) && keys.map(({ mistake }) => mistake?.code)).toEqual([
+    'ignored-in-keys',
+    undefined,
+  ])
+})

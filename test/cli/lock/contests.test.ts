@@ -4,9 +4,10 @@ import { jsonReply, textReply } from '../../../src/api/replies.ts'
 import { semaphoreFlags } from '../../../src/base/rules/semaphore.ts'
 import { AgentApi } from '../../../src/cli/agent-api.ts'
 import { untilLost } from '../../../src/cli/lock/guard.ts'
-import type { HeldSession } from '../../../src/cli/lock/held-session.ts'
+import { HeldSession } from '../../../src/cli/lock/held-session.ts'
 import { LockKeys } from '../../../src/cli/lock/lock-keys.ts'
 import { Mutex } from '../../../src/cli/lock/mutex.ts'
+import { aborted } from '../../../src/cli/lock/pause.ts'
 import { Semaphore } from '../../../src/cli/lock/semaphore.ts'
 import { atWrite, keyWorld } from '../kv/world.ts'
 
@@ -18,10 +19,10 @@ async function lockWorld(...holders: readonly string[]) {
   const list = JSON.stringify({ Limit: 2, Holders: Object.fromEntries(holders.map((id) => [id, true])) })
   const world = await keyWorld(holders.length > 0 ? { [`.lock?flags=${semaphoreFlags}`]: list } : {})
   await world.lock('other')
-  const keys = new LockKeys(
-    new AgentApi({ flags: { 'http-addr': world.address }, environment: {}, errorPrefix: '' }),
-  )
+  const api = new AgentApi({ flags: { 'http-addr': world.address }, environment: {}, errorPrefix: '' })
+  const keys = new LockKeys(api)
   return {
+    api,
     world,
     id: world.registry.state.sessions().run().value[0]?.id as string,
     mutex: new Mutex(keys, 'p/.lock'),
@@ -79,4 +80,28 @@ test.each([
   await untilLost({ contest, session: { id, lost: never } as HeldSession, retries }, first, never)
   // A retry must answer at once, so only the first read blocks.
   expect(world.requests.map(({ query }) => query.includes('index='))).toEqual([true, false].slice(0, reads))
+})
+
+test('a lock that is still delayed is tried again, and a cleanup that loses a race says so', async () => {
+  const { world, mutex, id } = await lockWorld()
+  world.intercept = atWrite(1, refuse)
+  expect(await mutex.acquire(id, never)).toBe(true)
+  expect(world.requests.filter(({ query }) => query.includes('index='))).toEqual([])
+  await mutex.release(id)
+  world.intercept = ({ method }, pass) => (method === 'DELETE' ? refuse() : pass())
+  expect(await mutex.cleanUp()).toBe(false)
+})
+
+test('a session lies on the chosen node, and ending it is no loss', async () => {
+  const { world, api } = await lockWorld()
+  world.intercept = () => jsonReply({ ID: 's1' })
+  const terms = { ttlMs: 600_000, leaseMs: 600_000, lockDelayMs: 0 }
+  const session = await HeldSession.create(api, { name: 'job', node: 'n2', behavior: 'release', ...terms })
+  await session.end()
+  expect(JSON.parse(String(world.requests[0]?.body))).toMatchObject({ Node: 'n2' })
+  expect(session.lost.aborted).toBe(false)
+})
+
+test('a loss that came before the wait is not missed', async () => {
+  await expect(aborted(AbortSignal.abort())).resolves.toBeUndefined()
 })

@@ -1,4 +1,4 @@
-/** `npm run mutants -- [CORE …] [--survivors]` prints the mutants that a core's unit tests miss, and its score. See DESIGN.md. */
+/** `npm run mutants -- [CORE …] [--survivors] [--every=N]` prints the mutants that a core's unit tests miss, and its score. See DESIGN.md. */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -32,8 +32,10 @@ async function runWorker(job: Job, verdicts: Map<string, Verdict>): Promise<void
   if (code !== 0) console.log(`restarting after ${running}`)
 }
 
-async function score(name: string, core: Core, onlySurvivors: boolean): Promise<void> {
-  const all = [...instrumentAll(core).values()].flatMap(({ mutants }) => mutants)
+async function score(name: string, core: Core, onlySurvivors: boolean, every: number): Promise<void> {
+  const all = [...instrumentAll(core).values()]
+    .flatMap(({ mutants }) => mutants)
+    .filter((_, at) => at % every === 0)
   const file = join(cache, `${name}.txt`)
   const earlier = onlySurvivors && existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []
   const verdicts = new Map<string, Verdict>(earlier.map((mutant) => [mutant, 'killed']))
@@ -48,10 +50,12 @@ async function score(name: string, core: Core, onlySurvivors: boolean): Promise<
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { survivors: { type: 'boolean', default: false } },
+  options: { survivors: { type: 'boolean', default: false }, every: { type: 'string', default: '1' } },
 })
+if (!/^[1-9]\d*$/.test(values.every))
+  throw new Error(`invalid --every=${values.every}; use a number such as 10`)
 const names = Object.keys(cores)
 for (const name of positionals.length > 0 ? positionals : names) {
   if (!names.includes(name)) throw new Error(`there is no core "${name}"; choose from ${names.join(', ')}`)
-  await score(name, cores[name] as Core, values.survivors)
+  await score(name, cores[name] as Core, values.survivors, Number(values.every))
 }

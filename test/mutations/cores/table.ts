@@ -41,7 +41,11 @@ export const cores: Readonly<Record<string, Core>> = {
     sources: ['access/{rule,rule-set,rule-table,authorizers,token-policies,read-policy}'],
     tests: ['access/*', 'features/acl/tokens/*'],
   },
-  'key-plan': { sources: ['key-plan/**/*'], tests: ['key-plan/*', 'cli/kv/*', 'ui/formats'] },
+  'key-plan': {
+    sources: ['key-plan/*'],
+    tests: ['key-plan/{files,plan,shell-pattern}', 'cli/kv/*', 'ui/formats'],
+  },
+  spring: { sources: ['key-plan/spring/*'], tests: ['key-plan/spring'] },
   lock: { sources: ['cli/lock/*'], tests: ['cli/lock', 'cli/lock/*'] },
 }
 

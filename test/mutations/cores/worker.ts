@@ -14,7 +14,7 @@ export interface Job {
 }
 
 export type Verdict = 'killed' | 'survived' | 'uncovered'
-/** Without a verdict, the mutant is about to run. */
+/** Without a verdict, the mutant is about to run, or still running. */
 export type Progress = readonly [mutant: string, verdict?: Verdict]
 
 interface TestCoverage {
@@ -73,7 +73,11 @@ async function run(file: string, tests: readonly TestCoverage[], mutant?: string
   calls = 0
   const failure = await runFile(file, {
     limitsMs: new Map(tests.map(({ id, tookMs }) => [id, 400 + 4 * tookMs])),
-    onEnd: (id) => (last = tests.find((test) => test.id === id) ?? last),
+    onEnd(id) {
+      last = tests.find((test) => test.id === id) ?? last
+      // Hundreds of passing tests may outlast the watchdog, which would count a survivor as killed.
+      if (id !== undefined && mutant !== undefined) void report(mutant)
+    },
   })
   active = undefined
   return failure === undefined ? undefined : last
