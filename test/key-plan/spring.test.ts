@@ -113,3 +113,7 @@ test('only a property that chooses what to load is a mistake in a key', async ()
     undefined,
   ])
 })
+
+test('a rejected token is found at its line and column', async () => {
+  expect(await findMistake(bytesOf('a: b\nc: !d'), 'yaml')).toMatchObject({ line: 2, column: 4 })
+})

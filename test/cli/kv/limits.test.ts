@@ -55,3 +55,8 @@ test("a timeout names the agent's address without its password", async () => {
     `No reply from http://${world.address} within`,
   )
 })
+
+test('with -split, a value that fits no transaction passes its trial run', async () => {
+  const [world, files] = [await keyWorld(), { a: 'x'.repeat(500_000), b: '1' }]
+  expect([(await world.from('sync -split', files)).code, world.keys()]).toEqual([0, files])
+})

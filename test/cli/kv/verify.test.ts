@@ -259,3 +259,10 @@ test('with nothing to write, only -strict looks at health', async () => {
   expect(await world.from(`${verify} -strict`, stored)).toMatchObject(saying(1, 'no healthy instance'))
   expect((await world.from(verify, stored)).code).toBe(0)
 })
+
+test('a change whose deletions cannot all be checked is refused', async () => {
+  const world = await keyWorld(numbered(66))
+  expect(await world.from(`${verify} -max-deletes=65`, numbered(1))).toMatchObject(
+    saying(1, 'deletions counting twice'),
+  )
+})
