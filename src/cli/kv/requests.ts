@@ -1,5 +1,6 @@
 /** The requests of the commands for configuration. Each has a limit in time and size. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { withoutLogin } from '../../base/net/without-login.ts'
 import { keyPath } from '../../base/rules/key-path.ts'
 import { parseExact } from '../../base/syntax/exact-json.ts'
 import type { KeyReply, KeyRequest, Send } from '../../key-plan/apply.ts'
@@ -58,9 +59,6 @@ export async function request(
       : refusal(`The reply from ${address} broke off: ${(error as Error).message}`)
   }
 }
-
-/** Messages end up in the logs of pipelines. */
-export const withoutLogin = (address: string): string => address.replace(/^(\w+:\/\/)?[^/]*@/, '$1')
 
 /** The list in a reply with status 200. */
 export function rowsOf<T>({ status, text }: Reply): T[] {

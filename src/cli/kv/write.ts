@@ -1,4 +1,5 @@
 /** Applies edits, and tells the user what was written and how to undo it. */
+import { withoutLogin } from '../../base/net/without-login.ts'
 import type { FlagTable } from '../../config/flags.ts'
 import { apply, type Applied, type Failure } from '../../key-plan/apply.ts'
 import { batches, operationsMax } from '../../key-plan/batches.ts'
@@ -6,7 +7,7 @@ import { contentOf, isSame } from '../../key-plan/content.ts'
 import { invert, type Edit } from '../../key-plan/plan.ts'
 import { reachFlags } from '../agent-api.ts'
 import { exit, refusal, type KeyCall } from './report.ts'
-import { listChanges, reasonOf, sender, withoutLogin } from './requests.ts'
+import { listChanges, reasonOf, sender } from './requests.ts'
 
 export const writeFlags = {
   split: { kind: 'boolean', help: 'Allow several transactions; readers see the states in between' },

@@ -105,3 +105,24 @@ test('a session lies on the chosen node, and ending it is no loss', async () => 
 test('a loss that came before the wait is not missed', async () => {
   await expect(aborted(AbortSignal.abort())).resolves.toBeUndefined()
 })
+
+test('a semaphore whose places are all delayed is tried again, and lists its holder as Consul does', async () => {
+  const { world, semaphore, id } = await lockWorld('a', 'b')
+  const delayed = new Set(['/v1/kv/p/a', '/v1/kv/p/b'])
+  world.intercept = ({ path }, pass) => (delayed.delete(path) ? refuse() : pass())
+  expect(await semaphore.acquire(id, never)).toBe(true)
+  expect(JSON.parse(world.keys()['.lock'] ?? '')).toEqual({ Limit: 2, Holders: { [id]: true } })
+})
+
+test('a contender for a full semaphore blocks instead of polling', async () => {
+  const { world, api, id } = await lockWorld()
+  const [semaphore, stop] = [new Semaphore(new LockKeys(api), 'p', 1), new AbortController()]
+  await semaphore.acquire(id, never)
+  const queries: string[] = []
+  world.intercept = ({ method, query }, pass) => {
+    if (method === 'GET' && queries.push(query) === 2) stop.abort()
+    return method === 'GET' ? pass() : jsonReply(true)
+  }
+  await expect(semaphore.acquire('next', never, stop.signal)).rejects.toThrow()
+  expect(queries[1]).toMatch(/index=\d+&wait=60s/)
+})
