@@ -261,7 +261,7 @@ test.each<[string, Scene, string[]]>([
     {
       ...afterDegradation,
       instances: 10,
-      keys: { 'api/old': 1, motd: 21, '-api/leader': 22, 'api/late': 24 },
+      keys: { 'api/old': 1, '-api/members/1': 20, motd: 21, '-api/leader': 22, 'api/late': 24 },
     },
     ['failure db: api web / api web'],
   ],
@@ -304,8 +304,21 @@ test.each([
   [{ '-config/db/pool': 29 }, 'config/db/pool'],
   [{ '-db/app.yml': 29 }, 'db/app.yml'],
 ])('of %j, the change before is %s', (keys, expected) => {
-  const change = analyse({ failed: { db: 30 }, calls: ['api>db'], keys }).incidents[0]?.change
+  const change = analyse({ failed: { db: 30 }, calls: ['api>db'], keys }).incidents[0]?.before.change
   expect(change && (change as KeyEvent).edit.Key).toBe(expected)
+})
+
+test.each([
+  [{ '-db/password': 29 }, undefined, 'db/password'],
+  [{ '-shared/password': 29 }, undefined, 'shared/password'],
+  [{ '-db/password': 28, motd: 29 }, 'motd', 'db/password'],
+  [{ 'config/db/pool': 20, '-db/password': 28, '-db/leader': 29 }, 'config/db/pool', 'db/password'],
+  [{ 'config/db/pool': 20, '-jobs/17': 29 }, 'config/db/pool', undefined],
+  [{ '-db/password@': 29 }, 'db/password', undefined],
+  [{ '-db/leader': 29 }, undefined, undefined],
+])('of %j, the change before is %s, and the doubtful deletion %s', (keys, ...expected) => {
+  const { change, doubtfulDeletion } = analyse({ failed: { db: 30 }, keys }).incidents[0]?.before ?? {}
+  expect([change, doubtfulDeletion].map((each) => each && (each as KeyEvent).edit.Key)).toEqual(expected)
 })
 
 test('an upstream without instances is no outage while its callers take traffic', () => {

@@ -39,34 +39,54 @@ function namesIn(event: Event): readonly string[] | undefined {
 const configurationName =
   /(?:^|\/)(?:conf|configs?|configuration|settings)\/|\.(?:ya?ml|jsonc?|toml|xml|hcl|ini|properties)$/i
 
-/** A service that dies loses its locks and expiring keys just before its checks fail. That is a symptom. */
-function changesUntil(time: number, events: readonly Event[]): Event[] {
-  const recent = events.filter((event) => event.at <= time && event.at >= time - lookBackMs && namesIn(event))
+/** Leaves out locks, which change hands because of a failure. */
+const changesUntil = (time: number, events: readonly Event[]): Event[] =>
+  events
+    .filter((event) => event.at <= time && event.at >= time - lookBackMs && namesIn(event))
+    .filter((event) => event.kind !== 'keys' || !isNamedLikeLock(event.edit.Key))
+
+/** A service that dies loses its sessions and expiring keys just before its checks fail. That is a symptom. */
+function withoutDoubtfulDeletions(changes: readonly Event[]): Event[] {
   const byIndex = Map.groupBy(
-    recent.flatMap((event) => (event.kind === 'keys' ? event.edit : [])),
+    changes.flatMap((event) => (event.kind === 'keys' ? event.edit : [])),
     ({ Index }) => Index,
   )
-  const isSymptom = ({ Key, Index }: KeyEdit): boolean =>
-    isNamedLikeLock(Key) || (mayBeAutomatic(byIndex.get(Index) ?? []) && !configurationName.test(Key))
-  return recent.filter((event) => event.kind !== 'keys' || !isSymptom(event.edit))
+  const isDoubtful = ({ Key, Index }: KeyEdit): boolean =>
+    mayBeAutomatic(byIndex.get(Index) ?? []) && !configurationName.test(Key)
+  return changes.filter((event) => event.kind !== 'keys' || !isDoubtful(event.edit))
 }
 
 /** The last change of a key or of traffic that names a service, shortly before it failed. */
 export const changeNaming = (service: string, since: number, events: readonly Event[]): Event | undefined =>
-  changesUntil(since, events).find((event) => event.kind !== 'health' && namesIn(event)?.includes(service))
+  withoutDoubtfulDeletions(changesUntil(since, events)).find(
+    (event) => event.kind !== 'health' && namesIn(event)?.includes(service),
+  )
+
+export interface ChangesBefore {
+  readonly change?: Event | undefined
+  /**
+   * Fits better than `change`, but a session or an expiry may have made it. Without access control, a person
+   * who deletes `db/password` looks the same. Hiding it would leave only an innocent change to undo.
+   */
+  readonly doubtfulDeletion?: Event | undefined
+}
 
 /** Prefers a change that names the cause, then one that names a victim, and then the last change of a key or of traffic. */
-export function changeBefore(
+export function changesBefore(
   since: number,
   cause: string,
   victims: ReadonlySet<string>,
   events: readonly Event[],
-): Event | undefined {
+): ChangesBefore {
+  const bestOf = (changes: readonly Event[]): Event | undefined => {
+    const edits = changes.filter(({ kind }) => kind !== 'health')
+    return (
+      changes.find((event) => namesIn(event)?.includes(cause)) ??
+      edits.find((event) => namesIn(event)?.some((name) => victims.has(name))) ??
+      edits.find(({ at }) => at >= since - unrelatedLookBackMs)
+    )
+  }
   const recent = changesUntil(since, events)
-  const edits = recent.filter(({ kind }) => kind !== 'health')
-  return (
-    recent.find((event) => namesIn(event)?.includes(cause)) ??
-    edits.find((event) => namesIn(event)?.some((name) => victims.has(name))) ??
-    edits.find(({ at }) => at >= since - unrelatedLookBackMs)
-  )
+  const [best, change] = [bestOf(recent), bestOf(withoutDoubtfulDeletions(recent))]
+  return { change, doubtfulDeletion: best === change ? undefined : best }
 }

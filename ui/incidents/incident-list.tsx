@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { lineOf } from '../history/event-list.tsx'
+import type { Event } from '../history/events.ts'
 import { facts, link } from '../history/names.tsx'
 import type { Actions } from '../parts/actions.tsx'
 import { serviceLink } from '../parts/addresses.ts'
@@ -29,7 +30,7 @@ export function IncidentList({
           <li key={incident.key}>
             <DownServices incident={incident} />
             <CauseRow incident={incident} actions={actions} />
-            <ChangeBefore incident={incident} />
+            <JustBefore incident={incident} />
             {incident.hasSpread && <Impact incident={incident} actions={actions} />}
           </li>
         ))}
@@ -39,12 +40,21 @@ export function IncidentList({
   )
 }
 
-function ChangeBefore({ incident: { change } }: { incident: Incident }): ComponentChildren {
+function JustBefore({ incident: { before } }: { incident: Incident }): ComponentChildren {
+  return (
+    <>
+      <ChangeLine change={before.change} />
+      <ChangeLine change={before.doubtfulDeletion} doubt={say('mayBeSymptom')} />
+    </>
+  )
+}
+
+function ChangeLine({ change, doubt }: { change: Event | undefined; doubt?: string }): ComponentChildren {
   if (!change) return undefined
   const { title, detail } = lineOf(change)
   return (
     <p class="before">
-      {sentence('justBefore', { time: [timeOf(new Date(change.at))], change: facts([title, detail]) })}
+      {sentence('justBefore', { time: [timeOf(new Date(change.at))], change: facts([title, detail, doubt]) })}
     </p>
   )
 }

@@ -8,7 +8,7 @@ import { isOutage } from '../parts/vocabulary.ts'
 import { explainByCalls } from './by-calls.ts'
 import { explainByDegradedUpstreams } from './by-degraded.ts'
 import { explainByLostNodes, explainBySharedPlace } from './by-place.ts'
-import { changeBefore } from './changes.ts'
+import { changesBefore, type ChangesBefore } from './changes.ts'
 import { failureOf, rootOf, suspectOf, type Suspect } from './suspect.ts'
 
 export interface Incident extends Pick<Suspect, 'key' | 'name' | 'subject' | 'state' | 'since'> {
@@ -22,7 +22,7 @@ export interface Incident extends Pick<Suspect, 'key' | 'name' | 'subject' | 'st
   readonly hasSpread: boolean
   readonly isOutage: boolean
   /** What changed just before. */
-  readonly change: Event | undefined
+  readonly before: ChangesBefore
 }
 
 export interface IncidentFacts {
@@ -97,9 +97,9 @@ function incidentOf(root: Suspect, tree: readonly Suspect[], events: readonly Ev
     hasSpread: victims.length > 0 || callers.length > 0,
     isOutage: isOutage(state) || failures.some(takesNoTraffic),
     // Only the incidents that are shown need it.
-    get change() {
-      if (subject.kind === 'intention') return subject.change
-      return since === undefined ? undefined : changeBefore(since, name, affected, events)
+    get before() {
+      if (subject.kind === 'intention') return { change: subject.change }
+      return since === undefined ? {} : changesBefore(since, name, affected, events)
     },
   }
 }

@@ -21,6 +21,7 @@ export const texts = {
   affectedNames: 'Affected: {names}',
   alsoAffected: 'Also affected: {names}',
   justBefore: 'Just before, at {time}: {change}',
+  mayBeSymptom: 'Only a symptom if a session or an expiry deleted it',
   calledInMaintenance: 'Other services call it, but all its instances are in maintenance',
   calledWithoutInstance: 'Other services call it, but it has no usable instance',
   neededCallsDenied: { one: '{count} needed call is denied', other: '{count} needed calls are denied' },
