@@ -1,6 +1,5 @@
 /** The requests of the commands for configuration. Each has a limit in time and size. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { withoutLogin } from '../../base/net/without-login.ts'
 import { keyPath } from '../../base/rules/key-path.ts'
 import { parseExact } from '../../base/syntax/exact-json.ts'
 import type { KeyReply, KeyRequest, Send } from '../../key-plan/apply.ts'
@@ -52,11 +51,10 @@ export async function request(
     }
   } catch (error) {
     if (stop?.aborted) throw refusal('The command was interrupted')
-    const address = withoutLogin(api.address)
-    if (timeout.aborted) throw refusal(`No reply from ${address} within ${timeoutMs / 1_000}s`)
+    if (timeout.aborted) throw refusal(`No reply from ${api.address} within ${timeoutMs / 1_000}s`)
     throw error instanceof CliError
       ? error
-      : refusal(`The reply from ${address} broke off: ${(error as Error).message}`)
+      : refusal(`The reply from ${api.address} broke off: ${(error as Error).message}`)
   }
 }
 
