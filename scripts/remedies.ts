@@ -83,7 +83,8 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
     'Give each instance and check its own ID, or send the request from its host. See [which instance a request reaches](hosts-without-an-agent.md#which-instance-a-request-reaches).',
   'service.id-taken':
     'Give each instance its own ID, for example with its address and port. See [hosts without an agent](hosts-without-an-agent.md#ids).',
-  'link.timeout': 'Read the data before you retry. Check the server logs.',
+  'link.timeout':
+    'A write [can still take effect later](failover.md#when-the-outcome-is-unknown), so use `?cas`. Check the server logs.',
   'link.busy': 'Retry later. Look for a client that opens blocking queries and never closes them.',
   'dc.unknown':
     'Check `proconsul catalog datacenters`, and [join the datacenter](datacenters.md) if it is missing.',
