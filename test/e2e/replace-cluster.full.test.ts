@@ -180,8 +180,12 @@ test('a client with the retry_join of green moves when blue stops, although the 
   await put(green, 'kv/ready', true)
   await asRoot(blue).request('PUT', `/v1/agent/join/${green.host}`)
   await bansOther(app)
+  const reportsMove = async () =>
+    (await asRoot(app).request('GET', '/v1/agent/self')).body.includes('cluster-changed')
+  expect(await reportsMove()).toBe(false)
   await blue.kill('SIGTERM')
   await expectToUse(app, green)
+  await eventually('the client reports its move', reportsMove)
 })
 
 test('a client moves when the operator keeps a server that has returned after a rebuild', async () => {

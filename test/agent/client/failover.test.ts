@@ -128,6 +128,21 @@ test.each([
   },
 )
 
+test('an agent stays if its backlog ends while it probes another server', async () => {
+  let [own, isBacklogged] = ['', true]
+  const { handle, clock, warnings } = clientAgent({
+    servers: ['s1', 's2'],
+    arrivalsFrom: (): number => clock.nowMs(),
+    async ask(address, request) {
+      if (address !== (own ||= address)) isBacklogged = false
+      return isBacklogged ? cancelled(request) : done
+    },
+  })
+  void handle(apiRequest('GET', '/v1/kv/large'))
+  await clock.advanceUntil(() => clock.nowMs() > 10_000, 10)
+  expect([isBacklogged, warnings]).toEqual([false, []])
+})
+
 test('a short backlog opens no other connection', async () => {
   const { asked, send, clock } = await cluster('streaming')
   void send('GET /v1/kv/a')

@@ -164,6 +164,13 @@ test.each<[string, Steps, string, string, string?]>([
   ['or while there were too few already', [up('a'), 15, drain('a')], '1', '2 open', below(3)],
   ['or on a drained node', [up('a'), maintainNode('a'), drain('a'), 40], '0', '0', below(1)],
   ['an operator takes over a killed drain', [up('a'), drain('a'), 60, maintain('a')], '0', '1', below(1)],
+  [
+    'an operator drains the rest, but not the killed one',
+    [up('a'), up('b'), drain('a'), 60, maintain('b'), 40],
+    '0',
+    '1 open',
+    below(1),
+  ],
   ['too few become none', [up('a'), 15, leave('a')], '1 open', '2 open', below(3)],
   [
     'too few become none twice, and then enough',

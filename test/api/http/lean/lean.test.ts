@@ -1,6 +1,7 @@
 /** The lean path must be indistinguishable from the standard one. `npm run fuzz -- --target=lean` tries more scripts. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { responseHead } from '../../../../src/api/http/lean/heads.ts'
 import { canInterceptParser } from '../../../../src/base/node-internals/parser-events-check.ts'
 import { startAgent } from '../../../../src/index.ts'
 import { isFull } from '../../../support/full.ts'
@@ -66,6 +67,26 @@ test.each<[string, Script, string]>([
   expect(/closed after\W+(\d+)/.exec(JSON.stringify(await comparison.play(script, true)))?.[1]).toBe(
     timeoutMs,
   )
+})
+
+const longHead = request('GET /v1/kv/a', [`X-A: ${'a'.repeat(5_000)}`])
+
+test.each<[string, Script]>([
+  ['a shutdown during a request', [...sent(waiting), 'stop']],
+  ['a shutdown with a stalled reader', ['stall', ...sent(...large), 'stop']],
+  ['a half-close during a request', [...sent(waiting), 'half-close']],
+  ['invalid bytes during a request', sent(waiting, 'invalid')],
+  ['the memory of many long heads', sent(...Array.from({ length: 10 }, () => longHead))],
+])('the paths agree on %s', async (name, script) => {
+  await expect(comparison.check(script, name)).resolves.toBeUndefined()
+})
+
+test.each([
+  ['X-A', 'a\r\nX-B: b'],
+  ['X-A', '\0'],
+  ['X-A: a\r\nX-B', 'b'],
+])('the header %j: %j is left to Node.js, which refuses it', (name, value) => {
+  expect(responseHead(200, [name, value], 1_000)).toBeUndefined()
 })
 
 test('the paths agree on generated scripts', { timeout: 300_000 }, async () => {

@@ -116,7 +116,7 @@ export function randomScript(seed: number): Script {
   // Fills the kernel's buffer with responses that are small enough for the lean path.
   if (random.below(10) === 0) {
     script.push('stall')
-    for (let left = 3 + random.below(3); left > 0; left--) send(request('GET /v1/kv/a?size=60000'))
+    for (let left = 5 + random.below(4); left > 0; left--) send(request('GET /v1/kv/a?size=60000'))
   }
   let unsent = ''
   for (let left = 1 + random.below(5); left > 0; left--) {
