@@ -204,7 +204,9 @@ async function foundSecondCluster(run: Run, server: Host, forMs: number, unnotic
   const hasFounded = hasLogged('cluster formed') && !hasLogged('leader lost')
   await run.world.sleep(unnoticedMs)
   await run.cluster.servers[1]?.ask(`PUT /v1/agent/join/${server.address}`)
-  if (hasFounded) await expectAdvice(run, server, /rejects requests; stop it, remove bootstrap_expect = 1/)
+  // The first wording is that of 0.8.0.
+  const advice = /rejects requests; (stop it, remove|.* restart it without) bootstrap_expect/
+  if (hasFounded) await expectAdvice(run, server, advice)
   await run.world.sleep(unnoticedMs / 2)
   await stopAndEmpty([server])
   for (const setting of [...Object.keys(mistaken), 'bootstrap_expect']) delete server.config[setting]

@@ -104,11 +104,13 @@ async function inTokens({ settings }: Run, host: Host): Promise<string | undefin
 
 async function inConditions(run: Run, host: Host): Promise<string | undefined> {
   const lasting = [...lastingConditions, ...(run.hasHappened('reuse-address') ? ['two-clusters'] : [])]
+  // Client agents follow the rebuilt servers, and report that for an hour.
+  const reportable = [...leafConditions, ...(run.hasHappened('rebuild') ? ['cluster-changed'] : [])]
   const [remaining] = Object.entries((await host.conditions()) ?? {}).filter(
-    ([code]) => !lasting.includes(code) && !leafConditions.includes(code),
+    ([code]) => !lasting.includes(code) && !reportable.includes(code),
   )
   if (remaining) return `the condition ${remaining[0]} remains: ${remaining[1].slice(0, 200)}`
   const codes = host.isServer ? [] : await reportedFor(host)
-  const reported = codes?.find((code) => !leafConditions.includes(code))
+  const reported = codes?.find((code) => !reportable.includes(code))
   return reported && `the condition ${reported} has ended, but the leader still has it`
 }
