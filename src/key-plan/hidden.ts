@@ -31,18 +31,23 @@ const anonymousAccessorId = '00000000-0000-0000-0000-000000000002'
 
 /** False if ACLs are disabled. Rejects if the servers cannot tell. */
 export async function countsAsAnonymous({ datacenter, token }: Caller, send: Send): Promise<boolean> {
-  if (token && token !== 'anonymous' && !datacenter) return false
+  const hasToken = Boolean(token) && token !== 'anonymous'
+  if (hasToken && !datacenter) return false
+  const isElsewhere = async (): Promise<boolean> =>
+    !!datacenter && datacenter.toLowerCase() !== (await ownDatacenter(send))
   const reply = await send({
     method: 'GET',
     path: '/v1/acl/token/self',
     query: { dc: datacenter || undefined },
   })
   if (reply.status === 401) return false
+  // `/v1/acl` may be blocked, or need a primary that is down. A token still counts in the agent's datacenter.
+  if (reply.status !== 200 && hasToken && !(await isElsewhere())) return false
   if (reply.status === 429 || reply.status >= 500) throw new Error(`status ${reply.status}`)
   const self = jsonOf(reply) as { readonly AccessorID?: string; readonly Local?: boolean } | undefined
   if (!self?.AccessorID || self.AccessorID === anonymousAccessorId) return true
   // A datacenter without replicated tokens lets the primary answer, which also knows its own local ones.
-  return Boolean(self.Local && datacenter && datacenter.toLowerCase() !== (await ownDatacenter(send)))
+  return Boolean(self.Local) && isElsewhere()
 }
 
 /** The list starts with the nearest. Unlike `/v1/agent/self`, it needs no permission. */

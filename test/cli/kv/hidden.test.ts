@@ -34,6 +34,7 @@ test.each<[string, boolean, string, ApiReply, number]>([
   ['a local default token', false, '-token=', local, 404],
   ['a global token in another datacenter', false, west, global, 404],
   ['a local token in its own datacenter', false, own, local, 404],
+  ['the same where /v1/acl is blocked', false, own, textReply(403, 'Endpoint is blocked'), 404],
   ['a local token in another datacenter', true, west, unknown, 403],
   ['the same on Consul', true, west, unknown, 404],
   ['the same where the primary resolves all tokens', true, west, local, 403],
@@ -59,6 +60,11 @@ test.each([
     stderr: expect.stringContaining(message),
   })
   expect(world.keys()).toEqual({ a: '1', secret: '1' })
+})
+
+test('a token that names its own datacenter syncs while the primary is down', async () => {
+  const world = await silentWorld(textReply(500, 'No path to datacenter'), 404)
+  expect(await world.kv('sync -token=t -datacenter=dc1 kv:q p')).toMatchObject({ code: 0, stderr: '' })
 })
 
 test('a token that may not read the secrets prunes around them, and can undo that but nothing else', async () => {
