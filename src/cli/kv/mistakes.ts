@@ -3,7 +3,7 @@ import { findMistake, isBlank } from '../../key-plan/mistakes.ts'
 import type { Edit } from '../../key-plan/plan.ts'
 import type { Problem } from '../../key-plan/problem.ts'
 import { problemIn, type Converted, type ConvertedEntry } from './conversion.ts'
-import { excluderOf } from './globs.ts'
+import { excluderOf, type Matcher } from './globs.ts'
 
 /** Like the syntax check, it looks only at values that will be written. */
 export async function mistakesInValues(
@@ -35,7 +35,8 @@ export function emptiedFolders({ emptyFiles }: Converted, deleted: readonly stri
 
 /**
  * A mistyped `-exclude` protects nothing. The name of a missing file counts as a match if it keeps keys from
- * being pruned, but not if another file overwrites them all the same.
+ * being pruned, but not if another file overwrites them all the same. Otherwise `db.password` would pass for
+ * a missing file `db` because it keeps `db/pool`, while `db/password` is overwritten.
  */
 export function idleExcludes(
   globs: readonly string[],
@@ -46,8 +47,10 @@ export function idleExcludes(
   const inSource = new Set(entries.map(({ name }) => name))
   const onlyStored = stored.filter((name) => !inSource.has(name))
   const names = [...excluded, ...inSource, ...onlyStored]
+  const namesMissingFile = (protects: Matcher): boolean =>
+    onlyStored.some(protects) && !inSource.values().some(protects)
   return globs
-    .filter((glob) => !names.some(excluderOf([glob])) && !onlyStored.some(protectorOf([glob])))
+    .filter((glob) => !names.some(excluderOf([glob])) && !namesMissingFile(protectorOf([glob])))
     .map((glob) => ({ code: 'no-match', name: `-exclude=${glob}` }))
 }
 

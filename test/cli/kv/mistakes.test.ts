@@ -138,3 +138,12 @@ test("-expand limits -spring to some files, and an empty -profiles settles a fil
   await world.from('sync -spring -expand=load* -profiles=', { 'load-test.yml': 'a: 1', 'b.yml': 'b: []' })
   expect(world.keys()).toEqual({ 'load-test/a': '1', 'b.yml': 'b: []' })
 })
+
+test('an -exclude that only keeps a neighbour of an overwritten key matches nothing', async () => {
+  const stored = { 'shop/db/password': 'real', 'shop/db/pool': '5' }
+  const world = await keyWorld(stored)
+  const outcome = await world.from('sync -strict -spring -exclude=db.password', {
+    'shop.yml': 'db.password: test',
+  })
+  expect([outcome, world.keys()]).toMatchObject([saying(1, 'matches nothing'), stored])
+})
