@@ -33,7 +33,7 @@ function atAnyDepth(
   // `$DIR/secret` has two slashes if the variable ends with one.
   const spellings = new Set(globs.flatMap((glob) => [glob, withoutEmptyParts(glob)]))
   const matchers = [...spellings].map((glob) => {
-    const pattern = glob.replace(/^\.?\//, '').replace(/\/$/, '')
+    const pattern = glob.replace(/^\.?\/(?:\.\/)*/, '').replace(/\/$/, '')
     if (pattern === '' || pattern.startsWith('!'))
       throw refusal(`Invalid pattern "${glob}" in -${flag}; use one such as '*.md', without negation`)
     // Read as one name, a list would match nothing, and `-exclude` would protect nothing.

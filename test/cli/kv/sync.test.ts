@@ -88,6 +88,7 @@ test.each<[string, Files, Files, Files]>([
     { 'db-prod': '1', s7: '1', 'db-test': '2' },
   ],
   ['-prune -exclude=f//s', { 'f/s': '1', 'f//s': '1' }, { a: '1' }, { 'f/s': '1', 'f//s': '1', a: '1' }],
+  ['-prune -exclude=././s', { s: '1' }, { a: '1' }, { s: '1', a: '1' }],
   ['-prune -exclude=/p/s', { 'p/s': '1' }, { a: '1' }, { 'p/s': '1', a: '1' }],
   ['-syntax=*=xml -syntax=*.json=none', {}, { 'a.json': '{' }, { 'a.json': '{' }],
   ['-prune', { 'unchecked.json': '{' }, { 'unchecked.json': '{', a: '' }, { 'unchecked.json': '{', a: '' }],
