@@ -17,6 +17,8 @@ const requestMsMax = 120_000
 
 export interface Reply extends KeyReply {
   readonly isFiltered: boolean
+  /** Some agents have not reported all their consumers. */
+  readonly isIncomplete: boolean
 }
 
 interface Bounds {
@@ -48,6 +50,7 @@ export async function request(
       text: Buffer.concat(chunks).toString(),
       index,
       isFiltered: isMarkedFiltered(response),
+      isIncomplete: response.headers['x-proconsul-incomplete'] === 'true',
     }
   } catch (error) {
     if (stop?.aborted) throw refusal('The command was interrupted')

@@ -144,7 +144,16 @@ async function confirm(
   if (now.differing.length > 0) throw new Error(`Somebody else has changed ${listed(now.differing)}`)
   if (index !== undefined && now.index !== index && edits.some(({ after }) => after))
     throw new Error('Somebody else has written the keys meanwhile')
-  const { receivers, outdated, unread, unproven } = await readDelivery(edits, wanted, sender(api, stop))
+  const { receivers, outdated, unread, unproven, partlyListed } = await readDelivery(
+    edits,
+    wanted,
+    sender(api, stop),
+  )
+  // Only a warning, because one failed host anywhere in the cluster makes every list incomplete.
+  if (partlyListed.length > 0)
+    report.warn(
+      `Consumers of ${listed(partlyListed)} may be missing, because an agent did not report them or ACLs hide their nodes.`,
+    )
   Object.assign(report.fields, { Consumers: receivers, Outdated: outdated, Unread: unread })
   const gaps = [
     ...(unread.length > 0 ? [`Nobody is known to have read ${listed(unread)} since the change`] : []),
@@ -168,23 +177,26 @@ async function readDelivery(
   edits: readonly Edit[],
   { services }: Verification,
   send: Sender,
-): Promise<Delivery> {
+): Promise<Delivery & { readonly partlyListed: readonly string[] }> {
+  const partlyListed: string[] = []
   const readers = new Map<string, Reader[]>()
   // Each key costs a gossip round, so they take turns.
   for (const { key } of edits) {
     const found = await readersOf(key, send).catch(({ message }: Error) => {
       throw new Error(`The consumers of ${key} could not be listed: ${reasonOf(message)}`)
     })
-    readers.set(key, found)
+    readers.set(key, found.readers)
+    if (found.isPartial) partlyListed.push(key)
   }
   // Health comes last. Otherwise an instance could count as healthy from before it read the change.
   const instances = await Promise.all(services.map(({ service }) => instancesOf(service, send)))
-  return deliveryOf(readers, instances.flat())
+  return { ...deliveryOf(readers, instances.flat()), partlyListed }
 }
 
-async function readersOf(key: string, send: Sender): Promise<Reader[]> {
+async function readersOf(key: string, send: Sender): Promise<{ readers: Reader[]; isPartial: boolean }> {
   const reply = await send({ method: 'GET', path: `/v1/catalog/key-consumers/${keyPath(key)}` })
-  if (reply.status !== 404) return rowsOf(reply)
+  if (reply.status !== 404)
+    return { readers: rowsOf(reply), isPartial: reply.isIncomplete || reply.isFiltered }
   throw refusal(
     'This cluster does not list the consumers of keys, which -verify needs and Consul lacks; sync without -verify',
   )

@@ -266,3 +266,15 @@ test('a change whose deletions cannot all be checked is refused', async () => {
     saying(1, 'deletions counting twice'),
   )
 })
+
+test.each(['X-Proconsul-Incomplete', 'X-Consul-Results-Filtered-By-ACLs'])(
+  'a list of readers with %s gets a warning',
+  async (header) => {
+    const { world, shop } = await shopWorld()
+    expect(await world.from(verify, { a: 'fine' })).toMatchObject({ code: 0, stderr: '' })
+    shop.consumers = jsonReply([{ Node: 'n1', UpToDate: true }], 200, { [header]: 'true' })
+    expect(await world.from(verify, { a: 'finer' })).toMatchObject(
+      saying(0, 'Consumers of p/a may be missing'),
+    )
+  },
+)
