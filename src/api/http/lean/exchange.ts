@@ -9,8 +9,6 @@ import type { Exchange, Head, Kind, Sink } from '../exchange.ts'
 import { fieldBytes, joinedBytesMax, type Http1Exchange } from '../http1.ts'
 import { responseHead } from './heads.ts'
 
-/** A larger response would often not fit into the kernel's buffer. */
-const responseBytesMax = 65_536
 const noBody = Buffer.alloc(0)
 
 export interface LeanOwner {
@@ -86,9 +84,11 @@ export class LeanExchange implements Exchange {
 
   send(status: number, head: Head, body: Buffer): Promise<void> | undefined {
     const { caller: socket } = this
-    const isOrdinary = !this.standard && socket.writable && body.length <= responseBytesMax
+    const isOrdinary = !this.standard && socket.writable
     const text = isOrdinary && responseHead(status, head, this.#connection.server.keepAliveTimeout)
-    if (!text) return this.#fallBack()?.send(status, head, body)
+    // If a larger response stalled, the replay would take it for an earlier one, and pause the connection.
+    if (!text || text.length + body.length >= socket.writableHighWaterMark)
+      return this.#fallBack()?.send(status, head, body)
     write(socket, text, body)
     // A client that does not read must meet the limit for stalled responses, and a shutdown must wait for it.
     if (socket.writableLength > 0) this.#fallBack()?.finishWritten()

@@ -74,6 +74,10 @@ const longHead = request('GET /v1/kv/a', [`X-A: ${'a'.repeat(5_000)}`])
 test.each<[string, Script]>([
   ['a shutdown during a request', [...sent(waiting), 'stop']],
   ['a shutdown with a stalled reader', ['stall', ...sent(...large), 'stop']],
+  [
+    'a request behind a stalled response',
+    ['stall', ...sent(...large.slice(0, 5), request('GET /v1/kv/a?size=65536'), get)],
+  ],
   ['a half-close during a request', [...sent(waiting), 'half-close']],
   ['invalid bytes during a request', sent(waiting, 'invalid')],
   ['the memory of many long heads', sent(...Array.from({ length: 10 }, () => longHead))],
