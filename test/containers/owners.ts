@@ -24,6 +24,7 @@ const cases: readonly [name: string, setUp: string, command: string, user: numbe
   ["Consul's client with a new CONSUL_UID", 'data 100; export CONSUL_UID=7', 'agent', 7, 7],
   ["Consul's client", 'data 100', 'agent', 100, 100],
   ["Consul's server", 'data 100 raft/raft.db', 'agent', 100, 100],
+  ["Consul's server with a configured ID", 'data 100 raft/raft.db; rm $at/node-id', 'agent', 100, 100],
   ["Consul's server, called by that name", 'data 100 raft/raft.db', 'consul agent', 100, 100],
   ["Consul's server, for a command", 'data 100 raft/raft.db', 'validate', 100, 100],
   ["Consul's server of another user", 'data 7 raft/wal', 'agent', 7, 7],

@@ -1,7 +1,8 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { openNodeId } from '../../../src/boot-identity.ts'
 import { refuseConsulData } from '../../../src/server/raft-group/consul-data.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 
@@ -28,6 +29,12 @@ test.each([
 ])('a server does not begin an empty cluster on %j of Consul', (files, found) => {
   write(...files)
   expect(() => refuseConsulData(dataDir, log)).toThrow(found)
+})
+
+test('a refused server writes no node ID', async () => {
+  write('raft/raft.db')
+  await expect(openNodeId({ server: true, dataDir } as never)).rejects.toThrow('nothing in it was changed')
+  expect(readdirSync(dataDir)).toEqual(['raft'])
 })
 
 test('a directory with our log is accepted, also if Consul used it before', () => {
