@@ -68,6 +68,9 @@ fails although Helm reports success. From three to one, the last pod never becom
   {{- if and (lt $wanted $current) (lt (sub $wanted 1) $quorum) }}
     {{- $remedy := printf "run `kubectl scale statefulset -n %s %s --replicas=%d`, remove the stopped servers with `proconsul force-leave`, and upgrade again" $namespace $name (max $wanted $quorum) }}
     {{- if eq $wanted 1 }}{{ $remedy = printf "keep %d, or save a snapshot and restore it into a new installation with one server" $current }}{{ end }}
+    {{- if lt (int (dig "status" "readyReplicas" 0 .)) $quorum }}
+      {{- $remedy = printf "%s. If the other pods have never run, as with too few nodes, run `kubectl scale statefulset -n %s %s --replicas=%d` and upgrade again" $remedy $namespace $name $wanted }}
+    {{- end }}
     {{- fail (printf "servers.replicas is %d, but the StatefulSet has %d servers, and this upgrade would lose their quorum of %d: %s" $wanted $current $quorum $remedy) }}
   {{- end }}
 {{- end }}
