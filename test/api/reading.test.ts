@@ -31,7 +31,7 @@ test.each([
     400,
     'Cannot specify ?stale with ?consistent, conflicting semantics.',
   ],
-  ['GET /v1/kv/a?x=%zz', 500, 'invalid URL escape in the query: %zz'],
+  ['GET /v1/kv/a?x=%zz', 500, 'invalid URL escape in the query: %zz; use percent-encoding of UTF-8'],
   ['GET /v1/health/service/a?passing=x', 400, 'Invalid value for ?passing'],
   ['GET /v1/health/service/', 400, 'Missing service name'],
   ['GET /v1/health/state/', 400, 'Missing check state'],
