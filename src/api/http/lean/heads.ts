@@ -7,7 +7,7 @@ import type { Head } from '../exchange.ts'
 /** Below every threshold at which a body counts against the memory limit or pauses its socket. */
 export const leanBodyBytesMax = 16_384
 
-export function ordinaryHeaders({ target, fields }: RequestHead): IncomingHttpHeaders | undefined {
+export function ordinaryHeaders({ method, target, fields }: RequestHead): IncomingHttpHeaders | undefined {
   if (!target.startsWith('/')) return undefined
   const headers: IncomingHttpHeaders = {}
   for (let at = 0; at < fields.length; at += 2) {
@@ -17,7 +17,8 @@ export function ordinaryHeaders({ target, fields }: RequestHead): IncomingHttpHe
     if (isSpecial || headers[name] !== undefined) return undefined
     headers[name] = fields[at + 1]
   }
-  const isSmall = Number(headers['content-length'] ?? 0) <= leanBodyBytesMax
+  // The standard path starts a read before its body, which can change its order among pipelined requests.
+  const isSmall = Number(headers['content-length'] ?? 0) <= (method === 'GET' ? 0 : leanBodyBytesMax)
   return isSmall && headers.host !== undefined ? headers : undefined
 }
 
