@@ -211,7 +211,9 @@ export const onPurpose: readonly Difference[] = [
   {
     why: 'A query string that cannot be decoded is refused with a sentence.',
     ours: (theirs, { target }) =>
-      target.endsWith('=%zz') ? refusal(500, 'invalid URL escape in the query: %zz') : theirs,
+      target.endsWith('=%zz')
+        ? refusal(500, 'invalid URL escape in the query: %zz; use percent-encoding of UTF-8')
+        : theirs,
   },
   {
     why: 'A check has an id and a status that exists; the refusal is a 400 where an agent is asked.',
