@@ -38,9 +38,7 @@ async function start(
   const argv = ['-hcl', JSON.stringify(settings), ...flags]
   const { config: loaded, warnings, problems } = loadConfig(argv, thisHost(), schema)
   if (!loaded) throw new Error(`the agent was not started: ${problems.join('; ')}`)
-  // The lean path hooks HTTP parsers, which Node.js would reuse for the application's own connections.
-  const http = { ...loaded.http, isLean: false }
-  const config = { ...loaded, http, nodeId: await openNodeId(loaded) }
+  const config = { ...loaded, nodeId: await openNodeId(loaded) }
   const levels = { level: config.logLevel, areaLevels: config.areaLogLevels }
   const log = openLog({ levels, json: config.logJson, isColored: false, write, copies: [] })
   for (const warning of warnings) log.warn(warning)

@@ -87,11 +87,6 @@ export const httpSettings = {
     default: true,
     help: 'Offer HTTP/2 on the HTTPS port',
   }),
-  isLean: setting('http_config.enable_lean_path', {
-    kind: 'boolean',
-    default: true,
-    help: 'Answer ordinary HTTP/1.1 requests without TLS on a faster path, which uses internals of Node.js 26. Embedded agents never do',
-  }),
   refuseUnprintable: setting('disable_http_unprintable_char_filter', {
     kind: 'boolean',
     help: 'Accept paths with unprintable characters',

@@ -68,7 +68,6 @@ describe('defaults', () => {
           writersFrom: [],
           headerBytesMax: 1_048_576,
           isHttp2Enabled: true,
-          isLean: true,
           refuseUnprintable: true,
           threads: 0,
           dashboards: {},

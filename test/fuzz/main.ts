@@ -4,7 +4,6 @@
  */
 import { parseArgs } from 'node:util'
 import { Worker } from 'node:worker_threads'
-import { compareHttpPaths } from './lean-http.ts'
 import { targets, type Target } from './targets.ts'
 import type { Assignment, Finding } from './worker.ts'
 
@@ -47,20 +46,16 @@ function search(target: Target, seed: number, durationMs: number): Promise<Findi
 }
 
 const chosen = targets.filter(({ name }) => name.includes(values.target))
-const searches = [
-  ...chosen.map((target) => ({ name: target.name, run: search.bind(undefined, target) })),
-  { name: 'lean HTTP path', run: compareHttpPaths },
-].filter(({ name }) => name.includes(values.target))
-if (searches.length === 0) throw new Error(`no target is called like "${values.target}"`)
+if (chosen.length === 0) throw new Error(`no target is called like "${values.target}"`)
 if (values.input !== undefined) {
   for (const target of chosen) await target.open()(Buffer.from(values.input, 'hex'))
   console.log('nothing happened')
 } else {
-  const durationMs = (Number(values.minutes) * 60_000) / searches.length
+  const durationMs = (Number(values.minutes) * 60_000) / chosen.length
   console.log(`seed ${values.seed}`)
-  for (const { name, run } of searches) {
-    const { inputs, trouble } = await run(Number(values.seed), durationMs)
-    console.log(`${name}: ${inputs} inputs, ${trouble ?? 'nothing found'}`)
+  for (const target of chosen) {
+    const { inputs, trouble } = await search(target, Number(values.seed), durationMs)
+    console.log(`${target.name}: ${inputs} inputs, ${trouble ?? 'nothing found'}`)
     if (trouble !== undefined) process.exitCode = 1
   }
 }

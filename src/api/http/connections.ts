@@ -7,7 +7,6 @@ import { descriptors, shortageText } from '../../base/files/descriptors.ts'
 import type { ClientConnections } from '../../base/net/client-connections.ts'
 import type { Caller } from '../../ports/request.ts'
 import type { Kind, PendingRequest } from './exchange.ts'
-import type { LeanConnection } from './lean/connection.ts'
 
 /** The pending requests of a connection: nearly always one, and never many. */
 export class InFlightRequests {
@@ -18,8 +17,6 @@ export class InFlightRequests {
   isMalformed = false
   /** A `StandInSocket` has taken over, so further errors of the connection's own parser mean nothing. */
   hasStandIn = false
-  /** Undefined if the connection takes only the standard path. */
-  lean: LeanConnection | undefined
 
   has(kind: Kind): boolean {
     return this.requests.some((request) => request.kind === kind)
@@ -76,8 +73,6 @@ export class Connections {
   /** Blocking queries return the current state. All other requests finish soon. */
   cancelWaiting(): void {
     for (const inFlight of this.#inFlight.values()) {
-      // Node.js would close the connection of a withheld request as idle.
-      inFlight.lean?.fallBack()
       for (const { kind, cancellation } of inFlight.requests) if (kind === 'long') cancellation.cancel()
     }
   }

@@ -38,8 +38,6 @@ export interface Exchange extends PendingRequest {
   readonly isInBurst?: boolean
   readonly hasBody: boolean
   readonly body: Readable
-  /** The same bytes, if they are below all limits and have arrived with the head. */
-  readonly wholeBody?: Buffer
   /** False after the end of a body that the client has aborted. */
   readonly isBodyComplete: boolean
 

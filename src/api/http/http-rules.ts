@@ -15,8 +15,6 @@ export interface HttpRules {
   readonly writersFrom: readonly string[]
   readonly headerBytesMax: number
   readonly refuseUnprintable: boolean
-  /** Ordinary requests without TLS take [the lean path](lean/DESIGN.md). */
-  readonly isLean: boolean
   /** Path of the web UI, e.g. `/ui/`. */
   readonly uiPath: string
   /** What tokens may do where none of their rules applies. */
@@ -29,7 +27,6 @@ export const defaultRules: HttpRules = {
   writersFrom: [],
   headerBytesMax: 1_048_576,
   refuseUnprintable: true,
-  isLean: true,
   uiPath: '/ui/',
 }
 

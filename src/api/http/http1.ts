@@ -1,7 +1,6 @@
 /** An HTTP/1.1 request. Requests on one connection are answered in order. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { endAsWritten } from '../../base/node-internals/parser-events.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { failure, RegistryError } from '../../base/failure.ts'
 import type { ApiReply } from '../../ports/request.ts'
@@ -13,7 +12,7 @@ import { endIfStalled } from './stalled.ts'
 /** Maximum number of pipelined requests. No real client sends more. */
 export const pipelinedMax = 64
 /** Up to this size, sending head and body as one string is faster than as two buffers. */
-export const joinedBytesMax = 4_096
+const joinedBytesMax = 4_096
 
 export interface ListenerState {
   readonly stalledMs: number
@@ -58,7 +57,9 @@ export class Http1Exchange implements Exchange {
   }
 
   get headBytes(): number {
-    return fieldBytes(this.body.rawHeaders)
+    let bytes = 0
+    for (const text of this.body.rawHeaders) bytes += text.length
+    return bytes
   }
 
   get hasBody(): boolean {
@@ -111,12 +112,6 @@ export class Http1Exchange implements Exchange {
     return undefined
   }
 
-  /** Like `send`, for a response that the lean path has written, but the kernel has not taken yet. */
-  finishWritten(): void {
-    endAsWritten(this.#response)
-    this.#watchProgress()
-  }
-
   async open(status: number, head: Head): Promise<Sink> {
     const response = this.#writeHead(status, head)
     response.flushHeaders()
@@ -152,12 +147,6 @@ export class Http1Exchange implements Exchange {
   #turn(): Promise<unknown> {
     return new Promise((resolve) => this.#response.once('socket', resolve))
   }
-}
-
-export function fieldBytes(fields: readonly string[]): number {
-  let bytes = 0
-  for (const text of fields) bytes += text.length
-  return bytes
 }
 
 const missingHost = errorReply(

@@ -3,8 +3,6 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { Server as SocketServer, type AddressInfo, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { canInterceptParser } from '../../base/node-internals/parser-events-check.ts'
-import { isReadNatively } from '../../base/node-internals/parser-events.ts'
 import { allowHalfOpen } from '../../base/node-internals/http-server.ts'
 import type { Address } from '../../base/net/address.ts'
 import { ClientConnections } from '../../base/net/client-connections.ts'
@@ -15,8 +13,6 @@ import { closeWith, Connections, offerFirst } from './connections.ts'
 import { headersTooLarge, defaultRules, type HttpRules } from './http-rules.ts'
 import { Http1Exchange } from './http1.ts'
 import { Http2Connections } from './http2.ts'
-import { LeanConnection } from './lean/connection.ts'
-import { leanBodyBytesMax } from './lean/heads.ts'
 import { cannotListen, type ListenAddress } from './listen-address.ts'
 import { Responder, type ListenerParts } from './responder.ts'
 import { clearSocketFile, setSocketPermissions } from './socket-file.ts'
@@ -137,7 +133,6 @@ class HttpListener implements Listener {
     allowHalfOpen(this.#server)
     this.#server.on('connection', watchHeads)
     this.#server.on('connection', (socket: Socket) => this.#connections.add(socket))
-    if (rules.isLean && !tls && bodyBytesMax >= leanBodyBytesMax && canInterceptParser()) this.#addLeanPath()
     // As RFC 9110 allows, unknown expectations are ignored. Node would answer them itself.
     this.#server.on('checkExpectation', (incoming, response) => this.#answer(incoming, response))
     // Without a listener, a failed `accept` would crash the process.
@@ -199,22 +194,8 @@ class HttpListener implements Listener {
     }))
   }
 
-  #addLeanPath(): void {
-    this.#server.on('connection', (socket: Socket) => {
-      const inFlight = this.#connections.requestsOn(socket)
-      if (inFlight && isReadNatively(socket))
-        inFlight.lean = new LeanConnection(socket, inFlight, this.#server, this.#responder)
-    })
-    this.#server.on('timeout', (socket: Socket) => {
-      // The idle timer keeps running during a withheld request, which may be a blocking query.
-      if (!this.#connections.requestsOn(socket)?.lean?.fallBack()) socket.destroy()
-    })
-  }
-
   #answer(incoming: IncomingMessage, response: ServerResponse): void {
     const inFlight = this.#connections.requestsOn(incoming.socket)
-    const running = inFlight?.lean?.replaying
-    if (running) return void (running.standard = new Http1Exchange(response, inFlight, this.#responder))
     if (!endHead(incoming.socket) || !inFlight) return void incoming.resume()
     if (incoming.socket instanceof StandInSocket) response.shouldKeepAlive = false
     this.#responder.answer(new Http1Exchange(response, inFlight, this.#responder))
@@ -234,7 +215,6 @@ class HttpListener implements Listener {
   #refuse(error: Error, socket: Socket): void {
     const inFlight = this.#connections.requestsOn(socket)
     if (inFlight && (inFlight.hasStandIn ||= this.#parseEscaped(error, socket))) return
-    inFlight?.lean?.fallBack()
     const answer = inFlight?.lastAnswer
     const refuse = (): void => {
       if (!socket.writable) return void socket.destroy()

@@ -27,7 +27,6 @@ export class BodyReader {
    */
   read(exchange: Exchange): Promise<Buffer | ApiReply> | Buffer {
     if (!exchange.hasBody) return noBody
-    if (exchange.wholeBody) return exchange.wholeBody
     const { body: incoming, headers } = exchange
     const { bodyBytesMax } = this.#limits
     const arrived = exchange.watchBody()

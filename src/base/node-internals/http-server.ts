@@ -8,24 +8,7 @@ export interface Parser {
   readonly incoming: { readonly complete: boolean } | null
 }
 
-/** `fields` and `target` are undefined if `kOnHeaders` has received them. `method` is a number of llhttp. */
-export type HeadEvent = [
-  major: number,
-  minor: number,
-  fields: readonly string[] | undefined,
-  method: number,
-  target: string | undefined,
-  status: undefined,
-  statusText: undefined,
-  isUpgrade: boolean,
-  isKeepAlive: boolean,
-]
-
-export interface Callbacks {
-  /** Returns 0 to continue. */
-  readonly kOnHeadersComplete: (this: Parser, ...event: HeadEvent) => number
-  readonly kOnBody: (this: Parser, bytes: Buffer) => void
-  readonly kOnMessageComplete: (this: Parser) => void
+interface Callbacks {
   /** Receives the header fields of a head that has 32 or more of them, a part at a time. */
   readonly kOnHeaders: (this: Parser, fields: readonly string[], url: string) => void
   /** Runs after each read, with the number of bytes that were parsed. */
