@@ -1,0 +1,32 @@
+/** How namespaces are named, in records and in addresses. See src/namespaces/DESIGN.md. */
+
+export const defaultNamespace = 'default'
+
+/** In one datacenter, besides `default`. */
+export const namespacesMax = 64
+
+/** On every answer from a namespace other than `default`. */
+export const namespaceHeader = 'X-Proconsul-Namespace'
+
+/** Why this is no name for a namespace, or undefined. DNS ignores case, so names have only one. */
+export function namespaceFault(name: string): string | undefined {
+  if (/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(name)) return undefined
+  const remedy =
+    name === '*'
+      ? 'nothing spans namespaces, so send one request for each name in /v1/namespaces'
+      : 'use up to 63 lower-case letters, digits and inner dashes'
+  return `Invalid namespace ${JSON.stringify(name.slice(0, 80))}: ${remedy}`
+}
+
+export function withNamespacePrefix(namespace: string | undefined, path: string): string {
+  return namespace === undefined ? path : `/ns/${namespace}${path}`
+}
+
+/** Splits `/ns/NAME/v1/…`, without checking the name. Other paths have no namespace. */
+export function splitNamespacePrefix(target: string): {
+  readonly namespace: string | undefined
+  readonly path: string
+} {
+  const found = target.startsWith('/ns/') ? /^\/ns\/([^/]+)(?=\/v1\/)/.exec(target) : null
+  return { namespace: found?.[1], path: found ? target.slice(found[0].length) : target }
+}
