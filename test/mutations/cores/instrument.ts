@@ -2,6 +2,7 @@
 import { stripTypeScriptTypes } from 'node:module'
 import { parseAst } from 'rolldown/parseAst'
 import type { ESTree } from 'rolldown/utils'
+import type { OtherNames } from './names.ts'
 
 type Node = ESTree.Node
 
@@ -18,11 +19,19 @@ const swaps = new Map(
   }),
 )
 
-/** With `functions`, only the functions and methods of these names are mutated. */
-export function instrument(file: string, source: string, functions?: readonly string[]): Instrumented {
+/** With `functions`, only the functions and methods of these names are mutated. With `names`, only names are. */
+export function instrument(
+  file: string,
+  source: string,
+  functions?: readonly string[],
+  names?: OtherNames,
+): Instrumented {
   // Types become spaces, so all positions stay.
   const script = stripTypeScriptTypes(source)
   const mutants: string[] = []
+
+  const changesOf = (node: Node, parent: Node): readonly string[] =>
+    names ? renamed(node, parent, script, names) : replacementsOf(node, parent, script)
 
   function print(node: Node, parent: Node, isInside: boolean): string {
     const entersScope = isInside || isScope(node, parent, functions)
@@ -34,7 +43,9 @@ export function instrument(file: string, source: string, functions?: readonly st
       at = child.end
     }
     code += script.slice(at, node.end)
-    for (const replacement of isInside ? replacementsOf(node, parent, script) : []) {
+    // Without a semicolon, a line that now begins with a parenthesis would continue the one before.
+    if (node.type === 'ExpressionStatement' && names && code.startsWith('(')) code = `void 0, ${code}`
+    for (const replacement of isInside ? changesOf(node, parent) : []) {
       const id = `${file}:${describe(node, replacement, script)}`
       const isActive = `isMutant(${JSON.stringify(id)})`
       mutants.push(id)
@@ -80,6 +91,22 @@ function replacementsOf(node: Node, parent: Node, script: string): readonly stri
   if (node.type === 'CallExpression' && node.callee.type === 'MemberExpression')
     return [...constants, ...swapped(text(node.callee.property), node.callee.object)]
   return constants
+}
+
+/** Only a value that is read can stand behind a switch. An assignment is replaced as a whole. */
+function renamed(node: Node, parent: Node, script: string, names: OtherNames): readonly string[] {
+  const target = node.type === 'AssignmentExpression' ? node.left : node
+  const name = target.type === 'MemberExpression' && !target.computed ? target.property : target
+  if (name.type !== 'Identifier' && name.type !== 'PrivateIdentifier') return []
+  const isWritten =
+    /Pattern|Update/.test(parent.type) || (parent.type === 'AssignmentExpression' && parent.left === node)
+  const isProperty = parent.type === 'MemberExpression' && !parent.computed && parent.property === node
+  // Parentheses would take `this` from a call, and end an optional chain.
+  const isCalled = 'callee' in parent && parent.callee === node
+  const isInChain = parent.type === 'MemberExpression' && script.slice(node.start, node.end).includes('?.')
+  if (isWritten || isProperty || isCalled || isInChain) return []
+  const [head, tail] = [script.slice(node.start, name.start), script.slice(name.end, node.end)]
+  return (names[name.end] ?? []).map((other) => head + other + tail)
 }
 
 /** A condition always holds or never, and a part of one is left out. */

@@ -1,10 +1,13 @@
-/** `npm run mutants -- [CORE …] [--survivors] [--every=N]` prints the mutants that a core's unit tests miss, and its score. See DESIGN.md. */
+/** `npm run mutants -- [CORE …] [--names] [--sample=N] [--seed=N] [--survivors]` prints the mutants that a core's unit tests miss, and its score. See DESIGN.md. */
 import { fork } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { cores, instrumentAll, type Core } from './table.ts'
+import { withProject } from '../../support/compiler.ts'
+import { otherNames } from './names.ts'
+import { cores, instrumentAll, type Core, type NamesByFile } from './table.ts'
 import type { Job, Progress, Verdict } from './worker.ts'
 
 const cache = 'node_modules/.cache/mutants'
@@ -32,15 +35,13 @@ async function runWorker(job: Job, verdicts: Map<string, Verdict>): Promise<void
   if (code !== 0) console.log(`restarting after ${running}`)
 }
 
-async function score(name: string, core: Core, onlySurvivors: boolean, every: number): Promise<void> {
-  const all = [...instrumentAll(core).values()]
-    .flatMap(({ mutants }) => mutants)
-    .filter((_, at) => at % every === 0)
-  const file = join(cache, `${name}.txt`)
+async function score(name: string, job: Job, onlySurvivors: boolean): Promise<void> {
+  const all = job.mutants
+  const file = join(cache, `${name}${job.names ? '-names' : ''}.txt`)
   const earlier = onlySurvivors && existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []
   const verdicts = new Map<string, Verdict>(earlier.map((mutant) => [mutant, 'killed']))
   const open = (): readonly string[] => all.filter((mutant) => !verdicts.has(mutant))
-  while (open().length > 0) await runWorker({ core, mutants: open() }, verdicts)
+  while (open().length > 0) await runWorker({ ...job, mutants: open() }, verdicts)
   const killed = all.filter((mutant) => verdicts.get(mutant) === 'killed')
   mkdirSync(cache, { recursive: true })
   writeFileSync(file, killed.join('\n'))
@@ -48,14 +49,38 @@ async function score(name: string, core: Core, onlySurvivors: boolean, every: nu
   console.log(`${name}: ${killed.length} of ${all.length} mutants killed, ${percent} %`)
 }
 
+function namesOf(core: Core): NamesByFile {
+  const files = [...instrumentAll(core).keys()]
+  return withProject('tsconfig.json', (project) =>
+    Object.fromEntries(files.map((file) => [file, otherNames(project, file)])),
+  )
+}
+
+/** Ranking by a hash keeps most of a sample when the sources change. */
+function draw(mutants: readonly string[], count: number, seed: string): readonly string[] {
+  const ranked = mutants.map((mutant) => ({ mutant, rank: hash('sha1', `${seed} ${mutant}`) }))
+  const drawn = new Set(ranked.toSorted((a, b) => (a.rank < b.rank ? -1 : 1)).slice(0, count))
+  return ranked.filter((each) => drawn.has(each)).map(({ mutant }) => mutant)
+}
+
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { survivors: { type: 'boolean', default: false }, every: { type: 'string', default: '1' } },
+  options: {
+    names: { type: 'boolean', default: false },
+    sample: { type: 'string' },
+    seed: { type: 'string', default: '1' },
+    survivors: { type: 'boolean', default: false },
+  },
 })
-if (!/^[1-9]\d*$/.test(values.every))
-  throw new Error(`invalid --every=${values.every}; use a number such as 10`)
-const names = Object.keys(cores)
-for (const name of positionals.length > 0 ? positionals : names) {
-  if (!names.includes(name)) throw new Error(`there is no core "${name}"; choose from ${names.join(', ')}`)
-  await score(name, cores[name] as Core, values.survivors, Number(values.every))
+if (!/^[1-9]\d*$/.test(values.sample ?? '1'))
+  throw new Error(`invalid --sample=${values.sample}; use a number such as 10`)
+const known = Object.keys(cores)
+for (const name of positionals.length > 0 ? positionals : known) {
+  if (!known.includes(name)) throw new Error(`there is no core "${name}"; choose from ${known.join(', ')}`)
+  const core = cores[name] as Core
+  const names = values.names ? namesOf(core) : undefined
+  const all = [...instrumentAll(core, names).values()].flatMap(({ mutants }) => mutants)
+  const mutants = draw(all, Number(values.sample ?? Infinity), values.seed)
+  console.log(`${name}: trying ${mutants.length} of ${all.length} mutants`)
+  await score(name, { core, names, mutants }, values.survivors)
 }

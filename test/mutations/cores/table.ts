@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from 'node:fs'
 import { instrument, type Instrumented } from './instrument.ts'
+import type { OtherNames } from './names.ts'
 
 export interface Core {
   /** Patterns below `src/`, without `.ts`. After a space, the only functions to mutate. */
@@ -7,6 +8,8 @@ export interface Core {
   /** Patterns below `test/`, without `.test.ts`. All belong to the suite `unit`. */
   readonly tests: readonly string[]
 }
+
+export type NamesByFile = Readonly<Record<string, OtherNames>>
 
 export const cores: Readonly<Record<string, Core>> = {
   receipts: {
@@ -50,13 +53,13 @@ export const cores: Readonly<Record<string, Core>> = {
 }
 
 /** By path, relative to the project's root. */
-export function instrumentAll({ sources }: Core): ReadonlyMap<string, Instrumented> {
+export function instrumentAll({ sources }: Core, names?: NamesByFile): ReadonlyMap<string, Instrumented> {
   const files = sources.flatMap((source) => {
-    const [pattern, ...names] = source.split(' ')
-    const functions = names.length > 0 ? names : undefined
+    const [pattern, ...only] = source.split(' ')
+    const functions = only.length > 0 ? only : undefined
     return globSync(`src/${pattern}.ts`)
       .toSorted()
-      .map((file) => [file, instrument(file, readFileSync(file, 'utf8'), functions)] as const)
+      .map((file) => [file, instrument(file, readFileSync(file, 'utf8'), functions, names?.[file])] as const)
   })
   return new Map(files)
 }

@@ -6,10 +6,11 @@ import { relative } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { runFile } from './run-file.ts'
-import { instrumentAll, type Core } from './table.ts'
+import { instrumentAll, type Core, type NamesByFile } from './table.ts'
 
 export interface Job {
   readonly core: Core
+  readonly names: NamesByFile | undefined
   readonly mutants: readonly string[]
 }
 
@@ -24,10 +25,10 @@ interface TestCoverage {
   readonly reached: ReadonlySet<string>
 }
 
-const [{ core, mutants }] = (await once(process, 'message')) as [Job]
+const [{ core, names, mutants }] = (await once(process, 'message')) as [Job]
 const testFiles = globSync(core.tests.map((pattern) => `test/${pattern}.test.ts`)).toSorted()
 const scripts = new Map([
-  ...[...instrumentAll(core)].map(([file, { code }]) => [file, code] as const),
+  ...[...instrumentAll(core, names)].map(([file, { code }]) => [file, code] as const),
   ...testFiles.map((file) => [file, stripTypeScriptTypes(readFileSync(file, 'utf8'))] as const),
 ])
 registerHooks({
