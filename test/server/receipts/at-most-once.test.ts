@@ -302,10 +302,6 @@ test('attempts that have waited for a new leader to catch up share one log entry
 
 test('the retry of an abandoned proposal waits for its entry, and adds no second one', async () => {
   const leader = new Leader()
-  const { waitApplied } = leader.raft
-  // Like the real one, it does not wait for what is already applied.
-  leader.raft.waitApplied = async (index = Infinity) =>
-    index > leader.raft.status().applied ? waitApplied() : undefined
   const [write, before] = [leader.stamp('PUT /v1/kv/a'), leader.lastIndex]
   leader.isSlow = true
   const abandoned = write.first()

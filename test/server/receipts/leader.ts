@@ -47,7 +47,7 @@ export class Leader {
       }),
       onStatus: () => () => {},
       readBarrier: applied,
-      waitApplied: applied,
+      waitApplied: async (index: number) => (index > registry.index ? applied() : undefined),
       propose: (data: Buffer) => {
         const proposal = { ...Promise.withResolvers(), data }
         this.#uncommitted.push(proposal)

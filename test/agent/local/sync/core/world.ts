@@ -73,7 +73,8 @@ export class World {
 
   wait(ms: number): void {
     const untilMs = this.#nowMs + ms
-    for (;;) {
+    for (let steps = 0; ; steps++) {
+      if (steps > 20_000) throw new Error(`the sync does not come to rest within ${ms} ms`)
       const request = this.isHolding ? undefined : this.#inFlight.shift()
       if (request) this.#answer(request)
       else if (this.#machine.wakeAtMs > untilMs) break
