@@ -1,5 +1,5 @@
 /**
- * Generates parts of `docs/` from the code: `node scripts/run.mjs scripts/docs.ts`. Pages are written manually, except
+ * Generates parts of `docs/` from the code: `npm run generate`. Pages are written manually, except
  * for `docs/api/` and the text between `<!-- begin NAME -->` and `<!-- end -->`.
  */
 import { readFileSync, writeFileSync } from 'node:fs'

@@ -17,6 +17,7 @@ import { constants, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { allowedSkips } from '../test/allowed-skips.ts'
 import { prereleaseSuites, quickSuites, suites } from '../test/suites.ts'
+import { codeFolders } from './format.ts'
 import { failuresIn, type Report } from './test-report.ts'
 import { outdatedEntries, skipsIn, type Skip } from './test-skips.ts'
 
@@ -31,7 +32,7 @@ const bin = join(import.meta.dirname, '../node_modules/.bin')
 const isFull = process.argv.includes('--full') || process.argv.includes('prerelease')
 const environment = { ...process.env, PATH: `${bin}:${process.env['PATH']}`, FULL_TESTS: isFull ? '1' : '' }
 
-const code = 'src sdk ui test scripts bench'
+const code = codeFolders.join(' ')
 const checks = new Map([
   // Each further checker repeats much of the work.
   ['types', ['tsc -p . --checkers 1', 'tsc -p ui --checkers 1']],

@@ -9,7 +9,7 @@ import { components, fieldsOf, namesIn } from '../scripts/api/schema.ts'
 import { responseFault } from './compat/described.ts'
 
 const root = join(import.meta.dirname, '..')
-const remedy = 'describe them in scripts/api/, and run scripts/docs.ts'
+const remedy = 'describe them in scripts/api/, then: npm run generate'
 
 function matchesIn(files: string, pattern: RegExp): string[] {
   const texts = globSync(files, { cwd: root }).map((file) => readFileSync(join(root, file), 'utf8'))

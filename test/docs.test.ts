@@ -11,7 +11,7 @@ import { schema } from '../src/features/features.ts'
 test.each(pages.map((page) => [basename(page), page]))('docs/%s says what the code says', (_, page) => {
   const text = readFileSync(page, 'utf8')
   expect(text).toContain('<!-- begin ')
-  expect(text, 'to refresh it: node scripts/run.mjs scripts/docs.ts').toBe(refreshed(text))
+  expect(text, 'to refresh it: npm run generate').toBe(refreshed(text))
 })
 
 const host = { name: 'web-1', addresses: [{ on: 'eth0', ip: '10.0.0.4' }] }
@@ -34,7 +34,7 @@ const root = join(import.meta.dirname, '..')
 
 test.each([...generatedFiles.keys()])('%s is up to date', (file) => {
   const isCurrent = readFileSync(join(root, file), 'utf8') === generatedFiles.get(file)
-  expect(isCurrent, 'to refresh it: node scripts/run.mjs scripts/docs.ts').toBe(true)
+  expect(isCurrent, 'to refresh it: npm run generate').toBe(true)
 })
 
 test('the index of the manual has every English page', () => {

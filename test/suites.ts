@@ -62,7 +62,11 @@ const deep = [
 export const suites: Readonly<Record<string, readonly string[]>> = {
   unit: without(inProcessFiles, [...sim, ...clusterSim, ...deep]),
   sim,
-  smoke: filesOf('e2e/{tour,majority,access-control,configuration,bad-input,mesh/example}'),
+  smoke: [
+    ...filesOf('e2e/{tour,majority,access-control,configuration,bad-input,mesh/example}'),
+    // It notices a field that a response has and the API description lacks.
+    ...filesOf('compat/reference'),
+  ],
   deep,
   'cluster-sim': without(clusterSim, clusterSimDeep),
   'cluster-sim-deep': clusterSimDeep,

@@ -137,7 +137,7 @@ export class Agent {
     await this.#program.stop()
     if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
     const faults = [...(this.#undescribed ?? [])].slice(0, 20).join('\n')
-    if (faults) throw new Error(`correct scripts/api/, and run scripts/docs.ts:\n${faults}`)
+    if (faults) throw new Error(`correct scripts/api/, then: npm run generate:\n${faults}`)
   }
 
   async send({ method, target, body, header, name }: Case): Promise<ApiResponse> {
