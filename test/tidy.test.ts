@@ -56,6 +56,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/dns/': ['src/consul-json/', 'src/follow/', 'src/ports/', 'src/state/', 'src/config/dns.ts'],
   'src/agent/': hosts,
   'src/server/': servers,
+  'src/namespaces/access/': [...cores, 'src/api/'],
   'src/features/': belowFeatures,
   // `boot.ts` and the files `boot-*.ts`.
   'src/boot': [...belowFeatures, 'src/features/', 'src/log/'],

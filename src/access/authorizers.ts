@@ -1,6 +1,11 @@
-import type { Access, Authorizer, Resource } from '../ports/access.ts'
+import { BoundedMap } from '../base/bounded-map.ts'
+import { defaultNamespace, namespacesMax } from '../base/rules/namespace.ts'
+import { namespacedResources, type Access, type Authorizer, type Resource } from '../ports/access.ts'
+import { rulesIn, type Policy } from './policy.ts'
 import { grants, type Rule } from './rule.ts'
 import { merge, RuleSet } from './rule-set.ts'
+
+export { denied } from '../ports/access.ts'
 
 /** The policy that applies where no rule matches. It never grants `acl`. */
 export type DefaultPolicy = 'allow' | 'deny'
@@ -21,13 +26,13 @@ export class Authorizers {
     this.#settings = settings
   }
 
-  of(policies: Iterable<readonly Rule[]>): Authorizer {
+  of(policies: readonly Policy[]): Authorizer {
     const { defaultPolicy, hash } = this.#settings
-    const rules = merge(policies)
-    const id = hash(canonical(rules, defaultPolicy))
+    const rules = merge([rulesIn(policies, defaultNamespace)])
+    const id = hash([defaultPolicy, ...linesOf(rules), ...linesForNamespaces(policies)].join('\n'))
     const known = this.#known.get(id)?.deref()
     if (known) return known
-    const authorizer = new RuleAuthorizer(id, new RuleSet(rules), defaultPolicy)
+    const authorizer = compile(id, rules, policies, defaultPolicy)
     this.#known.set(id, new WeakRef(authorizer))
     if (this.#known.size >= this.#sweepAt) this.#sweep()
     return authorizer
@@ -39,9 +44,6 @@ export class Authorizers {
   }
 }
 
-/** Allows nothing. */
-export const denied: Authorizer = { id: 'denied', allows: () => false, allowsAllBelow: () => false }
-
 /** Whether a rule, or the default policy where there is none, allows something. */
 export function isAllowed(
   rule: Rule | undefined,
@@ -51,14 +53,43 @@ export function isAllowed(
   return rule ? grants(rule, access) : defaultPolicy === 'allow' && resource !== 'acl'
 }
 
+/** The authorizer for `default`, which has these merged rules. Those for other namespaces are compiled at their first use. */
+function compile(
+  id: string,
+  rules: readonly Rule[],
+  policies: readonly Policy[],
+  defaultPolicy: DefaultPolicy,
+): Authorizer {
+  let others: Map<string, Authorizer> | undefined
+  const inNamespace = (namespace: string): Authorizer => {
+    if (namespace === defaultNamespace) return inDefault
+    others ??= new BoundedMap({ countMax: namespacesMax })
+    const known = others.get(namespace)
+    if (known) return known
+    const there = merge([rulesIn(policies, namespace)])
+    const authorizer = new RuleAuthorizer(`${id} in ${namespace}`, there, defaultPolicy, inNamespace)
+    others.set(namespace, authorizer)
+    return authorizer
+  }
+  const inDefault = new RuleAuthorizer(id, rules, defaultPolicy, inNamespace)
+  return inDefault
+}
+
 class RuleAuthorizer implements Authorizer {
   readonly id: string
+  readonly in: (namespace: string) => Authorizer
   readonly #rules: RuleSet
   readonly #default: DefaultPolicy
 
-  constructor(id: string, rules: RuleSet, defaultPolicy: DefaultPolicy) {
+  constructor(
+    id: string,
+    merged: readonly Rule[],
+    defaultPolicy: DefaultPolicy,
+    inNamespace: RuleAuthorizer['in'],
+  ) {
     this.id = id
-    this.#rules = rules
+    this.in = inNamespace
+    this.#rules = new RuleSet(merged)
     this.#default = defaultPolicy
   }
 
@@ -70,11 +101,24 @@ class RuleAuthorizer implements Authorizer {
     const rule = this.#rules.decidingAllBelow(resource, access, prefix)
     return isAllowed(rule, { resource, access }, this.#default)
   }
+
+  allowsAnyRecord(): boolean {
+    return namespacedResources.some((resource) =>
+      isAllowed(this.#rules.decidingAny(resource, 'read'), { resource, access: 'read' }, this.#default),
+    )
+  }
 }
 
-function canonical(rules: readonly Rule[], defaultPolicy: DefaultPolicy): string {
-  const lines = rules.map(({ resource, isPrefix, name, level }) =>
-    JSON.stringify([resource, isPrefix, name, level]),
-  )
-  return [defaultPolicy, ...lines.toSorted()].join('\n')
+function linesOf(rules: readonly Rule[]): readonly string[] {
+  return rules
+    .map(({ resource, isPrefix, name, level }) => JSON.stringify([resource, isPrefix, name, level]))
+    .toSorted()
+}
+
+/** What `rulesIn` depends on besides the merged plain rules. Tokens that differ only here must not share an authorizer. */
+function linesForNamespaces(policies: readonly Policy[]): readonly string[] {
+  const blocks = policies.flatMap((policy) => policy.blocks)
+  const isGlobal = policies.some((policy) => policy.isGlobal)
+  const global = isGlobal ? policies.map((policy) => [policy.isGlobal, policy.rules]) : []
+  return [...blocks, ...global].map((part) => JSON.stringify(part)).toSorted()
 }

@@ -27,6 +27,10 @@ export const builtInPolicies: readonly BuiltInPolicy[] = [
   },
 ]
 
+/** By ID, because these policies can be renamed, and another can then take their name. */
+export const isBuiltIn = (id: string | undefined): boolean =>
+  builtInPolicies.some((policy) => policy.id === id)
+
 /** The secret that requests without a token use. */
 export const anonymousSecret = 'anonymous'
 

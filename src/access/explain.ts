@@ -1,11 +1,12 @@
-import type { Permission } from '../ports/access.ts'
+import { defaultNamespace } from '../base/rules/namespace.ts'
+import type { NamespacedPermission } from '../ports/access.ts'
 import { isAllowed, type DefaultPolicy } from './authorizers.ts'
+import { labelText, rulesIn, type Policy } from './policy.ts'
 import { headOf, isPlain, type Rule } from './rule.ts'
 import { merge, RuleSet } from './rule-set.ts'
 
-export interface NamedPolicy {
+export interface NamedPolicy extends Policy {
   readonly name: string
-  readonly rules: readonly Rule[]
 }
 
 export interface Explanation {
@@ -16,17 +17,26 @@ export interface Explanation {
 
 /** Names the rule that allows or denies something, and the policy that has it. */
 export function explain(
-  { resource, access, name }: Permission,
+  { resource, access, name, namespace = defaultNamespace }: NamespacedPermission,
   policies: readonly NamedPolicy[],
   defaultPolicy: DefaultPolicy,
 ): Explanation {
-  const rules = new RuleSet(merge(policies.map((policy) => policy.rules)))
+  const rules = new RuleSet(merge([rulesIn(policies, namespace)]))
   const rule = rules.deciding(resource, access, name)
-  const policy = rule && policies.find((each) => each.rules.includes(rule))
   return {
     allowed: isAllowed(rule, { resource, access }, defaultPolicy),
-    decidedBy: rule && policy && { policy: policy.name, rule: textOf(rule) },
+    decidedBy: rule && originOf(rule, policies),
   }
+}
+
+function originOf(rule: Rule, policies: readonly NamedPolicy[]): Explanation['decidedBy'] {
+  for (const { name: policy, rules, blocks } of policies) {
+    if (rules.includes(rule)) return { policy, rule: textOf(rule) }
+    const block = blocks.find((each) => each.rules.includes(rule))
+    if (block?.fault) return { policy, rule: `it cannot be read: ${block.fault}` }
+    if (block) return { policy, rule: `${labelText(block)} { ${textOf(rule)} }` }
+  }
+  return undefined
 }
 
 /** As it is written in a policy. Rules for intentions are part of the rule for their service. */

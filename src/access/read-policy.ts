@@ -1,4 +1,5 @@
 /** Reads the text of policies: HCL or JSON. */
+import { defaultNamespace, namespaceFault } from '../base/rules/namespace.ts'
 import { exactText } from '../base/syntax/exact-json.ts'
 import { buildHcl } from '../base/syntax/hcl.ts'
 import {
@@ -10,7 +11,8 @@ import {
 } from '../base/syntax/members.ts'
 import { nearest } from '../base/syntax/nearest.ts'
 import { parseJson } from '../base/text.ts'
-import type { Resource } from '../ports/access.ts'
+import { isNamespaced, type Resource } from '../ports/access.ts'
+import { labelText, matches, unreadableBlock, type Block, type BlockLabel, type Policy } from './policy.ts'
 import { headOf, isPlain, namedResources, plainResources, type Level, type Rule } from './rule.ts'
 
 /**
@@ -20,7 +22,7 @@ import { headOf, isPlain, namedResources, plainResources, type Level, type Rule 
 export type PolicySource = 'request' | 'update' | 'state'
 
 /** Throws a `SyntaxError` that names the rule at fault. */
-export function readPolicy(text: string, source: PolicySource): readonly Rule[] {
+export function readPolicy(text: string, source: PolicySource): Policy {
   const isStrict = source !== 'state'
   const { all } = parse(text, source)
   const isArgument = ([key]: Member): boolean => isPlain(key.toLowerCase() as Resource)
@@ -28,14 +30,15 @@ export function readPolicy(text: string, source: PolicySource): readonly Rule[] 
     plainRule(key as Resource, value),
   )
   const named = all
-    .filter((member) => !isArgument(member))
+    .filter((member) => !isArgument(member) && !isNamespaceBlock(member))
     .flatMap(([key, value]) => {
       const kind = kinds.get(key.toLowerCase())
       if (kind) return namedRules(kind, value, isStrict)
       if (isStrict) refuseUnlessHarmless(key, value)
       return []
     })
-  return [...plain, ...named]
+  const blocks = all.filter(isNamespaceBlock).flatMap((member) => namespaceBlocks(member, isStrict))
+  return { rules: [...plain, ...named], blocks }
 }
 
 /** Keeps repeated names, because every block counts, in JSON as in HCL. */
@@ -140,14 +143,73 @@ function shown(value: unknown): string {
   return Array.isArray(value) ? '[…]' : exactText(value)
 }
 
-const enterpriseRules = ['namespace', 'namespace_prefix', 'partition', 'partition_prefix']
+const blockKeys = ['namespace', 'namespace_prefix']
+const isNamespaceBlock = ([key]: Member): boolean => blockKeys.includes(key.toLowerCase())
+
+function namespaceBlocks([key, value]: Member, isStrict: boolean): readonly Block[] {
+  const isPrefix = key.toLowerCase() === 'namespace_prefix'
+  return [value ?? []].flat().flatMap((named: unknown) =>
+    named instanceof Members
+      ? named.all.map(([name, body]) => readBlock({ name, isPrefix }, body, isStrict))
+      : // Without a name, it may be meant for any namespace. It is read as a list of something that is no block.
+        [readBlock({ name: '', isPrefix: true }, [named], isStrict)],
+  )
+}
+
+/**
+ * Release 0.8.0 saved any block without a `deny`, and tools save the same policies again and again. So only a
+ * block with a `deny` can be refused.
+ */
+function readBlock(label: BlockLabel, body: unknown, isRequest: boolean): Block {
+  const isStrict = isRequest && containsDeny(body)
+  try {
+    const members = blocksIn(body, 'namespace "dev" { key "a" { policy = "read" } }').flatMap(
+      ({ all }) => all,
+    )
+    if (isStrict) checkLabelOfDeny(label)
+    return { ...label, rules: members.flatMap((member) => rulesInBlock(member, isStrict)) }
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    const fault = `${labelText(label)}: ${error.message}`
+    if (isStrict) throw new SyntaxError(fault)
+    return unreadableBlock(label, fault)
+  }
+}
+
+function checkLabelOfDeny(label: BlockLabel): void {
+  if (matches(label, defaultNamespace)) {
+    throw new SyntaxError(
+      'blocks never apply to the namespace "default", so the "deny" would have no effect there; move it out of the block, and repeat it in blocks that match only other namespaces',
+    )
+  }
+  const examples = label.isPrefix ? [label.name, `${label.name}a`] : [label.name]
+  if (examples.every((name) => namespaceFault(name) !== undefined)) {
+    throw new SyntaxError(
+      'no namespace can have this name, so the "deny" would have no effect; use lower-case letters, digits and inner dashes',
+    )
+  }
+}
+
+function rulesInBlock([key, value]: Member, isStrict: boolean): readonly Rule[] {
+  const kind = kinds.get(key.toLowerCase())
+  if (kind && isNamespaced(kind.resource)) return namedRules(kind, value, isStrict)
+  if (!isStrict || !containsDeny(value)) return []
+  const remedy =
+    (!kind && hint(key, kinds.keys())) ||
+    '; a block takes rules for keys, services, sessions, queries and nodes'
+  throw new SyntaxError(
+    `${JSON.stringify(key)} is ignored in a block, so its "deny" would have no effect${remedy}`,
+  )
+}
+
+const enterpriseRules = ['partition', 'partition_prefix']
 
 /** Consul without Enterprise ignores these blocks, and policies for Nomad often have them. */
 function refuseUnlessHarmless(key: string, value: unknown): void {
   const name = JSON.stringify(key)
   if (!enterpriseRules.includes(key.toLowerCase())) {
     throw new SyntaxError(
-      `there are no rules called ${name}${hint(key, [...plainResources, ...kinds.keys()])}`,
+      `there are no rules called ${name}${hint(key, [...plainResources, ...kinds.keys(), ...blockKeys])}`,
     )
   }
   if (containsDeny(value)) {

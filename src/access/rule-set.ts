@@ -15,7 +15,7 @@ export class RuleSet {
   deciding(resource: Resource, access: Access, name: string): Rule | undefined {
     if (resource === 'intention' && name === '*') {
       return access === 'read'
-        ? this.#tables.get(resource)?.forAny(access)
+        ? this.decidingAny(resource, access)
         : this.decidingAllBelow(resource, access, '')
     }
     const rule = this.#tables.get(resource)?.forName(isPlain(resource) ? '' : name)
@@ -25,6 +25,10 @@ export class RuleSet {
   decidingAllBelow(resource: Resource, access: Access, prefix: string): Rule | undefined {
     if (isPlain(resource)) return this.deciding(resource, access, '')
     return this.#tables.get(resource)?.forAllBelow(access, prefix)
+  }
+
+  decidingAny(resource: Resource, access: Access): Rule | undefined {
+    return this.#tables.get(resource)?.forAny(access)
   }
 
   /** `operator` rules apply to these two unless they have rules of their own. */

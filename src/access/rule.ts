@@ -53,7 +53,7 @@ export function headOf({ resource, name, isPrefix }: Omit<Rule, 'level'>): strin
 }
 
 /** Quotes a name for HCL, where `${` begins a template. */
-function quoted(name: string): string {
+export function quoted(name: string): string {
   return printable(JSON.stringify(name)).replaceAll('${', String.raw`\u0024{`)
 }
 

@@ -1,6 +1,7 @@
 /** Writes the smallest policy that allows a recorded set of accesses. */
 import { compareKeys, compareText } from '../base/order.ts'
 import type { Access, Use } from '../ports/access.ts'
+import { labelText } from './policy.ts'
 import { grants, headOf, isPlain, stronger, type Level, type Rule } from './rule.ts'
 import { RuleTable } from './rule-table.ts'
 
@@ -9,7 +10,22 @@ const siblingsMax = 8
 
 /** HCL; empty if nothing was done. */
 export function suggestPolicy(uses: Iterable<Use>): string {
-  const byResource = Map.groupBy([...uses].map(neededRule), ({ resource }) => resource)
+  return [...byNamespace(uses)]
+    .toSorted(compareKeys)
+    .map(([name, there]) => (name === '' ? rulesFor(there) : inBlock(name, rulesFor(there))))
+    .join('\n')
+}
+
+const byNamespace = (uses: Iterable<Use>): ReadonlyMap<string, readonly Use[]> =>
+  Map.groupBy(uses, ({ namespace = '' }) => namespace)
+
+function inBlock(name: string, rules: string): string {
+  const indented = rules.split('\n').map((line) => line && `  ${line}`)
+  return `${labelText({ name, isPrefix: false })} {\n${indented.join('\n')}}\n`
+}
+
+function rulesFor(uses: readonly Use[]): string {
+  const byResource = Map.groupBy(uses.map(neededRule), ({ resource }) => resource)
   const rules = new Map([...byResource].map(([resource, needed]) => [resource, essential(needed)]))
   const intentions = rules.get('intention') ?? []
   rules.delete('intention')
@@ -24,6 +40,13 @@ export function suggestPolicy(uses: Iterable<Use>): string {
 
 /** Expresses the same accesses with fewer uses, and generalizes them if there are still more than `max`. */
 export function condense(uses: readonly Use[], max: number): readonly Use[] {
+  const groups = byNamespace(uses)
+  return [...groups].flatMap(([namespace, there]) =>
+    condenseInOne(there, max / groups.size).map((use) => (namespace === '' ? use : { ...use, namespace })),
+  )
+}
+
+function condenseInOne(uses: readonly Use[], max: number): readonly Use[] {
   const byResource = Map.groupBy(uses.map(neededRule), ({ resource }) => resource)
   const rules = [...byResource.values()].flatMap(essential)
   const joined = rules.length <= max ? rules : [...Map.groupBy(rules, kindOf).values()].flatMap(inOne)

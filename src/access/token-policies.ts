@@ -15,6 +15,8 @@ export function findToken(
 }
 
 export interface GrantedPolicy {
+  /** Tells the built-in policies from others, which may lack it. */
+  readonly id?: string | undefined
   /** The policy name, or a description of where the rules come from. */
   readonly name: string
   /** The rules in policy syntax. */
@@ -45,7 +47,7 @@ function grantedBy(grants: Grants, { access, datacenter }: PolicyContext): reado
   return [
     ...grants.policies.flatMap((id) => {
       const record = access.one('policies', id).run().value
-      return record && isHere(record) ? [{ name: record.name, rules: record.rules, record }] : []
+      return record && isHere(record) ? [{ id, name: record.name, rules: record.rules, record }] : []
     }),
     ...services.flatMap(({ serviceName }) => templated('builtin/service', serviceName, 'service identity')),
     ...nodes.flatMap(({ nodeName }) => templated('builtin/node', nodeName, 'node identity')),

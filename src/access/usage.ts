@@ -2,16 +2,18 @@
  * Trial mode: denies nothing but access to tokens, snapshots and encryption keys, and records what each token was used for and what it
  * would have been denied.
  */
-import type {
-  Access,
-  Authorizer,
-  Caller,
-  Denial,
-  Permission,
-  ReadScope,
-  Resource,
-  UsageRecord,
-  Use,
+import {
+  authorizerIn,
+  namespaceOfRight,
+  type Access,
+  type Authorizer,
+  type Caller,
+  type Denial,
+  type NamespacedPermission,
+  type ReadScope,
+  type Resource,
+  type UsageRecord,
+  type Use,
 } from '../ports/access.ts'
 import { BoundedMap } from '../base/bounded-map.ts'
 import { condense } from './suggest.ts'
@@ -29,12 +31,12 @@ const denialsMax = 1_000
 export interface TokenUsage {
   readonly accessorId: string
   readonly uses: readonly Use[]
-  readonly denials: readonly (Permission & { readonly count: number })[]
+  readonly denials: readonly (NamespacedPermission & { readonly count: number })[]
 }
 
 interface Seen {
   uses: Map<string, Use>
-  readonly denials: Map<string, Permission & { count: number }>
+  readonly denials: Map<string, NamespacedPermission & { count: number }>
   /** The kinds of permission whose denial has been reported. */
   readonly reported: Set<string>
 }
@@ -97,18 +99,23 @@ export class Usage implements UsageRecord {
     usage.uses = new Map(condense([...usage.uses.values()], usesMax / 2).map((each) => [keyOf(each), each]))
   }
 
-  noteDenial(accessorId: string, { resource, access, name }: Permission, count = 1): void {
+  noteDenial(
+    accessorId: string,
+    { resource, access, name, namespace }: NamespacedPermission,
+    count = 1,
+  ): void {
     const { denials, reported } = this.#usageOf(accessorId)
-    const key = `${resource} ${access} ${name}`
+    const permission = { resource, access, name, ...(namespace && { namespace }) }
+    const key = keyOf(permission)
     const known = denials.get(key)
     if (known) {
       known.count += count
       return
     }
     const kind = `${resource} ${access}`
-    if (!reported.has(kind)) this.#onDenial({ accessorId, resource, access, name })
+    if (!reported.has(kind)) this.#onDenial({ accessorId, ...permission })
     reported.add(kind)
-    if (denials.size < denialsMax) denials.set(key, { resource, access, name, count })
+    if (denials.size < denialsMax) denials.set(key, { ...permission, count })
   }
 
   #usageOf(accessorId: string): Seen {
@@ -122,8 +129,8 @@ export class Usage implements UsageRecord {
   }
 }
 
-const keyOf = ({ resource, access, name, isBelow = false }: Use): string =>
-  `${resource} ${access} ${isBelow} ${name}`
+const keyOf = ({ resource, access, name, isBelow = false, namespace = '' }: Use): string =>
+  `${namespace} ${resource} ${access} ${isBelow} ${name}`
 
 class ObservedAuthorizer implements Authorizer {
   /** Unique per token, so that tokens share no cached responses and each one's use is recorded. */
@@ -132,12 +139,23 @@ class ObservedAuthorizer implements Authorizer {
   readonly #accessorId: string
   readonly #real: Authorizer
   readonly #usage: Usage
+  readonly #namespace: string | undefined
 
-  constructor({ accessorId, authorizer }: Caller, usage: Usage) {
+  constructor({ accessorId, authorizer }: Caller, usage: Usage, namespace?: string) {
     this.id = `${authorizer.id} of ${accessorId}`
     this.#accessorId = accessorId
     this.#real = authorizer
     this.#usage = usage
+    this.#namespace = namespace
+  }
+
+  in(namespace: string): Authorizer {
+    const caller = { accessorId: this.#accessorId, authorizer: authorizerIn(this.#real, namespace) }
+    return new ObservedAuthorizer(caller, this.#usage, namespace)
+  }
+
+  allowsAnyRecord(): boolean {
+    return true
   }
 
   allows(resource: Resource, access: Access, name: string): boolean {
@@ -153,13 +171,18 @@ class ObservedAuthorizer implements Authorizer {
   }
 
   noteRead(scope: ReadScope): void {
-    this.#usage.note(this.#accessorId, { ...scope, access: 'read' })
+    this.#usage.note(this.#accessorId, this.#located({ ...scope, access: 'read' }))
+  }
+
+  #located(use: Use): Use {
+    const namespace = namespaceOfRight(use.resource, this.#namespace)
+    return namespace ? { ...use, namespace } : use
   }
 
   #decide(isAllowed: boolean, use: Use): boolean {
     if (!isAllowed && protectedResources.includes(use.resource)) return false
-    this.#usage.note(this.#accessorId, use)
-    if (!isAllowed) this.#usage.noteDenial(this.#accessorId, use)
+    this.#usage.note(this.#accessorId, this.#located(use))
+    if (!isAllowed) this.#usage.noteDenial(this.#accessorId, this.#located(use))
     return true
   }
 }

@@ -1,5 +1,15 @@
 /** The permissions of the caller of a request. */
-import type { Access, Authorizer, Caller, Callers, Permission, Resource } from '../ports/access.ts'
+import {
+  authorizerIn,
+  hasRightIn,
+  namespaceOfRight,
+  type Access,
+  type Authorizer,
+  type Caller,
+  type Callers,
+  type Permission,
+  type Resource,
+} from '../ports/access.ts'
 import type { ApiReply, ApiRequest } from '../ports/request.ts'
 import { omissionsHeader, type ClassifiedRequest, type RoutePermission } from '../ports/route.ts'
 import { anonymousAccessorId, failure, RegistryError } from '../base/failure.ts'
@@ -22,6 +32,8 @@ export function tokenHeaders(request: Pick<ApiRequest, 'headers'>): ApiRequest['
 /** What the API needs in order to check permissions. */
 export interface AccessControl {
   readonly callers: Callers
+  /** Where the permissions of `callers` apply; `default` if absent. */
+  readonly namespace?: string
   readonly nodeName: string
   /** Listing keys needs the access `list` for the prefix (`acl.enable_key_list_policy`). */
   readonly isListingRestricted: boolean
@@ -70,6 +82,16 @@ export class Rights {
     return this.#caller?.authorizer
   }
 
+  /** The caller's permissions in any namespace. Undefined if ACLs are disabled. */
+  authorizerIn(namespace: string): Authorizer | undefined {
+    return this.#caller && authorizerIn(this.#caller.authorizer, namespace)
+  }
+
+  /** Whether the caller may read any record there. Shared rights do not count. */
+  hasRightIn(namespace: string): boolean {
+    return !this.#caller || hasRightIn(this.#caller.authorizer, namespace)
+  }
+
   /** Identifies the caller's token. Undefined if ACLs are disabled. */
   get accessorId(): string | undefined {
     return this.#caller?.accessorId
@@ -102,6 +124,12 @@ export class Rights {
   /** Throws `access.denied`. */
   require(resource: Resource, access: Access, name = ''): void {
     if (!this.allows(resource, access, name)) throw this.refusal(resource, access, name)
+  }
+
+  /** Throws `access.denied`. What applies to a whole host needs its right in `default`, wherever the request arrives. */
+  requireIn(namespace: string, resource: Resource, access: Access, name = ''): void {
+    if (this.authorizerIn(namespace)?.allows(resource, access, name) ?? true) return
+    throw this.refusal(resource, access, name, namespace)
   }
 
   /** Returns the rows that the caller may see, and a header if it omits others. */
@@ -140,14 +168,17 @@ export class Rights {
   }
 
   /** Unknown permissions are not reported as a denial, because clients treat status 403 as final and drop their data. */
-  refusal(resource: Resource, access: Access, name = ''): Error {
+  refusal(resource: Resource, access: Access, name = '', where = this.#control?.namespace): Error {
     if (this.#caller?.isUnresolved) {
       const error = failure('access.unresolved')
       if (!this.#request?.route.isLivenessProbe) return error
       return new RegistryError(error.code, 403, `Permission denied: ${error.message}`)
     }
     const token = this.#caller?.accessorId ?? anonymousAccessorId
-    return failure('access.denied', { token, permission: `${resource}:${access}`, name })
+    // A request in `default` gets Consul's message. Any other is told the namespace, even if that is `default`.
+    const isNamed = namespaceOfRight(resource, where) ?? namespaceOfRight(resource, this.#control?.namespace)
+    const namespace = isNamed && where
+    return failure('access.denied', { token, permission: `${resource}:${access}`, name, namespace })
   }
 
   /** Whether the state has changed since the permissions were looked up. */

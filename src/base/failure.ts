@@ -197,14 +197,15 @@ export const failures = {
   /** Clients and tools look for these words, up to the colon. */
   'access.denied': {
     status: 403,
-    say: (d: { token: string; permission: string; name: string }) => {
+    say: (d: { token: string; permission: string; name: string; namespace?: string | undefined }) => {
       const isAnonymous = d.token === anonymousAccessorId
       const who = isAnonymous ? 'anonymous token' : `token with AccessorID '${d.token}'`
       const where = d.name === '' ? '' : ` on ${JSON.stringify(d.name)}`
+      const inside = d.namespace === undefined ? '' : ` in namespace ${JSON.stringify(d.namespace)}`
       const hint = isAnonymous
         ? '. The anonymous token is used implicitly when a request does not specify a token.'
         : ''
-      return `Permission denied: ${who} lacks permission '${d.permission}'${where}${hint}`
+      return `Permission denied: ${who} lacks permission '${d.permission}'${where}${inside}${hint}`
     },
   },
   'access.unknown-token': { status: 403, say: () => 'ACL not found' },

@@ -1,4 +1,5 @@
 /** The permissions of callers, according to the rules of Consul's access control. */
+import { defaultNamespace } from '../base/rules/namespace.ts'
 
 /** Resources without names, such as `acl` and `operator`, are checked with an empty name. */
 export type Resource =
@@ -17,6 +18,23 @@ export type Resource =
   | 'service'
   | 'session'
 
+/** Each namespace has its own rights for these. All others are shared. Intentions are part of the rules for services. */
+export const namespacedResources: readonly Resource[] = [
+  'intention',
+  'key',
+  'node',
+  'query',
+  'service',
+  'session',
+]
+
+export const isNamespaced = (resource: Resource): boolean => namespacedResources.includes(resource)
+
+/** The namespace that messages and records name for a permission: none in `default`, and none for shared rights. */
+export function namespaceOfRight(resource: Resource, namespace: string | undefined): string | undefined {
+  return isNamespaced(resource) && namespace !== defaultNamespace ? namespace : undefined
+}
+
 /** `list` only exists for keys, where it allows reading everything below a prefix. */
 export type Access = 'read' | 'list' | 'write'
 
@@ -26,14 +44,19 @@ export interface Permission {
   readonly name: string
 }
 
+export interface NamespacedPermission extends Permission {
+  /** See `namespaceOfRight`. */
+  readonly namespace?: string | undefined
+}
+
 /** An access that a token was used for. */
-export interface Use extends Permission {
+export interface Use extends NamespacedPermission {
   /** The access affected all names that start with `name`, as a recursive delete does. */
   readonly isBelow?: boolean
 }
 
 /** An access that trial mode allowed although the token lacks the permission. */
-export interface Denial extends Permission {
+export interface Denial extends NamespacedPermission {
   readonly accessorId: string
   /** Repeated reads of the same result are counted once per change. */
   readonly count: number
@@ -51,9 +74,9 @@ export interface UsageRecord {
   }): void
 }
 
-/** The permissions of a token. Immutable: if the permissions change, the token gets another one. */
+/** The permissions of a token in one namespace. Immutable: if the permissions change, the token gets another one. */
 export interface Authorizer {
-  /** Equal for equal permissions. Responses are cached by this ID unless the caller may see everything in them. */
+  /** Equal only if the permissions are equal in all namespaces. Responses are cached by this ID unless the caller may see everything in them. */
   readonly id: string
   allows(resource: Resource, access: Access, name: string): boolean
   /**
@@ -67,9 +90,26 @@ export interface Authorizer {
    * be added later.
    */
   noteRead?(scope: ReadScope): void
+  /** Call `authorizerIn`. Without this method, nothing is allowed outside `default`. */
+  in?(namespace: string): Authorizer
+  /** Call `hasRightIn`. */
+  allowsAnyRecord?(): boolean
 }
 
-export type ReadScope = Omit<Use, 'access'>
+/** Allows nothing. */
+export const denied: Authorizer = { id: 'denied', allows: () => false, allowsAllBelow: () => false }
+
+/** The same token's permissions in a namespace, given those in any other. */
+export function authorizerIn(authorizer: Authorizer, namespace: string): Authorizer {
+  return authorizer.in?.(namespace) ?? (namespace === defaultNamespace ? authorizer : denied)
+}
+
+/** Whether the token may read any key, service, session, query or node there. Shared rights do not count. */
+export function hasRightIn(authorizer: Authorizer, namespace: string): boolean {
+  return authorizerIn(authorizer, namespace).allowsAnyRecord?.() ?? false
+}
+
+export type ReadScope = Omit<Use, 'access' | 'namespace'>
 
 export interface Caller {
   /** Identifies the token in logs and error messages, where its secret must never appear. */

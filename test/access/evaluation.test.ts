@@ -38,7 +38,7 @@ test.each(['allow', 'deny'] as const)(
     const authorizers = new Authorizers({ defaultPolicy, hash: (text) => text })
     for (let round = 0; round < 120; round++) {
       const rules = Array.from({ length: round % 8 }, aRule)
-      const authorizer = authorizers.of(rules.map((rule) => [rule]))
+      const authorizer = authorizers.of(rules.map((rule) => ({ rules: [rule], blocks: [] })))
       for (const access of ['read', 'list', 'write'] as const) {
         const refused = allNames.filter(
           (name) => !(allowsPlainly(rules, access, name) ?? defaultPolicy === 'allow'),
@@ -67,7 +67,9 @@ test('explicit intentions override implied ones, in any order of the policies', 
 test('an authorizer that is in use stays shared, however many others follow', () => {
   const authorizers = new Authorizers({ defaultPolicy: 'deny', hash: (text) => text })
   const of = (number: number) =>
-    authorizers.of([[{ resource: 'key', name: String(number), isPrefix: false, level: 'read' }]])
+    authorizers.of([
+      { rules: [{ resource: 'key', name: String(number), isPrefix: false, level: 'read' }], blocks: [] },
+    ])
   const [first] = Array.from({ length: 100 }, (_, number) => of(number))
   expect(of(0)).toBe(first)
 })
@@ -82,7 +84,9 @@ test.each(['Shop', 'shop ', 'shop/'])(
     const authorizers = new Authorizers({ defaultPolicy: 'deny', hash: (text) => text })
     const keys = ['shop', similar]
     const readable = keys
-      .map((name) => authorizers.of([[{ resource: 'key', name, isPrefix: false, level: 'read' }]]))
+      .map((name) =>
+        authorizers.of([{ rules: [{ resource: 'key', name, isPrefix: false, level: 'read' }], blocks: [] }]),
+      )
       .map((authorizer) => keys.filter((key) => authorizer.allows('key', 'read', key)))
     expect(readable).toEqual([['shop'], [similar]])
   },

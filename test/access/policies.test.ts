@@ -229,8 +229,8 @@ describe('an invalid policy is rejected:', () => {
     ],
     ['{"sevice": {"a": {"policy": "read"}}}', 'there are no rules called "sevice"; did you mean "service"?'],
     [
-      'namespace "default" { key "a" { policy = "deny" } }',
-      '"namespace" rules exist in Consul Enterprise only, so the "deny" in them would have no effect; move it out of the block',
+      'partition "default" { key "a" { policy = "deny" } }',
+      '"partition" rules exist in Consul Enterprise only, so the "deny" in them would have no effect; move it out of the block',
     ],
     [
       '{"key": {"a": {"policy": "deny", "policy": "read"}}}',
@@ -268,14 +268,14 @@ describe('an invalid policy is rejected:', () => {
   test('but a stored policy that overrides a deny has the effect that it had in Consul', () => {
     const text =
       '{"key": {"a": {"policy": "deny", "policy": "read"}}, "namespace": {"default": {"acl": "deny"}}}'
-    expect(readPolicy(text, 'state')).toEqual([
+    expect(readPolicy(text, 'state').rules).toEqual([
       { resource: 'key', name: 'a', isPrefix: false, level: 'read' },
     ])
   })
 
   test('fields that Consul ignores are ignored in a stored policy', () => {
     const text = 'keys "a" {} acl = "read" acl = "write" key "a" { policy = "read" sentinel { code = "x" } }'
-    const rules = readPolicy(text, 'state')
+    const rules = readPolicy(text, 'state').rules
     expect(rules).toEqual([
       { resource: 'acl', name: '', isPrefix: false, level: 'write' },
       { resource: 'key', name: 'a', isPrefix: false, level: 'read' },
@@ -348,10 +348,10 @@ test('equal rules share one authorizer, in whatever order and form they are writ
 
 test('an explanation names the rule that decides and its policy', () => {
   const policies = [
-    { name: 'shop', rules: readPolicy('key_prefix "shop/" { policy = "write" } operator = "read"', 'state') },
+    { name: 'shop', ...readPolicy('key_prefix "shop/" { policy = "write" } operator = "read"', 'state') },
     {
       name: 'freeze',
-      rules: readPolicy('key_prefix "shop/" { policy = "deny" } service "a" { policy = "read" }', 'state'),
+      ...readPolicy('key_prefix "shop/" { policy = "deny" } service "a" { policy = "read" }', 'state'),
     },
   ]
   const ask = (resource: Resource, access: Access, name: string): unknown =>
@@ -375,13 +375,13 @@ test.each([
   ['{"acl":"deny","acl":"DENY"}', { resource: 'acl', level: 'deny' }],
   ['identity "a" { policy = "read" intentions = "write" }', { resource: 'identity', level: 'read' }],
 ])('%s is one valid rule', (text, rule) => {
-  expect(readPolicy(text, 'request')).toMatchObject([rule])
+  expect(readPolicy(text, 'request').rules).toMatchObject([rule])
 })
 
 test.each([
   ['{"key":[{"a":{"policy":"read"}},"deny"]}', 'a rule must be written like this'],
   ['{"acl":["read"]}', 'the invalid policy […]'],
-  ['{"namespace":[{"a":[{"acl":"deny"}]}]}', 'the "deny" in them would have no effect'],
+  ['{"partition":[{"a":[{"acl":"deny"}]}]}', 'the "deny" in them would have no effect'],
 ])('a list hides no mistake: %s', (text, message) => {
   expect(() => readPolicy(text, 'request')).toThrow(message)
 })
@@ -397,9 +397,9 @@ test.each([
   ['/* # one\rtwo */\racl = "read"', 1, false],
   ['key "a#b" {\rpolicy = "read"\r}', 1, false],
 ])('%j has %i rules when stored; a write of it is rejected: %s', (text, count, isRejected) => {
-  expect(readPolicy(text, 'state')).toHaveLength(count)
-  expect(readPolicy(text, 'update')).toHaveLength(count)
+  expect(readPolicy(text, 'state').rules).toHaveLength(count)
+  expect(readPolicy(text, 'update').rules).toHaveLength(count)
   const write = () => readPolicy(text, 'request')
   if (isRejected) expect(write).toThrow(/^At 1:\d+: .* use LF or CRLF/)
-  else expect(write()).toHaveLength(count)
+  else expect(write().rules).toHaveLength(count)
 })

@@ -70,8 +70,8 @@ test('a suggested policy allows everything that was done, and is not longer than
   const pool = new Authorizers({ defaultPolicy: 'deny', hash: (text) => text })
   fc.assert(
     fc.property(fc.array(anyUse, { maxLength: 60 }), (uses) => {
-      const rules = readPolicy(suggestPolicy(uses), 'request')
-      const authorizer = pool.of([rules])
+      const { rules } = readPolicy(suggestPolicy(uses), 'request')
+      const authorizer = pool.of([{ rules, blocks: [] }])
       const denied = uses.filter(({ resource, access, name, isBelow }) =>
         isBelow
           ? !authorizer.allowsAllBelow(resource, access, name)

@@ -266,7 +266,9 @@ export const apiTargets: readonly Target[] = [
     samples: bytesOf(policies),
     open: () => (input) => {
       for (const source of ['request', 'state'] as const) {
-        const rules = refusing(() => readPolicy(input.toString(), source), SyntaxError) as Rule[] | undefined
+        const rules = refusing(() => readPolicy(input.toString(), source).rules, SyntaxError) as
+          | Rule[]
+          | undefined
         if (rules) new RuleSet(merge([rules])).deciding('key', 'write', 'a/b')
       }
     },

@@ -34,7 +34,7 @@ export function convertToken(fields: Fields, { hashOf, add }: ConversionTools): 
 
 /** In the old syntax, every name is a prefix. */
 function withPrefixes(rules: string): string {
-  const lines = readPolicy(rules, 'state').map((rule) => {
+  const lines = readPolicy(rules, 'state').rules.map((rule) => {
     if (isPlain(rule.resource)) return `${headOf(rule)} = "${rule.level}"`
     if (rule.resource === 'intention') return ''
     return `${headOf({ ...rule, isPrefix: true })} { policy = "${rule.level}" }`

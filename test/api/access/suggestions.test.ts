@@ -40,5 +40,5 @@ test('control characters in a name are escaped, and mean the same', () => {
   const name = 'a\u009B\u202Eb'
   const policy = suggestPolicy([{ resource: 'key', access: 'read', name }])
   expect(policy).toContain(String.raw`key "a\u009b\u202eb"`)
-  expect(readPolicy(policy, 'request')).toMatchObject([{ name }])
+  expect(readPolicy(policy, 'request').rules).toMatchObject([{ name }])
 })

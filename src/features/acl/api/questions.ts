@@ -1,6 +1,5 @@
 /** Endpoints that report what a token may do, and which rule decides that. */
 import { explain, type NamedPolicy } from '../../../access/explain.ts'
-import { readPolicy } from '../../../access/read-policy.ts'
 import { policiesOf, type GrantedPolicy } from '../../../access/token-policies.ts'
 import { readAuthorizations, readExplanationBody } from '../json/bodies.ts'
 import type { Access, Permission, Resource } from '../../../ports/access.ts'
@@ -12,6 +11,7 @@ import type { Call } from '../../../api/call.ts'
 import { jsonReply } from '../../../api/replies.ts'
 import type { Rights } from '../../../api/rights.ts'
 import { tokenOf } from '../../../api/rights.ts'
+import { readGranted } from '../tokens/policy-compiler.ts'
 import { tokenBySecret } from './tokens.ts'
 
 const resources: readonly Resource[] = [
@@ -100,11 +100,12 @@ export async function explainAccess(context: AclContext, call: Call): Promise<Ap
 
 /** Policies from Consul may be unreadable. Their tokens have no permissions. */
 function readable({
+  id,
   name,
   rules,
 }: GrantedPolicy): NamedPolicy | { readonly name: string; readonly fault: string } {
   try {
-    return { name, rules: readPolicy(rules, 'state') }
+    return { name, ...readGranted({ id, rules }) }
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     return { name, fault: `it cannot be read: ${error.message}` }

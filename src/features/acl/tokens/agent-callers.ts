@@ -1,10 +1,9 @@
 /** Token resolution code shared by servers and client agents. */
-import { denied } from '../../../access/authorizers.ts'
 import { Usage } from '../../../access/usage.ts'
 import type { AccessControl } from '../../../api/rights.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { Caller, Callers } from '../../../ports/access.ts'
+import { denied, type Caller, type Callers } from '../../../ports/access.ts'
 import type { AgentTokens } from '../../../ports/agent-tokens.ts'
 import type { ConfigWithAcl } from '../settings.ts'
 import { withRecoveryToken } from './recovery.ts'
@@ -56,11 +55,12 @@ function inTrial(callers: Callers, usage: Usage): Callers {
 /** Undefined unless trial mode is on. */
 export function observeTokens({ acl }: Pick<ConfigWithAcl, 'acl'>, log: Logger): Usage | undefined {
   if (!acl.enabled || !acl.trial) return undefined
-  return new Usage(({ accessorId, resource, access, name }) =>
+  return new Usage(({ accessorId, resource, access, name, namespace }) =>
     log.warn('this request would be denied without trial mode', {
       token: accessorId,
       permission: `${resource}:${access}`,
       name,
+      ...(namespace && { namespace }),
     }),
   )
 }

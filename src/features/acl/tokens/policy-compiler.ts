@@ -1,16 +1,17 @@
 import { hash } from 'node:crypto'
-import { Authorizers, denied, type DefaultPolicy } from '../../../access/authorizers.ts'
+import { Authorizers, type DefaultPolicy } from '../../../access/authorizers.ts'
+import { isBuiltIn } from '../../../access/built-in.ts'
+import type { Policy } from '../../../access/policy.ts'
 import { readPolicy } from '../../../access/read-policy.ts'
-import type { Rule } from '../../../access/rule.ts'
 import type { GrantedPolicy } from '../../../access/token-policies.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { Authorizer } from '../../../ports/access.ts'
+import { denied, type Authorizer } from '../../../ports/access.ts'
 
 /** Compiles a token's policies into its permissions. Each stored policy is parsed only once. */
 export class PolicyCompiler {
   readonly #authorizers: Authorizers
   readonly #log: Logger
-  readonly #rules = new WeakMap<object, readonly Rule[] | undefined>()
+  readonly #rules = new WeakMap<object, Policy | undefined>()
 
   constructor(defaultPolicy: DefaultPolicy, log: Logger) {
     this.#authorizers = new Authorizers({ defaultPolicy, hash: hashOf })
@@ -23,16 +24,23 @@ export class PolicyCompiler {
     return rules.every((each) => each !== undefined) ? this.#authorizers.of(rules) : denied
   }
 
-  #rulesOf(policy: GrantedPolicy): readonly Rule[] | undefined {
+  #rulesOf(policy: GrantedPolicy): Policy | undefined {
     const { record } = policy
     if (!record) return this.#read(policy)
     if (!this.#rules.has(record)) this.#rules.set(record, this.#read(policy))
     return this.#rules.get(record)
   }
 
-  #read({ name, rules }: GrantedPolicy): readonly Rule[] | undefined {
+  #read(granted: GrantedPolicy): Policy | undefined {
+    const { name } = granted
     try {
-      return readPolicy(rules, 'state')
+      const policy = readGranted(granted)
+      const fault = policy.blocks.find((block) => block.fault)?.fault
+      if (fault) {
+        const reason = `${fault}; its tokens are denied the records of those namespaces until it is corrected`
+        this.#log.warn('a namespace block cannot be read', { policy: name, reason })
+      }
+      return policy
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error
       const reason = `${error.message}; its tokens are denied all access until it is corrected`
@@ -40,6 +48,11 @@ export class PolicyCompiler {
       return undefined
     }
   }
+}
+
+/** Throws a `SyntaxError`. */
+export function readGranted({ id, rules }: Pick<GrantedPolicy, 'id' | 'rules'>): Policy {
+  return { ...readPolicy(rules, 'state'), isGlobal: isBuiltIn(id) }
 }
 
 /** The state looks up tokens by this hash. */

@@ -1,4 +1,3 @@
-import { denied } from '../../../access/authorizers.ts'
 import type { GrantedPolicy } from '../../../access/token-policies.ts'
 import { BoundedMap } from '../../../base/bounded-map.ts'
 import type { Clock } from '../../../base/clock.ts'
@@ -7,7 +6,7 @@ import { failure, isFailure } from '../../../base/failure.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { unknownTokenCodes } from '../../../base/reply-error.ts'
 import { UnconfirmedError } from '../../../base/unconfirmed-error.ts'
-import type { Caller, Callers } from '../../../ports/access.ts'
+import { denied, type Caller, type Callers } from '../../../ports/access.ts'
 import { apiRequest, hadNoEffect, type ApiHandler, type ApiReply } from '../../../ports/request.ts'
 import type { AclConfig } from '../settings.ts'
 import { hashOf, PolicyCompiler } from './policy-compiler.ts'
@@ -159,7 +158,8 @@ export class RemoteCallers implements Callers {
     if (code) throw isUnconfirmed(reply) ? new UnconfirmedError(failure(code)) : failure(code)
     if (reply.status !== 200) throw new Error(`${reply.status}: ${reply.body.toString()}`)
     const rights = JSON.parse(reply.body.toString()) as TokenRights
-    const policies = rights.Policies.map(({ Name, Rules }) => ({
+    const policies = rights.Policies.map(({ ID, Name, Rules }) => ({
+      id: ID,
       name: Name,
       rules: Rules,
       record: undefined,
@@ -182,6 +182,8 @@ export interface TokenRights {
   /** The index of the latest change to the token, its roles or its policies. */
   readonly ModifyIndex: number
   readonly Policies: readonly {
+    /** Only for the built-in policies. Release 0.8.0 omits it, so they cover only `default` then. */
+    readonly ID?: string
     readonly Name: GrantedPolicy['name']
     readonly Rules: GrantedPolicy['rules']
   }[]

@@ -1,4 +1,5 @@
 /** Returns the permissions of a token to client agents and to the servers of other datacenters. */
+import { isBuiltIn } from '../../../access/built-in.ts'
 import { awaitsCopies, findToken, policiesOf } from '../../../access/token-policies.ts'
 import { anonymousAccessorId, failure } from '../../../base/failure.ts'
 import type { ApiReply } from '../../../ports/request.ts'
@@ -36,6 +37,10 @@ export async function readTokenRights(context: AclContext, call: Call): Promise<
     Description: token?.person ?? token?.description,
     ExpiresAtMs: token?.expiresAtMs,
     ModifyIndex: sources.reduce((newest, source) => Math.max(newest, source?.modifyIndex ?? 0), 0),
-    Policies: policies.map(({ name, rules }) => ({ Name: name, Rules: rules })),
+    Policies: policies.map(({ id, name, rules }) => ({
+      ID: isBuiltIn(id) ? id : undefined,
+      Name: name,
+      Rules: rules,
+    })),
   })
 }
