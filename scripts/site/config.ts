@@ -2,13 +2,14 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { anchorOf } from '../anchor.ts'
-import { root, siteLink, sitePath } from './pages.ts'
+import { laidOut } from './layout.ts'
+import { root, siteLink, sitePath, sourcePath } from './pages.ts'
 import { search } from './search.ts'
 import { sidebar } from './sidebar.ts'
+import { writeSource } from './sources.ts'
 
 interface Token {
   type: string
-  tag: string
   attrs: [string, string][] | null
   readonly children: Token[] | null
   attrGet(name: string): string | null
@@ -26,18 +27,21 @@ interface Markdown {
   readonly renderer: { render(...args: unknown[]): string }
 }
 
-/** A link to a file that the site lacks becomes text, with the path as its tooltip. */
+const base = process.env['SITE_BASE'] ?? '/'
+const linkedSources = new Set<string>()
+
 function rewriteLinks({ tokens, env }: Parsed): void {
   const page = env.relativePath.replace(/index\.md$/, 'README.md')
-  let isText = false
   for (const token of tokens.flatMap(({ children }) => children ?? [])) {
-    if (token.type === 'link_close' && isText) token.tag = 'span'
     if (token.type !== 'link_open') continue
     const href = token.attrGet('href') ?? ''
     const link = siteLink(page, href, process.env['SOURCE_URL'])
-    isText = link === undefined
-    token.attrs = [link === undefined ? ['title', href] : ['href', link]]
-    if (isText) token.tag = 'span'
+    if (typeof link === 'string') token.attrs = [['href', link]]
+    else {
+      linkedSources.add(link.source)
+      // With a target, the browser follows the link instead of VitePress, which does not know that page.
+      token.attrs = Object.entries({ href: base + sourcePath(link.source), target: '_self' })
+    }
   }
 }
 
@@ -45,7 +49,7 @@ function configureMarkdown({ core, renderer }: Markdown): void {
   core.ruler.after('inline', 'site-links', rewriteLinks)
   const render = renderer.render.bind(renderer)
   // Vue would evaluate the manual's Go templates.
-  renderer.render = (...args) => render(...args).replaceAll('{{', '&#123;&#123;')
+  renderer.render = (...args) => laidOut(render(...args)).replaceAll('{{', '&#123;&#123;')
 }
 
 /** Each page imports Vue, but lies outside of the folder that has it. The code that renders the HTML runs inside. */
@@ -63,7 +67,7 @@ const vueFromSite = {
 export const config = {
   title: 'Proconsul',
   description: 'A clustered service registry with health checks, DNS, a key-value store and a service mesh',
-  base: process.env['SITE_BASE'] ?? '/',
+  base,
   srcDir: '..',
   srcExclude: [
     ...readdirSync(root)
@@ -79,6 +83,9 @@ export const config = {
   metaChunk: true,
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   markdown: { attrs: { disable: true }, anchor: { slugify: anchorOf }, config: configureMarkdown },
+  buildEnd({ outDir }: { readonly outDir: string }): void {
+    for (const path of linkedSources) writeSource(path, outDir, base)
+  },
   vite: {
     plugins: [vueFromSite],
     build: { chunkSizeWarningLimit: 4_096 },

@@ -22,13 +22,20 @@ export function hasTarget(file: string, anchor: string): boolean {
   )
 }
 
-/** Undefined for a file outside of the site, unless there is a `sourceUrl`. Throws for a dead link. */
-export function siteLink(page: string, href: string, sourceUrl: string | undefined): string | undefined {
+/** The page that shows a file or folder. Web servers hide names that begin with a dot. */
+export const sourcePath = (path: string): string => `source/${path.replace(/(?<=^|\/)\./g, '_')}.html`
+
+/** For a file that is no page, it is the `source` to show, unless there is a `sourceUrl`. Throws for a dead link. */
+export function siteLink(
+  page: string,
+  href: string,
+  sourceUrl: string | undefined,
+): string | { readonly source: string } {
   if (/^[a-z]+:/.test(href)) return href
   const [path = '', anchor = ''] = decodeURI(href).split('#')
   const file = path === '' ? page : posix.join(posix.dirname(page), path)
   if (!hasTarget(file, anchor)) throw new Error(`${page} has a dead link to ${href}; correct or remove it`)
   const hash = anchor && `#${anchor}`
   if (pages.includes(file)) return `/${sitePath(file)}${hash}`
-  return sourceUrl ? `${sourceUrl}/${file}${hash}` : undefined
+  return sourceUrl ? `${sourceUrl}/${file}${hash}` : { source: file.replace(/\/$/, '') }
 }

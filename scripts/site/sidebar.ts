@@ -10,10 +10,10 @@ interface Group {
 const index = 'docs/README.md'
 
 function indexGroup(section: string, at: number): Group {
-  const items = [...section.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].map(([, text = '', href = '']) => ({
-    text,
-    link: siteLink(index, href, undefined) ?? '',
-  }))
+  const items = [...section.matchAll(/^- \[(.+?)\]\((.+?)\)/gm)].flatMap(([, text = '', href = '']) => {
+    const link = siteLink(index, href, undefined)
+    return typeof link === 'string' ? { text, link } : []
+  })
   return { text: section.split('\n')[0] ?? '', collapsed: at > 0, items }
 }
 
