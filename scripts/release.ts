@@ -15,6 +15,7 @@ import { version } from '../src/base/version.ts'
 import { packChart } from './package/chart.ts'
 import { makeDebianPackage } from './package/debian.ts'
 import { makeExecutable } from './package/executable.ts'
+import { copyManual } from './package/manual.ts'
 import { writeNotices } from './package/notices.ts'
 import { copyProgram, makeNpmPackage, pack } from './package/npm.ts'
 import { platformNamed, platforms } from './package/platforms.ts'
@@ -30,6 +31,7 @@ async function releaseLinux(runtime: Runtime, folder: string, runtimes: Runtimes
   const executable = join(folder, 'proconsul')
   await makeExecutable(runtime, await runtimes.builder(), executable)
   const notices = writeNotices(folder, [await runtimes.describe(runtime)])
+  copyManual(folder)
   const architecture = runtime.platform.name.replace('linux_', '')
   const debianPackage = join(output, `proconsul_${version}_${architecture}.deb`)
   makeDebianPackage(debianPackage, { version, architecture, executable, ...notices })
@@ -37,6 +39,7 @@ async function releaseLinux(runtime: Runtime, folder: string, runtimes: Runtimes
 
 async function releaseWindows(runtime: Runtime, folder: string, runtimes: Runtimes): Promise<void> {
   await makeExecutable(runtime, await runtimes.builder(), join(folder, 'proconsul.exe'))
+  copyManual(folder)
   writeNotices(folder, [await runtimes.describe(runtime)])
 }
 

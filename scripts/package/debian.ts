@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { componentsFile } from './components.ts'
+import { manualFiles } from './manual.ts'
 import { sourceDate } from './reproducible.ts'
 
 const ours = join(import.meta.dirname, 'debian')
@@ -18,21 +19,23 @@ interface Contents {
 
 export function makeDebianPackage(output: string, { version, architecture, ...contents }: Contents): void {
   const root = `${output}.d`
+  let kilobytes = 0
   const put = (from: string, to: string, mode = 0o644): void => {
     const file = join(root, to)
     mkdirSync(dirname(file), { recursive: true, mode: 0o755 })
     copyFileSync(from, file)
     chmodSync(file, mode)
+    kilobytes += Math.ceil(statSync(file).size / 1_024)
   }
   rmSync(root, { recursive: true, force: true })
   put(contents.executable, 'usr/bin/proconsul', 0o755)
   put(contents.licences, 'usr/share/doc/proconsul/copyright')
   put(contents.components, `usr/share/doc/proconsul/${componentsFile}`)
+  for (const [file, path] of manualFiles()) put(file, `usr/share/doc/proconsul/${path}`)
   put(join(ours, 'proconsul.service'), 'lib/systemd/system/proconsul.service')
   put(join(ours, 'proconsul.hcl'), 'etc/proconsul.d/proconsul.hcl', 0o640)
   for (const script of ['postinst', 'prerm', 'postrm']) put(join(ours, script), `DEBIAN/${script}`, 0o755)
   writeFileSync(join(root, 'DEBIAN/conffiles'), '/etc/proconsul.d/proconsul.hcl\n')
-  const kilobytes = Math.ceil(statSync(contents.executable).size / 1_024)
   const control = readFileSync(join(ours, 'control'), 'utf8')
     .replace('VERSION', version)
     .replace('ARCHITECTURE', architecture)

@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { copyManual } from './manual.ts'
 
 const root = join(import.meta.dirname, '../..')
 const needed = ['name', 'version', 'description', 'license', 'type', 'engines', 'bin', 'exports']
@@ -13,6 +14,7 @@ export function copyProgram(folder: string, additions: object = {}): void {
     mkdirSync(dirname(join(folder, file)), { recursive: true })
     copyFileSync(join(root, file), join(folder, file))
   }
+  copyManual(folder)
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<string, unknown>
   const ours = Object.fromEntries(needed.map((name) => [name, manifest[name]]))
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify({ ...ours, ...additions }, undefined, 2)}\n`)

@@ -54,6 +54,8 @@ function findCommand(argv: readonly string[]): string | undefined {
     .find((name) => Object.hasOwn(commandTable, name))
 }
 
+const manualPlace = 'The manual: docs/ in /usr/share/doc/proconsul, the archive or the npm package'
+
 /** Prints help for a group of commands or for all, and errors for unknown names. */
 function overview(argv: readonly string[], cli: CliEnvironment): number {
   const names = Object.keys(commandTable)
@@ -62,7 +64,8 @@ function overview(argv: readonly string[], cli: CliEnvironment): number {
   const rows = below.map((name) => [`    ${name}`, commandTable[name]?.purpose ?? ''])
   const text =
     `Usage: ${[cli.program, ...group].join(' ')} <command> [flags] [arguments]\n\n` +
-    `${columns(rows, 4)}\nHelp for one command: ${cli.program} help ${below[0]}`
+    `${columns(rows, 4)}\nHelp for one command: ${cli.program} help ${below[0]}` +
+    (group.length === 0 ? `\n${manualPlace}` : '')
   const next = argv[group.length]
   if (next !== undefined && /^--?h(elp)?$/.test(next)) {
     cli.print(`${text}\n`)

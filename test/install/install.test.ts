@@ -172,6 +172,15 @@ test('the executable takes nothing from the variables of an application, except 
   await expectIndependence(agent, (args, variables) => run(args, variables, agent.program), folder)
 })
 
+test.each([
+  ['*_linux_*.zip', 'unzip', '-l', ' docs/'],
+  ['*.deb', 'dpkg-deb', '-c', '/usr/share/doc/proconsul/docs/'],
+  ['proconsul-[0-9]*.tgz', 'tar', '-tf', 'package/docs/'],
+])('%s contains the manual', (pattern, program, flag, folder) => {
+  const listed = execFileSync(program, [flag, join(project, released(pattern))], { encoding: 'utf8' })
+  for (const page of ['recovery.md', 'reference/recovery.md']) expect(listed).toContain(folder + page)
+})
+
 test('the archive holds one executable that runs where it is put', async () => {
   const root = cleanRoot([])
   execFileSync('unzip', ['-q', join(project, released('*_linux_*.zip')), '-d', join(root.folder, 'root')])
