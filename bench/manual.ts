@@ -10,7 +10,8 @@ export function withResult(page: string, heading: string, command: string, outpu
   if (start < 0 || !result.test(section))
     throw new Error(`the manual has no section "${heading}" with a command`)
   const table = output.match(/^\|.*\n/gm)?.join('')
-  const fresh = commandBlock(command) + (table ? `\n${table}` : '')
+  if (!table) throw new Error(`the benchmark "${heading}" has printed no table`)
+  const fresh = `${commandBlock(command)}\n${table}`
   return page.replace(section, () => section.replace(result, () => fresh))
 }
 

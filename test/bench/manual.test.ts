@@ -15,8 +15,8 @@ test.each(['', '\n| old |\n| --- |\n'])(
   },
 )
 
-test('a benchmark without a result leaves no figures of an earlier run', () => {
-  expect(withResult(other, 'DNS too', 'new', '')).toBe(section('DNS too', 'new'))
+test('a benchmark without a result cannot replace the table', () => {
+  expect(() => withResult(other, 'DNS too', 'new', '')).toThrow('has printed no table')
 })
 
 test('a missing section is an error', () => {
