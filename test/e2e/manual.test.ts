@@ -1,5 +1,5 @@
 /**
- * The manual, typed in as it stands: the cluster of README.md, then the commands of every page that can run beside it.
+ * The manual, typed in as it stands: the cluster of docs/first-cluster.md, then the commands of every page that can run beside it.
  * Only the addresses are others, so that tests do not meet. A command that fails, or a name that DNS does not find,
  * fails the page.
  */
@@ -101,9 +101,9 @@ beforeAll(async () => {
   mkdirSync(join(folder, 'data'))
   mkdirSync(join(folder, 'shop'))
   writeFileSync(join(folder, 'shop/data.yaml'), 'basket:\n  limit: 20\n')
-  for (const example of examplesOf('README.md').filter(staysOn)) start(example, tour)
+  for (const example of examplesOf('docs/first-cluster.md').filter(staysOn)) start(example, tour)
   await eventually(
-    'the cluster of README.md is complete',
+    'the cluster of docs/first-cluster.md is complete',
     async () => {
       const { stdout } = await run(['members', `-http-addr=${web}:8500`])
       const { code } = await run(['kv', 'put', `-http-addr=${web}:8500`, 'ready', 'yes'])
@@ -119,9 +119,11 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-test.skipIf(!isReady)('README.md', async () => {
+test.skipIf(!isReady)('docs/first-cluster.md', async () => {
   onTestFailed(() => console.log(output))
-  const examples = examplesOf('README.md').filter((example) => canRun(example) && !staysOn(example))
+  const examples = examplesOf('docs/first-cluster.md').filter(
+    (example) => canRun(example) && !staysOn(example),
+  )
   expect(examples.length).toBeGreaterThan(8)
   await type(examples, tour, web)
 })
@@ -134,6 +136,7 @@ for name in shop web; do
 done`
 /** These pages need other clusters, and have their own tests. `cli.md` is a reference. */
 const elsewherePages = [
+  'first-cluster.md',
   'access-control.md',
   'cli.md',
   'datacenters.md',
@@ -159,7 +162,7 @@ test.skipIf(!isReady).each(pages)('%s', async (_, examples) => {
 
 test.skipIf(!isReady)('docs/mesh.md', async () => {
   onTestFailed(() => console.log(output))
-  // The cluster of README.md stands in for the page's own agent.
+  // The cluster of docs/first-cluster.md stands in for the page's own agent.
   const typed = examplesOf('docs/mesh.md').filter(({ command }) => command !== 'proconsul agent -dev')
   const examples = typed.map((example) => {
     return { ...example, command: example.command.replaceAll('127.0.0.1', '127.0.0.5') }
