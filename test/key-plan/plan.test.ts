@@ -5,7 +5,7 @@ import { maskedOutput } from '../../src/base/rules/protected-status.ts'
 import { apply, type KeyRequest } from '../../src/key-plan/apply.ts'
 import { batches, fitsNoTransaction, operationsOf } from '../../src/key-plan/batches.ts'
 import { bytesOf, finish } from '../../src/key-plan/content.ts'
-import { plan, type Edit } from '../../src/key-plan/plan.ts'
+import { invert, plan, type Edit } from '../../src/key-plan/plan.ts'
 import { search } from '../../src/key-plan/search.ts'
 import { isHealthy, observe, verdict, watch } from '../../src/key-plan/verdict.ts'
 
@@ -104,4 +104,11 @@ test.each([
     applied: [],
     failure: { kind },
   })
+})
+
+test('an undo leads from the new value to the old one', () => {
+  const [old, fresh] = ['old', 'new'].map((text) => ({ value: bytesOf(text), flags: '0' }))
+  expect(invert([{ key: 'a', before: old, after: fresh, index: 3 }], 7)).toEqual([
+    { key: 'a', before: fresh, after: old, index: 7 },
+  ])
 })

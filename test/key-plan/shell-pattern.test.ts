@@ -116,3 +116,7 @@ test.runIf(hasBash)('a segment matches the names that it matches in bash, or is 
     patterns.filter((pattern, at) => names.map(shellPattern(pattern)).map(Number).join('') !== rows[at]),
   ).toEqual([])
 })
+
+test('the error for a bad set names the classes', () => {
+  expect(() => excluderOf(['[z-a]'])).toThrow('[:upper:]')
+})

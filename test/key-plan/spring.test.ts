@@ -117,3 +117,8 @@ test('only a property that chooses what to load is a mistake in a key', async ()
 test('a rejected token is found at its line and column', async () => {
   expect(await findMistake(bytesOf('a: b\nc: !d'), 'yaml')).toMatchObject({ line: 2, column: 4 })
 })
+
+test('a later document replaces a list of the same length, and a name with a dash', async () => {
+  const text = 'b: [1]\nc-d: 2\n---\nb: [3]\nc-d: 4'
+  expect(await keysOf('a.yml', bytesOf(text))).toEqual({ 'a/b[0]': '3', 'a/c-d': '4' })
+})

@@ -126,3 +126,20 @@ test('a contender for a full semaphore blocks instead of polling', async () => {
   await expect(semaphore.acquire('next', never, stop.signal)).rejects.toThrow()
   expect(queries[1]).toMatch(/index=\d+&wait=60s/)
 })
+
+test('the end of a session cancels its renewal, which would keep the command running', async () => {
+  const renewal = Promise.withResolvers<AbortSignal>()
+  const send = async (_method: string, path: string, options: { signal: AbortSignal }): Promise<object> => {
+    if (path !== '/v1/session/renew/a') return {}
+    renewal.resolve(options.signal)
+    await aborted(options.signal)
+    return { status: 200 }
+  }
+  const api = { send, read: () => ({ ID: 'a' }) } as unknown as AgentApi
+  const terms = { ttlMs: 10_000, lockDelayMs: 0, leaseMs: 1_000 }
+  const session = await HeldSession.create(api, { name: 'job', behavior: 'release', ...terms })
+  // On a stalled machine, the lease can end before its first renewal.
+  const signal = await Promise.race([renewal.promise, aborted(session.lost).then(() => session.lost)])
+  await session.end()
+  expect(signal.aborted).toBe(true)
+})

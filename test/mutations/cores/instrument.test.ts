@@ -1,7 +1,9 @@
-import { globSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
+import { withProject } from '../../support/compiler.ts'
 import { instrument } from './instrument.ts'
+import { otherNames } from './names.ts'
 import { cores, instrumentAll } from './table.ts'
 
 const source = `function next(count: number) {
@@ -37,3 +39,16 @@ test.each(Object.entries(cores))(
     expect(tests.filter((pattern) => globSync(`test/${pattern}.test.ts`).length === 0)).toEqual([])
   },
 )
+
+test('a name is swapped only for one of the same type that is already declared', () => {
+  const file = 'test/mutations/cores/testdata/names.ts'
+  const names = withProject('tsconfig.json', (project) => otherNames(project, file))
+  const { code, mutants } = instrument('a.ts', readFileSync(file, 'utf8'), undefined, names)
+  const call = `${code.replace('export', '')}; describe({ low: 1, high: 5, unit: 'm' }, 10)`
+  const run = (mutant: string): string => runInNewContext(call, { isMutant: (id: string) => id === mutant })
+  expect(Object.fromEntries(['none', ...mutants].map((mutant) => [mutant, run(mutant)]))).toEqual({
+    none: '11 m',
+    'a.ts:3:15 range.low → range.high': '15 m',
+    'a.ts:4:13 sum → step': '10 m',
+  })
+})

@@ -46,7 +46,7 @@ export const cores: Readonly<Record<string, Core>> = {
   },
   'key-plan': {
     sources: ['key-plan/*'],
-    tests: ['key-plan/{files,plan,shell-pattern}', 'cli/kv/*', 'ui/formats'],
+    tests: ['key-plan/{delivery,files,plan,shell-pattern}', 'cli/kv/*', 'ui/formats'],
   },
   spring: { sources: ['key-plan/spring/*'], tests: ['key-plan/spring'] },
   lock: { sources: ['cli/lock/*'], tests: ['cli/lock', 'cli/lock/*'] },

@@ -197,3 +197,19 @@ test('sessions that end in one log entry each keep their own lock delay', async 
   await pass(3_000)
   expect([registry.lock('a'), registry.lock('b')]).toEqual([{ done: false }, { done: true }])
 })
+
+test('a lock delay that directly follows another on its key gets its full time', async () => {
+  repeatOn(registry.store, clock)(keeper.task())
+  const holdAndEnd = (id: string): void => {
+    registry.createSession({ id, lockDelayMs: 5_000 })
+    expect(registry.lock('a', 'x', { session: id })).toEqual({ done: true })
+    registry.endSession(id)
+  }
+  holdAndEnd(first)
+  await pass(4_000)
+  registry.write({ type: 'end-lock-delays', delays: registry.store.lockDelays().run().value })
+  holdAndEnd(second)
+  registry.createSession()
+  await pass(4_000)
+  expect(registry.lock('a')).toEqual({ done: false })
+})

@@ -85,3 +85,16 @@ test('neither plain results nor long refusals take the room of other details', (
   expect(receipts.find(keyOf(1))).toMatchObject({ result: { refused: 'no' } })
   expect(receipts.find(keyOf(2))).toEqual({ position: 2 })
 })
+
+test('a lookup in a full ring compares only a few keys', () => {
+  const receipts = new Receipts(4_096)
+  for (let number = 1; number <= 4_096; number++)
+    receipts.add({ key: keyOf(number), recordId: '' }, number, { done: true })
+  let reads = 0
+  const charCodeAt = (at: number): number => {
+    reads += 1
+    return keyOf(0).charCodeAt(at)
+  }
+  expect(receipts.find({ charCodeAt } as string)).toBeUndefined()
+  expect(reads).toBeLessThan(20)
+})

@@ -303,3 +303,10 @@ test('the log does not blame others for output that has waited', () => {
     expect(play(world, 'wait 300').filter((line) => line !== 'read')).toEqual(['write alive=passing'])
   }
 })
+
+test('a stop releases the callers that wait for a change which no pass has begun', () => {
+  const world = synced('hold; register db; wait 0; register job')
+  const version = world.machine.unsettledVersion
+  world.step({ kind: 'stop' })
+  expect(effectsOf(world, 'settled').at(-1)).toEqual({ kind: 'settled', version })
+})
