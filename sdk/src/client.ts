@@ -42,8 +42,11 @@ export class Client {
   readonly txn: Transactions
   #zone: Promise<string> | undefined
 
-  constructor(settings: ClientSettings = {}) {
-    const http = new Http(settings)
+  constructor(settings?: ClientSettings)
+  /** @internal */
+  constructor(settings: ClientSettings, parent: Http)
+  constructor(settings: ClientSettings = {}, parent?: Http) {
+    const http = new Http(settings, parent)
     this.http = http
     this.acl = new AccessControl(http)
     this.agent = new Agent(http)
@@ -69,7 +72,7 @@ export class Client {
    * data.
    */
   register(service: ServiceOptions): Promise<Registration> {
-    return Registration.create(this, service)
+    return Registration.create(this.#within(service), service)
   }
 
   /** The healthy instances of a service. */
@@ -99,12 +102,12 @@ export class Client {
 
   /** Waits until this process holds the lock. Release it with `release()` or `await using`. */
   lock(key: string, options: LockOptions = {}): Promise<Lock> {
-    return acquire(this, key, options)
+    return acquire(this.#within(options), key, options)
   }
 
   /** Undefined if another process holds the lock. */
   tryLock(key: string, options: LockOptions = {}): Promise<Lock | undefined> {
-    return tryAcquire(this, key, options)
+    return tryAcquire(this.#within(options), key, options)
   }
 
   /**
@@ -112,7 +115,12 @@ export class Client {
    * aborted; `run` should then return, and is called again when this process regains the leadership.
    */
   lead<T>(key: string, run: (leadership: Lock) => Promise<T> | T, options: LockOptions = {}): Promise<T> {
-    return lead(this, key, run, options)
+    return lead(this.#within(options), key, run, options)
+  }
+
+  /** A task sends many requests, and one renewal or heartbeat in the wrong namespace would end it. */
+  #within({ namespace }: Pick<ClientSettings, 'namespace'>): Client {
+    return namespace ? new Client({ ...this.http.settings, namespace }, this.http) : this
   }
 
   /** The availability zone of this process; empty if unknown. */

@@ -49,7 +49,7 @@ export class RecordedAgent {
   readonly asked: string[] = []
   readonly #server: Server
 
-  constructor(answers: Answers) {
+  constructor(answers: Answers, headers: Readonly<Record<string, string>> = {}) {
     this.#server = createServer((request, response) => {
       const chunks: Buffer[] = []
       request.on('data', (chunk: Buffer) => chunks.push(chunk))
@@ -59,7 +59,7 @@ export class RecordedAgent {
         this.asked.push([question, Buffer.concat(chunks).toString(), token ?? ''].filter(Boolean).join(' '))
         const [status, body] = answers[question] ?? [500, `not recorded: ${question}`]
         if (status === 301) response.setHeader('Location', String(body))
-        response.writeHead(status).end(typeof body === 'string' ? body : JSON.stringify(body))
+        response.writeHead(status, headers).end(typeof body === 'string' ? body : JSON.stringify(body))
       })
     })
   }

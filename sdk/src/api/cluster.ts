@@ -120,13 +120,16 @@ export class Snapshots extends Endpoints {
     })
   }
 
-  /** Replaces all data of the datacenter. */
-  async restore(snapshot: Uint8Array | Readable, options: RequestOptions = {}): Promise<void> {
+  /** Replaces all data of the datacenter. Needs `force` if that removes a namespace. */
+  async restore(
+    snapshot: Uint8Array | Readable,
+    options: RequestOptions & { readonly force?: boolean } = {},
+  ): Promise<void> {
     const { token, signal } = options
     const request = {
       method: 'PUT',
       path: path`/v1/snapshot`,
-      query: parametersOf(options),
+      query: { force: options.force, ...parametersOf(options) },
       body: snapshot,
     } as const
     const reply = await this.http.open({ ...request, token, signal })

@@ -5,6 +5,8 @@ export interface RequestOptions {
   /** Defaults to the client's setting. */
   readonly datacenter?: string | undefined
   /** Defaults to the client's setting. */
+  readonly namespace?: string | undefined
+  /** Defaults to the client's setting. */
   readonly token?: string | undefined
   readonly signal?: AbortSignal | undefined
   readonly timeoutMs?: number | undefined
@@ -12,7 +14,7 @@ export interface RequestOptions {
   readonly unref?: boolean | undefined
   /** Called for each warning of a successful write, such as a config entry write. Not in Consul. */
   readonly onWarning?: ((warning: string) => void) | undefined
-  /** Further parameters, named as in the URL, such as `{ ns: 'team' }` for Consul Enterprise. */
+  /** Further parameters, named as in the URL, such as `{ partition: 'team' }` for Consul Enterprise. */
   readonly query?: QueryParameters | undefined
 }
 
@@ -32,9 +34,10 @@ export interface ReadOptions extends RequestOptions {
 
 /** Converts `options` to query parameters. */
 export function parametersOf(options: ReadOptions): QueryParameters {
-  const { datacenter, consistency, filter, index, waitMs } = options
+  const { datacenter, namespace, consistency, filter, index, waitMs } = options
   return {
     ...(datacenter !== undefined && { dc: datacenter }),
+    ...(namespace && { ns: namespace }),
     ...(consistency && { [consistency]: true }),
     filter,
     index,

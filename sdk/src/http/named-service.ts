@@ -26,6 +26,7 @@ function readingsOf(name: string): readonly Reading[] {
 
 interface Origin {
   readonly client: Client
+  readonly namespace: string | undefined
   readonly datacenter: string | undefined
   readonly onChange: () => void
 }
@@ -74,11 +75,11 @@ export class NamedService {
   }
 
   #follow({ service, tag }: Reading): ServicePool {
-    const { client, datacenter, onChange } = this.#origin
+    const { client, namespace, datacenter, onChange } = this.#origin
     const wanted = tag.toLowerCase()
     const select = (instance: Instance): boolean =>
       isUsable(instance) && (wanted === '' || instance.tags.some((each) => each.toLowerCase() === wanted))
-    const pool = new ServicePool(client, service, { datacenter, critical: true, select })
+    const pool = new ServicePool(client, service, { namespace, datacenter, critical: true, select })
     pool.onChange(onChange)
     if (this.#isClosed) pool.close()
     return pool

@@ -2,8 +2,8 @@
 import type { Client } from '../client.ts'
 import { NamedService } from './named-service.ts'
 
-/** `[TAG.]NAME.service[.DATACENTER].consul` */
-const serviceName = /^((?:[^.]+\.)*[^.]+)\.service(?:\.([^.]+))?\.consul\.?$/i
+/** `[TAG.]NAME.service[.NAMESPACE.ns][.DATACENTER[.dc]].consul` */
+const serviceName = /^((?:[^.]+\.)*[^.]+)\.service(?:\.([^.]+)\.ns)?(?:\.([^.]+)(?:\.dc)?)?\.consul\.?$/i
 
 export class ServicePools {
   readonly #client: Client
@@ -19,9 +19,14 @@ export class ServicePools {
   find(host: string): NamedService | undefined {
     const known = this.#pools.get(host)
     if (known) return known
-    const [, name, datacenter] = serviceName.exec(host) ?? []
+    const [, name, namespace, datacenter] = serviceName.exec(host) ?? []
     if (name === undefined) return undefined
-    const pool = new NamedService(name, { client: this.#client, datacenter, onChange: this.#onChange })
+    const pool = new NamedService(name, {
+      client: this.#client,
+      namespace: namespace?.toLowerCase(),
+      datacenter,
+      onChange: this.#onChange,
+    })
     this.#pools.set(host, pool)
     return pool
   }

@@ -14,6 +14,8 @@ export interface LockOptions {
   readonly ttlMs?: number | undefined
   /** Stored in the key while the lock is held. Default: the host and the process. */
   readonly value?: string | undefined
+  /** Defaults to the client's setting. */
+  readonly namespace?: string | undefined
   /** Aborts the wait for the lock. */
   readonly signal?: AbortSignal | undefined
 }

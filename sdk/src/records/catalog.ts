@@ -58,6 +58,8 @@ export interface Service {
   readonly Connect?: { readonly Native?: boolean }
   readonly CreateIndex: number
   readonly ModifyIndex: number
+  /** Absent in `default`. */
+  readonly Namespace?: string
 }
 
 export interface ServiceProxy {
@@ -112,6 +114,8 @@ export interface Check {
   readonly Type?: string
   readonly Interval?: string
   readonly Timeout?: string
+  /** Absent in `default`. */
+  readonly Namespace?: string
 }
 
 /** A check after an on-demand run. */
@@ -146,6 +150,8 @@ export interface CatalogService extends Omit<Node, 'CreateIndex' | 'ModifyIndex'
   readonly ServiceConnect?: Service['Connect']
   readonly CreateIndex: number
   readonly ModifyIndex: number
+  /** Absent in `default`. */
+  readonly Namespace?: string
 }
 
 export interface AgentServiceHealth {
@@ -200,6 +206,8 @@ export interface CheckRegistration extends CheckDefinition {
   readonly ID?: string
   /** Default: a check of the node. */
   readonly ServiceID?: string
+  /** Must agree with the option `namespace`. */
+  readonly Namespace?: string
 }
 
 /** A service to register with its agent. */
@@ -229,6 +237,8 @@ export interface ServiceRegistration {
   }
   readonly Check?: CheckDefinition
   readonly Checks?: readonly CheckDefinition[]
+  /** Must agree with the option `namespace`. */
+  readonly Namespace?: string
 }
 
 /** A node, a service or checks to write to the catalog, without an agent. */
@@ -259,6 +269,8 @@ export interface CatalogDeregistration {
   readonly Datacenter?: string
   readonly ServiceID?: string
   readonly CheckID?: string
+  /** Must agree with the option `namespace`. */
+  readonly Namespace?: string
 }
 
 export interface Coordinate {
@@ -307,6 +319,8 @@ export interface QueryResult {
   readonly DNS: { readonly TTL: string }
   readonly Datacenter: string
   readonly Failovers: number
+  /** Absent in `default`. */
+  readonly Namespace?: string
 }
 
 export type OverridePart = 'maintenance' | 'weights' | 'tags' | 'meta'

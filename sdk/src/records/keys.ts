@@ -13,6 +13,8 @@ export interface KeyRecord {
   readonly Expire?: string
   readonly CreateIndex: number
   readonly ModifyIndex: number
+  /** Absent in `default`. */
+  readonly Namespace?: string
 }
 
 /** A value that is decoded on demand. */
@@ -44,16 +46,28 @@ export class KeyValue extends StoredValue implements Omit<KeyRecord, 'Value'> {
   readonly LockIndex: number
   declare readonly Session?: string
   declare readonly Expire?: string
+  declare readonly Namespace?: string
   readonly CreateIndex: number
   readonly ModifyIndex: number
 
-  constructor({ Key, Value, Flags, LockIndex, Session, Expire, CreateIndex, ModifyIndex }: KeyRecord) {
+  constructor({
+    Key,
+    Value,
+    Flags,
+    LockIndex,
+    Session,
+    Expire,
+    CreateIndex,
+    ModifyIndex,
+    Namespace,
+  }: KeyRecord) {
     super(Value)
     this.Key = Key
     this.Flags = Flags
     this.LockIndex = LockIndex
     if (Session !== undefined) this.Session = Session
     if (Expire !== undefined) this.Expire = Expire
+    if (Namespace !== undefined) this.Namespace = Namespace
     this.CreateIndex = CreateIndex
     this.ModifyIndex = ModifyIndex
   }
@@ -138,6 +152,8 @@ export interface Session {
   readonly ServiceChecks: readonly { readonly ID: string }[] | null
   readonly CreateIndex: number
   readonly ModifyIndex: number
+  /** Absent in `default`. */
+  readonly Namespace?: string
 }
 
 export type KeyVerb =

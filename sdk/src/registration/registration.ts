@@ -3,6 +3,7 @@ import cluster from 'node:cluster'
 import type { Client } from '../client.ts'
 import type { Check, Metadata, NamedPort, ServiceRegistration } from '../records/catalog.ts'
 import { ApiError } from '../transport/errors.ts'
+import { chosenNamespace } from '../transport/namespace.ts'
 import { backoff, pause } from '../transport/pause.ts'
 import { path } from '../transport/query.ts'
 import { ownAddress } from './address.ts'
@@ -13,6 +14,8 @@ import { Workers } from './workers.ts'
 
 export interface ServiceOptions {
   readonly name: string
+  /** Defaults to the client's setting. */
+  readonly namespace?: string | undefined
   /** The port that the service listens on. Not needed with `server`. */
   readonly port?: number | undefined
   /** Named ports. `port`, or the port of `server`, is the default port. It is named `default` unless it is listed here. */
@@ -77,11 +80,14 @@ export class Registration {
     const port = options.port || listens?.port
     if (port === undefined)
       throw new TypeError(`the service ${name} needs a port, or the server that listens on it`)
+    const namespace = chosenNamespace(client.http.namespace)
     // Before any request, because a process manager stops the old worker as soon as the new one listens.
     const workers = new Workers([
       client.http.target.address,
       options.id ?? [name, options.address ?? listens?.address],
       port,
+      // Without one, the identity stays that of workers with an earlier version of this package.
+      ...(namespace ? [namespace] : []),
     ])
     await workers.join()
     let registration: Registration

@@ -4,6 +4,15 @@ import * as https from 'node:https'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ApiError, ConnectionError, isTransient, mayRepeat, UnconfirmedRefusal } from './errors.ts'
+import {
+  placeNamespace,
+  prefixUnknown,
+  refusesDefault,
+  refusesPrefix,
+  type NamespaceChoice,
+  type Placement,
+  type Refusal,
+} from './namespace.ts'
 import { backoff, pause } from './pause.ts'
 import { queryText, type QueryParameters } from './query.ts'
 import { targetOf, tlsOf, tokenOf, type ClientSettings, type Target } from './settings.ts'
@@ -51,20 +60,32 @@ export class Http {
   /** The current token, which its owner may replace at any time. */
   readonly token: () => string
   /** Responses that never end by themselves, and would keep the process running after `close`. */
-  readonly endless: Set<Readable> = new Set()
+  readonly endless: Set<Readable>
+  readonly namespace: NamespaceChoice
   readonly #agent: http.Agent
   #problemMs = -Infinity
 
-  constructor(settings: ClientSettings) {
+  /** With `parent`, it shares that one's agent, token and connections. */
+  constructor(settings: ClientSettings, parent?: Http) {
     this.settings = settings
-    this.target = targetOf(settings.address, process.env)
-    this.token = tokenOf(settings, process.env)
+    this.target = parent?.target ?? targetOf(settings.address, process.env)
+    this.token = parent?.token ?? tokenOf(settings, process.env)
+    this.endless = parent?.endless ?? new Set()
+    this.namespace = {
+      given: settings.namespace,
+      inAddress: this.target.namespace,
+      inEnvironment: process.env['CONSUL_NAMESPACE'],
+    }
+    this.#agent = parent ? parent.#agent : this.#newAgent()
+  }
+
+  #newAgent(): http.Agent {
     const connections = { keepAlive: true, timeout: idleMsMax }
-    this.#agent = this.target.secure
+    return this.target.secure
       ? new https.Agent({
           ...connections,
           ...anyListedAuthority,
-          ...(tlsOf(settings, process.env) as https.AgentOptions),
+          ...(tlsOf(this.settings, process.env) as https.AgentOptions),
         })
       : new http.Agent(connections)
   }
@@ -107,13 +128,28 @@ export class Http {
     })
     const { localAddress, remoteAddress } = response.socket
     const reply = { status: response.statusCode ?? 0, headers: response.headers, localAddress, remoteAddress }
-    try {
-      return { ...reply, body: await wholeBody(response) }
-    } catch (error) {
+    const body = await wholeBody(response).catch((error: unknown) => {
       throw limit.aborted
         ? this.#tooSlow(timeoutMs)
         : new ConnectionError(this.target.address, error as Error)
-    }
+    })
+    if (reply.status === 404)
+      this.#expectPrefixKnown(this.#place(request), { status: 404, text: body.toString() })
+    return { ...reply, body }
+  }
+
+  #place({ path, query }: HttpRequest): Placement {
+    const given = query?.['ns'] ? String(query['ns']) : this.namespace.given
+    return placeNamespace({ ...this.namespace, given }, path)
+  }
+
+  /** Reports status 400, because callers take 404 for a missing record. */
+  #expectPrefixKnown(placement: Placement, refusal: Refusal): void {
+    if (!refusesPrefix(placement, refusal)) return
+    throw new ApiError(prefixUnknown(this.target.address, placement), {
+      status: 400,
+      code: 'namespace.unsupported',
+    })
   }
 
   #tooSlow(timeoutMs: number): ConnectionError {
@@ -122,12 +158,18 @@ export class Http {
   }
 
   /** Sends a request once. The response body is a stream with no timeout. */
-  async open(request: HttpRequest): Promise<http.IncomingMessage> {
-    const response = await this.#send(request)
+  async open(
+    request: HttpRequest,
+    placement: Placement = this.#place(request),
+  ): Promise<http.IncomingMessage> {
+    const response = await this.#send(request, placement)
     const { statusCode: status = 0, headers } = response
     const code = headers['x-proconsul-error']?.toString()
     if (status === 200 || (request.accept?.includes(status) && !isTransient(status, code))) return response
     const text = (await wholeBody(response).catch(() => Buffer.alloc(0))).toString().trim()
+    if (refusesDefault(placement, { status, text }) && !isStream(request.body))
+      return this.open(request, { prefix: '', ns: undefined })
+    this.#expectPrefixKnown(placement, { status, text })
     const isUnconfirmed = code === 'access.unknown-token' && headers['x-consul-knownleader'] === 'false'
     throw new (isUnconfirmed ? UnconfirmedRefusal : ApiError)(
       text || `${request.method} ${request.path}: status ${status}`,
@@ -135,7 +177,7 @@ export class Http {
     )
   }
 
-  #send(request: HttpRequest): Promise<http.IncomingMessage> {
+  #send(request: HttpRequest, placement: Placement): Promise<http.IncomingMessage> {
     const { method, path, query, body, signal } = request
     const { place, prefix, secure } = this.target
     const token = request.token ?? this.token()
@@ -148,7 +190,11 @@ export class Http {
       ...place,
       agent: this.#agent,
       method,
-      path: prefix + path + queryText({ dc: this.settings.datacenter, ...query }),
+      path:
+        prefix +
+        placement.prefix +
+        path +
+        queryText({ dc: this.settings.datacenter, ...query, ns: placement.ns }),
       headers,
       ...(signal && { signal }),
     }

@@ -1,5 +1,6 @@
 /** How to reach an agent: settings of the caller first, then the environment variables that Consul's tools use. */
 import { readFileSync } from 'node:fs'
+import { splitAddress } from './namespace.ts'
 
 export interface ClientSettings {
   /**
@@ -11,6 +12,8 @@ export interface ClientSettings {
   readonly token?: string | (() => string) | undefined
   /** Defaults to the agent's. */
   readonly datacenter?: string | undefined
+  /** Default: `/ns/NAME` at the end of the address, `CONSUL_NAMESPACE`, or the agent's `default_namespace`. */
+  readonly namespace?: string | undefined
   /** For `https://`. Default: `CONSUL_CACERT`, `CONSUL_CLIENT_CERT`, `CONSUL_CLIENT_KEY` and the other variables. */
   readonly tls?: TlsSettings | undefined
   /** How long the agent may take to respond. Default: 30 s. Waiting for changes does not count. */
@@ -40,6 +43,8 @@ export interface Target {
   readonly place: { readonly socketPath: string } | { readonly host: string; readonly port: number }
   /** A prefix for every path, for agents behind a proxy. */
   readonly prefix: string
+  /** From `/ns/NAME`, which is not part of `prefix`. */
+  readonly namespace?: string | undefined
 }
 
 type Environment = Readonly<Record<string, string | undefined>>
@@ -64,7 +69,9 @@ export function targetOf(wanted: string | undefined, environment: Environment): 
   const port = Number(url.port) || (secure ? 443 : 80)
   // The address appears in errors, and its login is never sent.
   const shown = address.replace(/\/\/[^/?#]*@/, '//')
-  return { address: shown, secure, place: { host, port }, prefix: url.pathname.replace(/\/+$/, '') }
+  const { base, namespace } = splitAddress(url.origin + url.pathname)
+  const prefix = base.slice(url.origin.length).replace(/\/+$/, '')
+  return { address: shown, secure, place: { host, port }, prefix, namespace }
 }
 
 export function tokenOf(
