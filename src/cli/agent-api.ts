@@ -1,12 +1,23 @@
 /** How commands reach an agent, and what they print if it does not respond or rejects the request. */
 import { readFileSync } from 'node:fs'
-import type { Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { ApiClient, type ApiResponse, type OpenResponse } from '../api/client/client.ts'
+import {
+  chosenNamespace,
+  placeNamespace,
+  prefixUnknown,
+  refusesDefault,
+  refusesPrefix,
+  splitAddress,
+  type NamespaceChoice,
+  type Placement,
+} from '../../sdk/src/transport/namespace.ts'
+import { ApiClient, type ApiClientRequest, type ApiResponse } from '../api/client/client.ts'
 import type { FlagTable, FlagValues } from '../config/flags.ts'
 import { exactText, parseExact } from '../base/syntax/exact-json.ts'
 import { RegistryError, isFailure } from '../base/failure.ts'
 import { expiryGuard } from '../base/rules/key-expiry.ts'
+import { defaultNamespace, namespaceFault, namespaceHeader } from '../base/rules/namespace.ts'
 import { decodeText } from '../base/text.ts'
 import { replyOf, type ApiHandler } from '../ports/request.ts'
 import { TransientCliError, CliError } from './cli-error.ts'
@@ -25,6 +36,11 @@ export const reachFlags = {
     value: 'FILE',
     help: 'File with the token; also CONSUL_HTTP_TOKEN_FILE',
   },
+  namespace: {
+    kind: 'text',
+    value: 'NAME',
+    help: "Namespace to work in; also CONSUL_NAMESPACE, or /ns/NAME after the address (default: the agent's)",
+  },
   ...tlsFlags,
 } as const satisfies FlagTable
 
@@ -36,11 +52,10 @@ export const clusterFlags = {
 
 /**
  * Scripts written for Consul use these flags where they have no effect: `-stale` on writes, and, often empty, the
- * flags of its Enterprise edition, which an agent rejects if they are not empty. No help text shows them.
+ * partition of its Enterprise edition, which an agent rejects if it is not empty. No help text shows them.
  */
 export const idleFlags = {
   stale: clusterFlags.stale,
-  namespace: { kind: 'text', help: '' },
   partition: { kind: 'text', help: '' },
 } as const satisfies FlagTable
 
@@ -55,6 +70,9 @@ export interface ApiCall {
   /** Aborted when the result is no longer needed. */
   readonly signal?: AbortSignal
 }
+
+/** The caller must consume or destroy the body. */
+type OpenResponse = Omit<ApiResponse, 'body'> & { readonly body: Readable }
 
 interface AgentApiOptions {
   readonly flags: FlagValues<typeof reachFlags & Pick<typeof clusterFlags, 'datacenter'> & typeof idleFlags>
@@ -75,27 +93,27 @@ export class AgentApi {
   readonly #errorPrefix: string
   readonly #remedy: string
   readonly #scope: Query
+  readonly #options: AgentApiOptions
+  readonly #choice: NamespaceChoice
+  #answeredFrom: string | undefined
 
-  constructor({
-    flags,
-    environment,
-    errorPrefix,
-    isAnonymous = false,
-    remedy = defaultRemedy,
-  }: AgentApiOptions) {
+  constructor(options: AgentApiOptions) {
+    const { flags, environment, errorPrefix, isAnonymous = false, remedy = defaultRemedy } = options
+    this.#options = options
     this.#errorPrefix = errorPrefix
     this.#remedy = remedy
     this.#scope = {
       dc: flags.datacenter,
       stale: flags.stale,
-      ns: flags.namespace || environment.CONSUL_NAMESPACE || undefined,
       partition: flags.partition || environment.CONSUL_PARTITION || undefined,
     }
     const address = flags['http-addr'] || environment.PROCONSUL_HTTP_ADDR || environment.CONSUL_HTTP_ADDR
+    const { base, namespace: inAddress } = splitAddress(address || '127.0.0.1:8500')
+    this.#choice = { given: flags.namespace, inAddress, inEnvironment: environment.CONSUL_NAMESPACE }
     this.token = (!isAnonymous && tokenOf(flags, environment)) || undefined
     try {
       this.#client = new ApiClient({
-        address: withScheme(address || '127.0.0.1:8500', environment.CONSUL_HTTP_SSL),
+        address: withScheme(base, environment.CONSUL_HTTP_SSL),
         ...(this.token && { token: this.token }),
         ...(environment.CONSUL_HTTP_AUTH && { login: environment.CONSUL_HTTP_AUTH }),
         tls: tlsOf(flags, environment),
@@ -109,6 +127,22 @@ export class AgentApi {
   /** From `-datacenter`. */
   get datacenter(): string | undefined {
     return this.#scope['dc'] as string | undefined
+  }
+
+  /** From the flag, the address or the environment. It may be `default`. */
+  get namedNamespace(): string | undefined {
+    return chosenNamespace(this.#choice)
+  }
+
+  /** Undefined in `default`. If the agent chooses, it is known after the first request for keys or services. */
+  get namespace(): string | undefined {
+    const name = this.namedNamespace ?? this.#answeredFrom
+    return name === defaultNamespace ? undefined : name
+  }
+
+  /** The same agent, as with `-namespace`. */
+  withNamespace(namespace: string): AgentApi {
+    return new AgentApi({ ...this.#options, flags: { ...this.#options.flags, namespace } })
   }
 
   get address(): string {
@@ -148,9 +182,7 @@ export class AgentApi {
   /** Throws a `CliError` for any status that is not 200 or `accept`. */
   async send(method: string, path: string, call: ApiCall = {}): Promise<ApiResponse> {
     const { query, accept, ...rest } = call
-    const response = await this.#ask((scope) =>
-      this.#client.request(method, path, { query: scope(query), ...rest }),
-    )
+    const response = await this.#ask((scope) => this.#request(method, path, { query: scope(query), ...rest }))
     if (response.status !== accept) this.#expectDone(response, response.body)
     return response
   }
@@ -162,7 +194,7 @@ export class AgentApi {
     try {
       const whole = [query, encodeQuery(this.#scope)].filter(Boolean).join('&')
       const options = { query: whole, signal: stop.signal, ...(body.length > 0 && { body }) }
-      const response = await this.#client.request(method, path, options)
+      const response = await this.#request(method, path, options)
       const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [
         name.replace(/\b[a-z]/g, (letter) => letter.toUpperCase()),
         String(value),
@@ -182,7 +214,7 @@ export class AgentApi {
     { query, body }: { readonly query?: Query; readonly body?: Readable } = {},
   ): Promise<OpenResponse> {
     const response = await this.#ask((scope) =>
-      this.#client.open(method, path, { query: scope(query), ...(body && { body }) }),
+      this.#open(method, path, { query: scope(query), ...(body && { body }) }),
     )
     if (response.status !== 200) this.#expectDone(response, await buffer(response.body))
     return response
@@ -190,7 +222,7 @@ export class AgentApi {
 
   /** Resolves with any status, and streams the response body. */
   open(method: string, path: string, { query, ...rest }: Omit<ApiCall, 'accept'>): Promise<OpenResponse> {
-    return this.#ask((scope) => this.#client.open(method, path, { query: scope(query), ...rest }))
+    return this.#ask((scope) => this.#open(method, path, { query: scope(query), ...rest }))
   }
 
   async #ask<T>(request: (scope: (query: Query | undefined) => string) => Promise<T>): Promise<T> {
@@ -201,12 +233,49 @@ export class AgentApi {
     }
   }
 
+  async #request(method: string, path: string, call: ApiClientRequest): Promise<ApiResponse> {
+    const placement = placeNamespace(this.#choice, path)
+    const response = await this.#client.request(method, placement.prefix + path, placed(call, placement))
+    this.#noteNamespace(response)
+    return this.#needsPlainRequest(placement, response) ? this.#client.request(method, path, call) : response
+  }
+
+  async #open(method: string, path: string, call: ApiClientRequest): Promise<OpenResponse> {
+    const placement = placeNamespace(this.#choice, path)
+    const response = await this.#client.open(method, placement.prefix + path, placed(call, placement))
+    this.#noteNamespace(response)
+    if (!this.#mayRefuseNamespace(response)) return response
+    const body = await buffer(response.body)
+    const isRepeated =
+      this.#needsPlainRequest(placement, { ...response, body }) && !(call.body instanceof Readable)
+    return isRepeated ? this.#client.open(method, path, call) : { ...response, body: Readable.from([body]) }
+  }
+
+  #noteNamespace({ headers }: Pick<ApiResponse, 'headers'>): void {
+    const name = headers[namespaceHeader.toLowerCase()]
+    if (typeof name === 'string' && !namespaceFault(name)) this.#answeredFrom = name
+  }
+
+  #mayRefuseNamespace({ status }: Pick<ApiResponse, 'status'>): boolean {
+    return this.namedNamespace !== undefined && (status === 400 || status === 404)
+  }
+
+  /** Whether an older agent has refused the name `default`. Throws if it does not know the prefix. */
+  #needsPlainRequest(placement: Placement, { status, body }: ApiResponse): boolean {
+    if (!this.#mayRefuseNamespace({ status })) return false
+    const refusal = { status, text: body.toString() }
+    if (refusesPrefix(placement, refusal))
+      throw new CliError(`${this.#errorPrefix}: ${prefixUnknown(this.address, placement)}`)
+    return refusesDefault(placement, refusal)
+  }
+
   #expectDone({ status, headers }: Pick<ApiResponse, 'status' | 'headers'>, body: Buffer): void {
     if (status === 200) return
     const bodyText = body.toString().trim()
     const sentence = `${this.#errorPrefix}: Unexpected response code: ${status}${bodyText && ` (${bodyText})`}${remedyForOlder(bodyText)}${remedyForRedirect(headers.location)}${status === 401 ? remedyForLogin : ''}`
     const Kind = status >= 500 || status === 429 ? TransientCliError : CliError
-    throw new Kind(sentence, 1, headers['x-proconsul-error']?.toString())
+    const code = headers['x-proconsul-error']?.toString()
+    throw new Kind(code === 'namespace.not-empty' ? sentence.replace('?force', '-force') : sentence, 1, code)
   }
 
   #explain(error: unknown): unknown {
@@ -230,6 +299,10 @@ const remedyForLogin =
 function remedyForRedirect(location = ''): string {
   const origin = URL.parse(location)?.origin
   return origin ? `; the server redirects to ${origin}; if you trust it, use that in -http-addr` : ''
+}
+
+function placed(call: ApiClientRequest, { ns }: Placement): ApiClientRequest {
+  return { ...call, query: [encodeQuery({ ns }), call.query].filter(Boolean).join('&') }
 }
 
 function encodeQuery(query: Query): string {
@@ -269,6 +342,7 @@ const readToken = oncePerPipe((file): string => {
 
 /** Consul and older releases reject newer requests with messages that do not explain the cause. */
 function remedyForOlder(bodyText: string): string {
-  if (!bodyText.includes(expiryGuard) && !bodyText.includes('not a recognized HTTP API endpoint')) return ''
+  const signs = [expiryGuard, 'not a recognized HTTP API endpoint', 'Namespaces are a Consul Enterprise']
+  if (!signs.some((sign) => bodyText.includes(sign))) return ''
   return '\nThe agent or its servers may run Consul or an older Proconsul. Upgrade them, or choose another agent with -http-addr.'
 }

@@ -2,6 +2,7 @@ import type { Command } from './command.ts'
 import { aclCommands } from './commands/acl/table.ts'
 import { kvCommands } from './commands/kv-table.ts'
 import { meshCommands } from './commands/mesh-table.ts'
+import { namespaceCommands } from './commands/namespace/table.ts'
 import { operatorCommands } from './commands/operator-table.ts'
 import { snapshotCommands } from './commands/snapshot-table.ts'
 
@@ -82,6 +83,7 @@ export const commandTable: Readonly<Record<string, Entry>> = {
     purpose: 'Record diagnostics for a while',
     load: async () => (await import('./commands/debug.ts')).debug,
   },
+  ...namespaceCommands,
   ...kvCommands,
   'catalog nodes': {
     purpose: 'List nodes',

@@ -96,9 +96,7 @@ const absent: Readonly<Record<string, string>> = {
   peering: 'cluster peering',
   resource: "Consul's resource API",
   troubleshoot: "it; 'connect explain' tells why a call in the mesh fails",
-  ...Object.fromEntries(
-    ['license', 'namespace', 'partition'].map((name) => [name, 'the features of Consul Enterprise']),
-  ),
+  ...Object.fromEntries(['license', 'partition'].map((name) => [name, 'the features of Consul Enterprise'])),
 }
 
 function unknownCommand(typed: string, names: readonly string[]): string {

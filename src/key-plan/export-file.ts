@@ -63,6 +63,7 @@ function entryOf(row: unknown): SourceEntry | 'key' | 'flags' | 'value' | 'expir
     value,
     flags: String(flags),
     expire,
+    namespace: members.get('namespace'),
     isLocked: isLock(members.get('session'), String(flags)),
   }
 }

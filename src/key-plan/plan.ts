@@ -13,6 +13,8 @@ export interface SourceEntry {
   readonly isLocked?: boolean
   /** The `ModifyIndex`, if the source is another prefix. */
   readonly index?: number
+  /** What an export names as its namespace, unchecked. */
+  readonly namespace?: unknown
   /** What problems call it, if not `name`. */
   readonly origin?: string
 }

@@ -53,7 +53,9 @@ const answers: Answers = {
   'GET /v1/kv/dir?keys': [200, ['dir/x', 'dir/y']],
   'GET /v1/kv/dir%2F%2Fx?stale': [301, '/v1/kv/dir/x?stale'],
   'GET /v1/kv/x?dc=nope': [500, 'No path to datacenter'],
-  'GET /v1/kv/x?ns=a&partition=b': [400, 'Namespaces are a Consul Enterprise feature'],
+  'GET /v1/kv/in/big': [404, ''],
+  'GET /v1/kv/a': [404, ''],
+  'GET /v1/kv/dir': [404, ''],
   'PUT /v1/kv/a%20b/c': [200, 'true'],
   'PUT /v1/kv/a?flags=7': [200, 'true'],
   'GET /v1/kv/big?recurse': [
@@ -293,11 +295,6 @@ describe('refusals go to stderr', () => {
       ['kv', 'get', '-datacenter=nope', 'x'],
       1,
       'Error querying Consul agent: Unexpected response code: 500 (No path to datacenter)',
-    ],
-    [
-      ['kv', 'get', '-namespace=a', '-partition=b', 'x'],
-      1,
-      'Error querying Consul agent: Unexpected response code: 400 (Namespaces are a Consul Enterprise feature)',
     ],
     [['kv', 'put'], 1, 'Error! Missing KEY argument'],
     [

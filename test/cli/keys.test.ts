@@ -121,13 +121,13 @@ test('an import sends only a few large values at once, because servers reject mo
   await listener.stop()
   const [value, count] = [Buffer.alloc(1_048_576), 12]
   let [bytes, most, done] = [0, 0, 0]
-  const handler: ApiHandler = async ({ body }) => {
+  const handler: ApiHandler = async ({ method, body }) => {
     bytes += body.length
     most = Math.max(most, bytes)
     // Others arrive meanwhile.
     for (let turn = 0; turn < 200; turn++) await new Promise(setImmediate)
     bytes -= body.length
-    done += 1
+    if (method === 'PUT') done += 1
     return { status: 200, headers: {}, body: Buffer.from('true') }
   }
   listener = await startListener({ routes, handler }, { host: '127.0.0.1', port: 0 })

@@ -6,6 +6,7 @@ import { LockKeys, type LockKey } from '../lock/lock-keys.ts'
 import { aborted, pause } from '../lock/pause.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
+import { expectDefaultNamespace } from '../namespaces.ts'
 
 const ttlMs = 15_000
 const defaultQuietMs = 2_000
@@ -44,6 +45,7 @@ export const exec = agentCommand({
     const report = (step: string): void => {
       if (flags.verbose) cli.print(`${step}\n`)
     }
+    await expectDefaultNamespace(api, 'exec')
     const session = await openSession(api, flags.datacenter)
     try {
       report(`Created remote execution session: ${session.id}`)

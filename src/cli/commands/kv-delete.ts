@@ -3,6 +3,7 @@ import { clusterFlags } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { withoutEmptyParts } from '../keys.ts'
 import { CliError } from '../cli-error.ts'
+import { expectNamedNamespaceFor, inNamespace } from '../namespaces.ts'
 
 export const kvDelete = agentCommand({
   purpose: 'Deletes a key, or all keys that begin with a prefix.',
@@ -27,6 +28,7 @@ export const kvDelete = agentCommand({
     if (!flags.cas && flags['modify-index']) throw new CliError('Cannot specify -modify-index without -cas!')
     const query = { recurse: flags.recurse, cas: flags.cas ? flags['modify-index'] : undefined }
     const path = `/v1/kv/${keyPath(key)}`
+    if (flags.recurse) await expectNamedNamespaceFor(api, key)
     const normalized = withoutEmptyParts(key)
     if (normalized !== key) {
       // Deleting a missing key succeeds, but this may be `a/b` with an extra slash.
@@ -35,6 +37,8 @@ export const kvDelete = agentCommand({
     }
     const { body } = await api.send('DELETE', path, { query })
     if (body.toString().trim() !== 'true') throw new CliError(`Error! Did not delete key ${key}: CAS failed`)
-    cli.print(`Success! Deleted ${flags.recurse ? 'keys with prefix' : 'key'}: ${key}\n`)
+    cli.print(
+      `Success! Deleted ${flags.recurse ? 'keys with prefix' : 'key'}${flags.recurse ? inNamespace(api) : ''}: ${key}\n`,
+    )
   },
 })

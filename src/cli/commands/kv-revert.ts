@@ -13,6 +13,7 @@ import { exit, keyCommand, prefixOf, refusal } from '../kv/report.ts'
 import { listChanges, listKeys } from '../kv/requests.ts'
 import { showEdits, showFlags, summaryOf } from '../kv/show-edits.ts'
 import { listed, needsSplit, write, writeFlags } from '../kv/write.ts'
+import { expectNamedNamespace, inNamespace } from '../namespaces.ts'
 
 export const kvRevert = keyCommand({
   purpose: 'Undoes changes that kv changes lists, unless their keys were changed again.',
@@ -33,6 +34,7 @@ export const kvRevert = keyCommand({
     const { flags, args, api, report } = call
     const prefix = prefixOf(args[0])
     const changes = await readChanges(api, prefix, args.slice(1))
+    if (!flags['dry-run']) expectNamedNamespace(api)
     const doubt = areComplete(changes, flags.keys) ? undefined : describeGaps(changes, flags.keys)
     const { keys } = await listKeys(api, prefix, { consistent: true })
     const { edits, ...planned } = finish(planRevert(changes, keys))
@@ -45,7 +47,7 @@ export const kvRevert = keyCommand({
       { Complete: !doubt, Conflicts: conflicts.map(({ key, reason }) => ({ Key: key, Reason: reason })) },
       [
         ...conflicts.map(({ key, reason }) => `! ${key} (${conflictTexts[reason]})`),
-        `Plan: ${summaryOf(edits)}.`,
+        `Plan${inNamespace(api)}: ${summaryOf(edits)}.`,
       ],
     )
     const obstacle =
@@ -84,7 +86,7 @@ async function readChanges(
     const [found] = await listChanges(api, prefix, { change, consistent: true })
     if (!found)
       throw refusal(
-        `The servers keep no change ${change} below ${prefix || '/'}; see kv changes, or sync the earlier files`,
+        `The servers keep no change ${change} below ${prefix || '/'}${inNamespace(api)}; see kv changes, or sync the earlier files`,
       )
     changes.push(found)
   }

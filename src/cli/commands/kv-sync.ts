@@ -32,6 +32,7 @@ export const kvSync = keyCommand({
     ['Roll back if the service loses healthy instances', '-verify=5m -service=shop ./shop config/shop'],
     ['Write one key for each property, as Spring reads them', '-spring -prune ./apps config'],
     ['Promote the plan that kv diff printed', '-expect=7c1e90ab42d3 kv:test/shop config/shop'],
+    ['Promote from beta to prod', '-source-namespace=beta -namespace=prod kv:config/shop config/shop'],
   ],
   flags: { ...reviewFlags, ...writeFlags, ...verifyFlags },
   async run(call) {

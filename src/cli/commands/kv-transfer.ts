@@ -15,6 +15,7 @@ import { mayHideKeys } from '../kv/requests.ts'
 import { CliError } from '../cli-error.ts'
 import { decodeBase64, flagsAndExpiry, readValue } from './kv-put.ts'
 import type { Pair } from './kv-get.ts'
+import { expectNamedNamespaceFor, expectOwnNamespace, inNamespace } from '../namespaces.ts'
 
 interface Entry {
   readonly key: string
@@ -22,6 +23,8 @@ interface Entry {
   /** In base 64. */
   readonly value: string
   readonly expire?: string
+  /** Our exports omit it, so that they fit every namespace. */
+  readonly namespace?: unknown
 }
 
 export const kvExport = agentCommand({
@@ -72,6 +75,8 @@ export const kvImport = agentCommand({
     // All entries are validated before the first is written.
     const decoded = withPrefix(entries, flags.prefix).map((entry) => ({ ...entry, value: decode(entry) }))
     for (const { key } of decoded) await checkName(api, key)
+    if (decoded[0]) await expectNamedNamespaceFor(api, decoded[0].key)
+    for (const { key, namespace } of entries) expectOwnNamespace(api, key, namespace)
     const write = async ({ key: name, flags: number, value, expire }: Decoded): Promise<string> => {
       const query = flagsAndExpiry(String(number), expire)
       const answer = await sendFor(name, api, 'PUT', { query, body: value })
@@ -81,7 +86,7 @@ export const kvImport = agentCommand({
     for (const group of groupsOf(decoded)) {
       const outcomes = await Promise.allSettled(group.map(write))
       for (const outcome of outcomes)
-        if (outcome.status === 'fulfilled') cli.print(`Imported: ${outcome.value}\n`)
+        if (outcome.status === 'fulfilled') cli.print(`Imported${inNamespace(api)}: ${outcome.value}\n`)
       const failed = outcomes.find((outcome) => outcome.status === 'rejected')
       if (failed) throw failed.reason
     }
@@ -185,7 +190,9 @@ function readEntries(data: Buffer, argument: string): readonly Entry[] {
 /** Case does not matter, so output of `/v1/kv` can be imported too. */
 function readEntry(json: unknown, at: number): Entry {
   const fields = Object.entries(json ?? {}).map(([name, field]) => [name.toLowerCase(), field] as const)
-  const { key, flags, value, expire } = Object.fromEntries(fields) as { [Name in keyof Entry]?: unknown }
+  const { key, flags, value, expire, namespace } = Object.fromEntries(fields) as {
+    [Name in keyof Entry]?: unknown
+  }
   const [number, text] = [flags ?? 0, value ?? '']
   const wrong = (problem: string): CliError => {
     const entry = `entry ${at + 1}${typeof key === 'string' ? ` (key ${key})` : ''}`
@@ -195,10 +202,10 @@ function readEntry(json: unknown, at: number): Entry {
   if (typeof number !== 'number' && typeof number !== 'bigint')
     throw wrong('"flags" must be a number without quotes')
   if (typeof text !== 'string') throw wrong('"value" must be a string in base 64')
-  if (expire === undefined || expire === null) return { key, flags: number, value: text }
+  if (expire === undefined || expire === null) return { key, flags: number, value: text, namespace }
   if (typeof expire !== 'string' || !isExpiry(parseDurationMs(expire)))
     throw wrong(`"expire" must be ${expiryRange}`)
-  return { key, flags: number, value: text, expire }
+  return { key, flags: number, value: text, expire, namespace }
 }
 
 function decode({ key, value }: Entry): Buffer {

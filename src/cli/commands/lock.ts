@@ -14,6 +14,7 @@ import { Semaphore } from '../lock/semaphore.ts'
 import { passSignals, programFor, type Program, type RunningProgram } from '../program.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
+import { namespaceVariables } from '../namespaces.ts'
 
 const defaultTtlMs = 15_000
 /** How long the child may take to exit before it is killed. At most the TTL, because the session expires after twice the TTL. */
@@ -181,12 +182,13 @@ class LockRunner {
   }
 
   async #runProgram(session: HeldSession): Promise<'done' | 'failed' | 'stopped' | 'lost'> {
-    const { contest, cli, program, retries, graceMs } = this.#plan
+    const { api, contest, cli, program, retries, graceMs } = this.#plan
     const observed = await contest.look({})
     if (!contest.isHeld(observed, session.id)) return 'lost'
     if (this.#stop.signal.aborted) return 'stopped'
     const token = contest.fencingTokenIn(observed)
     const environment = {
+      ...namespaceVariables(api, cli),
       CONSUL_LOCK_HELD: 'true',
       ...(token !== undefined && { PROCONSUL_FENCING_TOKEN: String(token) }),
     }

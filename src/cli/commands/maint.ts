@@ -5,6 +5,7 @@ import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import { CliError } from '../cli-error.ts'
 import { overridePath } from './override.ts'
+import { namespaceFlags, warnOfPartialNode } from '../namespaces.ts'
 
 export const maint = agentCommand({
   purpose:
@@ -47,7 +48,7 @@ export const maint = agentCommand({
     if (!enable && !disable) {
       if (service) throw new CliError('Service requires either -enable or -disable')
       const overrides = node ? [] : await drainingOverrides(api, undefined)
-      return cli.print((await list(api, node)) + overrides.map(overrideBlock).join(''))
+      return cli.print((await list(api, node)) + overrides.map((each) => overrideBlock(api, each)).join(''))
     }
     const path = service
       ? `/v1/agent/service/maintenance/${encodeURIComponent(service)}`
@@ -65,12 +66,13 @@ export const maint = agentCommand({
     const whom =
       (service ? ` for ${JSON.stringify(service)}` : '') + (node ? ` on ${JSON.stringify(node)}` : '')
     cli.print(`${what} maintenance is now ${enable ? 'enabled' : 'disabled'}${whom}\n`)
+    if (node && !service) warnOfPartialNode(api, cli)
     if (node || enable) return
     for (const each of await drainingOverrides(api, service || undefined)) {
       const what = each.ServiceID ? `the instance "${each.ServiceID}"` : `the node "${each.Node}"`
       cli.printError(
         printable(
-          `An override still drains ${what}: ${each.Maintenance}. To end it, run: ${endCommand(each)}`,
+          `An override still drains ${what}: ${each.Maintenance}. To end it, run: ${endCommand(api, each)}`,
         ),
       )
     }
@@ -108,13 +110,18 @@ async function nodeOf(api: AgentApi, service: string | undefined): Promise<strin
   )
 }
 
-const endCommand = ({ Node, ServiceID }: Override): string =>
-  `proconsul maint -disable -node=${Node}${ServiceID ? ` -service=${ServiceID}` : ''}`
+const endCommand = (api: AgentApi, { Node, ServiceID }: Override): string =>
+  [
+    'proconsul maint -disable',
+    ...namespaceFlags(api),
+    `-node=${Node}`,
+    ...(ServiceID ? [`-service=${ServiceID}`] : []),
+  ].join(' ')
 
-function overrideBlock(drain: Override): string {
+function overrideBlock(api: AgentApi, drain: Override): string {
   const { Node, ServiceID, Maintenance = '' } = drain
   const head = ServiceID ? `Service:\n  ID:     ${printable(ServiceID)}` : `Node:\n  Name:   ${Node}`
-  return `${head}\n  Reason: ${printable(Maintenance)}\n  Set by an override; to end it, run: ${printable(endCommand(drain))}\n\n`
+  return `${head}\n  Reason: ${printable(Maintenance)}\n  Set by an override; to end it, run: ${printable(endCommand(api, drain))}\n\n`
 }
 
 const checksPath = (node: string): string => `/v1/health/node/${encodeURIComponent(node)}`
@@ -126,7 +133,8 @@ async function endOverride(api: AgentApi, node: string, service: string | undefi
   const id = maintenanceCheckId(service || undefined)
   const checks = await api.get<readonly Check[]>(checksPath(node), { registered: true })
   if (checks.some(({ CheckID }) => CheckID === id)) {
-    const command = `'proconsul maint -disable${service ? ` -service=${service}` : ''}'`
+    const instance = service ? [...namespaceFlags(api), `-service=${service}`] : []
+    const command = `'${['proconsul maint -disable', ...instance].join(' ')}'`
     throw new CliError(
       checks.some(({ CheckID }) => CheckID === 'serfHealth')
         ? `The agent of "${node}" has enabled maintenance itself; run ${command} on that host`

@@ -5,6 +5,7 @@ import { columns } from '../columns.ts'
 import { agentCommand, type Call } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 import { splitPair } from './services.ts'
+import { inNamespace } from '../namespaces.ts'
 
 const flagTable = {
   node: { kind: 'text', value: 'NAME', help: 'Node of the instance' },
@@ -63,7 +64,11 @@ export const servicesOverride = agentCommand({
       overridePath,
       targets.map((target) => ({ ...target, ...change })),
     )
-    cli.print(columns(targets.map(({ Node, ServiceID }) => [`Overridden: ${ServiceID} on ${Node}`])))
+    cli.print(
+      columns(
+        targets.map(({ Node, ServiceID }) => [`Overridden: ${ServiceID} on ${Node}${inNamespace(api)}`]),
+      ),
+    )
   },
 })
 

@@ -8,10 +8,12 @@ import { parseAddress } from '../../base/net/address.ts'
 import { exactText } from '../../base/syntax/exact-json.ts'
 import { parseMerging } from '../../base/syntax/members.ts'
 import { decodeText } from '../../base/text.ts'
+import type { AgentApi } from '../agent-api.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
 import { printWarnings } from '../warnings.ts'
 import type { CliEnvironment } from '../environment.ts'
+import { inNamespace } from '../namespaces.ts'
 
 const datacenter = {
   kind: 'text',
@@ -75,8 +77,8 @@ export const servicesRegister = agentCommand({
         flags['tagged-address'] && Object.fromEntries(flags['tagged-address'].map(taggedAddress)),
     }
     const services = flags.name
-      ? [{ service: typed, from: '' }]
-      : args.flatMap((file) => readServices(file, cli).map((service) => ({ service, from: `${file}: ` })))
+      ? [{ service: typed, from: '', api }]
+      : args.flatMap((file) => readServices(file, cli).map((service) => placed(service, `${file}: `, api)))
     for (const { service, from } of services) {
       const address = fieldOf(service, 'address')
       if (typeof address === 'string' && parseAddress(address, 0)?.port)
@@ -84,15 +86,15 @@ export const servicesRegister = agentCommand({
           `${from}Invalid Service address ${JSON.stringify(address)}: give the port separately, as -port or port`,
         )
     }
-    for (const { service, from } of services) {
-      const response = await api
+    for (const { service, from, api: target } of services) {
+      const response = await target
         .send('PUT', '/v1/agent/service/register', { body: exactText(service) })
         .catch((error: unknown) => {
           throw error instanceof CliError ? new CliError(from + error.message) : error
         })
       printWarnings(cli, response)
       const name = fieldOf(service, 'name') ?? fieldOf(service, 'service')
-      cli.print(`Registered service: ${String(name)}\n`)
+      cli.print(`Registered service${inNamespace(target)}: ${String(name)}\n`)
     }
   },
 })
@@ -111,17 +113,35 @@ export const servicesDeregister = agentCommand({
       throw new CliError('Service deregistration requires at least one argument or -id.')
     if (flags.id && args.length > 0)
       throw new CliError('Service deregistration requires arguments or -id, not both.')
-    const ids = flags.id
-      ? [flags.id]
-      : args
-          .flatMap((file) => readServices(file, cli))
-          .map((service) => fieldOf(service, 'id') || fieldOf(service, 'name') || fieldOf(service, 'service'))
-    for (const id of ids) {
-      await api.send('PUT', `/v1/agent/service/deregister/${encodeURIComponent(String(id))}`)
-      cli.print(`Deregistered service: ${String(id)}\n`)
+    const services = flags.id
+      ? [{ service: { id: flags.id }, api }]
+      : args.flatMap((file) => readServices(file, cli).map((service) => placed(service, `${file}: `, api)))
+    for (const { service, api: target } of services) {
+      const id = fieldOf(service, 'id') || fieldOf(service, 'name') || fieldOf(service, 'service')
+      await target.send('PUT', `/v1/agent/service/deregister/${encodeURIComponent(String(id))}`)
+      cli.print(`Deregistered service${inNamespace(target)}: ${String(id)}\n`)
     }
   },
 })
+
+interface PlacedService {
+  readonly service: Block
+  /** Begins error messages. */
+  readonly from: string
+  readonly api: AgentApi
+}
+
+/** Moves the `namespace` of a definition to its requests, because a deregistration has no body. */
+function placed(definition: Block, from: string, api: AgentApi): PlacedService {
+  const { [spellingOf(definition, 'namespace') ?? 'namespace']: name, ...service } = definition
+  if (name === undefined || name === null || name === '') return { service, from, api }
+  if (typeof name !== 'string') throw new CliError(`${from}namespace must be a name, not ${exactText(name)}`)
+  if ((api.namedNamespace ?? name) !== name)
+    throw new CliError(
+      `${from}the service names the namespace ${exactText(name)}, but the command names ${exactText(api.namedNamespace)}; remove one of them. Nothing was changed.`,
+    )
+  return { service, from, api: api.withNamespace(name) }
+}
 
 function fieldOf(service: Block, name: string): unknown {
   return service[spellingOf(service, name) ?? name]

@@ -3,6 +3,7 @@ import { clusterFlags } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
+import { inNamespace, warnOfPartialNode } from '../namespaces.ts'
 
 const path = '/v1/health/silence'
 
@@ -36,7 +37,8 @@ export const notificationsSilence = agentCommand({
     }
     if (!ttl || !reason) throw new CliError('A silence needs -ttl and -reason')
     await api.put(path, { Service: service, Node: node, Reason: reason, TTL: ttl })
-    cli.print(`Silenced ${service ? `service ${service}` : `node ${node}`} for ${ttl}\n`)
+    cli.print(`Silenced ${service ? `service ${service}` : `node ${node}`}${inNamespace(api)} for ${ttl}\n`)
+    if (node) warnOfPartialNode(api, cli)
   },
 })
 

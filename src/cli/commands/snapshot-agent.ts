@@ -13,6 +13,7 @@ import { LockKeys } from '../lock/lock-keys.ts'
 import { Mutex } from '../lock/mutex.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
+import { inDefaultNamespace } from '../namespaces.ts'
 
 const flagTable = { ...scheduleFlags, ...storeFlags, ...clusterFlags }
 
@@ -60,12 +61,14 @@ interface Schedule {
 }
 
 async function runForever({ plan, intervalMs, flags, cli }: Schedule): Promise<void> {
-  const { api, store } = plan
+  const { store } = plan
   const { 'max-failures': maxFailures = 3, 'deregister-after': deregisterAfterMs = 72 * 3_600_000 } = flags
   if (maxFailures < 0) throw new CliError(`-max-failures=${maxFailures}: expected 0 or more`)
   if (flags.datacenter) throw new CliError('-datacenter: only possible with -interval=0')
   // Needs no permission, and shows whether an agent responds. After a boot, it may still be looking for a server, and return 500.
-  await api.send('GET', '/v1/status/leader', { accept: 500 })
+  await plan.api.send('GET', '/v1/status/leader', { accept: 500 })
+  // A backup covers all namespaces. With a lock in each, several instances would be active at once.
+  const api = await inDefaultNamespace(plan.api)
   const status = newStatus(intervalMs)
   const address = flags['metrics-addr'] ? parseMetricsAddress(flags['metrics-addr']) : undefined
   const metrics = address && (await serveMetrics(address, () => renderMetrics(status)))

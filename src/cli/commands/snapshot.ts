@@ -17,6 +17,7 @@ import { surveyOf, type Surveyed } from '../migrate/restored.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 import { system } from '../../base/system/system.ts'
+import { inDefaultNamespace } from '../namespaces.ts'
 
 const attemptsMax = 5
 const listedMax = 100
@@ -97,7 +98,11 @@ export const restore = agentCommand({
     ['Restore a backup', 'backup.snap'],
     ['Restore what another program writes to stdout', '- < backup.snap'],
   ],
-  flags: { datacenter: clusterFlags.datacenter, ...encryptionFlags },
+  flags: {
+    force: { kind: 'boolean', help: 'Restore even if that removes namespaces which the snapshot lacks' },
+    datacenter: clusterFlags.datacenter,
+    ...encryptionFlags,
+  },
   errorPrefix: 'Error restoring snapshot',
   async run({ flags, args, api, cli }) {
     const file = fileOf(args)
@@ -112,9 +117,9 @@ export const restore = agentCommand({
       clusterServices,
     } = await surveyOf(await archive()).catch((): Surveyed => ({}))
     const changes = clusterServices
-      ? changesOfClusterServices(await listClusterServices(api), clusterServices)
+      ? changesOfClusterServices(await listClusterServices(await inDefaultNamespace(api)), clusterServices)
       : []
-    const omitted = await send(archive, api)
+    const omitted = await send(archive, api, flags.force)
     cli.print('Restored snapshot\n')
     if (omitted) {
       cli.printError(
@@ -135,10 +140,17 @@ async function contentOfPipe(file: string): Promise<Buffer | undefined> {
 }
 
 /** Resolves with the records that the cluster omitted. Retries, because an agent cannot resend a large archive to a new leader. */
-async function send(archive: () => Promise<Readable>, api: AgentApi): Promise<string | undefined> {
+async function send(
+  archive: () => Promise<Readable>,
+  api: AgentApi,
+  force = false,
+): Promise<string | undefined> {
   for (let attemptsLeft = attemptsMax - 1; ; attemptsLeft--) {
     try {
-      const { body, headers } = await api.transfer('PUT', '/v1/snapshot', { body: await archive() })
+      const { body, headers } = await api.transfer('PUT', '/v1/snapshot', {
+        query: { force },
+        body: await archive(),
+      })
       body.resume()
       return headers['x-proconsul-omitted']?.toString()
     } catch (error) {

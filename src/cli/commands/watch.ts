@@ -12,6 +12,7 @@ import { agentCommand } from '../command.ts'
 import { passSignals, programFor, type RunningProgram } from '../program.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
+import { namespaceVariables } from '../namespaces.ts'
 
 const subjectFlags = {
   type: {
@@ -131,7 +132,7 @@ class Handlers {
     await followWatch(query, {
       follow: createFollow({ handler: (request) => ask(api, request, stopped.signal) }),
       cancellation: this.#cancellation,
-      report: (update) => (this.#words.length === 0 ? this.#print(update) : this.#run(update)),
+      report: (update) => (this.#words.length === 0 ? this.#print(update) : this.#run(update, api)),
       failed: ({ message }, retryMs) =>
         this.#cli.printError(`${message}; retrying in ${Math.round(retryMs / 1_000)} s`),
     })
@@ -143,9 +144,9 @@ class Handlers {
     this.#cancellation.cancel()
   }
 
-  async #run({ index, payload }: WatchUpdate): Promise<void> {
+  async #run({ index, payload }: WatchUpdate, api: AgentApi): Promise<void> {
     const program = programFor(this.#words, { shell: this.#shell, environment: this.#cli.environment })
-    const environment = { CONSUL_INDEX: index }
+    const environment = { ...namespaceVariables(api, this.#cli), CONSUL_INDEX: index }
     this.#running = this.#cli.startProgram({ ...program, environment, input: `${payload}\n` })
     const fault = await this.#running.ended
     this.#running = undefined

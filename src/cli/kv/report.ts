@@ -49,9 +49,9 @@ export class Report {
     this.#cli.printError(`Warning: ${printable(line)}`)
   }
 
-  end(ExitCode: number, error?: string): void {
+  end(Namespace: string | undefined, ExitCode: number, error?: string): void {
     if (!this.isJson) return
-    const json = JSON.stringify({ ...this.fields, Error: error, ExitCode }, undefined, 2)
+    const json = JSON.stringify({ Namespace, ...this.fields, Error: error, ExitCode }, undefined, 2)
     this.#cli.print(`${json.replaceAll(/[^\n]+/g, printable)}\n`)
   }
 }
@@ -89,10 +89,10 @@ export function keyCommand<F extends FlagTable>(definition: KeyCommand<F>): Comm
         if (stale && !('stale' in definition.flags))
           throw refusal('A plan needs the current keys; remove -stale')
         const code = await definition.run({ ...call, report } as KeyCall<F>)
-        report.end(code)
+        report.end(call.api.namespace, code)
         return code
       } catch (error) {
-        if (error instanceof CliError) report.end(error.exitCode, error.message)
+        if (error instanceof CliError) report.end(call.api.namespace, error.exitCode, error.message)
         throw error
       }
     },

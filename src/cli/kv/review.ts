@@ -17,6 +17,7 @@ import { exit, refusal, type KeyCall } from './report.ts'
 import { listKeys, reasonOf } from './requests.ts'
 import { showEdits, showFlags, summaryOf } from './show-edits.ts'
 import { kindOf, readSource, rootsOf, sourceFlags } from './source.ts'
+import { expectNamedNamespace, expectOwnNamespace, inNamespace } from '../namespaces.ts'
 
 const usualDeletesMax = 10
 
@@ -56,6 +57,7 @@ export async function review(
 ): Promise<readonly Edit[]> {
   const { flags, api, report } = call
   const planned = await makePlan(call, source, prefix)
+  if (writes) expectNamedNamespace(api)
   const { entries, edits, skipped, unchanged } = planned
   const checked = await withoutOversized(call, edits, writes)
   const problems = [...planned.problems, ...(await syntaxProblems(checked, entries))]
@@ -71,7 +73,10 @@ export async function review(
   ]
   if (flags.strict && mistakes.length > 0)
     throw refusalOf(mistakes, 'Nothing was written, because of -strict.')
-  const id = planId(edits, entries, kindOf(source) === 'export')
+  const id = planId(edits, entries, kindOf(source) === 'export', {
+    target: api.namespace,
+    source: flags['source-namespace'],
+  })
   showEdits(call, edits)
   report.show(
     {
@@ -81,7 +86,7 @@ export async function review(
     },
     [
       ...skipped.map(({ key, reason }) => `! ${key} (skipped: ${reason})`),
-      `Plan ${id}: ${summaryOf(edits)}, ${unchanged} unchanged.`,
+      `Plan ${id}${inNamespace(api)}: ${summaryOf(edits)}, ${unchanged} unchanged.`,
     ],
   )
   for (const line of describeProblems(mistakes)) report.warn(line)
@@ -104,6 +109,7 @@ async function makePlan(call: ReviewCall, source: string, prefix: string): Promi
   const converted = await convert(raw, flags, prefix)
   const wanted = converted.entries.filter(({ name }) => !isExcluded(name))
   const { keys, isFiltered } = await listKeys(api, prefix, { consistent: true })
+  for (const { name, namespace } of raw.entries) expectOwnNamespace(api, name, namespace)
   // Hidden keys of the target are safe: a plan deletes only what it saw, and creates only what does not exist.
   if (isFiltered)
     report.warn(

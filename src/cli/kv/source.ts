@@ -1,9 +1,11 @@
 /** Reads the SOURCE of `kv diff` and `kv sync`: a directory, an export, or another prefix. */
 import { createReadStream, statSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
+import { namespaceFault } from '../../base/rules/namespace.ts'
 import type { FlagTable } from '../../config/flags.ts'
 import { countEntries, readExport } from '../../key-plan/export-file.ts'
 import type { SourceEntry } from '../../key-plan/plan.ts'
+import type { AgentApi } from '../agent-api.ts'
 import { readUpTo } from '../bounded-input.ts'
 import { lfsPointers } from './checkout.ts'
 import { readDirectory, reading, unreadable, type RawSource } from './directory.ts'
@@ -23,6 +25,11 @@ export const sourceFlags = {
     kind: 'text',
     value: 'NAME',
     help: "Datacenter of a kv: source (default: the target's)",
+  },
+  'source-namespace': {
+    kind: 'text',
+    value: 'NAME',
+    help: "Namespace of a kv: source (default: the target's)",
   },
 } as const satisfies FlagTable
 
@@ -52,8 +59,9 @@ export async function readSource(
   const kind = kindOf(source)
   if (call.flags['source-prefix'] !== undefined && kind !== 'export')
     throw refusal('-source-prefix needs an export as the source: @FILE or -')
-  if (call.flags['source-datacenter'] !== undefined && kind !== 'prefix')
-    throw refusal('-source-datacenter needs a source such as kv:config/shop')
+  for (const flag of ['source-datacenter', 'source-namespace'] as const)
+    if (call.flags[flag] !== undefined && kind !== 'prefix')
+      throw refusal(`-${flag} needs a source such as kv:config/shop`)
   if (kind === 'directory') return fromDirectory(source, isExcluded)
   const all =
     kind === 'export'
@@ -107,18 +115,30 @@ async function fromExport(
 
 async function fromPrefix(call: SourceCall, prefix: string, target: string): Promise<SourceEntry[]> {
   const dc = call.flags['source-datacenter']
-  const overlaps = prefix.startsWith(target) || target.startsWith(prefix)
+  const api = sourceApi(call)
+  const overlaps =
+    (prefix.startsWith(target) || target.startsWith(prefix)) && api.namedNamespace === call.api.namedNamespace
   if (overlaps && (!dc || dc.toLowerCase() === (await targetDatacenter(call)).toLowerCase()))
     throw refusal(
-      `${prefix || '/'} and ${target || '/'} overlap; choose separate prefixes, or another -source-datacenter`,
+      `${prefix || '/'} and ${target || '/'} overlap; choose separate prefixes, or another -source-datacenter or -source-namespace`,
     )
-  const { keys, isFiltered } = await listKeys(call.api, prefix, { consistent: true, ...(dc && { dc }) })
+  const { keys, isFiltered } = await listKeys(api, prefix, { consistent: true, ...(dc && { dc }) })
   const hint = dc || call.flags.datacenter ? ' (a local token counts as anonymous in another datacenter)' : ''
   if (isFiltered)
     throw refusal(
       `ACLs may hide keys of the source ${prefix || '/'}; use a token that can read all of it${hint}`,
     )
   return keys.map((each) => ({ ...each, name: each.key.slice(prefix.length), origin: each.key }))
+}
+
+function sourceApi({ flags: { 'source-namespace': name }, api }: SourceCall): AgentApi {
+  if (name === undefined) return api
+  const fault = namespaceFault(name)
+  if (fault) throw refusal(`-source-namespace: ${fault}`)
+  // A forgotten flag would promote into `default`, which is often production.
+  if (api.namedNamespace === undefined)
+    throw refusal('With -source-namespace, also name the target, such as -namespace=default')
+  return api.withNamespace(name)
 }
 
 async function targetDatacenter({ flags, api }: SourceCall): Promise<string> {

@@ -8,6 +8,7 @@ import { invert, type Edit } from '../../key-plan/plan.ts'
 import { reachFlags } from '../agent-api.ts'
 import { exit, refusal, type KeyCall } from './report.ts'
 import { listChanges, reasonOf, sender } from './requests.ts'
+import { inNamespace, namespaceFlags } from '../namespaces.ts'
 
 export const writeFlags = {
   split: { kind: 'boolean', help: 'Allow several transactions; readers see the states in between' },
@@ -54,7 +55,9 @@ export async function write(
     } catch (error) {
       undo = `No undo is offered. ${reasonOf((error as Error).message)}.`
     }
-    report.say(`Applied ${namesOf(applied)}. ${undo}`, { Changes: applied.map(({ index }) => index ?? null) })
+    report.say(`Applied ${namesOf(applied)}${inNamespace(api)}. ${undo}`, {
+      Changes: applied.map(({ index }) => index ?? null),
+    })
   }
   if (!failure) return { applied, undo, stop: stop.signal }
   if (applied.length > 0)
@@ -103,7 +106,9 @@ async function undoCommand(
   const edits = applied.flatMap((each) => each.edits)
   // Without these flags, the command would reach another cluster.
   const reach = Object.entries(flags)
-    .filter(([name]) => name === 'datacenter' || (name in reachFlags && name !== 'token'))
+    .filter(
+      ([name]) => name === 'datacenter' || (name in reachFlags && name !== 'token' && name !== 'namespace'),
+    )
     .map(
       ([name, value]) => `-${name}=${quoted(name === 'http-addr' ? withoutLogin(`${value}`) : `${value}`)}`,
     )
@@ -113,6 +118,7 @@ async function undoCommand(
     cli.program,
     'kv revert',
     ...reach,
+    ...namespaceFlags(api),
     ...split,
     `-keys=${edits.length}`,
     folder,

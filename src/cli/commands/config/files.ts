@@ -32,10 +32,14 @@ export async function readEntryFiles(
 ): Promise<readonly EntryFile[]> {
   const entries: EntryFile[] = []
   for (const file of places.flatMap(filesAt)) {
-    const bytes = file === '-' ? await cli.readInput() : loading(() => readFileSync(file))
+    const bytes = await loadFile(file, cli)
     entries.push(entryIn(bytes, file === '-' ? 'standard input' : file))
   }
   return entries
+}
+
+export async function loadFile(file: string, cli: CliEnvironment): Promise<Buffer> {
+  return file === '-' ? cli.readInput() : loading(() => readFileSync(file))
 }
 
 function filesAt(place: string): readonly string[] {
@@ -62,12 +66,17 @@ function parseJson(text: string): unknown {
   }
 }
 
+/** HCL or JSON. */
+export function parseDocument(bytes: Buffer): unknown {
+  const text = decodeText(bytes)
+  return /^\s*[{[]/.test(text)
+    ? parseJson(withoutTrailingCommas(text))
+    : parseHcl(text, { refusesRepeats: true })
+}
+
 function entryIn(bytes: Buffer, source: string): EntryFile {
   try {
-    const text = decodeText(bytes)
-    const json = /^\s*[{[]/.test(text)
-      ? parseJson(withoutTrailingCommas(text))
-      : parseHcl(text, { refusesRepeats: true })
+    const json = parseDocument(bytes)
     const [kind, name] = [memberOf(json, 'kind'), memberOf(json, 'name')]
     if (typeof kind !== 'string') throw new SyntaxError('it must be one entry, with a Kind at the top level')
     const given = typeof name === 'string' || typeof name === 'number' ? String(name) : ''

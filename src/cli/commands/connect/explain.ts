@@ -15,6 +15,7 @@ import type { AgentApi } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand, type Command } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
+import { expectDefaultNamespace } from '../../namespaces.ts'
 
 const ownFlags = {
   method: { kind: 'text', value: 'METHOD', help: 'Explain an HTTP request with this method (default GET)' },
@@ -49,6 +50,7 @@ const command = agentCommand({
     const [source, destination] = args
     if (args.length !== 2 || !source || !destination)
       throw new CliError("Error: give the flags and then two services, such as 'connect explain web db'")
+    await expectDefaultNamespace(api, 'the service mesh')
     const { format = 'pretty', method, path, header } = flags
     const parameters = { source, destination, method, path, header }
     const question = checked(parameters)

@@ -85,7 +85,7 @@ function plainName(given: string): string {
   const name = given.replace(/^(?:default\/){1,2}/, '')
   if (!name.includes('/')) return name
   throw new CliError(
-    `Invalid name ${quoted(given)}: there are no namespaces or partitions other than default`,
+    `Invalid name ${quoted(given)}: the mesh has no namespaces or partitions other than default`,
   )
 }
 

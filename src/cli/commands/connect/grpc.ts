@@ -17,6 +17,7 @@ import { agentCommand } from '../../command.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CliEnvironment } from '../../environment.ts'
 import { askAgent } from './envoy/agent-port.ts'
+import { expectDefaultNamespace } from '../../namespaces.ts'
 
 const identityFlags = {
   service: { kind: 'text', value: 'NAME', help: 'Service identity of the application in the mesh' },
@@ -53,6 +54,7 @@ export const grpcBootstrap = agentCommand({
   errorPrefix: 'Error querying Consul agent',
   async run({ flags, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
+    await expectDefaultNamespace(api, 'the service mesh')
     const identity =
       flags.service === undefined && flags['cert-dir'] === undefined ? undefined : identityOf(flags)
     const json = grpcBootstrapJson({ ...(await agentPort(flags, api, cli)), token: api.token, identity })
@@ -70,6 +72,7 @@ export const grpcCertificates = agentCommand({
   async run({ flags, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
     const { service, folder } = identityOf(flags)
+    await expectDefaultNamespace(api, 'the service mesh')
     // A script that waits for the files gets an immediate error instead of retries.
     if (flags.once) await api.get(`/v1/agent/connect/ca/leaf/${encodeURIComponent(service)}`)
     const write = (line: string): void => cli.print(line)

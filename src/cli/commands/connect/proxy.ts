@@ -16,6 +16,7 @@ import type { CliEnvironment } from '../../environment.ts'
 import { checkFlags, proxyFlags, registrationOf, type ProxyFlags } from './proxy-flags.ts'
 import { keepRegistered } from './proxy-heartbeat.ts'
 import { sidecarFor } from './sidecar-for.ts'
+import { expectDefaultNamespace } from '../../namespaces.ts'
 
 export const proxy = agentCommand({
   purpose: 'Runs a proxy that connects a service to the mesh, with mutual TLS and intentions for TCP.',
@@ -32,6 +33,7 @@ export const proxy = agentCommand({
   errorPrefix: 'Error querying Consul agent',
   async run({ flags, args, api, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
+    await expectDefaultNamespace(api, 'the service mesh')
     const { CONNECT_PROXY_ID, CONNECT_SIDECAR_FOR } = cli.environment
     const instance = flags['sidecar-for'] || CONNECT_SIDECAR_FOR
     const id = flags['proxy-id'] || CONNECT_PROXY_ID

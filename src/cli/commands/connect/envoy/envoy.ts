@@ -15,6 +15,7 @@ import { envoyFlags, type EnvoyFlags } from './flags.ts'
 import { gatewayAddress, gatewayKind, gatewayRegistration } from './gateway.ts'
 import { becomeEnvoy, checkVersion, findEnvoy } from './launch.ts'
 import { readBootstrapConfig } from './proxy-config.ts'
+import { expectDefaultNamespace } from '../../../namespaces.ts'
 
 interface Context {
   readonly flags: EnvoyFlags
@@ -35,6 +36,7 @@ export const envoy = agentCommand({
   async run({ flags, args, api, cli }) {
     const context: Context = { flags, api, cli }
     const kind = gatewayKind(flags)
+    await expectDefaultNamespace(api, 'the service mesh')
     const program = flags.bootstrap ? undefined : findEnvoy(flags['envoy-binary'] || 'envoy', cli.environment)
     const bootstrap = await describe(kind, context)
     if (flags['enable-config-gen-logging']) cli.printError(summary(bootstrap))

@@ -1,0 +1,51 @@
+import type { Namespace } from '../../../../sdk/src/index.ts'
+import { namespaceFault } from '../../../base/rules/namespace.ts'
+import { clusterFlags, type AgentApi } from '../../agent-api.ts'
+import { CliError } from '../../cli-error.ts'
+import { agentCommand, expectNoFlags } from '../../command.ts'
+import { formatterOf, metaAlias, outputFlags } from './output.ts'
+
+const readFlags = { ...outputFlags, ...metaAlias, ...clusterFlags }
+
+export const read = agentCommand({
+  purpose: 'Prints a namespace; with operator:read, also its usage.',
+  usage: '[flags] NAME',
+  examples: [['See how full dev is', 'dev']],
+  flags: readFlags,
+  errorPrefix: 'Error reading namespace',
+  async run({ flags, args, api, cli }) {
+    cli.print(formatterOf(flags)(await readNamespace(api, onlyArgument(args, 'NAME'))))
+  },
+})
+
+export const list = agentCommand({
+  purpose: 'Lists the namespaces in which the token has a right; with operator:read, all and their usage.',
+  usage: '[flags]',
+  examples: [['List them as JSON', '-format=json']],
+  flags: readFlags,
+  errorPrefix: 'Error listing namespaces',
+  async run({ flags, api, cli }) {
+    cli.print(formatterOf(flags)(await api.get<readonly Namespace[]>('/v1/namespaces')))
+  },
+})
+
+export function onlyArgument(args: readonly string[], what: string): string {
+  expectNoFlags(args)
+  if (args.length > 1) throw new CliError(`Too many arguments (expected 1, got ${args.length})`)
+  if (!args[0]) throw new CliError(`Missing ${what} argument`)
+  return args[0]
+}
+
+export function namespacePath(name: string): string {
+  const fault = namespaceFault(name)
+  if (fault) throw new CliError(fault)
+  return `/v1/namespace/${name}`
+}
+
+export async function readNamespace(api: AgentApi, name: string): Promise<Namespace> {
+  const { status, body } = await api.send('GET', namespacePath(name), { accept: 404 })
+  if (status === 200) return api.read(body)
+  // This fails at an agent without namespaces, whose 404 says nothing about the name.
+  const names = (await api.get<readonly Namespace[]>('/v1/namespaces')).map(({ Name }) => Name)
+  throw new CliError(`Namespace "${name}" does not exist; known are: ${names.join(', ') || 'none'}`)
+}

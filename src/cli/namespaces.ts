@@ -1,0 +1,100 @@
+/** What commands do about the namespace that they are in; see docs/reference/namespace-commands.md. */
+import { splitAddress } from '../../sdk/src/transport/namespace.ts'
+import { keyPath } from '../base/rules/key-path.ts'
+import { defaultNamespace } from '../base/rules/namespace.ts'
+import { exactText } from '../base/syntax/exact-json.ts'
+import { printable } from '../base/syntax/printable.ts'
+import { observerHeader } from '../ports/route.ts'
+import type { AgentApi } from './agent-api.ts'
+import { CliError, TransientCliError } from './cli-error.ts'
+import type { CliEnvironment } from './environment.ts'
+
+const probeMsMax = 5_000
+
+/** For the end of a message. Empty in `default`. */
+export const inNamespace = ({ namespace }: AgentApi): string =>
+  namespace ? ` in namespace ${namespace}` : ''
+
+/** For a command line that we print. It may be run on a host with another default. */
+export function namespaceFlags(api: AgentApi): string[] {
+  const name = api.namedNamespace ?? api.namespace
+  return name ? [`-namespace=${name}`] : []
+}
+
+/**
+ * For commands that change many keys, once they have read some. The line that empties dev on one host would
+ * empty prod on the next, and nothing in it shows the difference.
+ */
+export function expectNamedNamespace({ namespace, namedNamespace }: AgentApi): void {
+  if (namespace === undefined || namedNamespace !== undefined) return
+  throw new CliError(
+    `Error! Only the agent's default_namespace chose "${namespace}", and this command changes many keys; confirm it with -namespace=${namespace}, or name another. Nothing was written.`,
+  )
+}
+
+/** The same for a command that reads nothing. Asks for a key that it will change, which its token may read. */
+export async function expectNamedNamespaceFor(api: AgentApi, key: string): Promise<void> {
+  if (api.namedNamespace !== undefined) return
+  const call = { query: key === '' ? { keys: true, separator: '/' } : {}, headers: { [observerHeader]: '1' } }
+  await api.send('GET', `/v1/kv/${keyPath(key)}`, call).catch((error: unknown) => {
+    // A refusal names the namespace too, but an overloaded agent or a proxy may not.
+    if (error instanceof TransientCliError || !(error instanceof CliError)) throw error
+  })
+  expectNamedNamespace(api)
+}
+
+/** For an entry of an export. Consul Enterprise would write it to the namespace that the file names. */
+export function expectOwnNamespace(api: AgentApi, key: string, inFile: unknown): void {
+  const target = api.namespace ?? defaultNamespace
+  if (!inFile || inFile === target) return
+  throw new CliError(
+    printable(
+      `Error! The key ${key} names the namespace ${exactText(inFile)}, but the target is "${target}"; pass that with -namespace, or remove "namespace" from the file. Nothing was written.`,
+    ),
+  )
+}
+
+/** Needs neither servers nor a permission. If the agent fails, the command's own requests report that. */
+async function findNamespace(api: AgentApi): Promise<string | undefined> {
+  if (api.namedNamespace === undefined)
+    await api.send('GET', '/v1/agent/checks', { signal: AbortSignal.timeout(probeMsMax) }).catch(() => {})
+  return api.namespace
+}
+
+/** Does not switch by itself, because a command on a host of dev would then reach production. */
+export async function expectDefaultNamespace(api: AgentApi, feature: string): Promise<void> {
+  const name = await findNamespace(api)
+  if (name === undefined) return
+  const chooser = api.namedNamespace ? 'this command is in' : "the agent's default_namespace is"
+  throw new CliError(
+    `Error: ${feature} works only in the namespace default, but ${chooser} ${JSON.stringify(name)}; to use it there, pass -namespace=default`,
+  )
+}
+
+/** For work on behalf of the whole cluster. Names `default` only if needed, since older agents log that as an error. */
+export async function inDefaultNamespace(api: AgentApi): Promise<AgentApi> {
+  return (await findNamespace(api)) === undefined ? api : api.withNamespace(defaultNamespace)
+}
+
+/** The variables for a program that the command starts. The agent's default must not become an explicit choice. */
+export function namespaceVariables(
+  { namedNamespace: name }: AgentApi,
+  { environment }: Pick<CliEnvironment, 'environment'>,
+): Record<string, string> {
+  if (name === undefined) return {}
+  const variables: Record<string, string> = { CONSUL_NAMESPACE: name }
+  // A prefix that the flag has replaced would contradict the variable.
+  for (const variable of ['CONSUL_HTTP_ADDR', 'PROCONSUL_HTTP_ADDR']) {
+    const { base, namespace } = splitAddress(environment[variable] ?? '')
+    if (namespace && namespace !== name) variables[variable] = `${base}/ns/${name}`
+  }
+  return variables
+}
+
+/** Otherwise an operator reboots a drained host that still serves the other namespaces. */
+export function warnOfPartialNode({ namespace }: AgentApi, cli: CliEnvironment): void {
+  if (namespace === undefined) return
+  cli.printError(
+    `Warning: this covers the node only in namespace ${namespace}; for an agent's whole host, pass -namespace=default`,
+  )
+}
