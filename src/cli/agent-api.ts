@@ -274,8 +274,7 @@ export class AgentApi {
     const bodyText = body.toString().trim()
     const sentence = `${this.#errorPrefix}: Unexpected response code: ${status}${bodyText && ` (${bodyText})`}${remedyForOlder(bodyText)}${remedyForRedirect(headers.location)}${status === 401 ? remedyForLogin : ''}`
     const Kind = status >= 500 || status === 429 ? TransientCliError : CliError
-    const code = headers['x-proconsul-error']?.toString()
-    throw new Kind(code === 'namespace.not-empty' ? sentence.replace('?force', '-force') : sentence, 1, code)
+    throw new Kind(sentence, 1, headers['x-proconsul-error']?.toString())
   }
 
   #explain(error: unknown): unknown {
