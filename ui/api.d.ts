@@ -3191,6 +3191,8 @@ export interface Endpoints {
       Access: string
       /** The name that it applies to. */
       Segment?: string
+      /** The namespace that it applies in, if that is not `default`. */
+      Namespace?: string
     }>
     /** In the order of the request. */
     response: Array<{
@@ -3200,6 +3202,8 @@ export interface Endpoints {
       Access: string
       /** The name that it applies to. */
       Segment?: string
+      /** The namespace that it applies in, if that is not `default`. */
+      Namespace?: string
       /** Whether the token has it. */
       Allow: boolean
     }>
@@ -7114,6 +7118,8 @@ export interface Denial {
   Access: string
   /** The name that it applies to. */
   Segment?: string
+  /** The namespace that it applies in, if that is not `default`. */
+  Namespace?: string
   /** How often. */
   Count: number
 }

@@ -22,6 +22,8 @@ export interface Block extends BlockLabel {
   readonly rules: readonly Rule[]
   /** Why it cannot be read. Its rules then deny everything. */
   readonly fault?: string
+  /** Kinds of rule that do not exist, and are probably misspelt. */
+  readonly unknown?: readonly string[]
 }
 
 export function unreadableBlock(label: BlockLabel, fault: string): Block {

@@ -144,6 +144,13 @@ function shown(value: unknown): string {
 }
 
 const blockKeys = ['namespace', 'namespace_prefix']
+/** In Consul, `policy` is the right to change the namespace itself. */
+const knownInBlock: ReadonlySet<string> = new Set([
+  ...kinds.keys(),
+  ...plainResources,
+  ...blockKeys,
+  'policy',
+])
 const isNamespaceBlock = ([key]: Member): boolean => blockKeys.includes(key.toLowerCase())
 
 function namespaceBlocks([key, value]: Member, isStrict: boolean): readonly Block[] {
@@ -167,7 +174,8 @@ function readBlock(label: BlockLabel, body: unknown, isRequest: boolean): Block 
       ({ all }) => all,
     )
     if (isStrict) checkLabelOfDeny(label)
-    return { ...label, rules: members.flatMap((member) => rulesInBlock(member, isStrict)) }
+    const unknown = members.map(([key]) => key).filter((key) => !knownInBlock.has(key.toLowerCase()))
+    return { ...label, unknown, rules: members.flatMap((member) => rulesInBlock(member, isStrict)) }
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     const fault = `${labelText(label)}: ${error.message}`

@@ -10,14 +10,11 @@ const siblingsMax = 8
 
 /** HCL; empty if nothing was done. */
 export function suggestPolicy(uses: Iterable<Use>): string {
-  return [...byNamespace(uses)]
+  return [...Map.groupBy(uses, ({ namespace = '' }) => namespace)]
     .toSorted(compareKeys)
     .map(([name, there]) => (name === '' ? rulesFor(there) : inBlock(name, rulesFor(there))))
     .join('\n')
 }
-
-const byNamespace = (uses: Iterable<Use>): ReadonlyMap<string, readonly Use[]> =>
-  Map.groupBy(uses, ({ namespace = '' }) => namespace)
 
 function inBlock(name: string, rules: string): string {
   const indented = rules.split('\n').map((line) => line && `  ${line}`)
@@ -38,15 +35,8 @@ function rulesFor(uses: readonly Use[]): string {
     .join('\n')
 }
 
-/** Expresses the same accesses with fewer uses, and generalizes them if there are still more than `max`. */
+/** Expresses the accesses in one namespace with fewer uses, and generalizes them if there are still more than `max`. */
 export function condense(uses: readonly Use[], max: number): readonly Use[] {
-  const groups = byNamespace(uses)
-  return [...groups].flatMap(([namespace, there]) =>
-    condenseInOne(there, max / groups.size).map((use) => (namespace === '' ? use : { ...use, namespace })),
-  )
-}
-
-function condenseInOne(uses: readonly Use[], max: number): readonly Use[] {
   const byResource = Map.groupBy(uses.map(neededRule), ({ resource }) => resource)
   const rules = [...byResource.values()].flatMap(essential)
   const joined = rules.length <= max ? rules : [...Map.groupBy(rules, kindOf).values()].flatMap(inOne)

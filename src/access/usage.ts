@@ -16,6 +16,7 @@ import {
   type Use,
 } from '../ports/access.ts'
 import { BoundedMap } from '../base/bounded-map.ts'
+import { namespacesMax } from '../base/rules/namespace.ts'
 import { condense } from './suggest.ts'
 
 /** `acl` covers tokens and snapshots. */
@@ -23,7 +24,7 @@ const protectedResources: readonly Resource[] = ['acl', 'keyring']
 
 /** The number of most recently used tokens that are tracked. */
 const tokensMax = 4_096
-/** The maximum number of uses per token. Beyond that, uses of similar names are merged. */
+/** The maximum number of uses per token and namespace. Beyond that, uses of similar names are merged. */
 const usesMax = 1_000
 const denialsMax = 1_000
 
@@ -35,7 +36,8 @@ export interface TokenUsage {
 }
 
 interface Seen {
-  uses: Map<string, Use>
+  /** By namespace, and then by `keyOf`. */
+  readonly uses: Map<string | undefined, Map<string, Use>>
   readonly denials: Map<string, NamespacedPermission & { count: number }>
   /** The kinds of permission whose denial has been reported. */
   readonly reported: Set<string>
@@ -66,7 +68,7 @@ export class Usage implements UsageRecord {
 
   /** What a token did, denied or not. */
   usesOf(accessorId: string): readonly Use[] {
-    return [...(this.#byToken.get(accessorId)?.uses.values() ?? [])]
+    return [...(this.#byToken.get(accessorId)?.uses.values() ?? [])].flatMap((there) => [...there.values()])
   }
 
   denials(): readonly Denial[] {
@@ -79,8 +81,8 @@ export class Usage implements UsageRecord {
   take(): readonly TokenUsage[] {
     const busy = [...this.#byToken].filter(([, { uses }]) => uses.size > 0)
     return busy.map(([accessorId, seen]) => {
-      const taken = { accessorId, uses: [...seen.uses.values()], denials: [...seen.denials.values()] }
-      seen.uses = new Map()
+      const taken = { accessorId, uses: this.usesOf(accessorId), denials: [...seen.denials.values()] }
+      seen.uses.clear()
       seen.denials.clear()
       return taken
     })
@@ -93,10 +95,13 @@ export class Usage implements UsageRecord {
   }
 
   note(accessorId: string, use: Use): void {
-    const usage = this.#usageOf(accessorId)
-    usage.uses.set(keyOf(use), use)
-    if (usage.uses.size <= usesMax) return
-    usage.uses = new Map(condense([...usage.uses.values()], usesMax / 2).map((each) => [keyOf(each), each]))
+    const { uses } = this.#usageOf(accessorId)
+    const { namespace } = use
+    const there = uses.get(namespace) ?? new Map<string, Use>()
+    uses.set(namespace, there.set(keyOf(use), use))
+    if (there.size <= usesMax) return
+    const fewer = condense([...there.values()], usesMax / 2).map((each): Use => ({ ...each, namespace }))
+    uses.set(namespace, new Map(fewer.map((each) => [keyOf(each), each])))
   }
 
   noteDenial(
@@ -119,8 +124,8 @@ export class Usage implements UsageRecord {
   }
 
   #usageOf(accessorId: string): Seen {
-    const usage = this.#byToken.get(accessorId) ?? {
-      uses: new Map(),
+    const usage: Seen = this.#byToken.get(accessorId) ?? {
+      uses: new BoundedMap({ countMax: namespacesMax + 1 }),
       denials: new Map(),
       reported: new Set(),
     }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { readPolicy } from '../../src/access/read-policy.ts'
-import type { Rule } from '../../src/access/rule.ts'
+import { rulesIn, type Policy } from '../../src/access/policy.ts'
 import { merge, RuleSet } from '../../src/access/rule-set.ts'
 import { fillIn } from '../../src/config/address-template.ts'
 import { parseHcl } from '../../src/base/syntax/hcl.ts'
@@ -121,6 +121,7 @@ const files = [
   '{"services": [{"id": "a", "name": "b", "checks": [{"ttl": "1m"}]}], "watches": [{"type": "key", "key": "a"}]}',
 ]
 const policies = [
+  'namespace "dev" { key "a" { policy = "deny" } } namespace_prefix "" { node "" { policy = "read" } }',
   'key_prefix "a/" { policy = "list" } key "a/b" { policy = "deny" } acl = "read"',
   'service "web" { policy = "write" intentions = "read" }\nservice_prefix "" { policy = "read" }',
   '{"node": {"a": {"policy": "read"}}, "session_prefix": [{"": {"policy": "write"}}], "operator": "write"}',
@@ -266,10 +267,10 @@ export const apiTargets: readonly Target[] = [
     samples: bytesOf(policies),
     open: () => (input) => {
       for (const source of ['request', 'state'] as const) {
-        const rules = refusing(() => readPolicy(input.toString(), source).rules, SyntaxError) as
-          | Rule[]
-          | undefined
-        if (rules) new RuleSet(merge([rules])).deciding('key', 'write', 'a/b')
+        const policy = refusing(() => readPolicy(input.toString(), source), SyntaxError) as Policy | undefined
+        if (!policy) continue
+        for (const name of ['default', 'dev'])
+          new RuleSet(merge([rulesIn([policy], name)])).deciding('key', 'write', 'a/b')
       }
     },
   },

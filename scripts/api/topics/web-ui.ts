@@ -172,6 +172,7 @@ const asked = {
   Resource: 'Such as `key`.',
   Access: 'Such as `read`.',
   'Segment?': 'The name that it applies to.',
+  'Namespace?': 'The namespace that it applies in, if that is not `default`.',
 }
 
 const reading = { read: 'blocking', needs: seesInstances } as const

@@ -41,8 +41,12 @@ export const cores: Readonly<Record<string, Core>> = {
     ],
   },
   acl: {
-    sources: ['access/{rule,rule-set,rule-table,authorizers,token-policies,read-policy}'],
-    tests: ['access/*', 'features/acl/tokens/*'],
+    sources: [
+      'access/{rule,rule-set,rule-table,authorizers,token-policies,read-policy,policy}',
+      'ports/access',
+      'namespaces/access/*',
+    ],
+    tests: ['access/*', 'features/acl/tokens/*', 'features/acl/namespaces', 'namespaces/access/*'],
   },
   'key-plan': {
     sources: ['key-plan/*'],

@@ -1,5 +1,6 @@
 /** Commands that only Proconsul has: they show which rule decides, and what a token really needs. */
 import { anonymousAccessorId } from '../../../base/failure.ts'
+import { defaultNamespace } from '../../../base/rules/namespace.ts'
 import { clusterFlags } from '../../agent-api.ts'
 import { columns } from '../../columns.ts'
 import { agentCommand } from '../../command.ts'
@@ -57,6 +58,7 @@ interface Denial {
   readonly Resource: string
   readonly Access: string
   readonly Segment: string
+  readonly Namespace?: string
   readonly Count: number
 }
 
@@ -69,11 +71,23 @@ export const denials = recordCommand({
   find: ({ api }) => api.get<readonly Denial[]>('/v1/internal/acl/denials'),
   text(found) {
     if (found.length === 0) return 'Nothing would have been denied since the servers started.'
-    const rows = found.map(({ AccessorID, Resource, Access, Segment, Count }) => {
-      const token = AccessorID === anonymousAccessorId ? 'anonymous' : AccessorID
-      return [token, `${Resource}:${Access}`, JSON.stringify(Segment), Count]
-    })
-    return columns([['Token', 'Permission', 'Name', 'Count'], ...rows]).trimEnd()
+    const hasNamespaces = found.some(({ Namespace }) => Namespace)
+    const rows = found.map(
+      ({ AccessorID, Resource, Access, Segment, Namespace = defaultNamespace, Count }) => {
+        const token = AccessorID === anonymousAccessorId ? 'anonymous' : AccessorID
+        return [
+          token,
+          `${Resource}:${Access}`,
+          JSON.stringify(Segment),
+          Count,
+          ...(hasNamespaces ? [Namespace] : []),
+        ]
+      },
+    )
+    return columns([
+      ['Token', 'Permission', 'Name', 'Count', ...(hasNamespaces ? ['Namespace'] : [])],
+      ...rows,
+    ]).trimEnd()
   },
 })
 

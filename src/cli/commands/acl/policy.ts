@@ -1,5 +1,7 @@
 import type { FlagTable } from '../../../config/flags.ts'
 import { CliError } from '../../cli-error.ts'
+import type { Call } from '../../command.ts'
+import { printWarnings } from '../../warnings.ts'
 import { readText } from '../kv-put.ts'
 import { recordCommand } from './record-command.ts'
 import type { Policy } from './records.ts'
@@ -34,6 +36,16 @@ const content = {
   },
 } as const satisfies FlagTable
 
+async function save(
+  { api, cli }: Pick<Call<FlagTable>, 'api' | 'cli'>,
+  target: string,
+  body: object,
+): Promise<Policy> {
+  const response = await api.send('PUT', target, { body: JSON.stringify(body) })
+  printWarnings(cli, response)
+  return api.read<Policy>(response.body)
+}
+
 export const policyCreate = recordCommand({
   purpose: 'Creates a policy.',
   usage: '-name=NAME [flags]',
@@ -51,7 +63,7 @@ export const policyCreate = recordCommand({
       Datacenters: flags['valid-datacenter'],
       Rules: await readText(flags.rules, cli),
     }
-    return api.put<Policy>(path, body)
+    return save({ api, cli }, path, body)
   },
   text: policyText,
 })
@@ -80,7 +92,7 @@ export const policyUpdate = recordCommand({
       Datacenters: flags['valid-datacenter'] ?? Datacenters,
       Rules: flags.rules === undefined ? Rules : await readText(flags.rules, cli),
     }
-    return api.put<Policy>(`${path}/${before.ID}`, body)
+    return save({ api, cli }, `${path}/${before.ID}`, body)
   },
   text: policyText,
 })

@@ -1,12 +1,14 @@
 /** Endpoints for ACL policies, which are written in the primary datacenter. */
 import { builtInPolicies } from '../../../access/built-in.ts'
-import { readPolicy } from '../../../access/read-policy.ts'
+import { labelText, type Block } from '../../../access/policy.ts'
+import { readPolicy, type PolicySource } from '../../../access/read-policy.ts'
 import { readPolicyBody } from '../json/bodies.ts'
 import { policyJson, policyStubJson } from '../json/records.ts'
 import { encodeJson, encodeRows } from '../../../consul-json/encode.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
 import { jsonExcess } from '../../../base/syntax/json-limits.ts'
+import { warningsHeaders } from '../../../base/warnings-header.ts'
 import type { PolicyRecord } from '../../../state/access.ts'
 import type { Query } from '../../../state/reader.ts'
 import {
@@ -71,7 +73,7 @@ export const updatePolicy = inPrimary((context, { request, rest }) => {
 
 type Body = ReturnType<typeof readPolicyBody>
 
-function savePolicy(context: AclContext, request: Stamping, body: Body): Promise<ApiReply> {
+async function savePolicy(context: AclContext, request: Stamping, body: Body): Promise<ApiReply> {
   const { registry } = context
   const { name, description, rules, datacenters } = body
   const existing = body.id === '' ? undefined : registry.state.access.one('policies', body.id).run().value
@@ -79,16 +81,30 @@ function savePolicy(context: AclContext, request: Stamping, body: Body): Promise
   if (name !== existing?.name) checkName(name)
   checkBuiltIn(body, existing)
   if (rules !== existing?.rules) refuseLarge(rules)
+  const warnings = checkRules(rules, rules === existing?.rules ? 'update' : 'request')
+  const id = existing?.id ?? registry.newId()
+  const hash = registry.hashOf(JSON.stringify([name, description, rules, datacenters]))
+  const data = { id, name, description, rules, datacenters, hash }
+  const reply = await save(context, request, { kind: 'policies', id, data, existing }, policyJson)
+  return { ...reply, headers: { ...reply.headers, ...warningsHeaders(warnings) } }
+}
+
+/** Returns warnings for the mistakes in namespace blocks that cannot be refused. */
+function checkRules(rules: string, source: PolicySource): readonly string[] {
   try {
-    readPolicy(rules, rules === existing?.rules ? 'update' : 'request')
+    return readPolicy(rules, source).blocks.flatMap(warningsOf)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     throw refusal(`Failed to parse ACL rules: ${error.message}`)
   }
-  const id = existing?.id ?? registry.newId()
-  const hash = registry.hashOf(JSON.stringify([name, description, rules, datacenters]))
-  const data = { id, name, description, rules, datacenters, hash }
-  return save(context, request, { kind: 'policies', id, data, existing }, policyJson)
+}
+
+function warningsOf(block: Block): readonly string[] {
+  const { fault, unknown = [] } = block
+  if (fault) return [`${fault}. Until that is corrected, this block denies everything in its namespaces`]
+  return unknown.map(
+    (key) => `${labelText(block)}: there are no rules called ${JSON.stringify(key)}, so they are ignored`,
+  )
 }
 
 function checkName(name: string): void {

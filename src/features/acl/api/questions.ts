@@ -2,9 +2,15 @@
 import { explain, type NamedPolicy } from '../../../access/explain.ts'
 import { policiesOf, type GrantedPolicy } from '../../../access/token-policies.ts'
 import { readAuthorizations, readExplanationBody } from '../json/bodies.ts'
-import type { Access, Permission, Resource } from '../../../ports/access.ts'
+import {
+  namespaceOfRight,
+  type Access,
+  type NamespacedPermission,
+  type Resource,
+} from '../../../ports/access.ts'
 import type { ApiReply } from '../../../ports/request.ts'
 import { badRequest, failure } from '../../../base/failure.ts'
+import { defaultNamespace, namespaceFault } from '../../../base/rules/namespace.ts'
 import type { TokenRecord } from '../../../state/access.ts'
 import { askPrimary, knowsToken, type AclContext } from './context.ts'
 import type { Call } from '../../../api/call.ts'
@@ -35,6 +41,8 @@ export interface AuthorizationRequest {
   readonly Resource: string
   readonly Access: string
   readonly Segment: string
+  /** Empty for `default`. It need not exist yet. */
+  readonly Namespace: string
 }
 
 /** Returns whether the caller has each of the requested permissions. */
@@ -48,17 +56,26 @@ export async function authorize(_: AclContext, { request, rights }: Call): Promi
       Resource: asked.Resource,
       Segment: asked.Segment || undefined,
       Access: asked.Access,
+      Namespace: asked.Namespace === defaultNamespace ? undefined : asked.Namespace || undefined,
       Allow: isAllowed(asked, rights),
     })),
   )
 }
 
 function isAllowed(asked: AuthorizationRequest, rights: Rights): boolean {
+  const authorizer = rights.authorizerIn(checkedNamespace(asked.Namespace))
   if (asked.Resource === 'key' && asked.Access.toLowerCase() === 'write-prefix') {
-    return rights.authorizer?.allowsAllBelow('key', 'write', asked.Segment) ?? true
+    return authorizer?.allowsAllBelow('key', 'write', asked.Segment) ?? true
   }
   const { resource, access, name } = permissionOf(asked)
-  return rights.allows(resource, access, name)
+  return authorizer?.allows(resource, access, name) ?? true
+}
+
+function checkedNamespace(given: string): string {
+  const namespace = given || defaultNamespace
+  const fault = namespaceFault(namespace)
+  if (fault) throw badRequest(fault)
+  return namespace
 }
 
 /** Throws `api.bad-request` for a resource or access that does not exist. */
@@ -66,13 +83,14 @@ export function permissionOf({
   Resource: typed,
   Access: level,
   Segment: name,
-}: AuthorizationRequest): Permission {
+  Namespace,
+}: AuthorizationRequest): NamespacedPermission {
   const resource = resources.find((known) => known === typed)
   if (!resource) throw badRequest(`Invalid ACL resource requested: ${JSON.stringify(typed)}`)
   const known: readonly Access[] = resource === 'key' ? ['read', 'list', 'write'] : ['read', 'write']
   const access = known.find((each) => each === level.toLowerCase())
   if (!access) throw badRequest(`Invalid access level for ${resource} resource: ${level}`)
-  return { resource, access, name }
+  return { resource, access, name, namespace: namespaceOfRight(resource, checkedNamespace(Namespace)) }
 }
 
 /** Returns the deciding rule. Callers need no permission to query their own token. */

@@ -48,12 +48,20 @@ export async function listDenials(context: AclContext, call: Call): Promise<ApiR
   const seen = await seenEverywhere(context, call)
   const same = Map.groupBy(
     seen.flatMap(({ denials }) => denials),
-    ({ accessorId, resource, access, name }) => JSON.stringify([accessorId, resource, access, name]),
+    ({ accessorId, resource, access, name, namespace }) =>
+      JSON.stringify([accessorId, resource, access, name, namespace]),
   )
   const rows = [...same.values()].map((denials) => {
-    const { accessorId, resource, access, name } = denials[0] as Denial
+    const { accessorId, resource, access, name, namespace } = denials[0] as Denial
     const count = denials.reduce((sum, denial) => sum + denial.count, 0)
-    return { AccessorID: accessorId, Resource: resource, Access: access, Segment: name, Count: count }
+    return {
+      AccessorID: accessorId,
+      Resource: resource,
+      Access: access,
+      Segment: name,
+      Namespace: namespace,
+      Count: count,
+    }
   })
   return jsonReply(rows.toSorted((a, b) => b.Count - a.Count))
 }

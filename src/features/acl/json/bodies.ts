@@ -84,14 +84,14 @@ const callbackFields = object({
   ...enterprise,
 })
 
-const permission = each(text, 'Resource', 'Access', 'Segment')
-const authorizationFields = list(object({ ...permission, ...enterprise }))
+const permission = each(text, 'Resource', 'Access', 'Segment', 'Namespace')
+const authorizationFields = list(object({ ...permission, Partition: onlyDefault }))
 const usageFields = object({
   Uses: list(object({ ...permission, IsBelow: flag })),
   Denials: list(object({ ...permission, Count: count })),
 })
 
-const explanationFields = object(each(text, 'Resource', 'Access', 'Segment', 'AccessorID'))
+const explanationFields = object({ ...permission, AccessorID: text })
 
 export type GrantsBody = Pick<ReturnType<typeof roleFields>, keyof typeof grants>
 export type TokenBody = ReturnType<typeof tokenFields>

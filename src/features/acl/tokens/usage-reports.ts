@@ -1,7 +1,7 @@
 import type { Usage, TokenUsage } from '../../../access/usage.ts'
 import type { Clock } from '../../../base/clock.ts'
 import type { Logger } from '../../../base/logger.ts'
-import type { Callers, Permission } from '../../../ports/access.ts'
+import type { Callers, NamespacedPermission } from '../../../ports/access.ts'
 import { apiRequest, type ApiHandler } from '../../../ports/request.ts'
 
 interface ReporterParts {
@@ -86,6 +86,6 @@ export class UsageReporter {
   }
 }
 
-function bodyOf({ resource, access, name }: Permission): object {
-  return { Resource: resource, Access: access, Segment: name }
+function bodyOf({ resource, access, name, namespace }: NamespacedPermission): object {
+  return { Resource: resource, Access: access, Segment: name, Namespace: namespace }
 }
