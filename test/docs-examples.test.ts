@@ -164,7 +164,7 @@ const isExpression = ({ form, label, text }: Snippet): boolean =>
   form === 'argument' ? /^-?(filter|selector)$/i.test(label) : form === 'inline' && expressionShape.test(text)
 const isPromQl = ({ text }: Snippet): boolean => /^(?:consul_\w+|up) /.test(text)
 const ruleShape =
-  /^(?:(?:agent|event|key|node|query|service|session)(?:_prefix)? "[^"]*" \{|(?:acl|keyring|mesh|operator) = ")/
+  /^(?:(?:agent|event|key|namespace|node|query|service|session)(?:_prefix)? "[^"]*" \{|(?:acl|keyring|mesh|operator) = ")/
 
 interface Kind {
   /** Guards against a pattern that no longer finds anything. */

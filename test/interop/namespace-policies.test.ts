@@ -15,7 +15,7 @@ const folder = mkdtempSync(join(tmpdir(), 'proconsul-namespace-policies-'))
 const root = '11111111-2222-3333-4444-555555555555'
 const acl = (more = ''): string =>
   `-hcl=primary_datacenter = "dc1" acl { enabled = true default_policy = "deny" down_policy = "allow" ${more}
-    tokens { initial_management = "${root}" replication = "${root}" default = "${root}" } }`
+    tokens { master = "${root}" replication = "${root}" default = "${root}" } }`
 const client = (name: string): string[] => [acl(), `-data-dir=${join(folder, name)}`, `-join=${net}.1`]
 const secondary = (name: string, more = ''): string[] => [
   '-dev',
@@ -58,7 +58,6 @@ beforeAll(async () => {
   for (const agent of ofLastRelease) agent.program = oldRelease('0.8.0')
   await primary.start()
   await eventually('ACLs are ready', () => primary.get('/v1/acl/token/self'))
-  //NS  await primary.put('/v1/namespace', { Name: 'dev' })
   for (const [Name, Rules] of Object.entries(policies)) await primary.put('/v1/acl/policy', { Name, Rules })
   await Promise.all(older.map((agent) => agent.start()))
   for (const agent of older)
