@@ -62,6 +62,14 @@ export const remedies: Readonly<Record<FailureCode, string>> = {
   'limits.rpc-rate': 'Send fewer requests, or increase the setting and run `reload`.',
   'limits.server-rate': 'Retry later, or use another server. Nothing was changed.',
   'limits.leader-rate': 'Nothing was changed. Retry later, or increase the setting and run `reload`.',
+  'namespace.unknown':
+    'Create the namespace in this datacenter. If you meant none, look for a stray `CONSUL_NAMESPACE` or `default_namespace`.',
+  'namespace.conflict':
+    'Name the same namespace in the path, `?ns`, the header and the body, or name it only once.',
+  'namespace.unsupported':
+    'Use the namespace `default` for this request, or update the agent that the message names.',
+  'namespace.not-empty':
+    'Nothing was changed. Repeat the request with `?force` or `-force` if the data may be lost.',
   'limits.state-quota':
     'Nothing was changed. Delete keys or services, give the named server more memory or disk space, or set `limits.state_max_size` and run `reload`.',
   'access.denied': "Add the missing permission to one of the token's policies, or send another token.",

@@ -1,5 +1,8 @@
 /** Assembles the interfaces that local applications use: the HTTP API, watches and DNS. */
-import type { Host } from './agent/host.ts'
+import type { SourceParts } from './dns/source.ts'
+import { openSources } from './namespaces/dns/sources.ts'
+import { defaultNamespace } from './base/rules/namespace.ts'
+import type { AgentNamespaces, Interior, ServedNamespaces, ViewContent } from './boot-namespaces.ts'
 import { membershipsOf, type Pools } from './agent/membership/pools.ts'
 import type { Network } from './agent/network.ts'
 import { WatchRunner } from './agent/programs/watch-runner.ts'
@@ -13,7 +16,7 @@ import type { LogFeed } from './base/logger.ts'
 import type { Shutdown } from './base/shutdown.ts'
 import { stopAll } from './base/stop.ts'
 import type { Role } from './boot-client.ts'
-import { agentLayers, ownLayers } from './boot-layers.ts'
+import { agentLayers, type EntryPoints } from './boot-layers.ts'
 import type { AgentConfig } from './config/config.ts'
 import type { Limits } from './config/limits.ts'
 import { startDns } from './dns/index.ts'
@@ -23,8 +26,7 @@ import { features } from './features/features.ts'
 import { openAuditFiles } from './log/audit-files.ts'
 import type { AgentTokens } from './ports/agent-tokens.ts'
 import type { ConditionSink } from './ports/conditions.ts'
-import type { ApiHandler } from './ports/request.ts'
-import type { ClassifiedHandler } from './ports/route.ts'
+import type { ClassifiedHandler, Layer } from './ports/route.ts'
 import type { Tools } from './ports/tools.ts'
 
 interface ApiParts {
@@ -39,7 +41,7 @@ interface ApiParts {
   readonly tokens: AgentTokens | undefined
   readonly self: AgentContext['self']
   readonly pools: Pools
-  readonly host: Host
+  readonly namespaces: AgentNamespaces
   readonly used: readonly FeatureOnAgent[]
   readonly dnsObserver: DnsObserver | undefined
   readonly xdsObserver: XdsObserver | undefined
@@ -49,23 +51,13 @@ export interface RunningApis {
   reconfigure(config: AgentConfig): void
 }
 
-/** Sends the agent's own requests to the registry. */
-export function catalogApi({
-  routes,
-  role,
-  tokens,
-}: Pick<ApiParts, 'routes' | 'role' | 'tokens'>): ApiHandler {
-  return routes.classified(ownLayers(tokens, role.handler))
-}
-
 export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<RunningApis> {
   const { config, tools, routes, role, tokens } = parts
-  const { servers } = parts.network
-  const fromPrograms = parts.used.map((feature) => feature.fromPrograms)
-  const entryPoints = agentLayers(
-    { config, tools, servers, tokens, fromPrograms, agentApi: agentApi(parts) },
-    role.handler,
+  const { views, select, uncached } = await parts.namespaces.serve((interior) =>
+    entryPointsOf(parts, interior),
   )
+  const { local } = parts.namespaces.memberships.host
+  const entryPoints = entryPointsOf(parts, { role, local, used: parts.used }, select)
   const reloads = new Listeners()
   await serveHttp(entryPoints.http, { ...parts, leases: leaseSource(parts, reloads) }, shutdown)
 
@@ -73,52 +65,79 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   watches.set(config.watches)
   shutdown.push(() => watches.set([]))
 
-  const handler = routes.classified(entryPoints.dns)
-  const access = role.control && { callers: role.control.callers, secret: () => tokens?.get('dns') ?? '' }
-  const declaredNames = features.flatMap(({ dnsNames }) => dnsNames ?? [])
-  const dnsParts = { ...tools, registry: role.registry, handler, declaredNames, access }
-  const dns = await startDns(
-    { ...dnsParts, observer: parts.dnsObserver, layer: role.directoryLayer },
-    config.dns,
-    config.datacenter,
-  )
+  const dns = await serveDns(parts, { views, uncached }, entryPoints.dns)
   shutdown.push(() => dns.stop())
   parts.conditions.add(() => dns.conditions())
 
   const { autoEncrypt, certificates } = parts.network
   const grpcTls = autoEncrypt?.forHttps(certificates.grpc) ?? certificates.grpc
-  const api = routes.classified(entryPoints.watches)
+  const api = routes.classified(entryPoints.xds)
   const { xdsObserver } = parts
   const serving = { api, tokens, callers: role.control?.callers, grpcTls, xdsObserver }
   for (const feature of parts.used) if (feature.serve) shutdown.push(await feature.serve(serving))
   return {
     reconfigure(next) {
       reloads.notify()
+      for (const feature of views.contents().flatMap(({ used }) => used)) feature.reconfigure?.(next)
       dns.reconfigure(next.dns)
       watches.set(next.watches)
     },
   }
 }
 
-function agentApi({
-  config,
-  tools,
-  routes,
-  role,
-  self,
-  pools,
-  host,
-  used,
-  network,
-}: ApiParts): ClassifiedHandler {
+function serveDns(
+  { config, tools, routes, role: root, tokens, dnsObserver }: ApiParts,
+  { views, uncached }: Omit<ServedNamespaces, 'select'>,
+  inDefault: ClassifiedHandler,
+): ReturnType<typeof startDns> {
+  const home = config.defaultNamespace
+  const partsOf = ({ role, dns }: Pick<ViewContent, 'role' | 'dns'>): Omit<SourceParts, keyof Tools> => ({
+    registry: role.registry,
+    layer: role.directoryLayer,
+    handler: routes.classified(dns),
+    access: role.control && { callers: role.control.callers, secret: () => tokens?.get('dns') ?? '' },
+  })
+  const sources = { home, views, partsOf, uncached: routes.classified(uncached.dns) }
+  const observer: DnsObserver = (sought, sender, nowMs) => {
+    const name = sought.namespace ?? home
+    const observe = name === defaultNamespace ? dnsObserver : views.get(name)?.content?.dnsObserver
+    observe?.(sought, sender, nowMs)
+  }
+  return startDns(
+    {
+      ...tools,
+      ...partsOf({ role: root, dns: inDefault }),
+      observer,
+      declaredNames: features.flatMap(({ dnsNames }) => dnsNames ?? []),
+      openSource: (...given) => openSources<ViewContent>(sources, ...given),
+    },
+    config.dns,
+    config.datacenter,
+  )
+}
+
+function entryPointsOf(parts: ApiParts, interior: Interior, selectNamespace?: Layer): EntryPoints {
+  const { config, tools, tokens } = parts
+  const { servers } = parts.network
+  const fromPrograms = interior.used.map((feature) => feature.fromPrograms)
+  return agentLayers(
+    { config, tools, servers, tokens, fromPrograms, selectNamespace, agentApi: agentApi(parts, interior) },
+    interior.role.handler,
+  )
+}
+
+function agentApi(
+  { config, tools, routes, self, pools, namespaces, network }: ApiParts,
+  { role, local, used }: Interior,
+): ClassifiedHandler {
   const { clock, log, metrics } = tools
   const { membership, wan } = membershipsOf(pools, config.datacenter, network.choice)
   return createAgentApi({
     self,
     membership,
     wan,
-    local: host.local,
-    events: host.events,
+    local,
+    events: namespaces.memberships.host.events,
     routes,
     features: used.flatMap((feature) => feature.handlers ?? []),
     clock,

@@ -1,4 +1,12 @@
 /** Assembles the parts that only client agents have, and defines the interface that both roles implement. */
+import { mkdir } from 'node:fs/promises'
+import type { ClientCache } from './features/cache/client.ts'
+import type { Namespaces } from './ports/namespaces.ts'
+import type { Existence } from './namespaces/agent/existence.ts'
+import type { Cancellation } from './base/cancellation.ts'
+import type { OpenScope, Scope } from './namespaces/scope.ts'
+import { defaultNamespace } from './base/rules/namespace.ts'
+import { controlIn } from './namespaces/access/control-in.ts'
 import { Forwarder } from './agent/client/forwarder.ts'
 import { shareReads } from './agent/client/sharing/share-reads.ts'
 import type { Joiners } from './agent/membership/join-cluster.ts'
@@ -30,20 +38,38 @@ export interface RoleParts {
   readonly routes: RouteTable
   /** Undefined if ACLs are disabled. */
   readonly access: AgentAccess | undefined
+  readonly openScope: OpenScope
   readonly onFatal: (error: Error) => void
 }
 
-/** What differs between a server and a client agent. Each optional member belongs to one of them. */
-export interface Role {
+/** What differs between a server and a client agent, in one namespace. Each optional member belongs to one of them. */
+export interface NamespaceRole {
   /** Handles registry requests: a server from its state, a client agent by forwarding them to a server. */
   readonly handler: ClassifiedHandler
   /** Undefined if ACLs are disabled. */
   readonly control: AccessControl | undefined
   /** What the features of this role add to the agent. */
   readonly features: readonly FeatureOnAgent[]
-  readonly server?: OwnServer
   readonly registry?: RegistryReader
   readonly directoryLayer?: DirectoryLayer
+}
+
+export interface ViewParts {
+  readonly scope: Scope
+  /** The current configuration, with the namespace's folder as its data directory. */
+  readonly config: AgentConfig
+  readonly lifetime: Cancellation
+  readonly existence: Existence
+  readonly cacheShare: () => number
+}
+
+/** The role in `default`, with what exists only once. */
+export interface Role extends NamespaceRole {
+  readonly server?: OwnServer
+  readonly namespaces?: Namespaces
+  /** Handles registry requests for any namespace, without a cache. */
+  readonly uncached: ClassifiedHandler
+  inNamespace(view: ViewParts): Promise<NamespaceRole>
   /** Call when the gossip pools are open. */
   joinCluster?(pools: Pools, joiners: Joiners): void
 }
@@ -76,15 +102,28 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
   const resolver = await access?.onClient(ask)
   if (resolver) shutdown.push(resolver.stop)
   const { openCache } = await import('./features/cache/client.ts')
-  const cache = await openCache(
-    { config, tools: parts.tools, conditions: parts.resources.conditions },
-    { ask, tokens: access?.tokens, classify: routes.classify },
-  )
-  shutdown.push(() => cache.stop())
-  return {
-    handler: clientLayers({ hasAccessControl: access !== undefined, cache: cache.layer, sharing }, handle),
-    control: resolver?.control,
+  const ports = { ask, tokens: access?.tokens, classify: routes.classify }
+  const roleWith = (cache: ClientCache, forward: ClassifiedHandler, namespace: string): NamespaceRole => ({
+    handler: clientLayers({ hasAccessControl: access !== undefined, cache: cache.layer, sharing }, forward),
+    control: resolver && controlIn(resolver.control, namespace),
     features: [cache],
     directoryLayer: cache.directory,
+  })
+  const cache = await openCache({ config, tools: parts.tools, conditions: parts.resources.conditions }, ports)
+  shutdown.push(() => cache.stop())
+  return {
+    ...roleWith(cache, handle, defaultNamespace),
+    uncached: handle,
+    async inNamespace({ scope, config: own, lifetime, existence, cacheShare: share }) {
+      const { namespace } = scope
+      // If this fails, the cache reports that it cannot be saved.
+      if (own.dataDir) await mkdir(own.dataDir, { recursive: true, mode: 0o700 }).catch(() => {})
+      const opened = await openCache(
+        { ...scope, config: own },
+        { ...ports, ask: existence.bind(namespace, ask), inside: { namespace, share } },
+      )
+      scope.shutdown.push(() => opened.stop({ removesFile: lifetime.cancelled }))
+      return roleWith(opened, existence.bind(namespace, handle), namespace)
+    },
   }
 }

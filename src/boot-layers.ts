@@ -33,14 +33,16 @@ interface AgentParts {
   readonly agentApi: ClassifiedHandler
   /** The `fromPrograms` layers of the features, in feature order. */
   readonly fromPrograms?: Layers
+  /** Sends a request outside `default` to the entry point `selected` of its own namespace. */
+  readonly selectNamespace?: Layer | undefined
 }
 
 /** The entry point for each source of requests. */
-export type EntryPoints = Readonly<Record<'http' | 'watches' | 'dns', ClassifiedHandler>>
+export type EntryPoints = Readonly<Record<'http' | 'watches' | 'selected' | 'xds' | 'dns', ClassifiedHandler>>
 
 /** The layers of every agent. `role` continues with the server layers or the client agent layers. */
 export function agentLayers(
-  { config, tools, servers, tokens, agentApi, fromPrograms = [] }: AgentParts,
+  { config, tools, servers, tokens, agentApi, fromPrograms = [], selectNamespace }: AgentParts,
   role: ClassifiedHandler,
 ): EntryPoints {
   const http: Layers = [
@@ -50,7 +52,7 @@ export function agentLayers(
     (next) => withExplanation(next, servers),
     withExpiryGuard,
   ]
-  // Watches and xDS enter here.
+  // Watches and xDS enter here. From here on, each namespace has its own layers.
   const local: Layers = [
     ownToken(tokens, 'default'),
     ...fromPrograms,
@@ -62,8 +64,10 @@ export function agentLayers(
     (next) => withOwnNode(next, config.nodeName),
   ]
   return {
-    http: stack([...http, ...local, ...registry], role),
-    watches: stack([forProgram, ...local, ...registry], role),
+    http: stack([...http, selectNamespace, ...local, ...registry], role),
+    watches: stack([forProgram, selectNamespace, ...local, ...registry], role),
+    selected: stack([...local, ...registry], role),
+    xds: stack([forProgram, ...local, ...registry], role),
     dns: stack([ownToken(tokens, 'dns'), ...registry], role),
   }
 }

@@ -1,4 +1,8 @@
 /** Assembles the parts that only servers have. */
+import type { OpenApi } from './namespaces/server/namespaces.ts'
+import type { Namespaces } from './ports/namespaces.ts'
+import { boundTo } from './ports/request.ts'
+import { controlIn } from './namespaces/access/control-in.ts'
 import { certificateIssuer } from './agent/tls/client-authority.ts'
 import { createRegistryApi, elsewhere } from './api/index.ts'
 import type { Shutdown } from './base/shutdown.ts'
@@ -9,7 +13,7 @@ import { StateDirectory } from './dns/index.ts'
 import { openServerConsumers } from './features/consumers/server.ts'
 import { loadServerFeatures, loadTables, openFeatures, type ServerFeature } from './features/feature.ts'
 import { features } from './features/features.ts'
-import { openNotifications } from './features/notifications/server.ts'
+import { openNotifications, openSilences } from './features/notifications/server.ts'
 import { Replication } from './follow/replication.ts'
 import type { Caller } from './ports/access.ts'
 import type { Registry } from './ports/registry.ts'
@@ -18,11 +22,21 @@ import { openServer, type ServerApi } from './server/server.ts'
 export { recoverNodeId } from './server/raft-group/origin.ts'
 export { readRemains, writePeersFile } from './server/raft-group/recovery.ts'
 
+type Api = ServerApi & Pick<Role, 'control' | 'features'>
+
+interface ApiPlace {
+  readonly registry: Registry
+  readonly namespaces: Namespaces
+  /** Undefined in `default`. */
+  readonly inside: Parameters<OpenApi<Api>>[2]
+}
+
 export async function openServerRole(parts: RoleParts, shutdown: Shutdown): Promise<Role> {
-  const { config, nodeId, limits, tools, network, resources, routes, onFatal } = parts
+  const { config, nodeId, limits, tools, network, resources, routes, openScope, onFatal } = parts
   const serverFeatures = await loadServerFeatures(features)
+  const namespaced = await loadServerFeatures(features.filter(({ isNamespaced }) => isNamespaced))
   const tables = await loadTables(features)
-  const { self, registry, api, handler, joinCluster, stop } = await openServer({
+  const { self, registry, api, namespaces, handler, joinCluster, stop } = await openServer<Api>({
     config,
     nodeId,
     limits,
@@ -36,32 +50,61 @@ export async function openServerRole(parts: RoleParts, shutdown: Shutdown): Prom
     classify: routes.classify,
     elsewhere: (request) => elsewhere(request, config.datacenter),
     stackLayers: serverLayers,
-    openApi: (opened) => openApi(opened, serverFeatures, parts),
+    openApi: (opened, all, inside) =>
+      openApi({ registry: opened, namespaces: all, inside }, inside ? namespaced : serverFeatures, parts),
+    openScope,
     onFatal,
   })
   shutdown.push(stop)
-  return { handler, control: api.control, features: api.features, server: self, registry, joinCluster }
+  return {
+    handler,
+    control: api.control,
+    features: api.features,
+    server: self,
+    registry,
+    joinCluster,
+    namespaces,
+    uncached: handler,
+    async inNamespace({ scope: { namespace }, existence }) {
+      const served = namespaces.get(namespace)
+      return {
+        handler: served ? boundTo(namespace, handler) : existence.bind(namespace, handler),
+        control: api.control && controlIn(api.control, namespace),
+        features: (await served?.opened)?.features ?? [],
+        ...(served && { registry: served.registry }),
+      }
+    },
+  }
 }
 
 async function openApi(
-  registry: Registry,
+  { registry, namespaces, inside }: ApiPlace,
   serverFeatures: readonly ServerFeature[],
-  { config, tools, network, resources: { conditions }, routes, access }: RoleParts,
-): Promise<ServerApi & Pick<Role, 'control' | 'features'>> {
+  parts: RoleParts,
+): Promise<Api> {
+  const { config, network, routes, access } = parts
+  const { tools, conditions } = inside?.scope ?? {
+    tools: parts.tools,
+    conditions: parts.resources.conditions,
+  }
   const { clock, random, log, metrics } = tools
   const tokens = access?.tokens
   const { datacenter, primaryDatacenter: primary } = config
   const replication = new Replication({ registry, tokens, tools }, primary)
   conditions.add(() => replication.conditions())
   const replicator = primary === datacenter ? undefined : replication
-  const basics = { config, tools, conditions, registry, tokens, replicator }
-  const acl = tokens && (await import('./features/acl/on-server.ts')).openServerAccess(basics, tokens)
-  const control = acl?.control
+  const basics = { config, tools, conditions, registry, namespaces, tokens, replicator }
+  const acl = inside
+    ? undefined
+    : tokens && (await import('./features/acl/on-server.ts')).openServerAccess(basics, tokens)
+  const control = inside
+    ? inside.root.control && controlIn(inside.root.control, inside.scope.namespace)
+    : acl?.control
   const callerOf = async (secret: string): Promise<Caller | undefined> => control?.callers.of(secret)
   const ports = { ...basics, callerOf }
   const consumers = openServerConsumers(ports, control?.callers)
   const declared = await openFeatures(serverFeatures, ports)
-  const notifications = openNotifications(ports)
+  const notifications = inside ? openSilences(ports) : openNotifications(ports)
   const used = [...(acl ? [acl] : []), consumers, ...declared, notifications]
   const handlers = used.flatMap((feature) => feature.handlers ?? [])
   const names = new StateDirectory(registry.state, clock)

@@ -1,6 +1,8 @@
 /** Assembles an agent in startup order. The `boot*.ts` files only wire parts together and contain no logic of their own. */
+import { defaultNamespace } from './base/rules/namespace.ts'
+import { scopeOpener } from './namespaces/scope.ts'
+import { startNamespaces } from './boot-namespaces.ts'
 import { Departure } from './agent/departure.ts'
-import { startHost } from './agent/host.ts'
 import { Lifecycle, type RunningAgent, type StartAgent } from './agent/lifecycle.ts'
 import { createJoiners } from './agent/membership/join-cluster.ts'
 import { ConfiguredKey } from './agent/membership/new-key.ts'
@@ -19,7 +21,7 @@ import type { LogFeed, Logger } from './base/logger.ts'
 import { checkNodeInternals } from './base/node-internals/check.ts'
 import { seededRandom } from './base/random.ts'
 import { Shutdown } from './base/shutdown.ts'
-import { catalogApi, startApis } from './boot-api.ts'
+import { startApis } from './boot-api.ts'
 import { openClientRole, type Role, type RoleParts } from './boot-client.ts'
 import { openAgentFeatures } from './boot-features.ts'
 import type { AgentConfig } from './config/config.ts'
@@ -64,7 +66,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   conditions.add(() => [...followMonitor.conditions(), ...certificates.conditions()])
   tokens?.onChange(followMonitor.notifyInputChange)
 
-  const base = { config, nodeId, tools, network, onFatal }
+  const base = { config, nodeId, tools, network, onFatal, openScope: scopeOpener(tools, conditions) }
   const role = await openRole({ ...base, limits, resources, routes, access }, shutdown)
   const { server } = role
   const used = [...opened.used, ...role.features]
@@ -73,12 +75,10 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const joiners = createJoiners({ config, tools, pools, network, server, onFatal })
   role.joinCluster?.(pools, joiners)
 
-  const catalog = catalogApi({ routes, role, tokens })
-  const host = await startHost(
-    { config, nodeId, processSecret, tools, certificates, pool: pools.lan, catalog, tokens, server },
-    shutdown,
-  )
-  const { local } = host
+  const parts = { ...base, current, conditions, certificates, routes, role, tokens, pools, server, used }
+  const namespaces = await startNamespaces({ ...parts, processSecret, pool: pools.lan }, shutdown)
+  const { memberships } = namespaces
+  const [{ local }, catalog] = [memberships.host, memberships.catalogIn(defaultNamespace)]
   conditions.add(() => local.catalogSync.conditions())
   if (!server) shutdown.push(announceOutdatedHealth({ pool: pools.lan, sync: local.catalogSync, clock, log }))
   const reporter = new ConditionReporter({
@@ -88,16 +88,12 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   })
   shutdown.push(conditions.onPoll((found) => reporter.update(found)))
   network.autoEncrypt?.onChange(() => local.syncSoon())
-  const ports = { local, pool: pools.lan, catalog, tokens, callers: role.control?.callers }
+  const ports = { local, memberships, pool: pools.lan, catalog, tokens, callers: role.control?.callers }
   for (const feature of used) if (feature.start) shutdown.push(feature.start(ports))
-  const departure = new Departure({ server, pools, local }, config)
+  const departure = new Departure({ server, pools, local: memberships }, config)
   const leave = (force: boolean) => lifecycle.leaveOnRequest(departure, force)
-  const parts = { config, nodeId, tools, pools, local, server, used }
-  const self = describeSelf({ ...parts, current, certificates, resources, selfFields, leave, reload })
-  const apis = await startApis(
-    { ...parts, limits, conditions, network, routes, role, tokens, self, host, dnsObserver, xdsObserver },
-    shutdown,
-  )
+  const self = describeSelf({ ...parts, local, resources, selfFields, leave, reload })
+  const apis = await startApis({ ...parts, limits, self, namespaces, dnsObserver, xdsObserver }, shutdown)
 
   shutdown.push(joiners.start())
   const key = new ConfiguredKey(config.gossip.encryptKey, { pools, keyrings, clock, log })
@@ -109,7 +105,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
     followMonitor.notifyInputChange,
   ]
   return lifecycle.running(departure, (next) =>
-    reconfigure(next, { current, certificates, local, key, pools, listeners }),
+    reconfigure(next, { current, certificates, local: memberships, key, pools, listeners }),
   )
 }
 

@@ -13,7 +13,15 @@ const cores = ['src/access/', 'src/consul-json/', 'src/ports/', 'src/state/']
 const hosts = [...cores, 'src/config/', 'src/follow/', 'src/gossip/index.ts', 'src/rpc/', 'src/watch/']
 const servers = [...hosts, 'src/agent/', 'src/consul-rpc/index.ts', 'src/raft/index.ts']
 /** Everything that a feature may build on. None of it knows a feature. */
-const belowFeatures = [...servers, 'src/api/', 'src/archive/', 'src/consul-rpc/', 'src/dns/', 'src/server/']
+const belowFeatures = [
+  ...servers,
+  'src/api/',
+  'src/archive/',
+  'src/consul-rpc/',
+  'src/dns/',
+  'src/namespaces/',
+  'src/server/',
+]
 
 /** The longest matching folder counts. An area may import itself, `base`, `gen`, `records` and what is listed. */
 const map: Readonly<Record<string, readonly string[]>> = {
@@ -26,7 +34,7 @@ const map: Readonly<Record<string, readonly string[]>> = {
   'src/follow/': ['src/ports/', 'src/state/topics.ts'],
   'src/consul-json/': ['src/ports/', 'src/state/'],
   'src/access/': ['src/ports/', 'src/state/access.ts'],
-  'src/archive/': cores,
+  'src/archive/': [...cores, 'src/namespaces/state/'],
   'src/rpc/': ['src/ports/tls.ts'],
   'src/consul-rpc/': ['src/follow/', 'src/ports/', 'src/rpc/'],
   'src/raft/core/': [],
@@ -55,7 +63,11 @@ const map: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/dns/': ['src/consul-json/', 'src/follow/', 'src/ports/', 'src/state/', 'src/config/dns.ts'],
   'src/agent/': hosts,
-  'src/server/': servers,
+  'src/server/': [...servers, 'src/namespaces/state/'],
+  'src/server/server.ts': [...servers, 'src/namespaces/', 'src/server/'],
+  'src/namespaces/state/': ['src/state/'],
+  // It runs the parts of an agent once more for each namespace.
+  'src/namespaces/': belowFeatures,
   'src/namespaces/access/': [...cores, 'src/api/'],
   'src/features/': belowFeatures,
   // `boot.ts` and the files `boot-*.ts`.
@@ -79,7 +91,14 @@ const map: Readonly<Record<string, readonly string[]>> = {
     'src/watch/',
   ],
   // Compares the records of two clusters, and reads them as requests would be read.
-  'src/cli/migrate/': [...cores, 'src/archive/', 'src/cli/', 'src/config/', 'src/features/'],
+  'src/cli/migrate/': [
+    ...cores,
+    'src/archive/',
+    'src/cli/',
+    'src/config/',
+    'src/features/',
+    'src/namespaces/state/',
+  ],
   // What programs import.
   'src/index.ts': ['src/embedded.ts'],
   'src/embedded.ts': ['src/'],
@@ -114,6 +133,7 @@ const meshOrder = [
   'explain',
 ]
 const pure = [
+  'src/namespaces/state/',
   'src/key-plan/',
   'src/records/',
   'src/base/',

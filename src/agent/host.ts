@@ -1,4 +1,5 @@
 /** Starts the agent's host-level work: local services and checks, its network coordinate, and events. */
+import { definitionsIn } from '../config/definitions.ts'
 import type { Shutdown } from '../base/shutdown.ts'
 import { currentBoot } from '../base/system/boot.ts'
 import type { AgentConfig } from '../config/config.ts'
@@ -18,7 +19,7 @@ import { executeOrder } from './programs/remote-exec.ts'
 import { measureEvents } from './telemetry/members.ts'
 import type { Certificates } from './tls/certificates.ts'
 
-interface HostParts {
+export interface HostParts {
   readonly config: AgentConfig
   readonly nodeId: string
   readonly processSecret: string
@@ -31,6 +32,9 @@ interface HostParts {
   readonly tokens: AgentTokens | undefined
   /** Undefined on a client agent. */
   readonly server: Pick<OwnServer, 'onNewLeader'> | undefined
+  /** The leader has this node in a namespace other than `default`. */
+  readonly onListedIn?: (namespace: string) => void
+  readonly onSyncRequestIn?: (namespace: string) => void
 }
 
 export interface Host {
@@ -51,14 +55,30 @@ export async function startHost(parts: HostParts, shutdown: Shutdown): Promise<H
   return { local, events }
 }
 
-function openLocal(parts: HostParts): Promise<LocalServices> {
-  const { config, nodeId, processSecret, pool, catalog, tokens } = parts
+/** `inside` is undefined for `default`. */
+export function openLocal(
+  parts: HostParts,
+  inside?: { readonly namespace: string; readonly host: LocalServices },
+): Promise<LocalServices> {
+  const { config, nodeId, processSecret, pool, catalog, tokens, onListedIn } = parts
+  const hostChecks = inside && (() => inside.host.registrations.hostChecks())
   const clusterSize = (): number => pool.members().length
   const ownTls = parts.certificates.forChecks
   return openLocalAgent(
-    { ...parts.tools, wallNowMs: Date.now, boot: currentBoot(), catalog, clusterSize, ownTls, tokens },
+    {
+      ...parts.tools,
+      wallNowMs: Date.now,
+      boot: currentBoot(),
+      catalog,
+      clusterSize,
+      ownTls,
+      tokens,
+      hostChecks,
+      onListedIn,
+    },
     {
       ...config,
+      definitions: definitionsIn(config.definitions, inside?.namespace),
       nodeId,
       processSecret,
       address: config.advertiseHost,
@@ -68,10 +88,12 @@ function openLocal(parts: HostParts): Promise<LocalServices> {
 }
 
 /** Compares the catalog entries of this node again when there is a new leader or server, or the leader requests it. */
-function syncWithNewServers(local: LocalServices, { pool, server }: HostParts): void {
+function syncWithNewServers(local: LocalServices, { pool, server, onSyncRequestIn }: HostParts): void {
   server?.onNewLeader(() => local.syncSoon())
   onNewLeader(pool, (hasNewState) => local.syncSoon({ isPrecaution: !hasNewState }))
-  onSyncRequest(pool, () => local.syncOnRequest())
+  onSyncRequest(pool, (namespace) =>
+    namespace === undefined ? local.syncOnRequest() : onSyncRequestIn?.(namespace),
+  )
   pool.onEvent(({ kind, member }) => {
     if (!server && kind === 'join' && member.tags['role'] === 'consul') local.syncSoon({ isPrecaution: true })
   })

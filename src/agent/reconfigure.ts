@@ -1,7 +1,6 @@
 /** Applies a reloaded configuration to a running agent. */
 import type { AgentConfig } from '../config/config.ts'
 import { reloaded } from '../config/reload.ts'
-import type { LocalServices } from './local/local-services.ts'
 import type { ConfiguredKey } from './membership/new-key.ts'
 import { addTags, type Pools } from './membership/pools.ts'
 import { formatTag } from './membership/tags.ts'
@@ -16,7 +15,7 @@ export interface CurrentConfig {
 interface Parts {
   readonly current: CurrentConfig
   readonly certificates: Pick<Certificates, 'read'>
-  readonly local: Pick<LocalServices, 'reconfigure'>
+  readonly local: { reconfigure(config: AgentConfig): Promise<void> }
   readonly key: Pick<ConfiguredKey, 'change'>
   readonly pools: Pools
   /** The other parts, which take over their settings and cannot fail. */

@@ -1,34 +1,23 @@
-/** Rejects features of Consul Enterprise in the same way as Consul's Community Edition. */
-import type { ClassifiedRequest, RouteFacts } from '../ports/route.ts'
-import { failure } from '../base/failure.ts'
+/** Rejects partitions in the same way as Consul's Community Edition, and namespaces that no agent has selected. */
+import { badRequest, failure } from '../base/failure.ts'
+import { defaultNamespace } from '../base/rules/namespace.ts'
+import type { ClassifiedRequest } from '../ports/route.ts'
 import type { QueryString } from './query-string.ts'
 
-interface Feature {
-  readonly name: string
-  readonly parameter: string
-  readonly header: string
-  /** Endpoints with one of these scopes ignore the parameter, as in Consul. */
-  readonly indifferent: readonly RouteFacts['scope'][]
-}
-
-const features: readonly Feature[] = [
-  {
-    name: 'Namespaces',
-    parameter: 'ns',
-    header: 'X-Consul-Namespace',
-    indifferent: ['partition', 'cluster'],
-  },
-  { name: 'Partitions', parameter: 'partition', header: 'X-Consul-Partition', indifferent: ['cluster'] },
-]
-
-/** Throws `api.bad-request` if a request names a namespace or a partition. */
 export function refuseEnterprise({ route, headers }: ClassifiedRequest, query: QueryString): void {
   if (query.empty && !headers['x-consul-namespace'] && !headers['x-consul-partition']) return
-  for (const { name, parameter, header, indifferent } of features) {
-    const found = query.first(parameter)
-      ? `query parameter: "${parameter}"`
-      : headers[header.toLowerCase()] && `header: "${header}"`
-    if (!found || indifferent.includes(route.scope)) continue
-    throw failure('api.bad-request', { reason: `Invalid ${found} - ${name} are a Consul Enterprise feature` })
+  // The first agent removes the choice of a namespace. An older one passes it on, and may cache the answer
+  // as that of `default`.
+  const named = [...query.all('ns'), headers['x-consul-namespace']].find(
+    (name) => name && name !== defaultNamespace,
+  )
+  if (named && route.namespaces !== 'shared' && route.namespaces !== 'unless-existing') {
+    const reason = `this request names the namespace ${JSON.stringify(named.slice(0, 80))}, but came through an agent that has no namespaces; update that agent to 0.9.0, or name none`
+    throw failure('namespace.unsupported', { reason })
   }
+  const partition = query.first('partition')
+    ? 'query parameter: "partition"'
+    : headers['x-consul-partition'] && 'header: "X-Consul-Partition"'
+  if (partition && route.scope !== 'cluster')
+    throw badRequest(`Invalid ${partition} - Partitions are a Consul Enterprise feature`)
 }

@@ -1,4 +1,5 @@
 /** Removes secrets from the URL of a request before it is logged, including those that a caller put into the wrong place. */
+import { withNamespacePrefix } from '../base/rules/namespace.ts'
 import type { ApiRequest } from '../ports/request.ts'
 import { isAboutAccess, isAccessRecordPath, secretStartIn } from './routing/classify.ts'
 import { tokenOf } from './rights.ts'
@@ -11,7 +12,7 @@ const secretName = /(token|secret|secret[-_]?id|password|authorization)$|^key$/i
 
 /** `status` is that of the response, if there is one. */
 export function loggableUrl(
-  request: Pick<ApiRequest, 'method' | 'path' | 'query' | 'headers'>,
+  request: Pick<ApiRequest, 'method' | 'namespace' | 'path' | 'query' | 'headers'>,
   status?: number,
 ): string {
   const { method, path, query } = request
@@ -19,9 +20,10 @@ export function loggableUrl(
   const isFound = status === 200 && method !== 'OPTIONS' && isAccessRecordPath(path)
   const mayHaveSecretIds = isAboutAccess(path)
   const start = secretStartIn(path)
-  const shownPath = isFound
+  const safePath = isFound
     ? path
     : withoutSecrets(start === undefined ? path : `${start}${hidden}`, request, mayHaveSecretIds)
+  const shownPath = withNamespacePrefix(request.namespace, safePath)
   if (query === '') return shownPath
   // An identity provider sends the browser here with an authorization code.
   if (/\/oidc\/callback\/?$/.test(path)) return `${shownPath}?${hidden}`

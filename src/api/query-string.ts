@@ -53,6 +53,11 @@ export class QueryString {
   }
 }
 
+/** `?force=false` must not delete anything. */
+export function isForced(query: QueryString): boolean {
+  return /^(|1|true)$/i.test(query.first('force') ?? 'false')
+}
+
 const nothing: readonly string[] = []
 
 /** `String.split` would take longer than all the rest. */

@@ -1,6 +1,7 @@
+import { readSections } from '../namespaces/state/sections.ts'
 import type { Omission } from './consul/index.ts'
 import { inOurFormat } from './consul-state.ts'
-import { readSnapshot, type ListedRecord, type Table } from '../state/index.ts'
+import { type ListedRecord, type Table } from '../state/index.ts'
 import { kvText, versionText } from '../consul-json/kv.ts'
 import { checkJson } from '../consul-json/check.ts'
 import { coordinateJson } from '../consul-json/coordinate.ts'
@@ -11,6 +12,8 @@ import { sessionJson } from '../consul-json/session.ts'
 /** With the names that Consul uses for the records of its snapshots. */
 export interface ShownRecord {
   readonly type: string
+  /** Undefined in `default`. */
+  readonly namespace?: string | undefined
   readonly bytes: number
   /** The key, for KVS records. */
   readonly key: string
@@ -24,7 +27,7 @@ export async function* listRecords(
   state: AsyncIterable<Buffer>,
 ): AsyncGenerator<ShownRecord> {
   const found: ShownRecord[] = []
-  const reader = readSnapshot(tables, (record) => found.push(shown(record)))
+  const reader = readSections(tables, (record, namespace) => found.push({ ...shown(record), namespace }))
   const omit = ({ type, name, data = {} }: Omission): void => {
     found.push({
       type: `not supported: ${type}`,

@@ -161,6 +161,22 @@ export const conditionTable = {
     'The state has reached its quota. The leader rejects writes that add data',
     'Delete data, or give the named server more memory or disk space',
   ),
+  'namespace-missing': action(
+    "The agent's default namespace, or one in which it has services, does not exist. Nobody can discover them",
+    'Create the namespace, correct its name, or deregister the services',
+  ),
+  'namespace-changed': action(
+    '`default_namespace` has changed, and services from the API are still registered in the former one, where they get traffic',
+    'Deregister them there with `services deregister -namespace=OLD`',
+  ),
+  'namespace-near-limit': action(
+    'A namespace has reached 80% of its size limit',
+    'Delete data in it, or raise the limit with `namespace update`',
+  ),
+  'namespace-full': action(
+    'A namespace has reached its size limit. The leader rejects writes that add data to it',
+    'Delete data in it, or raise the limit with `namespace update`',
+  ),
   damaged: action(
     'A running server found a damaged log file or snapshot, and is replacing it with a snapshot of its state',
     'Check the disk',

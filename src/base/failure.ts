@@ -175,6 +175,14 @@ export const failures = {
   'pattern.malformed': { status: 400, say: (d: { reason: string }) => d.reason },
   'service.id-ambiguous': { status: 409, say: (d: { reason: string }) => d.reason },
   'service.id-taken': { status: 409, say: (d: { reason: string }) => `cannot register: ${d.reason}` },
+  'namespace.unknown': {
+    status: 400,
+    say: (d: { name: string }) =>
+      `Namespace "${d.name}" does not exist; correct the name, or run 'proconsul namespace create -name=${d.name}'`,
+  },
+  'namespace.conflict': { status: 400, say: (d: { reason: string }) => d.reason },
+  'namespace.unsupported': { status: 400, say: (d: { reason: string }) => d.reason },
+  'namespace.not-empty': { status: 409, say: (d: { reason: string }) => d.reason },
   'limits.state-quota': { status: 507, say: (d: { reason: string }) => `state quota exceeded: ${d.reason}` },
   'limits.too-costly': { status: 400, say: (d: { reason: string }) => d.reason },
   'limits.rpc-rate': {

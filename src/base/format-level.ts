@@ -102,4 +102,5 @@ export const gates = {
   // Level 8
   /** The history keeps a lost instance's labels as registered, without overrides. */
   registeredLabels: 8,
+  namespaces: 8,
 } as const

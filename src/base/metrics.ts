@@ -7,6 +7,8 @@ interface Described {
    */
   readonly kind: 'counter' | 'sample' | 'gauge'
   readonly help: string
+  /** For a gauge that is not the sum of its values in all namespaces. */
+  readonly acrossNamespaces?: 'max' | 'min'
 }
 
 export type MetricTable = Readonly<Record<string, Described>>
@@ -61,7 +63,11 @@ export const coreMetrics = {
   'catalog.deregister': { kind: 'sample', help: 'Time to deregister nodes, services or checks' },
   'session.apply': { kind: 'sample', help: 'Time to create or destroy sessions' },
 
-  'state.nodes': { kind: 'gauge', help: 'Nodes in the catalog; on all servers, like all `state` metrics' },
+  'state.nodes': {
+    acrossNamespaces: 'max',
+    kind: 'gauge',
+    help: 'Nodes in the catalog; on all servers, like all `state` metrics',
+  },
   'state.services': { kind: 'gauge', help: 'Services in the catalog, by name' },
   'state.service_instances': { kind: 'gauge', help: 'Instances of all services' },
   'state.kv_entries': { kind: 'gauge', help: 'Keys in the key/value store' },
@@ -188,6 +194,7 @@ export const coreMetrics = {
     help: 'Services and nodes that a client agent watches on a server because of recent DNS queries',
   },
   'dns.unconfirmed': {
+    acrossNamespaces: 'max',
     kind: 'gauge',
     help: 'How long DNS has served the last known data because no server is reachable; 0 while connected',
   },

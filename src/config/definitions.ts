@@ -1,4 +1,6 @@
 /** Services and checks in configuration files. They have the same format as registration requests. */
+import { defaultNamespaceSetting } from './namespace.ts'
+import { defaultNamespace, meshFault, namespaceFault } from '../base/rules/namespace.ts'
 import { readServiceBody, serviceRegistration } from '../consul-json/agent-service-body.ts'
 import { checkDefinition, readCheckBody } from '../consul-json/check-body.ts'
 import { decodeTrusted, isVoid, type Reader } from '../records/decode.ts'
@@ -12,9 +14,19 @@ import { isObject, spellingOf, type Block } from './values.ts'
 
 /** Definitions in the files of this host. They are removed when the files no longer contain them. */
 export interface Definitions {
-  readonly services: readonly ServiceRegistration[]
+  readonly services: readonly (ServiceRegistration & Placed)[]
   /** Checks of the host, or of services that are defined here or registered already. */
-  readonly checks: readonly CheckDefinition[]
+  readonly checks: readonly (CheckDefinition & Placed)[]
+}
+
+interface Placed {
+  /** Undefined in `default`, which also runs the checks of the whole host. */
+  readonly namespace?: string
+}
+
+export function definitionsIn({ services, checks }: Definitions, namespace: string | undefined): Definitions {
+  const isInside = (placed: Placed): boolean => placed.namespace === namespace
+  return { services: services.filter(isInside), checks: checks.filter(isInside) }
 }
 
 const blockSettings = {
@@ -44,7 +56,9 @@ const blockSettings = {
   }),
 }
 
-export const definitions = rule(blockSettings, (_, { choices }) => resolveDefinitions(choices))
+export const definitions = rule(blockSettings, (_, resolver) =>
+  resolveDefinitions(resolver.choices, resolver.get(defaultNamespaceSetting)),
+)
 
 /** For sidecars without a port. */
 export const sidecarPorts = rule(
@@ -109,7 +123,7 @@ function withCheckLast(service: Block): Block {
   return { ...others, checks: [checks ?? [], check ?? []].flat() }
 }
 
-function resolveDefinitions(choices: Choices): Definitions {
+function resolveDefinitions(choices: Choices, home: string): Definitions {
   const checkBlocks = [
     ...(choices.get(blockSettings.check) ?? []),
     ...(choices.get(blockSettings.checks) ?? []),
@@ -119,22 +133,46 @@ function resolveDefinitions(choices: Choices): Definitions {
   const neighbours = new Map<string | undefined, string>()
   return {
     services: each(choices, { what: 'service', blocks: serviceBlocks(choices) }, (block) => {
-      const registration = readService(serviceBody(block), warn)
+      const { named, rest } = takeNamespace(serviceBody(block))
+      const registration = readService(rest, warn)
       const file = choices.fileOf(block)
       const isUnchecked = registration.checks.length === 0
       if (isUnchecked && !neighbours.has(file)) neighbours.set(file, registration.service.id)
-      return registration
+      return placedService(registration, named ?? home)
     }),
     checks: each(choices, { what: 'check', blocks: checkBlocks }, (block) => {
-      const body = decode(straighten(block) as Block, readCheckBody)
+      const { named, rest } = takeNamespace(straighten(block) as Block)
+      const body = decode(rest, readCheckBody)
       // Registrations over HTTP need a name. In files, Consul requires either a name or an ID.
       if (!(body.Name || body.CheckID || body.ID))
         throw failure('api.bad-request', { reason: 'Missing check name' })
       const definition = checkDefinition(body, 'Bad check status')
       adviseOnCheck(definition, neighbours.get(choices.fileOf(block)), warn)
-      return definition
+      return placedCheck(definition, named ?? (definition.serviceId ? home : defaultNamespace))
     }),
   }
+}
+
+function takeNamespace(block: Block): { readonly named: string | undefined; readonly rest: Block } {
+  const { [spellingOf(block, 'namespace') ?? 'namespace']: named, ...rest } = block
+  if (typeof named !== 'string' || named === '') return { named: undefined, rest: block }
+  const reason = namespaceFault(named)
+  if (reason !== undefined) throw failure('api.bad-request', { reason })
+  return { named, rest }
+}
+
+function placedService(registration: ServiceRegistration, namespace: string): ServiceRegistration & Placed {
+  if (namespace === defaultNamespace) return registration
+  const reason = meshFault((registration.sidecar ?? registration).service, namespace)
+  if (reason !== undefined) throw failure('api.bad-request', { reason })
+  return { ...registration, namespace }
+}
+
+function placedCheck(check: CheckDefinition, namespace: string): CheckDefinition & Placed {
+  if (namespace === defaultNamespace) return check
+  if (check.serviceId) return { ...check, namespace }
+  const reason = `a check of the host applies in all namespaces, not only in "${namespace}"; remove namespace, or add service_id`
+  throw failure('api.bad-request', { reason })
 }
 
 /** Release 0.3.0 accepted any kind, and a `proxy` without values, so these problems are only warnings. */

@@ -1,4 +1,5 @@
 /** Settings for the role and the identity of this agent, and for its process. */
+import { defaultNamespaceSetting } from './namespace.ts'
 import { labelFault } from '../base/rules/dns-label.ts'
 import { metadataFault, metadataPairsMax } from '../base/rules/metadata.ts'
 import { isUuid } from '../base/rules/uuid.ts'
@@ -70,6 +71,7 @@ export const aclDatacenter = setting('acl_datacenter', {
 
 export const nodeSettings = {
   server,
+  defaultNamespace: defaultNamespaceSetting,
   /** A single server in memory, without a data directory. */
   dev: rule({}, (_, { dev }) => dev, { debug: 'DevMode' }),
   /** 0: never bootstrap; 1: form a cluster alone. */

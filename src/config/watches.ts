@@ -1,4 +1,5 @@
 /** Watches: which data to follow, and what to run after a change. */
+import { defaultNamespace, namespaceFault } from '../base/rules/namespace.ts'
 import { withoutLogin } from '../base/net/without-login.ts'
 import { formatDurationMs, parseDurationMs } from '../base/duration.ts'
 import { nearest } from '../base/syntax/nearest.ts'
@@ -44,6 +45,8 @@ export interface Watch {
   readonly subject: Subject
   /** If undefined, the datacenter of the agent. */
   readonly datacenter: string | undefined
+  /** If undefined, the agent's default. */
+  readonly namespace?: string
   readonly token: string | undefined
   readonly stale: boolean
   readonly handler: WatchHandler
@@ -68,6 +71,7 @@ const fieldsOf = {
 const commonFields = [
   'type',
   'datacenter',
+  'namespace',
   'token',
   'stale',
   'args',
@@ -78,8 +82,14 @@ const commonFields = [
 
 /** Reads a watch from a configuration file. Throws an error with a message if it is invalid. */
 export function readWatch(json: Json): Watch {
+  const [subject, namespace] = [readSubject(json), namespaceOf(json)]
+  if (isOnlyInDefault(subject) && (namespace ?? defaultNamespace) !== defaultNamespace)
+    throw new Error(
+      `${subject.type} exists only in the namespace default, not in "${namespace}"; remove namespace`,
+    )
   return {
-    subject: readSubject(json),
+    subject,
+    ...(namespace !== undefined && { namespace }),
     datacenter: text(json, 'datacenter'),
     token: text(json, 'token'),
     stale: flag(json, 'stale'),
@@ -93,6 +103,16 @@ export function readSubject(json: Json): Subject {
   refuseUnknownFields(json, [...commonFields, ...fieldsOf[type]])
   const filter = text(json, 'filter')
   return { ...subjectOf(type, json), ...(filter && { filter }) }
+}
+
+/** Events and the mesh ignore the agent's default. */
+export const isOnlyInDefault = ({ type }: Subject): boolean => type === 'event' || type === 'connect_leaf'
+
+export function namespaceOf(json: Json): string | undefined {
+  const name = text(json, 'namespace')
+  const fault = name && namespaceFault(name)
+  if (fault) throw new Error(fault)
+  return name
 }
 
 export function refuseUnknownFields(json: Json, known: readonly string[]): void {

@@ -1,4 +1,5 @@
 /** An instance of a service with its node, as JSON. */
+import { withNamespace } from './namespace.ts'
 import { maskedOutput } from '../base/rules/protected-status.ts'
 import type { CheckRecord, CheckStatus, ServiceInstance } from '../state/records.ts'
 import { checkJson } from './check.ts'
@@ -10,14 +11,17 @@ export function instanceJson(
   { node, service, checks, protectedAs }: ServiceInstance,
   datacenter: string,
   status?: CheckStatus,
+  namespace?: string,
 ): object {
   const json = {
     Node: nodeJson(node, datacenter),
-    Service: nodeServiceJson(service),
-    Checks: checks.map(checkJson),
+    Service: withNamespace(nodeServiceJson(service), namespace),
+    Checks: checks.map((check) => withNamespace(checkJson(check), namespace)),
   }
   if (protectedAs === undefined) return json
-  const shown = checks.map((check) => checkJson(atWorst(status ?? protectedAs, check)))
+  const shown = checks.map((check) =>
+    withNamespace(checkJson(atWorst(status ?? protectedAs, check)), namespace),
+  )
   return { ...json, Checks: shown, Protected: true }
 }
 

@@ -4,22 +4,17 @@ import { authorJson } from '../state/author.ts'
 import type { KeyVersion } from '../state/reader.ts'
 import type { KvRecord } from '../state/records.ts'
 
-export function kvText({
-  key,
-  value,
-  flags,
-  lockIndex,
-  session,
-  expireMs,
-  createIndex,
-  modifyIndex,
-}: KvRecord): string {
+export function kvText(
+  { key, value, flags, lockIndex, session, expireMs, createIndex, modifyIndex }: KvRecord,
+  namespace?: string,
+): string {
+  const shownNamespace = namespace === undefined ? '' : `"Namespace":"${namespace}",`
   const shownValue = value ? `"${value.toString('base64')}"` : 'null'
   const shownSession = session === undefined ? '' : `"Session":${JSON.stringify(session)},`
   const shownExpiry = expireMs === undefined ? '' : `"Expire":"${formatDurationMs(expireMs)}",`
   return (
     `{"LockIndex":${lockIndex},"Key":${JSON.stringify(key)},"Flags":${flags},"Value":${shownValue},` +
-    `${shownSession}${shownExpiry}"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`
+    `${shownSession}${shownExpiry}${shownNamespace}"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`
   )
 }
 

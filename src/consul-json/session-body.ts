@@ -4,7 +4,7 @@
 import { parseDurationMs } from '../base/duration.ts'
 import { failure } from '../base/failure.ts'
 import type { SessionData } from '../state/records.ts'
-import { decodeBody, list, object, optional, text, type Reader } from '../records/decode.ts'
+import { decodeBody, list, object, optional, text, type Reader, onlyDefault } from '../records/decode.ts'
 
 export interface SessionBody extends Omit<SessionData, 'id' | 'node' | 'behavior'> {
   /** If undefined, the node of the agent that receives the request. */
@@ -48,6 +48,7 @@ const readBody = optional(
   object(
     {
       Name: text,
+      Namespace: onlyDefault,
       Node: optional(text),
       LockDelay: lockDelay,
       Behavior: text,

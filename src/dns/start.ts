@@ -1,35 +1,19 @@
 /** Starts the DNS server of an agent on all configured addresses. */
 import type { DnsConfig } from '../config/dns.ts'
-import type { Callers } from '../ports/access.ts'
-import type { RegistryReader } from '../ports/registry.ts'
-import type { ApiHandler } from '../ports/request.ts'
-import type { Tools } from '../ports/tools.ts'
 import type { Condition } from '../base/condition.ts'
 import type { DeclaredName } from './declared-name.ts'
 import { openBatch } from './sockets/batch.ts'
-import type { DirectoryLayer } from './directory/directory.ts'
-import { alwaysFresh, freshnessOf } from './directory/freshness.ts'
-import { GuardedDirectory } from './directory/guarded-directory.ts'
-import { RemoteDirectory } from './directory/remote-directory.ts'
-import { NameRights } from './name-rights.ts'
-import { Responder, type DnsObserver, type ResponderParts } from './responder.ts'
-import { StateDirectory } from './directory/state-directory.ts'
 import { serveTcp } from './sockets/tcp.ts'
 import { UdpHosts } from './sockets/udp-hosts.ts'
-import { CombinedDirectory } from './directory/combined-directory.ts'
+import { Responder, type DnsObserver } from './responder.ts'
+import { openSource, type SourceParts } from './source.ts'
 
-export interface DnsParts extends Tools {
-  /** The state of this agent, if it is a server. */
-  readonly registry: RegistryReader | undefined
-  /** Sends requests to a server. */
-  readonly handler: ApiHandler
-  /** Only on a client agent. */
-  readonly layer?: DirectoryLayer | undefined
+export interface DnsParts extends SourceParts {
   readonly observer?: DnsObserver | undefined
   /** The names that features add. */
   readonly declaredNames: readonly DeclaredName[]
-  /** Determines which names may be answered. Undefined while ACLs are disabled. */
-  readonly access?: { readonly callers: Callers; readonly secret: () => string } | undefined
+  /** Replaces the source with one for all namespaces. */
+  readonly openSource?: typeof openSource
 }
 
 export interface RunningDns {
@@ -49,18 +33,13 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
     for (const end of endings.toReversed()) await end()
   }
   const log = parts.log.child({ area: 'dns' })
-  const far = new RemoteDirectory(parts, config)
-  endings.push(() => far.stop())
-  const rights = parts.access && new NameRights({ ...parts, ...parts.access })
-  const responder = new Responder(
-    { ...parts, ...source(parts, far, rights), log, wallNowMs: Date.now },
+  const source = (parts.openSource ?? openSource)(parts, config, () => responder.forget())
+  endings.push(() => source.stop())
+  const responder: Responder = new Responder(
+    { ...parts, ...source, log, wallNowMs: Date.now },
     config,
     datacenter,
   )
-  rights?.onChange(() => {
-    far.forget()
-    responder.forget()
-  })
   const serving = { responder, log, clock: parts.clock, batch: await openBatch(log) }
   try {
     for (const host of hosts) {
@@ -74,30 +53,8 @@ export async function startDns(parts: DnsParts, config: DnsConfig, datacenter: s
     throw error
   }
   const reconfigure = (next: DnsConfig): void => {
-    far.reconfigure(next)
+    source.reconfigure(next)
     responder.reconfigure(next)
   }
-  return { stop, reconfigure, conditions: () => rights?.conditions() ?? [] }
-}
-
-function source(
-  { registry, layer, clock }: DnsParts,
-  far: RemoteDirectory,
-  rights: NameRights | undefined,
-): Pick<ResponderParts, 'directory' | 'freshnessOf' | 'rights'> {
-  if (layer) {
-    const directory = layer(far, rights && (() => rights.authorizer))
-    // The layer knows the permissions from disk, so queries need not wait for a server to resolve them.
-    const unawaited = rights && { refresh: (nowMs?: number) => rights.refresh(nowMs), pending: undefined }
-    return { directory, freshnessOf: () => alwaysFresh, rights: unawaited }
-  }
-  if (!registry) return { directory: far, freshnessOf: () => alwaysFresh, rights }
-  const all = new StateDirectory(registry.state, clock)
-  const near = rights ? new GuardedDirectory(all, () => rights.authorizer) : all
-  const isComplete = (): boolean => registry.isCaughtUp() && (rights?.isKnown ?? true)
-  return {
-    directory: new CombinedDirectory(near, far, isComplete),
-    freshnessOf: (settings) => freshnessOf(registry, clock, settings),
-    rights,
-  }
+  return { stop, reconfigure, conditions: () => source.conditions() }
 }

@@ -2,6 +2,8 @@
  * What a feature declares. The core receives these declarations as arguments and never imports a feature. A hook needs
  * at least two users: `src/boot*.ts` calls anything that is specific to one feature by name.
  */
+import type { Memberships } from '../namespaces/agent/memberships.ts'
+import type { Namespaces } from '../ports/namespaces.ts'
 import type { LocalServices } from '../agent/local/local-services.ts'
 import type { AgentContext } from '../api/agent-context.ts'
 import type { RegistryContext } from '../api/reading/registry-context.ts'
@@ -29,6 +31,8 @@ import type { Table } from '../state/index.ts'
 /** Every agent and the command line load this part, so it imports only small tables. Code is behind `import()`. */
 export interface Feature {
   readonly name: string
+  /** Its server part runs once for each namespace. Otherwise it runs only in `default`. */
+  readonly isNamespaced?: true
   /** The feature reads the values with `settingsOf`. */
   readonly settings?: FeatureSettings
   /** The table from the feature's `metrics.ts`. */
@@ -91,6 +95,8 @@ export type XdsObserver = (read: XdsRead) => Stop
 
 export interface AgentPorts {
   readonly local: LocalServices
+  /** The local services of all namespaces. */
+  readonly memberships: Memberships
   /** The agents of this datacenter. */
   readonly pool: GossipPool
   /** Sends a request to the registry, with the agent's own token. */
@@ -112,6 +118,7 @@ export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
 export interface ServerPorts extends AgentBasics {
   /** The registry's state may lag behind the log until the tasks start. */
   readonly registry: Registry
+  readonly namespaces: Namespaces
   /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
   /** Undefined in the primary datacenter. */

@@ -1,4 +1,5 @@
 /** The only list of features. They start in this order and stop in reverse order. */
+import { namespaces } from './namespaces/feature.ts'
 import { coreMetrics, type AllMetrics } from '../base/metrics.ts'
 import { schemaOf } from '../config/settings.ts'
 import { acl } from './acl/feature.ts'
@@ -19,6 +20,7 @@ import { webUi } from './web-ui/feature.ts'
 
 export const features: readonly Feature[] = [
   acl,
+  namespaces,
   queries,
   protection,
   cache,

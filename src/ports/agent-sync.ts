@@ -26,6 +26,8 @@ export interface IssuedTicket {
   readonly standing: NodeStanding
   /** The node's entries were written under another node ID. A leader of 0.7.0 does not tell. */
   readonly isReplaced?: boolean
+  /** On a ticket of `default`: the other namespaces that have the node. A wiped agent has forgotten them. */
+  readonly namespaces?: readonly string[]
 }
 
 /** Everything that an agent has, including what the catalog has refused. */

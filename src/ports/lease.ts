@@ -1,5 +1,5 @@
 /** Permission for an HTTP thread to cache a response and serve it again. `src/api/http/threads/DESIGN.md` has the rules. */
-import type { Query } from '../state/reader.ts'
+import type { Query, StateReader } from '../state/reader.ts'
 
 /** A lease accompanies a read, and is granted if `cover` is called and `end` is not. Later identical reads then bypass all layers. */
 export interface Lease {
@@ -13,6 +13,8 @@ export interface Lease {
 
 export interface LeaseTerms {
   readonly query: Query<unknown>
+  /** The store that the query reads, unless it is that of `default`. */
+  readonly store?: Pick<StateReader, 'watch'>
   /** Otherwise each read waits for a barrier. */
   readonly isStale: boolean
   /** Undefined if ACLs are disabled. */

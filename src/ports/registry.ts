@@ -20,6 +20,8 @@ export interface Registry extends RegistryReader, RegistryWriter, OtherServers, 
 /** All that a read needs. */
 export interface RegistryReader {
   readonly datacenter: string
+  /** Undefined in `default`. */
+  readonly namespace?: string
   readonly state: StateReader
   /** False while `state` lacks what this server should know. What is missing then is unknown, not absent. */
   isCaughtUp(): boolean
@@ -111,6 +113,8 @@ export interface RegistryOperator {
 
 export interface RestoreOptions {
   readonly author?: Author | undefined
+  /** Allows the removal of namespaces that the snapshot lacks. */
+  readonly force?: boolean
   /** Properties that the cluster gets in the same step, unless it has them. */
   readonly metadata?: Readonly<Record<string, string>>
 }
@@ -136,4 +140,6 @@ export interface StateSnapshot {
   readonly term: number
   /** Can be iterated more than once. */
   readonly content: Iterable<Buffer>
+  /** Those that it has besides `default`. */
+  readonly namespaces?: readonly string[]
 }

@@ -19,6 +19,11 @@ export interface ApiRequest {
   readonly method: string
   /** Percent-encoded, starts with `/`, and contains no query. */
   readonly path: string
+  /**
+   * Undefined in `default`. It travels as the prefix `/ns/NAME`, which `path` never has. Until the first agent
+   * has selected the namespace, this is whatever the caller's prefix names.
+   */
+  readonly namespace?: string | undefined
   /** Raw, without `?`. Empty if there is none. */
   readonly query: string
   /** Lower-case names. Contains only headers that handlers read (`x-consul-token`, `accept-encoding`, …). */
@@ -108,6 +113,15 @@ export function apiRequest(method: string, target: string, body?: unknown): ApiR
   const [path = '', query = ''] = target.split('?')
   const bytes = body === undefined ? noBody : Buffer.from(JSON.stringify(body))
   return { method, path, query, headers: {}, body: bytes, cancellation: new Cancellation() }
+}
+
+/** Wraps a handler so that all its requests are for this namespace. */
+export function boundTo<Request extends ApiRequest, Result>(
+  namespace: string | undefined,
+  next: (request: Request) => Result,
+): (request: Request) => Result {
+  if (namespace === undefined) return next
+  return (request) => next(request.namespace === namespace ? request : { ...request, namespace })
 }
 
 /** Creates the reply to a failed request: status, code and message. */

@@ -92,6 +92,20 @@ export interface RouteFacts {
    */
   readonly scope?: 'partition' | 'cluster'
   /**
+   * What the endpoint does outside the namespace `default`. Without this, it is refused there.
+   * - `each`: it exists in each namespace.
+   * - `shared`: it ignores the choice, because clients send theirs everywhere.
+   * - `unless-named`: shared, but refuses a caller who names a namespace, and so expects a limited effect.
+   * - `unless-existing`: the same, but it ignores an unknown name, as it did before namespaces.
+   */
+  readonly namespaces?: 'each' | 'shared' | 'unless-named' | 'unless-existing'
+  /** The objects in the body whose `Namespace` chooses, as paths such as `Service.Check`. Empty is the body itself. */
+  readonly namespaceIn?: readonly string[]
+  /** It creates a session, by default on the agent's node, which must therefore be in the namespace. */
+  readonly needsOwnNode?: boolean
+  /** It gives a result to the check at the end of the path, which may belong to the whole host. */
+  readonly updatesCheck?: boolean
+  /**
    * Reading has no side effects, and the response depends only on the state and the request: no randomness and no endless stream. A
    * client agent may therefore give one response to several identical reads. Writes ignore this.
    */

@@ -29,6 +29,7 @@ export async function openGroup(parts: RaftNodeParts, shutdown: Shutdown): Promi
   const address = formatAddress({ host: config.advertiseHost, port: config.ports.server })
   const agreement = new Agreement({
     state,
+    stores: parts.stores,
     servers,
     nodeName: config.nodeName,
     clock,

@@ -1,3 +1,5 @@
+import type { Stores } from '../namespaces/state/stores.ts'
+import { envelopeOf } from '../namespaces/state/envelope.ts'
 import { gates } from '../base/format-level.ts'
 import { memory } from '../base/system/memory.ts'
 import {
@@ -11,7 +13,6 @@ import {
   type Author,
   type Command,
   type StateReader,
-  type StateStore,
 } from '../state/index.ts'
 import type { StateMachine } from '../raft/index.ts'
 import type { Receipts } from './receipts/receipts.ts'
@@ -20,12 +21,18 @@ import type { Receipts } from './receipts/receipts.ts'
 const copiesPerEntry = 3
 
 /** Connects Raft to the state store: log entries in, results out. */
-export function stateMachine(state: StateStore, receipts?: Receipts): StateMachine {
+export function stateMachine(
+  state: Pick<Stores, 'schema' | 'apply' | 'flush' | 'snapshot' | 'restore'>,
+  receipts?: Receipts,
+): StateMachine {
   return {
     apply(index, data) {
       memory.noteGrowth(copiesPerEntry * data.length)
-      const result = state.apply(index, decodeCommand(data, state.schema), timeOf(data), authorOf(data))
-      const stamp = stampOf(data)
+      const envelope = envelopeOf(data)
+      const entry = envelope ? data.subarray(envelope.length) : data
+      const command = decodeCommand(entry, state.schema)
+      const result = state.apply(index, command, timeOf(entry), authorOf(entry), envelope)
+      const stamp = stampOf(entry)
       if (stamp) receipts?.add(stamp, index, result)
       return result
     },
@@ -47,10 +54,18 @@ export function stateMachine(state: StateStore, receipts?: Receipts): StateMachi
   }
 }
 
-/** Encodes a command as a log entry. It includes the time from format level 4, and before that if the state retains key versions. */
-export function entryOf(
+type EntryTarget = Pick<StateReader, 'versionLimits' | 'formatLevel' | 'schema' | 'envelope'>
+
+/** Encodes a command as a log entry that can change only this state. */
+export function entryOf(command: Command, state: EntryTarget, author?: Author, stamp?: EntryStamp): Buffer {
+  const entry = bareEntryOf(command, state, author, stamp)
+  return state.envelope ? Buffer.concat([state.envelope, entry]) : entry
+}
+
+/** It includes the time from format level 4, and before that if the state retains key versions. */
+function bareEntryOf(
   command: Command,
-  { versionLimits, formatLevel, schema }: Pick<StateReader, 'versionLimits' | 'formatLevel' | 'schema'>,
+  { versionLimits, formatLevel, schema }: EntryTarget,
   author?: Author,
   stamp?: EntryStamp,
 ): Buffer {

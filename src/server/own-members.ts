@@ -36,7 +36,11 @@ export function withOwnMembers(
       agreement.changes.add(reportChanged),
     ])
   }
-  const overrides: Partial<GossipPool> = { members, onEvent }
+  const member = (name: string): PoolMember | undefined => {
+    const found = pool.member(name)
+    return found && shown(agreement.otherClusters, found)
+  }
+  const overrides: Partial<GossipPool> = { member, members, onEvent }
   return new Proxy(pool, {
     get: (_, method: keyof GossipPool) => overrides[method] ?? pool[method].bind(pool),
   })

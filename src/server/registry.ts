@@ -1,5 +1,7 @@
 /** The replicated registry, as a server provides it to its HTTP handlers. */
 import { hash, randomUUID } from 'node:crypto'
+import { adoptionOfAll } from '../namespaces/state/adoption.ts'
+import type { Stores } from '../namespaces/state/stores.ts'
 import type { Clock } from '../base/clock.ts'
 import { Listeners } from '../base/listeners.ts'
 import { failure, isFailure } from '../base/failure.ts'
@@ -51,7 +53,7 @@ import { SyncTickets } from './leader/sync-tickets.ts'
 /** How long a restore waits for the one before. The HTTP API closes connections that stall for a minute. */
 const restoreMsMax = 30_000
 
-interface RegistryParts {
+export interface RegistryParts {
   /** This server's node ID. */
   readonly nodeId: string
   readonly limits: StateQuotaParts['limits']
@@ -60,6 +62,7 @@ interface RegistryParts {
   readonly resources: Resources
   readonly group: RaftGroup
   readonly state: StateStore
+  readonly stores: Stores
   readonly router: DatacenterRouter
   readonly isCaughtUp: () => boolean
   readonly classify: (request: ApiRequest) => ClassifiedRequest
@@ -67,7 +70,7 @@ interface RegistryParts {
   readonly pools: Promise<Pools>
 }
 
-interface RegistrySettings {
+export interface RegistrySettings {
   /** How long a read waits for a leader (`rpc_hold_timeout`). */
   readonly holdMs: number
   readonly raftMultiplier: number
@@ -97,8 +100,13 @@ export class ServerRegistry implements Registry {
   /** Resolves when the last restore is over. */
   #restored: Promise<unknown> = Promise.resolve()
 
-  constructor(parts: RegistryParts, settings: RegistrySettings) {
-    const { nodeId, limits, state } = parts
+  /** `given` replaces the parts that a server has only once. */
+  constructor(
+    parts: RegistryParts,
+    settings: RegistrySettings,
+    given?: Pick<ServerRegistry, 'quota' | 'age' | 'reportedConditions'>,
+  ) {
+    const { nodeId, limits, state, stores } = parts
     const { clock, log, metrics } = parts.tools
     const { servers, datacenters } = parts.network
     const { raft, autopilot } = parts.group
@@ -108,20 +116,27 @@ export class ServerRegistry implements Registry {
     this.#clock = clock
     this.state = state
     this.operator = autopilot
-    this.quota = new StateQuota({ raft, state, servers, nodeId, limits, disk, clock, log, metrics })
+    this.quota =
+      given?.quota ??
+      new StateQuota({ raft, state, stores, servers, nodeId, limits, disk, clock, log, metrics })
     this.sessions = new SessionKeeper({ raft, state, clock })
     this.agentSync = new SyncTickets(
-      { raft, registry: this, member: (name) => this.#pools?.lan.member(name) },
+      {
+        raft,
+        registry: this,
+        member: (name) => this.#pools?.lan.member(name),
+        namespacesOf: (node) => (state === stores.root ? stores.withNode(node) : []),
+      },
       settings.holdMs,
     )
-    this.reportedConditions = new ConditionReports({ clock, metrics })
+    this.reportedConditions = given?.reportedConditions ?? new ConditionReports({ clock, metrics })
     this.datacenter = datacenters.here
     this.#holdMs = settings.holdMs
     this.#nodeName = settings.nodeName
     this.#proposed = metrics.meter('raft.apply')
     this.#commitTime = metrics.meter('raft.commitTime')
     this.#written = writeTimes(metrics, this.state.schema)
-    this.age = new AgeMonitor({ raft, clock }, settings)
+    this.age = given?.age ?? new AgeMonitor({ raft, clock }, settings)
     this.#coordinates = new CoordinateBatches({ clock, state, write: (command) => this.write(command) })
     void parts.pools.then((pools) => (this.#pools = pools))
   }
@@ -263,8 +278,9 @@ export class ServerRegistry implements Registry {
   }
 
   snapshot(): StateSnapshot {
+    const { stores } = this.#parts
     const { applied, term } = this.#raft.status()
-    return { index: applied, term, content: this.state.snapshot() }
+    return { index: applied, term, content: stores.snapshot(), namespaces: [...stores.others.keys()] }
   }
 
   /**
@@ -273,7 +289,7 @@ export class ServerRegistry implements Registry {
    */
   async restore(
     content: AsyncIterable<Buffer>,
-    { metadata, author }: RestoreOptions = {},
+    { metadata, author, force }: RestoreOptions = {},
   ): Promise<Restored> {
     const raft = this.#raft
     await new Promise<void>((resolve) => {
@@ -284,7 +300,8 @@ export class ServerRegistry implements Registry {
       })
     })
     const restore = { time: Math.floor(this.nowMs() / 1_000), author }
-    const adoption = this.state.adoption(raft.status().applied, {
+    const adoption = adoptionOfAll(this.#parts.stores, raft.status().applied, {
+      force,
       metadata: { ...metadata, restored: '1' },
       restore,
     })

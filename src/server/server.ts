@@ -1,5 +1,9 @@
 /** The server part of an agent: its Raft node and the registry that it serves. See DESIGN.md for its two phases. */
 import { Server as GrpcServer } from '@grpc/grpc-js'
+import type { OpenScope } from '../namespaces/scope.ts'
+import { inItsNamespace } from '../namespaces/server/requests.ts'
+import { ServerNamespaces, type OpenApi } from '../namespaces/server/namespaces.ts'
+import { Stores } from '../namespaces/state/stores.ts'
 import { Shutdown } from '../base/shutdown.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Joiners } from '../agent/membership/join-cluster.ts'
@@ -47,8 +51,9 @@ export interface ServerParts<Api extends ServerApi> {
   readonly elsewhere: (request: ClassifiedRequest) => string | undefined
   /** Stacks a server's request layers, in order, around its API. */
   readonly stackLayers: (layers: ServerLayers, api: ClassifiedHandler) => ClassifiedHandler
-  /** Called once, before the first request arrives. */
-  readonly openApi: (registry: Registry) => Promise<Api>
+  /** Called for `default` before the first request arrives, and then for each other namespace. */
+  readonly openApi: OpenApi<Api>
+  readonly openScope: OpenScope
   readonly onFatal: (error: Error) => void
 }
 
@@ -66,6 +71,7 @@ export interface OpenServer<Api extends ServerApi> {
   readonly self: OwnServer
   readonly registry: Registry
   readonly api: Api
+  readonly namespaces: ServerNamespaces<Api>
   /** Handles any request for the registry: here, at the leader, or in another datacenter. */
   readonly handler: ClassifiedHandler
   /** The second phase: starts everything that needs gossip. */
@@ -88,14 +94,15 @@ async function open<Api extends ServerApi>(
   parts: ServerParts<Api>,
   shutdown: Shutdown,
 ): Promise<OpenServer<Api>> {
-  const { config, nodeId, limits, network, resources, classify, elsewhere } = parts
+  const { config, network, resources, classify, elsewhere } = parts
   const { clock, random, metrics } = parts.tools
   const log = parts.tools.log.child({ area: 'server' })
   const tools = { clock, random, log, metrics }
   const grpc = new GrpcServer(serverOptions(agentMessages))
   const state = new StateStore(parts.tables)
+  const stores = new Stores(state)
   const receipts = new Receipts(config.receiptsMax)
-  const group = await openGroup({ ...parts, grpc, state, receipts }, shutdown)
+  const group = await openGroup({ ...parts, grpc, state, stores, receipts }, shutdown)
   const { raft } = group
   const snapshot = bootstrapSnapshot(parts, { raft, state, log })
   /** Whether this server may answer from its own state. */
@@ -103,19 +110,18 @@ async function open<Api extends ServerApi>(
   const router = openRouter({ config, tools, network, elsewhere, state, isCaughtUp }, shutdown)
   const gossip = Promise.withResolvers<Pools>()
   const pools = gossip.promise
-  const registry = new ServerRegistry(
-    { nodeId, limits, tools, network, resources, group, state, router, classify, pools, isCaughtUp },
-    { holdMs: config.holdMs, raftMultiplier: config.raftMultiplier, nodeName: config.nodeName },
-  )
+  const registryParts = { ...parts, tools, group, state, stores, router, pools, isCaughtUp }
+  const registry = new ServerRegistry(registryParts, config)
   const { quota, sessions } = registry
   shutdown.push(() => registry.stop())
   measureState(metrics, state, sessions)
   addConditions(resources.conditions, group, registry)
 
-  const api = await parts.openApi(registry)
+  const namespaces = new ServerNamespaces(registryParts, registry)
+  const api = await namespaces.open(shutdown)
   const layers = createLayers({ ...parts, ...group, tools, router, snapshot, state, receipts, isCaughtUp })
-  const handler = parts.stackLayers(layers, api.handler)
-  const fromAgents = api.fromAgents(handler)
+  const handler = parts.stackLayers(layers, inItsNamespace(namespaces, api.handler))
+  const fromAgents = namespaces.fromAgents(api, handler)
   const answer = countedRequests((request) => fromAgents(classify(request)), metrics)
   const refused = new RefusedResults(registry, tools.clock)
   const answerConsul = refused.noting(answer, (request) => classify(request).route.takesResults === true)
@@ -133,12 +139,14 @@ async function open<Api extends ServerApi>(
     self,
     registry,
     api,
+    namespaces,
     handler,
     joinCluster(opened, joiners) {
       gossip.resolve(opened)
       const ask = (request: ApiRequest) => handler(classify(request))
       const taskParts = { config, tools, network, group, registry, snapshot, pools: opened, ask, refused }
-      shutdown.push(startTasks({ ...taskParts, joiners, conditions: resources.conditions }, api.tasks))
+      const { conditions } = resources
+      shutdown.push(startTasks({ ...taskParts, joiners, conditions, namespaces }, api.tasks))
     },
     async stop() {
       // Saves writers from waiting for an election.
@@ -160,7 +168,7 @@ function addConditions(
 }
 
 function bootstrapSnapshot(
-  { config, network, resources, tools, readSnapshot: read }: ServerParts<ServerApi>,
+  { config, network, resources, tools, readSnapshot: read }: Omit<ServerParts<ServerApi>, 'openApi'>,
   own: { readonly raft: RaftServer; readonly state: StateStore; readonly log: Logger },
 ): BootstrapSnapshot {
   const settings = { paths: config.bootstrapSnapshot, hasAccessControl: config.acl.enabled }

@@ -12,7 +12,7 @@ import type { ApiHandler } from '../ports/request.ts'
 import type { Tools } from '../ports/tools.ts'
 import { metadataTopic, type StateReader } from '../state/index.ts'
 import type { BootstrapSnapshot } from './bootstrap-snapshot/bootstrap-snapshot.ts'
-import { coreLeaderTasks, whileLeader } from './leader/leader.ts'
+import { coreLeaderTasks, whileLeader, type LeaderParts } from './leader/leader.ts'
 import { TaskLoop, type Repeat } from './leader/task-loop.ts'
 import { gatherNeighbours } from './neighbours.ts'
 import { withOwnMembers } from './own-members.ts'
@@ -44,6 +44,12 @@ export interface ClusterPorts {
   readonly ask: ApiHandler
 }
 
+/** What the tasks of all namespaces have in common. */
+export interface SharedTaskParts {
+  readonly leader: Omit<LeaderParts, 'registry' | 'sessions' | 'repeat' | 'log'>
+  readonly cluster: ClusterPorts
+}
+
 interface TaskParts {
   readonly config: AgentConfig
   readonly tools: Pick<Tools, 'clock' | 'log'>
@@ -55,6 +61,7 @@ interface TaskParts {
   readonly pools: Pools
   readonly joiners: Joiners
   readonly ask: ApiHandler
+  readonly namespaces: { start(shared: SharedTaskParts): Stop }
   readonly refused: Pick<RefusedResults, 'nodes'>
 }
 
@@ -75,20 +82,11 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
   ])
   const repair = new GossipRepair({ raft, servers, pool, clock, joiner: joiners.lan })
   parts.conditions.add(() => repair.conditions())
+  const [{ expectsAgents }, { isGossipReliable }] = [snapshot, repair]
+  const shared = { raft, autopilot, pool: ownPool, clock, expectsAgents, isGossipReliable }
   const leaderTasks = [
     ...coreLeaderTasks(
-      {
-        raft,
-        registry,
-        autopilot,
-        sessions: registry.sessions,
-        pool: ownPool,
-        repeat,
-        clock,
-        log,
-        expectsAgents: snapshot.expectsAgents,
-        isGossipReliable: repair.isGossipReliable,
-      },
+      { ...shared, registry, sessions: registry.sessions, repeat, log },
       { issuesCertificates: config.tls.autoEncrypt.allowTls, versionLimits: config.limits.versions },
     ),
     handoverTask({
@@ -115,6 +113,7 @@ export function startTasks(parts: TaskParts, features: readonly ServerTasks[]): 
       () => reported.start(pool),
       snapshot.before(leaderTasks, registry),
     ]),
+    parts.namespaces.start({ leader: shared, cluster: { pool, wan, ask } }),
     warnOfRemoval(raft, pool, log),
     warnOfForeign({ pool, servers, log }),
     warnOfLeaderLoss({ raft, servers, conditions: parts.conditions, clock, log, raftMultiplier }),

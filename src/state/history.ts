@@ -4,6 +4,8 @@ const bytesMax = 8 * 1_048_576
 
 /** The latest changes of one kind, in two halves. When the newer half is full, it replaces the older one. */
 export class History<Change extends { readonly index: number }> {
+  /** Lowers the limits, so that many namespaces together stay bounded. */
+  share = 1
   #older: readonly Change[] = []
   #newer: Change[] = []
   /** Size of the newer half. */
@@ -22,7 +24,7 @@ export class History<Change extends { readonly index: number }> {
   add(change: Change, bytes = 0): void {
     this.#newer.push(change)
     this.#bytes += bytes
-    if (this.#newer.length >= countMax || this.#bytes >= bytesMax) this.#turn()
+    if (this.#newer.length >= countMax * this.share || this.#bytes >= bytesMax * this.share) this.#turn()
   }
 
   /** Discards everything. Changes up to this index are no longer available. */

@@ -221,6 +221,10 @@ export interface StateReader {
   readonly indexOffset: number
   /** Watchers were notified of all changes up to this index. */
   readonly settled: number
+  /** The fraction of the configured key versions and health history that this namespace may keep. */
+  readonly historyShare: number
+  /** Precedes the log entries for this state, unless it is the namespace `default`. */
+  readonly envelope: Buffer | undefined
   /** Calls `run` once, after the batch of log entries that changed one of the topics. */
   watch(topics: readonly Topic[], run: () => void): () => void
 }

@@ -9,7 +9,7 @@ import { StateQueries } from './queries.ts'
 import type { CatalogLookup, StateReader, StateSizes, StateUsage, Topic } from './reader.ts'
 import { Schema } from './schema/schema.ts'
 import type { Table } from './schema/table.ts'
-import { adoption, type Adoption, type AdoptionOptions } from './snapshot/snapshot-adoption.ts'
+import { adoption, type Adoption, type AdoptionOptions, type OnRecord } from './snapshot/snapshot-adoption.ts'
 import { SnapshotReader } from './snapshot/snapshot-reader.ts'
 import { filler } from './snapshot/snapshot-restore.ts'
 import { writeSnapshot } from './snapshot/snapshot-writer.ts'
@@ -19,8 +19,18 @@ import { growthOf, sweepStepsMax } from './usage/growth.ts'
 import { Watchers } from './watchers.ts'
 import { resolved } from './catalog/ownership.ts'
 
+export interface StagedRestore {
+  readonly add: (chunk: Buffer) => void
+  /** Throws `snapshot.damaged` if the content was incomplete. */
+  readonly end: () => void
+  /** Replaces the state. Watchers learn of it with the next `flush`. */
+  readonly swap: (position: number) => void
+}
+
 /** The replicated state. The same log entries lead to the same state, answers and indexes on every server. */
 export class StateStore extends StateQueries implements StateReader {
+  historyShare = 1
+  envelope: Buffer | undefined
   #restores = 0
   #settled = 0
   /** Cached, because the quota reads it for every write, and many writes see the same state. */
@@ -49,6 +59,11 @@ export class StateStore extends StateQueries implements StateReader {
     return result
   }
 
+  /** Counts a log entry that changes nothing here. */
+  skip(position: number): void {
+    this.tables.applied = position + this.tables.indexOffset
+  }
+
   /** Notifies the watchers of all changes since the last call. Call this after a batch of entries. */
   flush(): void {
     this.tables.watchers.flush()
@@ -75,15 +90,32 @@ export class StateStore extends StateQueries implements StateReader {
     add(chunk: Buffer): void
     finish(position: number): void
   } {
+    const { add, end, swap } = this.stageRestore(origin)
+    return {
+      add,
+      finish: (position) => {
+        end()
+        swap(position)
+        this.flush()
+      },
+    }
+  }
+
+  /** The steps of `restore`, for replacing several stores together. */
+  stageRestore(origin: 'log' | 'snapshot', onRecord?: OnRecord): StagedRestore {
     const { schema, watchers, changes } = this.tables
     const tables = new Tables(schema, watchers, changes)
     const fill = filler(tables, this.tables)
-    const reader = new SnapshotReader(schema, fill, origin === 'log' ? this.formatLevel : newestLevel)
+    const take: OnRecord = (kind, body) => {
+      onRecord?.(kind, body)
+      fill(kind, body)
+    }
+    const reader = new SnapshotReader(schema, take, origin === 'log' ? this.formatLevel : newestLevel)
     return {
       add: (chunk) => reader.add(chunk),
-      finish: (position) => {
+      end: () => reader.end(),
+      swap: (position) => {
         const index = position + tables.indexOffset
-        reader.end()
         invariant(tables.applied <= index, 'a restored state is not newer than the log', {
           applied: tables.applied,
           index,
@@ -96,7 +128,6 @@ export class StateStore extends StateQueries implements StateReader {
         this.origin = index
         changes.beginAt(index)
         watchers.touchAll()
-        this.flush()
       },
     }
   }
@@ -104,9 +135,15 @@ export class StateStore extends StateQueries implements StateReader {
   /** Adapts a snapshot of any cluster to ours, whose log has reached `position`. Our metadata is kept. */
   adoption(
     position: number,
-    { metadata: added, formatLevel = this.formatLevel, restore }: AdoptionOptions = {},
+    {
+      metadata: added,
+      formatLevel = this.formatLevel,
+      indexOffset = this.indexOffset,
+      restore,
+      onRecord,
+    }: AdoptionOptions = {},
   ): Adoption {
-    const { metadata, indexOffset } = this.tables
+    const { metadata } = this.tables
     return adoption(this.schema, {
       position,
       indexOffset,
@@ -115,6 +152,7 @@ export class StateStore extends StateQueries implements StateReader {
       inherited: metadata.has('cluster-id') ? [] : ['client-authority'],
       formatLevel,
       restore,
+      onRecord,
       recordsOf: (table) => (table.store ? this.tables.store(table).copy() : this.tables.rows(table).all()),
     })
   }

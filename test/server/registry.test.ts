@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { Stores } from '../../src/namespaces/state/stores.ts'
 import { ServerRegistry } from '../../src/server/registry.ts'
 import { failure } from '../../src/base/failure.ts'
 import { silentMetrics } from '../../src/base/metrics.ts'
@@ -19,6 +20,7 @@ function registryOn(raft: object, state: Parts['state'], clock = new ManualClock
     },
     tools: { clock, metrics: silentMetrics },
     state,
+    stores: new Stores(state),
     network: { datacenters: { here: 'dc1' } },
     resources: {},
     pools: new Promise(() => {}),

@@ -1,3 +1,4 @@
+import { withNamespacePrefix } from '../../base/rules/namespace.ts'
 import { Body } from '../../base/body.ts'
 import { failure } from '../../base/failure.ts'
 import { TransientMap } from '../../base/transient-map.ts'
@@ -90,7 +91,8 @@ export class LinkConnection {
   }
 
   request(request: ApiRequest): Promise<ApiReply> {
-    const { method, path, query, body, stream, cancellation, stamp = null } = request
+    const { method, query, body, stream, cancellation, stamp = null } = request
+    const path = withNamespacePrefix(request.namespace, request.path)
     const headers = withRelayMark(request)
     const refusal = this.#refusal(request)
     if (refusal) return Promise.resolve(replyOf(refusal))

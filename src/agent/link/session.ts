@@ -1,4 +1,5 @@
 import type { ServerDuplexStream } from '@grpc/grpc-js'
+import { splitNamespacePrefix } from '../../base/rules/namespace.ts'
 import { Body } from '../../base/body.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import { failure } from '../../base/failure.ts'
@@ -146,11 +147,13 @@ export class LinkSession {
     if (this.#draining) return this.#decline(id)
     incoming.isComplete = true
     const { head, body, cancellation } = incoming
-    const { method = 'GET', path = '/', query = '', streamed } = head
+    const { method = 'GET', query = '', streamed } = head
+    const { namespace, path } = splitNamespacePrefix(head.path ?? '/')
     const stamp = head.stamp && stampFrom(head.stamp)
     const { headers, caller } = readRelayMark(head.headers ?? {})
     const request = {
       method,
+      namespace,
       path,
       query,
       headers,

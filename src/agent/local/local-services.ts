@@ -29,6 +29,8 @@ export class LocalServices implements LocalAgent {
   readonly table: ServiceTable
   readonly tokens: RegistrationTokens
   readonly catalogSync: CatalogSync
+  /** In `default`: the services of this host in other namespaces. What concerns the whole host reaches them too. */
+  readonly others = new Set<LocalServices>()
   readonly #clock: LocalAgentParts['clock']
   readonly #sidecarPorts: LocalAgentSettings['sidecarPorts']
   readonly #files: Memory['files']
@@ -61,6 +63,13 @@ export class LocalServices implements LocalAgent {
     await this.#published(this.#registrations.reconfigure(terms))
   }
 
+  get registrations(): Pick<
+    Registrations,
+    'hostChecks' | 'isSaved' | 'planReload' | 'changes' | 'removals' | 'checks'
+  > {
+    return this.#registrations
+  }
+
   start(): void {
     this.#checks.start()
     this.#sync.start()
@@ -80,12 +89,14 @@ export class LocalServices implements LocalAgent {
    */
   prepareRestart(restartMs: number): void {
     this.#checks.prepareRestart(restartMs)
+    for (const other of this.others) other.prepareRestart(restartMs)
   }
 
   /** Compares everything soon. Call when the catalog may differ from what it has acknowledged. */
   syncSoon({ isPrecaution = false } = {}): void {
     this.tokens.recognizeDefault()
     this.#sync.syncSoon(isPrecaution)
+    for (const other of this.others) other.syncSoon({ isPrecaution })
   }
 
   /** The leader asks for a full sync. */
@@ -115,7 +126,7 @@ export class LocalServices implements LocalAgent {
   }
 
   checks(): ReadonlyMap<string, CheckData> {
-    return this.#checks.shown
+    return this.#registrations.contents().checks
   }
 
   onServicesChanged(run: () => void): () => void {
@@ -208,17 +219,19 @@ export class LocalServices implements LocalAgent {
     const id = maintenanceCheckId(serviceId)
     const current = this.#checks.shown.get(id)
     if (serviceId === undefined) this.tokens.ofMaintenance = token
-    if (reason === undefined && current) return this.deregisterCheck(id)
+    const others = serviceId === undefined ? [...this.others] : []
+    for (const { tokens } of others) tokens.ofMaintenance = token
+    if (reason === undefined && current) return this.#published(this.#registrations.removeCheck(id), others)
     if (reason !== undefined && setsReason(current, reason))
-      return this.#published(this.#registrations.addHeldCheck(holdMaintenance(serviceId, reason)))
+      return this.#published(this.#registrations.addHeldCheck(holdMaintenance(serviceId, reason)), others)
     // A repeated request may bring the token that the catalog accepts.
     if (serviceId === undefined && token !== '' && this.#sync.denials().size > 0) await this.#sync.syncAll()
     return true
   }
 
-  async #published(saved: Promise<void>): Promise<true> {
+  async #published(saved: Promise<void>, others: readonly LocalServices[] = []): Promise<true> {
     await saved
-    await this.#sync.settled()
+    await Promise.all([this, ...others].map((each) => each.#sync.settled()))
     return true
   }
 }

@@ -35,6 +35,14 @@ import { returningSidecar, sidecarOf } from './sidecars.ts'
 import { type NodeContents, same } from './sync/core/compare.ts'
 import type { FirstRead, Removal } from './sync/core/types.ts'
 
+interface ReloadPlan {
+  readonly definitions: Definitions
+  readonly next: Defined
+  /** The checks and the services from the API. */
+  readonly registered: ReadonlyMap<string, CheckData>
+  readonly staying: ReadonlySet<string>
+}
+
 /** The methods that change something resolve when the change is on disk. */
 export class Registrations {
   /** Notified after each change that the catalog should get. */
@@ -95,7 +103,33 @@ export class Registrations {
 
   /** What the catalog should contain. */
   contents(): NodeContents {
-    return { node: this.#node, services: this.table.shown, checks: this.checks.shown }
+    return { node: this.#node, services: this.table.shown, checks: this.#withHostChecks() }
+  }
+
+  /** The node checks from files, and node maintenance. They apply in every namespace. */
+  hostChecks(): readonly CheckData[] {
+    const ids = new Set(this.#defined.check).add(maintenanceCheckId(undefined))
+    return [...ids]
+      .flatMap((id) => this.checks.shown.get(id) ?? [])
+      .filter(({ serviceId }) => serviceId === '')
+  }
+
+  /** Whether it was registered through the API. */
+  isSaved(serviceId: string): boolean {
+    return this.table.registered.has(serviceId) && !this.#defined.service.has(serviceId)
+  }
+
+  #withHostChecks(): NodeContents['checks'] {
+    const ofHost = this.#parts.hostChecks?.() ?? []
+    if (ofHost.length === 0) return this.checks.shown
+    const all = new Map(this.checks.shown)
+    for (const check of ofHost) {
+      // A check with the same ID in this namespace must not hide a failure of the host.
+      let { id } = check
+      while (all.has(id)) id += ':host'
+      all.set(id, id === check.id ? check : { ...check, id })
+    }
+    return all
   }
 
   stop(): Promise<void> {
@@ -103,14 +137,21 @@ export class Registrations {
     return this.#saver.stop()
   }
 
-  /** Removes what configuration files no longer define. If a definition is invalid, rejects with `api.bad-request` and changes nothing. */
-  async reconfigure({ nodeMeta, checks: settings, ...terms }: LocalAgentTerms): Promise<void> {
+  /** Changes nothing. Throws `api.bad-request` if a definition is invalid. */
+  planReload({ checks: settings, ...terms }: LocalAgentTerms): ReloadPlan {
     const definitions = withSidecars(terms.definitions, this.table.shown, this.#sidecarPorts)
     const registered = new Map([...this.checks.results].filter(([id]) => this.#isRegistered(id)))
     const next = hold(definitions, registered)
     const staying = new Set(this.table.shown.keys()).difference(this.#defined.service)
     const reason = definitionFault(next, staying, settings)
     if (reason !== undefined) throw failure('api.bad-request', { reason })
+    return { definitions, registered, next, staying }
+  }
+
+  /** Removes what configuration files no longer define. If a definition is invalid, rejects with `api.bad-request` and changes nothing. */
+  async reconfigure(terms: LocalAgentTerms): Promise<void> {
+    const { nodeMeta, checks: settings } = terms
+    const { definitions, registered, next, staying } = this.planReload(terms)
     const [services, checks] = [
       this.#defined.service.difference(next.services),
       this.#defined.check.difference(next.checks),

@@ -9,7 +9,7 @@ import type { ApiHandler } from '../../ports/request.ts'
 import type { ChecksConfig } from '../../config/checks.ts'
 import type { PortRange } from '../../config/converters.ts'
 import type { Definitions } from '../../config/definitions.ts'
-import type { NodeData } from '../../state/records.ts'
+import type { CheckData, NodeData } from '../../state/records.ts'
 import type { OwnTls } from './probes/index.ts'
 
 export interface LocalAgentParts {
@@ -29,6 +29,10 @@ export interface LocalAgentParts {
   readonly ownTls?: OwnTls
   /** The agent's tokens for registrations that name none. Undefined without ACLs. */
   readonly tokens?: Pick<AgentTokens, 'get'> | undefined
+  /** Outside `default`: the checks of the whole host, which run in `default`. */
+  readonly hostChecks?: (() => readonly CheckData[]) | undefined
+  /** A ticket has named another namespace that has this node. */
+  readonly onListedIn?: ((namespace: string) => void) | undefined
 }
 
 /** Settings that may change at run time. */

@@ -25,9 +25,13 @@ const attemptsMax = 5
 /** One of them uses TCP, because gossip keeps a member alive whose UDP is blocked. */
 const tcpAttempt = 3
 
-export function onSyncRequest(pool: Pick<GossipPool, 'onQuery'>, run: () => void): Stop {
-  return pool.onQuery(syncQuery, () => {
-    run()
+/** `run` gets the namespace that the request is about, or undefined for `default`. */
+export function onSyncRequest(
+  pool: Pick<GossipPool, 'onQuery'>,
+  run: (namespace: string | undefined) => void,
+): Stop {
+  return pool.onQuery(syncQuery, (query) => {
+    run(query.payload.toString() || undefined)
     return payload
   })
 }

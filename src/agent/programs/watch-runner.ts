@@ -1,11 +1,12 @@
 /** Runs the watches in the configuration. */
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Logger } from '../../base/logger.ts'
 import { createFollow, type Follow, type FollowParts } from '../../follow/follow.ts'
 import { followWatch } from '../../watch/follow.ts'
 import type { WatchUpdate } from '../../watch/plan.ts'
-import type { Watch } from '../../config/watches.ts'
-import type { ApiHandler } from '../../ports/request.ts'
+import { isOnlyInDefault, type Watch } from '../../config/watches.ts'
+import { boundTo, type ApiHandler } from '../../ports/request.ts'
 import { runHandler } from './watch-handlers.ts'
 
 interface RunnerParts extends Omit<FollowParts, 'handler'> {
@@ -15,13 +16,15 @@ interface RunnerParts extends Omit<FollowParts, 'handler'> {
 }
 
 export class WatchRunner {
-  readonly #follow: Follow
+  readonly #parts: RunnerParts
+  /** By the namespace that their watches name. */
+  readonly #follows = new Map<string | undefined, Follow>()
   readonly #log: Logger
   /** Keyed by definition. A watch that is unchanged after a reload continues, and does not run its handler again. */
   readonly #running = new Map<string, Cancellation>()
 
   constructor(parts: RunnerParts) {
-    this.#follow = createFollow({ ...parts, handler: parts.api })
+    this.#parts = parts
     this.#log = parts.log
   }
 
@@ -41,10 +44,18 @@ export class WatchRunner {
     }
   }
 
+  #followIn(namespace: string | undefined): Follow {
+    const follow =
+      this.#follows.get(namespace) ??
+      createFollow({ ...this.#parts, handler: boundTo(namespace, this.#parts.api) })
+    this.#follows.set(namespace, follow)
+    return follow
+  }
+
   #start(watch: Watch, cancellation: Cancellation): Promise<void> {
     const log = this.#log.child({ area: 'watch', watch: watch.subject.type })
     return followWatch(watch, {
-      follow: this.#follow,
+      follow: this.#followIn(isOnlyInDefault(watch.subject) ? defaultNamespace : watch.namespace),
       token: watch.token,
       cancellation,
       report: (update) => run(watch, update, log),
@@ -54,11 +65,12 @@ export class WatchRunner {
   }
 }
 
-async function run({ handler }: Watch, update: WatchUpdate, log: Logger): Promise<void> {
+async function run({ handler, namespace }: Watch, update: WatchUpdate, log: Logger): Promise<void> {
+  const options = namespace === undefined ? {} : { environment: { CONSUL_NAMESPACE: namespace } }
   try {
     log.debug('ran a watch handler', {
       index: update.index,
-      output: await runHandler(handler, update),
+      output: await runHandler(handler, update, options),
     })
   } catch (error) {
     log.error('a watch handler failed', { index: update.index, reason: (error as Error).message })

@@ -17,11 +17,13 @@ const pollMs = 2_000
 const repeatMs = 60_000
 
 export class Conditions implements ConditionSink {
-  readonly #sources: { readonly read: ConditionSource; readonly logsItself: boolean }[] = []
+  #sources: readonly { readonly read: ConditionSource; readonly logsItself: boolean }[] = []
   #onPoll = (_current: readonly Condition[]): void => {}
 
-  add(read: ConditionSource, { logsItself } = { logsItself: false }): void {
-    this.#sources.push({ read, logsItself })
+  add(read: ConditionSource, { logsItself } = { logsItself: false }): Stop {
+    const source = { read, logsItself }
+    this.#sources = [...this.#sources, source]
+    return () => void (this.#sources = this.#sources.filter((other) => other !== source))
   }
 
   /** Calls `run` with all conditions after each poll, until the returned function is called. */

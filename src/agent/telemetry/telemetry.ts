@@ -73,6 +73,7 @@ export class Telemetry implements Metrics {
   #settings: TelemetrySettings
   readonly #series = new Map<string, Series>()
   readonly #gauges = new Map<GaugeName, Gauge>()
+  readonly #ofNamespaces = new Map<GaugeName, Set<Gauge['read']>>()
   #beganMs: number
   /** Undefined during the first interval. */
   #lastBeganMs: number | undefined
@@ -91,7 +92,23 @@ export class Telemetry implements Metrics {
   }
 
   gauge(name: GaugeName, read: () => number | undefined, neutral?: () => number): void {
-    this.#gauges.set(name, { read, neutral })
+    this.#gauges.set(name, { read: () => this.#combined(name, read()), neutral })
+  }
+
+  /** Includes the value of another namespace in a gauge, until the returned function is called. */
+  addToGauge(name: GaugeName, read: Gauge['read']): () => void {
+    if (!this.#gauges.has(name)) this.gauge(name, () => undefined)
+    const others = this.#ofNamespaces.get(name) ?? new Set()
+    this.#ofNamespaces.set(name, others.add(read))
+    return () => void others.delete(read)
+  }
+
+  #combined(name: GaugeName, own: number | undefined): number | undefined {
+    const others = Array.from(this.#ofNamespaces.get(name) ?? [], (read) => read())
+    const values = [own, ...others].filter((value) => value !== undefined)
+    if (values.length <= 1) return values[0]
+    const { acrossNamespaces } = this.#parts.table[name]
+    return acrossNamespaces ? Math[acrossNamespaces](...values) : values.reduce((sum, value) => sum + value)
   }
 
   /** Takes effect with the next report. */

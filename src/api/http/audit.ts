@@ -18,8 +18,8 @@ interface AuditParts {
 
 type Audited = Pick<ApiRequest, 'method' | 'path' | 'query' | 'headers' | 'caller'>
 
-/** Call this when a request arrives, and call the returned function with the response status. */
-export type Audit = (request: Audited) => (status: number) => void
+/** Call this when a request arrives, and call the returned function with the response status and any namespace but `default`. */
+export type Audit = (request: Audited) => (status: number, namespace?: string) => void
 
 /** The listener calls this itself, because it rejects some requests before any handler sees them. */
 export function auditLog(parts: AuditParts): Audit {
@@ -29,9 +29,9 @@ export function auditLog(parts: AuditParts): Audit {
     const from = addressOf(request)
     // Look up the token now, because a logout deletes it.
     const known = authOf(tokenOf(request) || parts.defaultToken(), parts.callers)
-    return (status) =>
+    return (status, namespace) =>
       void known.then((auth) => {
-        const event = eventOf(request, status, { id: parts.newId(), auth, from, beganMs })
+        const event = eventOf(request, status, { id: parts.newId(), auth, from, beganMs, namespace })
         parts.write(`${JSON.stringify({ ...event, created_at: timeOf(parts.wallNowMs()) })}\n`)
       })
   }
@@ -58,6 +58,7 @@ interface AuditContext {
   readonly auth: Auth
   readonly from: string
   readonly beganMs: number
+  readonly namespace: string | undefined
 }
 
 /** The field names match Consul's. */
@@ -74,6 +75,7 @@ function eventOf(request: Audited, status: number, about: AuditContext): object 
         operation: request.method,
         endpoint: loggableUrl(request, status),
         remote_addr: about.from,
+        namespace: about.namespace,
       },
       response: { status: String(status) },
       stage: 'OperationComplete',

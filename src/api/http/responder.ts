@@ -1,4 +1,5 @@
 /** Converts HTTP requests to API requests, and replies to responses, for all versions of HTTP. */
+import { namespaceHeader, splitNamespacePrefix, withNamespacePrefix } from '../../base/rules/namespace.ts'
 import { peerAddress, isStreamedText, type ApiReply, type ApiRequest } from '../../ports/request.ts'
 import {
   socketHeader,
@@ -41,6 +42,8 @@ interface ResponderSettings extends BodyLimits {
 
 interface RequestContext {
   readonly exchange: Exchange
+  /** From the prefix `/ns/NAME`. The path is without it, so that all guards match as usual. */
+  readonly namespace: string | undefined
   readonly path: string
   /** Undefined for the web UI. */
   readonly route: RouteFacts | undefined
@@ -84,10 +87,12 @@ export class Responder {
   answer(exchange: Exchange): void {
     const { method, target } = exchange
     const mark = target.indexOf('?')
-    const path = mark < 0 ? target : ownPart(target.slice(0, mark), target)
+    const { namespace, path } = splitNamespacePrefix(
+      mark < 0 ? target : ownPart(target.slice(0, mark), target),
+    )
     const query = mark < 0 ? '' : target.slice(mark + 1)
     const route = isApiPath(path) ? this.#parts.routes.routeOf({ method, path }) : undefined
-    const asked: RequestContext = { exchange, path, route, query }
+    const asked: RequestContext = { exchange, namespace, path, route, query }
     const batch = (this.#batch ??= this.#newBatch())
     if (this.#parts.audit) asked.record = this.#parts.audit(auditedOf(asked))
     const noRoom = hold(asked)
@@ -128,7 +133,7 @@ export class Responder {
         query,
         stalledMs: this.stalledMs,
         defaultPolicy: this.#rules.defaultPolicy ?? 'allow',
-        onStatus: record,
+        onStatus: record && ((status) => record(status, reply.headers[namespaceHeader])),
         release,
       },
     )
@@ -137,16 +142,24 @@ export class Responder {
   }
 
   /** Rejections that do not depend on the endpoint. */
-  #refusal({ exchange: { method, caller }, path, route, query }: RequestContext): ApiReply | undefined {
+  #refusal({
+    exchange: { method, caller },
+    namespace,
+    path,
+    route,
+    query,
+  }: RequestContext): ApiReply | undefined {
     try {
       const clean = cleanPath(path)
       // The UI parses its own URLs, which contain names verbatim. It may be served at `/`, but `//v1/kv/a` is not one of its views.
-      const isPage = !isApiPath(clean) && isOfPage(this.#parts.ui, path, this.#rules.uiPath)
+      const inner = splitNamespacePrefix(clean).path
+      const isPage =
+        namespace === undefined && !isApiPath(inner) && isOfPage(this.#parts.ui, path, this.#rules.uiPath)
       if (!isPage && this.#rules.refuseUnprintable && isUnprintable(path))
         return { ...emptyReply, status: 400 }
       if (!isPage && clean !== path) {
-        refuseLostName(this.#parts.routes, { method, path }, clean)
-        return movedReply(clean, query)
+        refuseLostName(this.#parts.routes, { method, path: path.replace(/^\/+ns\/+[^/]+/, '') }, inner)
+        return movedReply(withNamespacePrefix(namespace, clean), query)
       }
       if (!this.#guard) return undefined
       // A disconnected client has no address any more, but its request may still take effect.
@@ -240,7 +253,7 @@ function withinMemory(asked: RequestContext, reply: ApiReply): ApiReply {
 }
 
 function requestOf(
-  { exchange, path, query: sent }: RequestContext,
+  { exchange, namespace, path, query: sent }: RequestContext,
   route: RouteFacts,
   body: Buffer,
 ): ClassifiedRequest {
@@ -249,6 +262,7 @@ function requestOf(
   const headers = headersRead(exchange, route, token)
   return {
     method,
+    namespace,
     path,
     route,
     scope: scopeOf({ query, headers }),

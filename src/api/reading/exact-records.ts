@@ -3,6 +3,7 @@
  * registers again what differs, even an empty list and null, or an empty map in the settings of a proxy. Our records and their
  * usual JSON do not keep these differences, so they are stored as JSON in the field `asSent`.
  */
+import { withNamespace } from '../../consul-json/namespace.ts'
 import { compareKeys } from '../../base/order.ts'
 import { exactText, parseExact } from '../../base/syntax/exact-json.ts'
 import type { CheckRecord, NodeRecord, ServiceRecord } from '../../state/records.ts'
@@ -126,5 +127,11 @@ const exact: RecordJson = {
 }
 
 export function recordJson({ request }: Call): RecordJson {
-  return request.headers[exactHeader] === undefined ? defaultJson : exact
+  const { namespace, headers } = request
+  if (namespace === undefined) return headers[exactHeader] === undefined ? defaultJson : exact
+  return {
+    ...defaultJson,
+    service: (service) => withNamespace(nodeServiceJson(service), namespace),
+    check: (check) => withNamespace(checkJson(check), namespace),
+  }
 }

@@ -14,7 +14,7 @@ import * as events from '../v1/events.ts'
 
 /** The routes about a single agent: the agent itself, its services and checks, and the members that it sees. */
 export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
-  ...sharing({ scope: 'cluster', permission: agentRead }, [
+  ...sharing({ namespaces: 'shared', scope: 'cluster', permission: agentRead }, [
     get('/v1/agent/self', self.readSelf, { isLivenessProbe: true }),
     get('/v1/agent/version', self.readVersion, { permission: 'none' }),
     get('/v1/agent/host', readHost, { permission: operatorRead }),
@@ -24,12 +24,13 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
     put('/v1/agent/leave', self.leave, { permission: agentWrite }),
     put('/v1/agent/reload', self.reload, { permission: agentWrite }),
     put('/v1/agent/maintenance', services.setNodeMaintenance, {
+      namespaces: 'unless-existing',
       permission: nodeWrite,
       wantsCallerAddress: true,
     }),
-    get('/v1/event/list', events.list, { permission: 'by-record' }),
   ]),
-  ...sharing({ scope: 'partition' }, [
+  get('/v1/event/list', events.list, { scope: 'cluster', permission: 'by-record' }),
+  ...sharing({ namespaces: 'shared', scope: 'partition' }, [
     get('/v1/agent/members', members.list, { permission: 'by-record' }),
     get('/v1/internal/consul-agents', members.listConsulAgents, {
       exposes: ['/v1/agent/members'],
@@ -38,20 +39,22 @@ export const agentRoutes: readonly Route<AgentContext>[] = answeredHere([
     put('/v1/agent/join/', members.join, { permission: agentWrite }),
     put('/v1/agent/force-leave/', members.forceLeave, { permission: operatorWrite }),
   ]),
-  ...sharing({ permission: 'by-record', wantsCallerAddress: true }, [
+  ...sharing({ namespaces: 'each', permission: 'by-record', wantsCallerAddress: true }, [
     get('/v1/agent/services', services.list),
     get('/v1/agent/service/', services.read),
-    put('/v1/agent/service/register', services.register),
+    put('/v1/agent/service/register', services.register, { namespaceIn: ['', 'Check', 'Checks'] }),
     put('/v1/agent/service/deregister/', services.deregister),
     put('/v1/agent/service/maintenance/', services.setMaintenance),
     get('/v1/agent/checks', checks.list),
-    put('/v1/agent/check/register', checks.register),
+    put('/v1/agent/check/register', checks.register, { namespaceIn: [''] }),
     put('/v1/agent/check/deregister/', checks.deregister),
-    put('/v1/agent/check/pass/', checks.pass),
-    put('/v1/agent/check/warn/', checks.warn),
-    put('/v1/agent/check/fail/', checks.fail),
-    put('/v1/agent/check/update/', checks.update),
-    put('/v1/agent/check/run/', checks.run, { exposes: ['/v1/agent/checks'] }),
+    ...sharing({ updatesCheck: true }, [
+      put('/v1/agent/check/pass/', checks.pass),
+      put('/v1/agent/check/warn/', checks.warn),
+      put('/v1/agent/check/fail/', checks.fail),
+      put('/v1/agent/check/update/', checks.update),
+      put('/v1/agent/check/run/', checks.run, { exposes: ['/v1/agent/checks'] }),
+    ]),
     get('/v1/agent/health/service/id/', localHealth.readById),
     get('/v1/agent/health/service/name/', localHealth.readByName, { permission: serviceRead }),
   ]),

@@ -55,7 +55,7 @@ const discovery = { isDiscovery: true, hasAddresses: true } as const
 
 /** Served from the replicated state, here or on another agent. */
 export const registryRoutes: readonly Route<RegistryContext>[] = [
-  ...sharing({ isShareable: true, permission: 'by-record' }, [
+  ...sharing({ namespaces: 'each', isShareable: true, permission: 'by-record' }, [
     get('/v1/kv/', kv.readKv, { consumes: { kind: 'key' }, isLeasable: true }),
     get('/v1/kv-changes/', listChanges, { exposes: ['/v1/kv/*'] }),
     ...stamped(replayKeyWrite, [
@@ -65,12 +65,18 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     ...stamped(txn.replayTransaction, [
       put('/v1/txn', txn.runTransaction, {
         answeredBy: leaderIfChanging,
+        namespaceIn: ['KV', 'Node.Node', 'Service.Service', 'Check.Check', 'Session.Session'],
         scope: 'cluster',
         changesCatalog: txn.changesCatalog,
       }),
     ]),
     ...stamped(session.replayCreation, [
-      put('/v1/session/create', session.createSession, { wantsNodeName: true, wantsCallerAddress: true }),
+      put('/v1/session/create', session.createSession, {
+        needsOwnNode: true,
+        namespaceIn: ['', 'ServiceChecks'],
+        wantsNodeName: true,
+        wantsCallerAddress: true,
+      }),
     ]),
     ...stamped(replayWrite, [put('/v1/session/destroy/', session.destroySession)]),
     put('/v1/session/renew/', session.renewSession, { retry: 'always' }),
@@ -79,43 +85,49 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/session/list', session.listSessions, { isLeasable: true }),
   ]),
 
-  ...sharing({ ...discovery, isShareable: true, isLeasable: true, permission: 'by-record' }, [
-    get('/v1/health/service/', health.readService, {
-      consumes: { kind: 'service' },
-      listsInstances: { of: 'service', hasChecks: true },
-    }),
-    get('/v1/health/node/', health.readNodeChecks),
-    get('/v1/health/checks/', health.readServiceChecks),
-    get('/v1/health/state/', health.readChecksInState),
-    ...stamped(replayWrite, [
-      put('/v1/catalog/register', registration.register, {
-        hasDatacenterInBody: true,
-        wantsNodeName: true,
-        takesResults: true,
+  ...sharing(
+    { ...discovery, namespaces: 'each', isShareable: true, isLeasable: true, permission: 'by-record' },
+    [
+      get('/v1/health/service/', health.readService, {
+        consumes: { kind: 'service' },
+        listsInstances: { of: 'service', hasChecks: true },
       }),
-      put('/v1/catalog/deregister', registration.deregister, {
-        hasDatacenterInBody: true,
-        wantsNodeName: true,
+      get('/v1/health/node/', health.readNodeChecks),
+      get('/v1/health/checks/', health.readServiceChecks),
+      get('/v1/health/state/', health.readChecksInState),
+      ...stamped(replayWrite, [
+        put('/v1/catalog/register', registration.register, {
+          namespaceIn: ['', 'Service', 'Check', 'Checks'],
+          hasDatacenterInBody: true,
+          wantsNodeName: true,
+          takesResults: true,
+        }),
+        put('/v1/catalog/deregister', registration.deregister, {
+          namespaceIn: [''],
+          hasDatacenterInBody: true,
+          wantsNodeName: true,
+        }),
+      ]),
+      get('/v1/catalog/datacenters', catalog.listDatacenters, {
+        namespaces: 'shared',
+        needsNoState: true,
+        coversAllDatacenters: true,
+        isLeasable: false,
+        scope: 'cluster',
+        permission: 'none',
       }),
-    ]),
-    get('/v1/catalog/datacenters', catalog.listDatacenters, {
-      needsNoState: true,
-      coversAllDatacenters: true,
-      isLeasable: false,
-      scope: 'cluster',
-      permission: 'none',
-    }),
-    get('/v1/catalog/nodes', catalog.listNodes, { scope: 'partition' }),
-    get('/v1/catalog/services', catalog.listServices),
-    get('/v1/catalog/service/', catalog.readService, {
-      consumes: { kind: 'service' },
-      listsInstances: { of: 'service', hasChecks: false },
-    }),
-    get('/v1/catalog/node/', catalog.readNode),
-    get('/v1/catalog/node-services/', catalog.readNodeServices),
-  ]),
+      get('/v1/catalog/nodes', catalog.listNodes, { scope: 'partition' }),
+      get('/v1/catalog/services', catalog.listServices),
+      get('/v1/catalog/service/', catalog.readService, {
+        consumes: { kind: 'service' },
+        listsInstances: { of: 'service', hasChecks: false },
+      }),
+      get('/v1/catalog/node/', catalog.readNode),
+      get('/v1/catalog/node-services/', catalog.readNodeServices),
+    ],
+  ),
 
-  ...sharing({ isShareable: true, scope: 'partition' }, [
+  ...sharing({ namespaces: 'shared', isShareable: true, scope: 'partition' }, [
     get('/v1/coordinate/datacenters', coordinates.ifEnabled(coordinates.listDatacenters), {
       needsNoState: true,
       coversAllDatacenters: true,
@@ -130,7 +142,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ]),
 
   put('/v1/event/fire/', events.fire, { ...withoutLeader, scope: 'cluster', permission: eventWrite }),
-  ...sharing({ permission: 'by-record' }, [
+  ...sharing({ namespaces: 'each', permission: 'by-record' }, [
     get('/v1/watch/kv/', watch.watchKeys, {
       isEndless: true,
       exposes: ['/v1/kv/*'],
@@ -144,7 +156,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     get('/v1/watch/services', watch.watchServices, { isEndless: true, exposes: ['/v1/catalog/services'] }),
   ]),
 
-  ...sharing({ scope: 'cluster', isRateExempt: true }, [
+  ...sharing({ namespaces: 'shared', scope: 'cluster', isRateExempt: true }, [
     get('/v1/status/leader', cluster.readLeader, { needsNoState: true, failsFast: true, permission: 'none' }),
     get('/v1/status/peers', cluster.readPeers, { needsNoState: true, permission: 'none' }),
     ...sharing({ permission: operatorRead }, [
@@ -170,7 +182,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     ]),
   ]),
 
-  ...sharing({ permission: peeringWrite, retry: 'always' }, [
+  ...sharing({ namespaces: 'shared', permission: peeringWrite, retry: 'always' }, [
     // Only peers could export a service to this cluster, so this list is empty too.
     get('/v1/imported-services', peering.listPeerings, { permission: 'by-record' }),
     get('/v1/peerings', peering.listPeerings, { permission: peeringRead }),
@@ -181,17 +193,18 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
   ]),
 
   ...sharing({ isFile: true, scope: 'cluster', permission: aclWrite }, [
-    get('/v1/snapshot', snapshot.saveSnapshot),
+    get('/v1/snapshot', snapshot.saveSnapshot, { namespaces: 'shared' }),
     // Only the last of two restores matters, but a late copy would erase acknowledged writes.
-    put('/v1/snapshot', snapshot.restoreSnapshot, { retry: 'after-loss' }),
+    put('/v1/snapshot', snapshot.restoreSnapshot, { namespaces: 'unless-existing', retry: 'after-loss' }),
   ]),
 
-  ...sharing({ hasAddresses: true, isShareable: true, permission: 'by-record' }, [
+  ...sharing({ namespaces: 'each', hasAddresses: true, isShareable: true, permission: 'by-record' }, [
     get('/v1/internal/ui/services', internalUi.listServices),
     get('/v1/internal/ui/nodes', internalUi.listNodes),
     get('/v1/internal/ui/node/', internalUi.readNode),
   ]),
   get('/v1/internal/raft/identity', cluster.readIdentity, {
+    namespaces: 'shared',
     exposes: ['/v1/status/leader'],
     needsNoState: true,
     isRateExempt: true,
@@ -199,12 +212,14 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     permission: 'none',
   }),
   get('/v1/internal/raft/timeline', cluster.readTimeline, {
+    namespaces: 'shared',
     exposes: ['/v1/operator/raft/configuration'],
     needsNoState: true,
     scope: 'cluster',
     permission: operatorRead,
   }),
   get('/v1/internal/conditions', listConditions, {
+    namespaces: 'shared',
     exposes: ['/v1/operator/autopilot/health'],
     needsNoState: true,
     isRateExempt: true,
@@ -212,6 +227,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     permission: operatorRead,
   }),
   put('/v1/internal/conditions', takeConditionReport, {
+    namespaces: 'shared',
     exposes: ['/v1/catalog/register'],
     needsNoState: true,
     isRateExempt: true,
@@ -225,6 +241,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
       exposes: ['/v1/catalog/deregister'],
       permission: 'by-record',
       isTokenOptional: true,
+      namespaces: 'each',
       isRateExempt: true,
       retry: 'always',
       scope: 'cluster',
@@ -232,6 +249,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     [put(ticketPath, agentSync.issueTicket), put(inventoryPath, agentSync.takeInventory)],
   ),
   get('/v1/internal/dns/resident/', readAddressOwner, {
+    namespaces: 'each',
     exposes: ['/v1/catalog/nodes', '/v1/catalog/service/'],
     permission: 'by-record',
   }),

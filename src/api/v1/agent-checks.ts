@@ -1,3 +1,4 @@
+import { withNamespace } from '../../consul-json/namespace.ts'
 import { compareKeys } from '../../base/order.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
@@ -20,7 +21,7 @@ import { forgetExpired, restoreByHeartbeat } from './expired-instances.ts'
 
 const readUpdate = object({ Status: text, Output: text })
 
-export async function list(context: AgentContext, { query, rights }: Call): Promise<ApiReply> {
+export async function list(context: AgentContext, { query, request, rights }: Call): Promise<ApiReply> {
   const { self, local } = context
   const { keep } = filterOf(query, checkFields)
   const services = local.services()
@@ -30,7 +31,10 @@ export async function list(context: AgentContext, { query, rights }: Call): Prom
   const checks = rows.toSorted(compareKeys)
   const denials = local.denials()
   const shown = checks.map(([id, check]) => {
-    const own = agentCheckJson(check, self.nodeName, services.get(check.serviceId))
+    const own = withNamespace(
+      agentCheckJson(check, self.nodeName, services.get(check.serviceId)),
+      request.namespace,
+    )
     const json = { ...own, ExposedPort: local.table?.exposedPort(id) ?? 0 }
     return [id, withSyncError(json, denials.get(`check ${id}`))] as const
   })

@@ -1,4 +1,5 @@
 /** The health of this agent's own services as a status code, for load balancers that cannot parse JSON. */
+import { withNamespace } from '../../consul-json/namespace.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { CheckData, ServiceData } from '../../state/records.ts'
@@ -33,7 +34,7 @@ export function readById(context: AgentContext, call: Call): ApiReply {
   const service = context.local.services().get(id)
   if (service) {
     call.rights.require('service', 'read', service.name)
-    return healthReply(call, ownHealthOf(context, service))
+    return healthReply(call, ownHealthOf(context, service, call))
   }
   const reason = `ServiceId ${id} not found`
   if (wantsText(call)) return textReply(404, reason, { ...plainText, 'X-Consul-Reason': headerText(reason) })
@@ -46,7 +47,7 @@ export function readByName(context: AgentContext, call: Call, others: readonly H
   const { rest: name } = call
   if (name === '') throw failure('api.failed', { reason: 'Missing service Name' })
   const services = [...context.local.services().values()].filter((service) => service.name === name)
-  const found = [...services.map((service) => ownHealthOf(context, service)), ...others]
+  const found = [...services.map((service) => ownHealthOf(context, service, call)), ...others]
   if (found.length === 0) {
     const reason = `ServiceName ${name} Not Found`
     const headers = { 'X-Consul-Reason': headerText(reason) }
@@ -60,26 +61,27 @@ export function readByName(context: AgentContext, call: Call, others: readonly H
   })
 }
 
-function ownHealthOf({ self, local }: AgentContext, service: ServiceData): Health {
+function ownHealthOf({ self, local }: AgentContext, service: ServiceData, { request }: Call): Health {
   const checks = [...local.checks().values()].filter(
     ({ serviceId }) => serviceId === '' || serviceId === service.id,
   )
-  return healthOf(self, service, checks)
+  return healthOf(self, service, checks, request.namespace)
 }
 
 export function healthOf(
   self: OwnerContext['self'],
   service: ServiceData,
   checks: readonly CheckData[],
+  namespace?: string,
 ): Health {
   const aggregate = worst(checks.map(aggregateOf))
   return {
     aggregate,
     json: {
       AggregatedStatus: aggregate,
-      Service: agentServiceJson(service, self.datacenter),
+      Service: withNamespace(agentServiceJson(service, self.datacenter), namespace),
       Checks: checks.map((check) =>
-        agentCheckJson(check, self.nodeName, check.serviceId ? service : undefined),
+        withNamespace(agentCheckJson(check, self.nodeName, check.serviceId ? service : undefined), namespace),
       ),
     },
   }

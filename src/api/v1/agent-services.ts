@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { isIP } from 'node:net'
+import { withNamespace } from '../../consul-json/namespace.ts'
 import { compareKeys } from '../../base/order.ts'
 import type { LocalAgent, ServiceOwner } from '../../ports/local-services.ts'
 import type { ApiReply } from '../../ports/request.ts'
@@ -24,7 +25,10 @@ import { requireOwnNames } from './catalog-rights.ts'
 import { requireServiceChecks } from './check-rights.ts'
 import { forgetExpired } from './expired-instances.ts'
 
-export async function list({ self, local }: AgentContext, { query, rights }: Call): Promise<ApiReply> {
+export async function list(
+  { self, local }: AgentContext,
+  { query, request, rights }: Call,
+): Promise<ApiReply> {
   const { keep } = filterOf(query, agentServiceFields)
   const { rows, headers } = rights.shown([...local.services()], ([, { name }]) => {
     return { resource: 'service', access: 'read', name }
@@ -32,7 +36,7 @@ export async function list({ self, local }: AgentContext, { query, rights }: Cal
   const services = rows.toSorted(compareKeys)
   const denials = denialsOfServices(local)
   const shown = services.map(([id, service]) => {
-    const json = agentServiceJson(service, self.datacenter)
+    const json = withNamespace(agentServiceJson(service, self.datacenter), request.namespace)
     return [id, withSyncError(json, denials.get(id))] as const
   })
   return jsonReply(
@@ -102,7 +106,9 @@ export async function read(
   if (reason !== undefined)
     return textReply(503, `the proxy ${id} cannot be shown yet, because ${reason}; try again`)
   const hash = contentHash(service)
-  return jsonReply(agentServiceJson(service, self.datacenter, hash), 200, { 'X-Consul-Contenthash': hash })
+  return jsonReply(withNamespace(agentServiceJson(service, self.datacenter, hash), request.namespace), 200, {
+    'X-Consul-Contenthash': hash,
+  })
 }
 
 /** Each check has a timer and a file of its own. */

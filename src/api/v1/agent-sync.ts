@@ -29,7 +29,12 @@ export async function issueTicket(context: RegistryContext, call: Call): Promise
   )
   if (!issued)
     throw failure('access.refused', { reason: `gossip does not know this agent as ${JSON.stringify(node)}` })
-  return jsonReply({ Ticket: issued.ticket, Standing: issued.standing, IsReplaced: issued.isReplaced })
+  return jsonReply({
+    Ticket: issued.ticket,
+    Standing: issued.standing,
+    IsReplaced: issued.isReplaced,
+    Namespaces: issued.namespaces,
+  })
 }
 
 export async function takeInventory(context: RegistryContext, call: Call): Promise<ApiReply> {

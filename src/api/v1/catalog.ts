@@ -1,3 +1,4 @@
+import { withNamespace } from '../../consul-json/namespace.ts'
 import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
@@ -124,7 +125,8 @@ export function readInstances(
     encode: (instances) =>
       encodeCached(
         instances,
-        (found) => (keep(found) ? serviceNodeJson(found, datacenter) : undefined),
+        (found) =>
+          keep(found) ? withNamespace(serviceNodeJson(found, datacenter), call.request.namespace) : undefined,
         filter,
       ),
   })

@@ -28,6 +28,7 @@ export function readInstances(
 ): Promise<ApiReply> {
   noteInstances(call.rights.authorizer, call.rest || undefined)
   const { datacenter } = context.registry
+  const { namespace } = call.request
   const { form, keep, protectedAs } = healthyInstancesWanted(call.query)
   const filter = filterOf(call.query, instanceFields)
   return read(context, call, {
@@ -40,7 +41,7 @@ export function readInstances(
     encode: (instances) =>
       encodeCached(
         instances,
-        (found) => (keep(found) ? instanceJson(found, datacenter, protectedAs) : undefined),
+        (found) => (keep(found) ? instanceJson(found, datacenter, protectedAs, namespace) : undefined),
         filter,
       ),
   })

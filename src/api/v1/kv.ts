@@ -30,11 +30,9 @@ const rawHeaders = {
   'Content-Security-Policy': 'sandbox',
 }
 
-const encodeRecord = (record: KvRecord | undefined): Buffer | undefined =>
-  record && Buffer.from(`[${kvText(record)}]`)
+const encodeRecord = (record: KvRecord | undefined, namespace: string | undefined): Buffer | undefined =>
+  record && Buffer.from(`[${kvText(record, namespace)}]`)
 const encodeValue = (record: KvRecord | undefined): Buffer | undefined => record && (record.value ?? noValue)
-const encodeRecords = (records: readonly KvRecord[]): EncodedList =>
-  records.length > 0 ? encodeRows(records, kvText) : undefined
 const encodeKeys = (keys: readonly string[]): EncodedList => encodeRows(keys, JSON.stringify)
 const encodeFoundKeys = (keys: readonly string[]): EncodedList =>
   keys.length > 0 ? encodeKeys(keys) : undefined
@@ -64,7 +62,7 @@ export function answerKey(
     form: isRaw ? 'raw ' : '',
     visible: visibleToAll,
     permission: () => ({ resource: 'key', access: 'read', name: key }),
-    encode: isRaw ? encodeValue : encodeRecord,
+    encode: isRaw ? encodeValue : (record) => encodeRecord(record, call.request.namespace),
   })
   return isRaw ? reply.then(asRaw) : reply
 }
@@ -115,13 +113,15 @@ export function answerRecords(
   records: ListQuery<KvRecord>,
 ): Promise<ApiReply> {
   noteAllBelow(call.rights.authorizer, 'key', call.rest)
+  const { namespace } = call.request
+  const rowText = (record: KvRecord): string => kvText(record, namespace)
   return read(context, call, {
     query: records,
     form: '',
     ...listPermission(call),
     visible: visibleRecordsBelow(call.rest),
-    encode: encodeRecords,
-    long: { pages: () => records.pages(), rowText: kvText },
+    encode: (all) => (all.length > 0 ? encodeRows(all, rowText) : undefined),
+    long: { pages: () => records.pages(), rowText },
   })
 }
 

@@ -1,4 +1,5 @@
 /** Sessions, which hold the locks of the key/value store. */
+import { withNamespace } from '../../consul-json/namespace.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import type { ClassifiedHandler } from '../../ports/route.ts'
 import { formatDurationMs, parseDurationMs } from '../../base/duration.ts'
@@ -93,7 +94,7 @@ export async function renewSession(context: RegistryContext, call: Call): Promis
   requireSession(context, call)
   const session = await registry.renewSession(idOf(rest))
   if (!session) throw failure('api.not-found', { reason: `Session id '${rest}' not found` })
-  return jsonReply([sessionJson(session)])
+  return jsonReply([shown(session, call)])
 }
 
 /** Throws `access.denied` if it is on a node whose sessions the caller may not change. */
@@ -107,7 +108,7 @@ export function readOneSession(context: RegistryContext, call: Call): Promise<Ap
     query: context.registry.state.session(idOf(call.rest)),
     form: '',
     visible: visibleSession,
-    encode: (session) => encodeJson(session ? [sessionJson(session)] : []),
+    encode: (session) => encodeJson(session ? [shown(session, call)] : []),
   })
 }
 
@@ -125,7 +126,7 @@ function readList(
   call: Call,
   query: Query<readonly SessionRecord[]>,
 ): Promise<ApiReply> {
-  const rowText = (session: SessionRecord): string => JSON.stringify(sessionJson(session))
+  const rowText = (session: SessionRecord): string => JSON.stringify(shown(session, call))
   return read(context, call, {
     query,
     form: '',
@@ -133,6 +134,9 @@ function readList(
     encode: (sessions) => encodeRows(sessions, rowText),
   })
 }
+
+const shown = (session: SessionRecord, { request }: Call): object =>
+  withNamespace(sessionJson(session), request.namespace)
 
 /** Accepts any text. If it is not a UUID, there is no such session. */
 function idOf(rest: string): string {

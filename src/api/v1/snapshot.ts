@@ -1,3 +1,4 @@
+import { isForced } from '../query-string.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import type { Omission } from '../../archive/consul/index.ts'
@@ -18,7 +19,11 @@ export async function saveSnapshot(context: RegistryContext, call: Call): Promis
   const minor = minorOf(call.query.first('consul-version'), forConsul)
   await registry.readBarrier(mode)
   await call.rights.renew()
-  const { index: position, term, content } = registry.snapshot()
+  const { index: position, term, content, namespaces = [] } = registry.snapshot()
+  if (forConsul && namespaces.length > 0) {
+    const reason = `Consul's format cannot hold the namespaces ${namespaces.join(', ')}; save in Proconsul's format through a Proconsul agent, or delete them first`
+    throw failure('namespace.unsupported', { reason })
+  }
   // Consul continues to count from there. The indexes of our state may be ahead of our log.
   const index = forConsul ? registry.state.applied : position
   const nowMs = registry.nowMs()
@@ -68,7 +73,10 @@ export async function restoreSnapshot({ registry, log }: RegistryContext, call: 
     if (omission.data !== undefined) omissions.push({ ...omission, data: undefined })
   }
   const content = inOurFormat(registry.state.schema.tables, state, omit, meta.Index)
-  const { index: appliedIndex, losses } = await registry.restore(content, { author: call.rights.author })
+  const { index: appliedIndex, losses } = await registry.restore(content, {
+    author: call.rights.author,
+    force: isForced(call.query),
+  })
   if (omissions.length > 0) {
     log.warn('restored a Consul snapshot, skipping unsupported records', {
       omitted: countsInWords(omissions),

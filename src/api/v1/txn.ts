@@ -1,4 +1,5 @@
 /** `/v1/txn`: operations that are applied together. Transactions that only read need no log entry. */
+import { withNamespace } from '../../consul-json/namespace.ts'
 import type { ApiReply, ApiRequest } from '../../ports/request.ts'
 import { failure } from '../../base/failure.ts'
 import { levelOf } from '../../state/commands/core-commands.ts'
@@ -172,7 +173,7 @@ async function replyWith(
     return { status: 409, headers, body }
   }
   const text = (row: OperationRow): string | undefined =>
-    isRowShown(rights, row) ? rowText(row, datacenter) : undefined
+    isRowShown(rights, row) ? rowText(row, datacenter, request.namespace) : undefined
   const { rows: found } = outcome
   const rows = await (areShort(found) ? encodeRows(found, text) : encodePages(pagesOf(found), text))
   return encodedReply(request, enclosed('{"Results":', rows, `,"Errors":null${tail}}`), {})
@@ -192,12 +193,13 @@ function pagesOf(rows: Rows): Iterable<readonly OperationRow[]> {
   return { [Symbol.iterator]: read }
 }
 
-function rowText(row: OperationRow, datacenter: string): string {
-  if ('key' in row) return `{"KV":${kvText(row.key)}}`
+function rowText(row: OperationRow, datacenter: string, namespace: string | undefined): string {
+  if ('key' in row) return `{"KV":${kvText(row.key, namespace)}}`
   if ('node' in row) return JSON.stringify({ Node: nodeJson(row.node, datacenter) })
-  if ('service' in row) return JSON.stringify({ Service: nodeServiceJson(row.service) })
+  if ('service' in row)
+    return JSON.stringify({ Service: withNamespace(nodeServiceJson(row.service), namespace) })
   const { check } = row
   // Only here, a missing list of tags shows that the check has no service.
   const tags = check.serviceId === '' && { ServiceTags: null }
-  return JSON.stringify({ Check: { ...checkJson(check), ...tags } })
+  return JSON.stringify({ Check: { ...checkJson(check), ...tags, Namespace: namespace } })
 }

@@ -24,7 +24,7 @@ export async function watchKeys(context: RegistryContext, call: Call): Promise<A
   refuseBadKey(context, key)
   if (recurse) noteAllBelow(rights.authorizer, 'key', key)
   else requireKey(key)
-  const { state } = context.registry
+  const { state, namespace } = context.registry
   const list = state.kvList(key)
   const steps = recurse ? list.prepare?.() : undefined
   if (steps) await runSteps(steps)
@@ -37,9 +37,18 @@ export async function watchKeys(context: RegistryContext, call: Call): Promise<A
     changes: state.keyChanges(key, { recurse }),
     permission: permissionFor(key, { recurse, isListingRestricted: rights.isListingRestricted }),
     present: (viewer) =>
-      eventsOf(rowsOf(present()), (record) => (seesKey(record.key, viewer) ? putEvent(record) : undefined)),
-    event: (change, viewer) => (seesKey(change.key, viewer) ? keyEvent(change) : undefined),
+      eventsOf(rowsOf(present()), (record) =>
+        seesKey(record.key, viewer) ? naming(namespace, putEvent(record)) : undefined,
+      ),
+    event: (change, viewer) =>
+      seesKey(change.key, viewer) ? naming(namespace, keyEvent(change)) : undefined,
   })
+}
+
+function naming(namespace: string | undefined, event: StreamEvent): StreamEvent {
+  return namespace === undefined
+    ? event
+    : { ...event, data: `${event.data.slice(0, -1)},"Namespace":"${namespace}"}` }
 }
 
 /** The same permission as for reading. */
@@ -78,13 +87,15 @@ function putEvent(record: KvRecord, before?: KvRecord): StreamEvent {
 
 export async function watchInstances(context: RegistryContext, call: Call): Promise<ApiReply> {
   noteInstances(call.rights.authorizer, nameOf(call, 'service name'))
-  const { state, datacenter } = context.registry
+  const { state, datacenter, namespace } = context.registry
   const service = nameOf(call, 'service name')
   const wanted = healthyInstancesWanted(call.query)
   const filter = filterOf(call.query, instanceFields)
   /** Undefined if the caller's filter does not match the instance. */
   const put = (instance: ServiceInstance): StreamEvent | undefined => {
-    const json = wanted.keep(instance) ? instanceJson(instance, datacenter, wanted.protectedAs) : undefined
+    const json = wanted.keep(instance)
+      ? instanceJson(instance, datacenter, wanted.protectedAs, namespace)
+      : undefined
     return json && filter.keep(json) ? { name: 'put', data: JSON.stringify(json) } : undefined
   }
   await runSteps(state.instances(service).prepare?.() ?? [])

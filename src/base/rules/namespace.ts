@@ -30,3 +30,23 @@ export function splitNamespacePrefix(target: string): {
   const found = target.startsWith('/ns/') ? /^\/ns\/([^/]+)(?=\/v1\/)/.exec(target) : null
   return { namespace: found?.[1], path: found ? target.slice(found[0].length) : target }
 }
+
+/** Four namespaces each get as much history and cache as `default`. Any more divide that total. */
+export const shareAmong = (count: number): number => Math.min(1, 4 / count)
+
+/** Why this service can exist only in `default`, or undefined. */
+export function meshFault(
+  {
+    id,
+    kind,
+    connect,
+  }: {
+    readonly id: string
+    readonly kind: string
+    readonly connect?: { readonly native: boolean } | undefined
+  },
+  namespace: string,
+): string | undefined {
+  if (kind === '' && !connect?.native) return undefined
+  return `${JSON.stringify(id)} is part of the mesh, which exists only in the namespace default, not in "${namespace}"; give it the namespace default, or take it out of the mesh`
+}

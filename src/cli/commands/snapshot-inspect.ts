@@ -1,3 +1,4 @@
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { compareText } from '../../base/order.ts'
 import { parseFlags, type FlagTable, type FlagValues } from '../../config/flags.ts'
 import { listRecords, type ShownRecord } from '../../archive/list-records.ts'
@@ -50,7 +51,10 @@ export const decode = fileCommand({
   examples: [['Print all records', 'backup.snap']],
   flags: {},
   async run({ records }, _flags, cli) {
-    for await (const { type, json } of records) cli.print(`{"Type":"${type}","Data":${json()}}\n`)
+    for await (const { type, namespace, json } of records) {
+      const place = namespace === undefined ? '' : `"Namespace":"${namespace}",`
+      cli.print(`{"Type":"${type}",${place}"Data":${json()}}\n`)
+    }
   },
 })
 
@@ -76,21 +80,25 @@ export const inspect = fileCommand({
     if (!/^(pretty|json)$/.test(format)) throw new CliError(`-format=${format}: expected pretty or json`)
     const types = new Tally()
     const keys = new Tally()
-    for await (const { type, bytes, key } of records) {
+    const namespaces = new Tally()
+    for await (const { type, namespace, bytes, key } of records) {
+      namespaces.add(namespace ?? defaultNamespace, bytes)
       types.add(type, bytes)
       if (kvdetails && type === 'KVS' && key.startsWith(kvfilter)) {
-        keys.add(key.split('/').slice(0, kvdepth).join('/'), bytes)
+        const prefix = key.split('/').slice(0, kvdepth).join('/')
+        keys.add(namespace === undefined ? prefix : `${prefix} (${namespace})`, bytes)
       }
     }
     const { Version, ID, Index, Term, Size } = meta
     const shown = { ID, Size, Index, Term, Version }
-    if (format === 'json') cli.print(asJson({ meta: shown, types, keys }, kvdetails))
+    if (format === 'json') cli.print(asJson({ meta: shown, types, keys, namespaces }, kvdetails))
     else {
       const head = columns(
         Object.entries(shown).map(([name, value]) => [` ${name}`, value]),
         6,
       )
       cli.print(`${head}\n${types.table('Type')}${kvdetails ? `\n${keys.table('Key Name')}` : ''}`)
+      if (namespaces.rows().length > 1) cli.print(`\n${namespaces.table('Namespace')}`)
     }
   },
 })
@@ -130,11 +138,17 @@ class Tally {
 }
 
 function asJson(
-  { meta, types, keys }: { meta: object; types: Tally; keys: Tally },
+  { meta, types, keys, namespaces }: { meta: object; types: Tally; keys: Tally; namespaces: Tally },
   kvdetails = false,
 ): string {
   const details = { StatsKV: keys.rows(), TotalSizeKV: keys.total }
-  const shown = { Meta: meta, Stats: types.rows(), TotalSize: types.total, ...(kvdetails && details) }
+  const shown = {
+    Meta: meta,
+    Stats: types.rows(),
+    TotalSize: types.total,
+    ...(kvdetails && details),
+    ...(namespaces.rows().length > 1 && { StatsNamespaces: namespaces.rows() }),
+  }
   return `${JSON.stringify(shown, undefined, 3)}\n`
 }
 

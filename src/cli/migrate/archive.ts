@@ -1,7 +1,8 @@
 /** A snapshot of either cluster in memory. Both must fit into the memory of a server anyway. */
+import { readSections } from '../../namespaces/state/sections.ts'
 import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
 import { openArchive } from '../../archive/read-archive.ts'
-import { readSnapshot, type ListedRecord } from '../../state/index.ts'
+import type { ListedRecord } from '../../state/index.ts'
 import type { AgentApi } from '../agent-api.ts'
 import { CliError } from '../cli-error.ts'
 import { Content } from './content.ts'
@@ -23,7 +24,10 @@ export async function readArchive(
   const tables = await loadTables(features)
   try {
     const { state } = await openArchive([bytes])
-    const reader = readSnapshot(tables, take)
+    const reader = readSections(tables, (record, namespace) => {
+      // Consul has only `default`.
+      if (namespace === undefined) take(record)
+    })
     for await (const chunk of inOurFormat(tables, state, (omission) => omissions.push(omission)))
       reader.add(chunk)
     reader.end()

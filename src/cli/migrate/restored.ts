@@ -1,4 +1,5 @@
 /** What `snapshot restore` reports about an archive, which it reads as a stream. */
+import { readSections } from '../../namespaces/state/sections.ts'
 import { inOurFormat, type Omission } from '../../archive/consul-state.ts'
 import type { Finding } from '../../archive/finding.ts'
 import { openArchive } from '../../archive/read-archive.ts'
@@ -8,7 +9,7 @@ import { features } from '../../features/features.ts'
 import { entryFindings } from '../../features/mesh/config-api/consul/findings.ts'
 import type { ConfigEntry } from '../../features/mesh/entries/entry.ts'
 import { entryTable } from '../../features/mesh/entries/table.ts'
-import { readSnapshot, type Stamped } from '../../state/index.ts'
+import type { Stamped } from '../../state/index.ts'
 
 export interface Surveyed {
   /** Records of a Consul snapshot that are not supported. Those that only Consul's own servers use are left out. */
@@ -23,7 +24,7 @@ export async function surveyOf(archive: AsyncIterable<Buffer>): Promise<Surveyed
   const entries: Stamped[] = []
   const clusterServices: Stamped[] = []
   const tables = await loadTables(features)
-  const reader = readSnapshot(tables, (each) => {
+  const reader = readSections(tables, (each) => {
     if (each.type === 'declared' && each.table.name === entryTable.name) entries.push(each.record)
     if (each.type === 'declared' && each.table.name === instanceTable.name) clusterServices.push(each.record)
   })

@@ -99,6 +99,8 @@ export interface QueriedName {
   readonly label: string
   readonly name: string
   readonly isFound: boolean
+  /** From the name's label. Without one, the agent's default applies. */
+  readonly namespace?: string | undefined
 }
 
 const nothing: Answer = {

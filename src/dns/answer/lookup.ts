@@ -1,4 +1,5 @@
 /** Finds the records for a name, and prepares the answer. */
+import { choiceOf, fits, hasNamesBelow, hasTag, isAddressType } from './selection.ts'
 import { ownBytes } from '../../base/own-bytes.ts'
 import type { DnsConfig } from '../../config/dns.ts'
 import type { Query, Topic } from '../../state/reader.ts'
@@ -22,8 +23,14 @@ import { addressRecord, metaRecords, nsTargetAt, recordOf, soaRecord } from './r
 import { addressWeights, nodeAddress, serviceAddress, serviceRows } from './service-rows.ts'
 import { serviceTtl } from './service-ttl.ts'
 import { sortedAnswer } from './sorted-answer.ts'
-import { subjectOf, type LocalNames, type ServiceName, type Subject } from './subject.ts'
-import { weightsOf, type Weights } from './weights.ts'
+import {
+  subjectOf,
+  type LocalNames,
+  type ServiceName,
+  type Subject,
+  placeLabels,
+  qualified,
+} from './subject.ts'
 
 export interface Found {
   /** Undefined if some of the data has not arrived yet. Retry when a topic changes. */
@@ -47,6 +54,8 @@ export interface Request {
   readonly zone: readonly string[]
   /** The datacenter in the name, unless it is our own. */
   readonly datacenter: string | undefined
+  /** The namespace in the name, if it has one. */
+  readonly namespace?: string | undefined
   /** Number of aliases followed so far. */
   readonly depth: number
 }
@@ -125,6 +134,11 @@ export class Lookup {
     if (depth === 0 && datacenter === undefined) this.#sought = sought
   }
 
+  /** The namespace for the names that an answer points to. Undefined if neither the query nor the agent has one. */
+  #labelFor({ namespace }: Request): string | undefined {
+    return namespace ?? this.#directory.home
+  }
+
   #read<T>(query: Query<T | Pending>): T | undefined {
     this.#topics.push(...query.topics)
     const { value } = query.run()
@@ -139,8 +153,9 @@ export class Lookup {
       domain = this.#settings.domain,
       zone,
       datacenter,
+      namespace,
     } = subjectOf(question.labels, this.#place)
-    const asked = { ...question, datacenter, domain, zone }
+    const asked = { ...question, datacenter, namespace, domain, zone }
     if (subject.kind === 'foreign') return foreignAnswer
     if (subject.kind === 'reverse') return this.#reverse(subject.address, asked)
     if (subject.kind === 'net') {
@@ -153,7 +168,7 @@ export class Lookup {
     if (subject.kind === 'domain') return this.#domain(asked)
     if (subject.kind === 'address') return this.#literal(subject.ip, asked)
     if (subject.kind === 'node') {
-      const found = this.#read(this.#directory.node(subject.node, asked.datacenter))
+      const found = this.#read(this.#directory.node(subject.node, asked.datacenter, asked.namespace))
       return found ? this.#node(found.node, asked) : this.#nothing(asked, rcode.noSuchName)
     }
     if (subject.kind === 'declared') return this.#declared(subject.declaration, subject.name, asked)
@@ -174,10 +189,10 @@ export class Lookup {
   }
 
   #declared(declaration: DeclaredName, name: string, asked: Request, tag = ''): Answer {
-    const { datacenter } = asked
+    const { datacenter, namespace } = asked
     const { serviceTtl: ttls, nodeTtl } = this.#settings
     const found = this.#read(
-      this.#directory.declared(declaration, name, { datacenter, caller: this.#caller }),
+      this.#directory.declared(declaration, name, { datacenter, namespace, caller: this.#caller }),
     )
     if (found?.localAddress !== undefined) {
       const addresses = datacenter === undefined && found.localAddress !== '' ? [found.localAddress] : []
@@ -192,7 +207,7 @@ export class Lookup {
     const isSelected = (each: Instance): boolean => tag === '' || hasTag(each, (own) => own === tag)
     const evaluate = found?.isLikeService ? evaluatorOf(this.#settings, isSelected) : evaluateChosen
     const usable = all.filter(listedOf(all, evaluate, this.#settings))
-    this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0 })
+    this.#noteSought(asked, { label: declaration.label, name, isFound: all.length > 0, namespace })
     if (!found || usable.length === 0) return this.#nothing(asked, rcode.noSuchName)
     const ttl = found.isLikeService ? serviceTtl(ttls, name) : found.ttl
     const origin = { ttl, datacenter: found.datacenter ?? datacenter }
@@ -214,14 +229,14 @@ export class Lookup {
    */
   #usable(
     names: readonly ServiceName[],
-    { datacenter, type, depth }: Request,
+    { datacenter, namespace, type, depth }: Request,
   ): { usable: readonly Instance[]; isAbove: boolean } {
     for (const { service, tag, port } of names) {
-      const instances = this.#read(this.#directory.instances(service, datacenter)) ?? []
+      const instances = this.#read(this.#directory.instances(service, datacenter, namespace)) ?? []
       const isFound = instances.length > 0
       if (depth > 0) this.#behind += instances.length
       if (isFound || !this.#sought)
-        this.#noteSought({ depth, datacenter }, { label: 'service', name: service, isFound })
+        this.#noteSought({ depth, datacenter }, { label: 'service', name: service, isFound, namespace })
       if (isFound) {
         const wanted = tag.toLowerCase()
         const tagPort = portInTag(wanted)
@@ -284,6 +299,7 @@ export class Lookup {
     const ttl = ownTtl ?? serviceTtl(this.#settings.serviceTtl, instances[0]?.service.name ?? '')
     if (asked.type === recordType.srv) {
       const { additionalMeta } = this.#settings
+      const namespace = this.#labelFor(asked)
       const externalTargets = new Set<string>()
       const chains = new Map<string, readonly Buffer[]>()
       const addressesOf = (name: string): readonly Buffer[] =>
@@ -296,7 +312,8 @@ export class Lookup {
         })
       const rows = serviceRows(instances, {
         ...asked,
-        datacenter,
+        datacenter: placeLabels(datacenter, namespace),
+        qualify: (name) => qualified(name, namespace, this.#place),
         ttl,
         additionalMeta,
         addressesOf,
@@ -349,7 +366,7 @@ export class Lookup {
     const names = distinct.filter(isHostName)
     // Behind an alias, only the first further alias is followed.
     const aliases = choiceOf(asked.depth > 0 ? names.slice(0, 1) : names, weights, (name) =>
-      this.#alias(name, ttl, asked),
+      this.#alias(qualified(name, this.#labelFor(asked), this.#place), ttl, asked),
     )
     const { items: oneOf, weights: oneOfWeights } = aliases
     return oneOf.length > 1 ? answerOf({ oneOf, oneOfWeights }) : oneOf[0]
@@ -411,7 +428,7 @@ export class Lookup {
 
   #reverse(address: string, asked: Request): Answer {
     const addressOwner = this.#read(this.#directory.addressOwner(address))
-    const { datacenter } = this.#place
+    const datacenter = placeLabels(this.#place.datacenter, this.#labelFor(asked))
     const name = addressOwner && `${addressOwner.name}.${addressOwner.kind}.${datacenter}.${asked.domain}`
     const target = name === undefined ? undefined : encodeName(name, asked.question)
     if (!target) return { ...this.#nothing(asked, rcode.noSuchName), isForRecursors: true }
@@ -457,37 +474,3 @@ export class Lookup {
 const root = Buffer.of(0)
 const pointerToQuestion = Buffer.of(0xc0, questionAt)
 export const foreignAnswer = answerOf({ code: rcode.refused, authoritative: false, isForRecursors: true })
-
-/** Returns the items that the addresses have, and their weights if these matter. */
-function choiceOf<T>(
-  addresses: readonly string[],
-  weightByAddress: ReadonlyMap<string, number> | undefined,
-  itemOf: (address: string, at: number) => T | undefined,
-): { items: T[]; weights: Weights<T> | undefined } {
-  const items: T[] = []
-  const weights: number[] = []
-  addresses.forEach((address, at) => {
-    const item = itemOf(address, at)
-    if (item === undefined) return
-    items.push(item)
-    if (weightByAddress) weights.push(weightByAddress.get(address) as number)
-  })
-  return { items, weights: weightsOf(items, weights) }
-}
-
-function hasTag({ service }: Instance, isWanted: (tag: string) => boolean): boolean {
-  return service.tags.some((each) => isWanted(each.toLowerCase()))
-}
-
-function hasNamesBelow(instance: Instance, tag: string): boolean {
-  if (tag === 'port' && instance.service.ports) return true
-  return hasTag(instance, (own) => own.endsWith(`.${tag}`))
-}
-
-function isAddressType(type: number): boolean {
-  return type === recordType.a || type === recordType.aaaa || type === recordType.any
-}
-
-function fits(ip: Buffer, type: number): boolean {
-  return type === recordType.any || type === (ip.length === 4 ? recordType.a : recordType.aaaa)
-}

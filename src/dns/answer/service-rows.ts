@@ -9,7 +9,10 @@ import { encodeName, isHostName } from './name.ts'
 import { addressRecord, metaRecords, srvRecord, srvTargetAt } from './records.ts'
 
 export interface RowSettings {
+  /** With the namespace, if names need one. */
   readonly datacenter: string
+  /** Adds the namespace to an address that is one of our names. */
+  readonly qualify: (name: string) => string
   readonly domain: string
   readonly ttl: number
   /** The owner of the records, which is the queried name. */
@@ -78,11 +81,11 @@ export function addressWeights(
   return weights
 }
 
-function targetName(instance: Instance, { datacenter, domain }: RowSettings): string {
+function targetName(instance: Instance, { datacenter, domain, qualify }: RowSettings): string {
   const { node, service } = instance
   const address = serviceAddress(instance, recordType.srv)
   const ip = parseIp(address)
-  if (!ip) return address
+  if (!ip) return qualify(address)
   const nodeName = `${node.name}.node.${datacenter}.${domain}`
   // Some node names are not valid in DNS, but their addresses always have a valid name.
   const isNode = service.address === '' && address === node.address && encodeName(nodeName) !== undefined

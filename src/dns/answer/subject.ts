@@ -1,4 +1,5 @@
 /** Parses names into the subject that they refer to. */
+import { namespaceFault } from '../../base/rules/namespace.ts'
 import type { DeclaredName } from '../declared-name.ts'
 import { hexOfReversed, ipOfHex, isReversedNet } from './ip.ts'
 import { labelText } from './name.ts'
@@ -34,6 +35,8 @@ export interface ParsedName {
   readonly domain: string | undefined
   /** The datacenter in the name, unless it is our own. */
   readonly datacenter?: string | undefined
+  /** The namespace in the name, if it has one. */
+  readonly namespace?: string | undefined
   readonly subject: Subject
   /** The labels from the keyword on. A resolver may have only this zone configured, and reject answers about others. */
   readonly zone: readonly string[]
@@ -64,7 +67,8 @@ export function subjectOf(
   if (domain === undefined) return foreign
   const own = labels.slice(0, labels.length - domain.split('.').length)
   if (own.length === 0) return { domain, zone: labels, subject: { kind: 'domain' } }
-  const { keyword, before, after: rest } = keywordIn(own, declared)
+  const { namespace, others } = namespaceIn(own, declared)
+  const { keyword, before, after: rest } = keywordIn(others, declared)
   const isBare = keyword === '' && before.length === 0
   const { port, after } = keyword === 'service' || keyword === '' ? portIn(rest) : { after: rest }
   const zone = labels.slice(isBare ? own.length : before.length)
@@ -73,11 +77,12 @@ export function subjectOf(
     : withPort(subjectBefore(keyword, before.map(labelText), declared.get(keyword)), port)
   // Addresses do not depend on a datacenter, `dc` is above all datacenters, and `port` above all ports.
   const isEverywhere =
-    subject.kind === 'address' || (isBare && own.length === 1 && (own[0] === 'dc' || own[0] === 'port'))
-  if (after.length === 0 || isEverywhere) return { domain, zone, subject }
+    subject.kind === 'address' ||
+    (isBare && others.length === 1 && (others[0] === 'dc' || others[0] === 'port'))
+  if (after.length === 0 || isEverywhere) return { domain, zone, subject, namespace }
   const named = datacenterIn(after)
   if (named === undefined) return { domain, zone, subject: nothing }
-  return { domain, zone, subject, datacenter: named === datacenter ? undefined : named }
+  return { domain, zone, subject, namespace, datacenter: named === datacenter ? undefined : named }
 }
 
 function endsIn(labels: readonly string[], end: readonly string[]): boolean {
@@ -117,6 +122,43 @@ function keywordIn(labels: readonly string[], declared: LocalNames['declared']):
   }
   return { keyword: '', before: [], after: labels }
 }
+
+/**
+ * Takes `dev.ns` out of the labels after the keyword. That comes first, because a namespace may be named like
+ * a keyword. In `web.service.ns`, `ns` remains a datacenter.
+ */
+function namespaceIn(
+  labels: readonly string[],
+  declared: LocalNames['declared'],
+): { readonly namespace?: string; readonly others: readonly string[] } {
+  let at = labels.length - 1
+  while (labels[at] === 'dc' || labels[at] === 'port') at -= 2
+  if (labels[at] !== 'ns') return { others: labels }
+  // Resolvers query `ns.consul` and `dev.ns.consul` on their way to a longer name.
+  if (at === 0) return { others: labels.slice(1) }
+  const namespace = labels[at - 1] ?? ''
+  const { keyword, before } = keywordIn(labels.slice(0, at - 1), declared)
+  const isPlaced = at === 1 || keyword !== '' || before.length > 0
+  return isPlaced && namespaceFault(namespace) === undefined
+    ? { namespace, others: labels.toSpliced(at - 1, 2) }
+    : { others: labels }
+}
+
+/**
+ * Adds the namespace to one of our names that lacks it. A resolver may follow an alias or a target at another
+ * agent, whose default differs.
+ */
+export function qualified(name: string, namespace: string | undefined, place: LocalNames): string {
+  if (namespace === undefined) return name
+  const bare = name.replace(/\.$/, '')
+  const { subject, domain = '', namespace: own } = subjectOf(bare.toLowerCase().split('.'), place)
+  if (own !== undefined || !['service', 'node', 'declared'].includes(subject.kind)) return name
+  return `${bare.slice(0, -domain.length)}${namespace}.ns.${domain}`
+}
+
+/** The labels between the keyword and the domain, in the names that answers point to. */
+export const placeLabels = (datacenter: string, namespace: string | undefined): string =>
+  namespace === undefined ? datacenter : `${namespace}.ns.${datacenter}.dc`
 
 /** Takes `grpc.port` out of the labels after the keyword, before or after those of the datacenter. */
 function portIn(labels: readonly string[]): { readonly port?: string; readonly after: readonly string[] } {

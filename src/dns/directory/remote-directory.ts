@@ -2,6 +2,7 @@
  * The registry of a client agent, and of other datacenters. Results are kept up to date
  * with blocking queries as long as they are used.
  */
+import { withNamespacePrefix } from '../../base/rules/namespace.ts'
 import type { Clock } from '../../base/clock.ts'
 import { failure } from '../../base/failure.ts'
 import type { Metrics } from '../../base/metrics.ts'
@@ -57,22 +58,30 @@ export class RemoteDirectory implements Directory {
     metrics.gauge('dns.unconfirmed', () => this.#unconfirmedMs())
   }
 
-  instances(service: string, datacenter?: string): Query<readonly Instance[] | Pending> {
+  instances(service: string, datacenter?: string, namespace?: string): Query<readonly Instance[] | Pending> {
     const isFar = datacenter !== undefined && this.#settings.translateWanAddrs
     const read = isFar ? (json: unknown) => instancesWithWanAddresses(readInstances(json)) : readInstances
-    return this.#query(`/v1/health/service/${encodeURIComponent(service)}${scope(datacenter)}`, read)
+    return this.#query(
+      `/v1/health/service/${encodeURIComponent(service)}${scope(datacenter)}`,
+      read,
+      namespace,
+    )
   }
 
-  node(name: string, datacenter?: string): Query<{ readonly node: Node } | undefined | Pending> {
+  node(
+    name: string,
+    datacenter?: string,
+    namespace?: string,
+  ): Query<{ readonly node: Node } | undefined | Pending> {
     const isFar = datacenter !== undefined && this.#settings.translateWanAddrs
     const read = isFar ? (json: unknown) => nodeWithWanAddress(readNode(json)) : readNode
-    return this.#query(`/v1/catalog/node/${encodeURIComponent(name)}${scope(datacenter)}`, read)
+    return this.#query(`/v1/catalog/node/${encodeURIComponent(name)}${scope(datacenter)}`, read, namespace)
   }
 
   declared(
     declaration: DeclaredName,
     name: string,
-    { datacenter, caller }: Scope,
+    { datacenter, namespace, caller }: Scope,
   ): Query<Declared | undefined | Pending> {
     const read = (json: unknown): Declared | undefined => {
       if (json === undefined) return undefined
@@ -83,7 +92,7 @@ export class RemoteDirectory implements Directory {
     }
     const target = declaration.path(name) + scope(datacenter, caller)
     // Another kind of name may read the same target differently.
-    return this.#query(`${target}#${declaration.label}`, read)
+    return this.#query(`${target}#${declaration.label}`, read, namespace)
   }
 
   datacenters(list: 'seen' | 'complete'): Query<readonly string[] | Pending> {
@@ -124,8 +133,9 @@ export class RemoteDirectory implements Directory {
     this.#replicas.clear()
   }
 
-  /** `topic` is the URL of the result, whose fragment is not sent. `read` gets undefined for what does not exist. */
-  #query<T>(topic: Topic, read: (json: unknown) => T): Query<T | Pending> {
+  /** `url` is that of the result, whose fragment is not sent. `read` gets undefined for what does not exist. */
+  #query<T>(url: string, read: (json: unknown) => T, namespace?: string): Query<T | Pending> {
+    const topic = withNamespacePrefix(namespace, url)
     const run = (): { index: number; value: T | Pending } => {
       if (this.#isStopped) throw failure('agent.stopping')
       const outcome = this.#replicas.read(topic, () => this.#replicaQuery(topic, read))

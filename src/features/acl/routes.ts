@@ -13,12 +13,15 @@ const question = { answeredBy: 'any-server', retry: 'always', permission: 'by-re
 
 export const aclAgentRoutes: readonly FeatureRoute<AgentTokenApi, AgentTokenContext>[] = answeredHere([
   onAgent.put('/v1/agent/token/', (api) => api.setAgentToken, {
+    namespaces: 'shared',
     permission: agentWrite,
     needsAccessControl: true,
   }),
 ])
 
-export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ needsAccessControl: true }, [
+const facts = { needsAccessControl: true, namespaces: 'shared' } as const
+
+export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing(facts, [
   ...sharing({ permission: 'none' }, [
     ...stamped((api) => api.replayBootstrap, [put('/v1/acl/bootstrap', (api) => api.bootstrap)]),
     ...stamped((api) => api.replayToken, [post('/v1/acl/login', (api) => api.login)]),
@@ -84,7 +87,7 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ 
       retry: 'always',
     }),
   ]),
-  ...sharing({ permission: { ...aclWrite, isCheckedInPrimary: true } }, [
+  ...sharing({ namespaces: 'unless-named', permission: { ...aclWrite, isCheckedInPrimary: true } }, [
     ...stamped(
       (api) => api.replayToken,
       [put('/v1/acl/token', (api) => api.createToken), put('/v1/acl/token/', (api) => api.writeToken)],
@@ -106,7 +109,7 @@ export const aclRoutes: readonly FeatureRoute<AclApi, AclContext>[] = sharing({ 
       ],
     ),
   ]),
-  ...sharing({ permission: aclWrite }, [
+  ...sharing({ namespaces: 'unless-named', permission: aclWrite }, [
     ...stamped(
       (api) => api.replayAuthMethod,
       [

@@ -1,5 +1,6 @@
 /** Assembles the cache of a client agent. */
 import { join } from 'node:path'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import type { RouteTable } from '../../api/routing/route-table.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { DirectoryLayer } from '../../dns/directory/directory.ts'
@@ -23,25 +24,27 @@ interface CachePorts {
   readonly ask: ApiHandler
   /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
+  /** Undefined in `default`. `share` is the fraction of the configured size that this cache may use. */
+  readonly inside?: { readonly namespace: string; readonly share: () => number } | undefined
 }
 
 export interface ClientCache extends FeatureOnAgent {
   /** Serves the HTTP reads that accept cached data. */
   readonly layer: Layer
   readonly directory: DirectoryLayer
-  stop(): Promise<void>
+  stop(options?: { readonly removesFile: boolean }): Promise<void>
 }
 
 export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<ClientCache> {
   const current = { config: agent.config }
   const { config, conditions } = agent
   const { clock, random, metrics } = agent.tools
-  const { ask, tokens, classify } = ports
+  const { ask, tokens, classify, inside } = ports
   const { datacenter, nodeName, dataDir } = config
   const acl = settingsOf(config, aclSettings)
   const log = agent.tools.log.child({ area: 'cache' })
   const settings = () => settingsOf(current.config, cacheSettings)
-  const bytesMax = (): number => settings().bytesMax
+  const bytesMax = (): number => Math.ceil(settings().bytesMax * (inside?.share() ?? 1))
   const wallNowMs = Date.now
   const cache = new Cache({ ask, clock, random, log, wallNowMs, acl, bytesMax })
   const scope = `${datacenter} ${acl.enabled ? 'with' : 'without'} access control`
@@ -53,7 +56,8 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
   const secret = (): string => tokens?.get('dns') ?? ''
   const secrets = (): readonly string[] => [tokens?.get('default') ?? '', secret()]
   for (const each of secrets()) cache.unlock(each)
-  const pins = new Pins({ cache, clock, patterns: () => settings().services, secrets })
+  const isHome = (inside?.namespace ?? defaultNamespace) === config.defaultNamespace
+  const pins = new Pins({ cache, clock, patterns: () => (isHome ? settings().services : []), secrets })
   pins.update()
   const ownSecrets = (): readonly string[] => [tokens?.get('agent') ?? '', secret()]
   const ownNode = new OwnNode({ cache, clock, datacenter, nodeName, classify, secrets: ownSecrets })
@@ -81,10 +85,11 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
       pins.update()
     },
     stats: () => ({ cache: cacheStats(status) }),
-    async stop() {
+    async stop({ removesFile } = { removesFile: false }) {
       pins.stop()
       await saver?.stop()
       cache.stop()
+      if (removesFile) await saver?.remove()
     },
   }
 }

@@ -6,6 +6,7 @@ import { cacheSettings } from './settings.ts'
 
 export const cache: Feature = {
   name: 'cache',
+  isNamespaced: true,
   settings: cacheSettings,
   metrics: cacheMetrics,
   routes: cacheRoutes,

@@ -7,7 +7,11 @@ export const cacheMetrics = {
   'cache.entries_count': { kind: 'gauge', help: 'Services, nodes, keys and lists in the cache' },
   'cache.bytes': { kind: 'gauge', help: 'Size of the records in the cache, as JSON' },
   'cache.evicted': { kind: 'gauge', help: 'Entries evicted from the full cache since startup' },
-  'cache.age': { kind: 'gauge', help: 'Time since the oldest cache entry was last known to be current' },
+  'cache.age': {
+    acrossNamespaces: 'max',
+    kind: 'gauge',
+    help: 'Time since the oldest cache entry was last known to be current',
+  },
   'cache.queries_blocking': { kind: 'gauge', help: 'Blocking queries waiting on the cache' },
   'cache.streams': { kind: 'gauge', help: 'Open streams from client agent caches to this server' },
   'cache.subscriptions': {

@@ -9,6 +9,7 @@ export const cacheRoutes: readonly FeatureRoute<undefined, Publisher>[] = [
   // Caches retry on their own, after a random delay.
   get(streamPath, () => (publisher, call) => publisher.open(call), {
     permission: 'by-record',
+    namespaces: 'each',
     failsFast: true,
     isReopened: true,
     scope: 'cluster',

@@ -1,4 +1,5 @@
 /** Runs on every server: the agent's read endpoints show cluster services alongside this server's own services. */
+import { withNamespace } from '../../consul-json/namespace.ts'
 import type { AgentContext } from '../../api/agent-context.ts'
 import type { Call } from '../../api/call.ts'
 import { callerOf } from '../../api/caller-address.ts'
@@ -168,7 +169,7 @@ async function extendList({ registry, view }: ReadParts, call: Call, list: List)
       const isShown = instance && rights.allows('service', 'read', instance.name)
       isPartial ||= isShown === false
       for (const [id, json] of isShown ? list.entriesOf(instance) : []) {
-        if (!own.has(id) && list.keep(json)) add(id, json)
+        if (!own.has(id) && list.keep(json)) add(id, withNamespace(json, call.request.namespace))
         yield
       }
       yield

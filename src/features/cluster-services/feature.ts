@@ -6,6 +6,7 @@ import { clusterServicesSettings } from './settings.ts'
 
 export const clusterServices: Feature = {
   name: 'cluster-services',
+  isNamespaced: true,
   settings: clusterServicesSettings,
   metrics: clusterServicesMetrics,
   routes: [...ownerRoutes, ...proberRoutes],

@@ -17,6 +17,7 @@ const owner = featureRoutes<OwnerApi, OwnerContext>()
 export const ownerRoutes: readonly FeatureRoute<OwnerApi, OwnerContext>[] = sharing(
   // An agent ignores `?dc=` on these routes, and some client libraries add it to every request.
   {
+    namespaces: 'each',
     permission: 'by-record',
     coversAllDatacenters: true,
     exposes: ['/v1/agent/services', '/v1/agent/checks'],
@@ -50,6 +51,7 @@ const prober = featureRoutes<typeof proberApi, Coordinator>()
 /** These handlers require the servers' shared secret instead of an ACL token. */
 export const proberRoutes: readonly FeatureRoute<typeof proberApi, Coordinator>[] = sharing(
   {
+    namespaces: 'each',
     permission: 'none',
     scope: 'cluster',
     retry: 'after-loss',

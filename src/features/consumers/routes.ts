@@ -9,7 +9,7 @@ const { get, put } = featureRoutes<ConsumersApi, handlers.ConsumersContext>()
 export const reportsPath = '/v1/internal/consumers/'
 
 export const consumerRoutes: readonly FeatureRoute<ConsumersApi, handlers.ConsumersContext>[] = sharing(
-  { permission: 'by-record' },
+  { namespaces: 'each', permission: 'by-record' },
   [
     get('/v1/catalog/consumers/', (api) => api.listOfService, {
       permission: serviceRead,

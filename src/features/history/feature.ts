@@ -5,6 +5,7 @@ import { historySettings } from './settings.ts'
 
 export const history: Feature = {
   name: 'history',
+  isNamespaced: true,
   settings: historySettings,
   routes: historyRoutes,
   tables: () => import('./tables.ts'),

@@ -7,7 +7,11 @@ type HistoryApi = typeof handlers
 const { get, del, stamped } = featureRoutes<HistoryApi, RegistryContext>()
 
 export const historyRoutes: readonly FeatureRoute<HistoryApi, RegistryContext>[] = sharing(
-  { permission: 'by-record', exposes: ['/v1/health/state/', '/v1/health/service/', '/v1/health/node/'] },
+  {
+    namespaces: 'each',
+    permission: 'by-record',
+    exposes: ['/v1/health/state/', '/v1/health/service/', '/v1/health/node/'],
+  },
   [
     get('/v1/health/history', (api) => api.readHistory),
     get('/v1/health/timelines', (api) => api.readTimelines),

@@ -1,4 +1,5 @@
 /** The server part of the health history. See `ServerFeature`. */
+import { namespacesTopic } from '../../state/topics.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
 import { stopAll } from '../../base/stop.ts'
@@ -21,13 +22,14 @@ export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
 
 /** Writes the leader's limit to the log: after the election, when the format level permits it, and after a restore. */
 function publishLimit({ registry, config }: ServerPorts): LeaderTask {
-  const { bytesMax } = settingsOf(config, historySettings)
+  const configured = settingsOf(config, historySettings).bytesMax
   const stored = registry.state.table(historyLimit).get(limitKey)
   return {
     purpose: 'set the health history limit',
     level: historyLimit.level,
-    topics: stored.topics,
+    topics: [...stored.topics, namespacesTopic],
     async run() {
+      const bytesMax = Math.ceil(configured * registry.state.historyShare)
       if ((stored.run().value?.bytesMax ?? 0) !== bytesMax)
         await registry.write({ type: 'limit-health-history', bytesMax })
     },

@@ -96,3 +96,11 @@ function partsOf({ registry, tools, tokens, callerOf }: ServerPorts): NotifierPa
     authorizerOf: async (token) => (await callerOf(token ?? tokens?.get('default') ?? ''))?.authorizer,
   }
 }
+
+/** Silences belong to one namespace, while the watches exist once. */
+export function openSilences({ registry, tools }: ServerPorts): ReturnType<typeof openNotifications> {
+  return {
+    handlers: notificationHandlers(() => undefined),
+    whileLeader: (repeat) => repeat(expireSilences(registry, tools.clock)),
+  }
+}

@@ -6,6 +6,7 @@ import { overrideSettings } from './settings.ts'
 
 export const overrides: Feature = {
   name: 'overrides',
+  isNamespaced: true,
   settings: overrideSettings,
   metrics: overrideMetrics,
   routes: overrideRoutes,

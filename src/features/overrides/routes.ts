@@ -6,7 +6,7 @@ import type * as handlers from './handlers.ts'
 const { get, put, del, stamped } = featureRoutes<typeof handlers, RegistryContext>()
 
 export const overrideRoutes: readonly FeatureRoute<typeof handlers, RegistryContext>[] = sharing(
-  { permission: 'by-record' },
+  { namespaces: 'each', permission: 'by-record' },
   [
     get('/v1/catalog/overrides', (api) => api.listOverrides, {
       // A client agent needs its node's overrides to respond without servers.
@@ -23,7 +23,7 @@ export const overrideRoutes: readonly FeatureRoute<typeof handlers, RegistryCont
       stamped(
         (api) => api.replayChange,
         [
-          put('/v1/catalog/override', (api) => api.setOverride),
+          put('/v1/catalog/override', (api) => api.setOverride, { namespaceIn: [''] }),
           del('/v1/catalog/override', (api) => api.removeOverride),
         ],
       ),

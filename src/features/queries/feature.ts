@@ -6,6 +6,7 @@ import { queryRoutes } from './routes.ts'
 
 export const queries: Feature = {
   name: 'queries',
+  isNamespaced: true,
   metrics: queryMetrics,
   routes: queryRoutes,
   dnsNames: [queryName],

@@ -253,6 +253,7 @@ function foundReply(
   const rest = {
     DNS: { TTL: query.ttl },
     Datacenter: datacenter,
+    Namespace: request.namespace,
     PeerName: '',
     Failovers: failovers,
     ...meta,

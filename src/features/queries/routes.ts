@@ -10,11 +10,13 @@ function datacenterInReply(body: Buffer): string | undefined {
   return (JSON.parse(body.toString()) as { readonly Datacenter?: string }).Datacenter
 }
 
+const namespaceIn = ['', 'Service', 'Service.Failover.Targets']
+
 export const queryRoutes: readonly FeatureRoute<QueryApi, RegistryContext>[] = sharing(
-  { scope: 'cluster', permission: 'by-record' },
+  { namespaces: 'each', scope: 'cluster', permission: 'by-record' },
   [
     get('/v1/query', (api) => api.listQueries),
-    ...stamped((api) => api.replayQuery, [post('/v1/query', (api) => api.createQuery)]),
+    ...stamped((api) => api.replayQuery, [post('/v1/query', (api) => api.createQuery, { namespaceIn })]),
     get('/v1/query/', (api) => api.readQuery, {
       wantsCallerAddress: true,
       wantsNodeName: true,
@@ -24,7 +26,10 @@ export const queryRoutes: readonly FeatureRoute<QueryApi, RegistryContext>[] = s
     }),
     ...stamped(
       (api) => api.replayQuery,
-      [put('/v1/query/', (api) => api.updateQuery), del('/v1/query/', (api) => api.deleteQuery)],
+      [
+        put('/v1/query/', (api) => api.updateQuery, { namespaceIn }),
+        del('/v1/query/', (api) => api.deleteQuery),
+      ],
     ),
     get('/v1/internal/query/', (api) => api.followQuery, {
       wantsNodeName: true,

@@ -82,7 +82,9 @@ function encoded(
   { registry }: RegistryContext,
   rows: readonly ServiceInstance[],
 ): Encoded | Promise<Encoded> {
-  return encodeRows(rows, (row) => JSON.stringify(instanceJson(row, registry.datacenter, 'passing')))
+  return encodeRows(rows, (row) =>
+    JSON.stringify(instanceJson(row, registry.datacenter, 'passing', registry.namespace)),
+  )
 }
 
 /** Handles a search sent by another datacenter. Distances are ignored, because they differ for the original caller. */

@@ -8,10 +8,11 @@ const { get } = featureRoutes<WebUiApi, RegistryContext>()
 
 export const webUiRoutes: readonly FeatureRoute<WebUiApi, RegistryContext>[] = [
   get('/v1/internal/ui/leaders', (api) => api.listLeaders, {
+    namespaces: 'shared',
     permission: 'by-record',
     exposes: ['/v1/status/leader', '/v1/catalog/nodes'],
   }),
-  ...sharing({ permission: 'by-record', exposes: ['/v1/kv/'] }, [
+  ...sharing({ namespaces: 'each', permission: 'by-record', exposes: ['/v1/kv/'] }, [
     get('/v1/internal/ui/key-changes', (api) => api.listKeyChanges),
     get('/v1/internal/ui/folder', (api) => api.readFolder),
   ]),

@@ -12,7 +12,7 @@ export const webUiHandlers: Handlers<RegistryContext> = (core) =>
 
 export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
   handlers: webUiHandlers,
-  whileLeader: (repeat) => repeat(recordElection(server)),
+  ...(server.registry.namespace === undefined && { whileLeader: (repeat) => repeat(recordElection(server)) }),
 })
 
 /** Writes as soon as the format level permits it, and again after a restore, which replaces the list with the backup's. */

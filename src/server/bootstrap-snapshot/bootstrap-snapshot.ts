@@ -1,4 +1,6 @@
 /** `bootstrap_snapshot`: a new cluster restores a backup before anybody sees its state. See DESIGN.md in this directory. */
+import { adoptionOfAll } from '../../namespaces/state/adoption.ts'
+import { Stores } from '../../namespaces/state/stores.ts'
 import { exponentialBackoff } from '../../base/backoff.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -108,7 +110,7 @@ export class BootstrapSnapshot {
     const debounced = debounce<string>(clock, warningDelayMs)
     let logged: string | undefined
     for (publish(); isNeeded(); await pause(clock, lookEveryMs, running)) {
-      await file.verify(state.adoption(0, { formatLevel: newestLevel }), isNeeded)
+      await file.verify(adoptionOfAll(new Stores(state), 0, { formatLevel: newestLevel }), isNeeded)
       if (!isNeeded()) break
       publish()
       const found = this.#isFormed() ? undefined : this.#problem()

@@ -12,7 +12,7 @@ import { foundCluster } from './founding.ts'
 import { expireKeys } from './key-expiry.ts'
 import { inPasses, onChange, type PassParts } from './passes.ts'
 import { reapTombstones } from './reaper.ts'
-import { CatalogReconciler } from './reconcile.ts'
+import { CatalogReconciler, type CatalogMembers } from './reconcile.ts'
 import type { SessionKeeper } from './session-keeper.ts'
 import type { Repeat } from './task-loop.ts'
 import { limitVersions } from './version-limits.ts'
@@ -38,7 +38,7 @@ export function whileLeader(
   return stopAll([() => stopTasks?.(), unsubscribe])
 }
 
-interface LeaderParts {
+export interface LeaderParts {
   readonly raft: RaftServer
   readonly registry: ServerRegistry
   readonly autopilot: Autopilot
@@ -63,16 +63,36 @@ export function coreLeaderTasks(
   parts: LeaderParts,
   { issuesCertificates, versionLimits }: LeaderSettings,
 ): readonly LeaderDuty[] {
-  const { raft, registry, autopilot, sessions, pool, repeat, clock } = parts
+  const { raft, registry, autopilot, pool, repeat, clock } = parts
   const passes: PassParts = { raft, state: registry.state, pool, clock }
   return [
     () => announceLeadership(registry.state, pool),
+    ...expiryTasks(parts),
+    () => repeat(inPasses(passes, foundCluster({ registry, autopilot }, { issuesCertificates }))),
+    ...gossipTasks(parts, versionLimits, pool),
+  ]
+}
+
+/** Each namespace has these. */
+export function expiryTasks({ registry, sessions, repeat, clock }: LeaderParts): readonly LeaderDuty[] {
+  return [
     () => repeat(reapTombstones({ registry, clock })),
     () => repeat(sessions.task()),
     () => repeat(expireKeys({ registry, clock })),
-    () => repeat(inPasses(passes, foundCluster({ registry, autopilot }, { issuesCertificates }))),
+  ]
+}
+
+/** Each namespace has these too. `members` are those that belong into its catalog. */
+export function gossipTasks(
+  parts: LeaderParts,
+  versionLimits: VersionLimits,
+  members: CatalogMembers,
+): readonly LeaderDuty[] {
+  const { raft, registry, pool, repeat, clock } = parts
+  const passes: PassParts = { raft, state: registry.state, pool, clock }
+  return [
     () => repeat(inPasses(passes, limitVersions({ registry, pool }, versionLimits))),
-    () => repeat(inPasses(passes, new CatalogReconciler(parts))),
+    () => repeat(inPasses({ ...passes, pool: members }, new CatalogReconciler({ ...parts, pool: members }))),
   ]
 }
 

@@ -19,6 +19,11 @@ import { ReturningNodes } from './returning-nodes.ts'
 import { MemberIndex } from './member-index.ts'
 import type { SyncTickets } from './sync-tickets.ts'
 
+export type CatalogMembers = Pick<
+  GossipPool,
+  'self' | 'member' | 'members' | 'onEvent' | 'query' | 'forceLeave'
+>
+
 interface ReconcilerParts {
   readonly raft: Pick<RaftServer, 'status'>
   readonly registry: Pick<Registry, 'state' | 'write'> & {
@@ -26,7 +31,7 @@ interface ReconcilerParts {
     readonly agentSync: Pick<SyncTickets, 'inventories' | 'voidTicket' | 'noteNodeId'>
   }
   readonly autopilot: Pick<Autopilot, 'settings'>
-  readonly pool: GossipPool
+  readonly pool: CatalogMembers
   /** True while client agents are still finding the servers of a cluster that was set up again. */
   readonly expectsAgents?: () => boolean
   /** While gossip is unreliable, no node is marked as failed or removed for being unknown. */

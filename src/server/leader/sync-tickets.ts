@@ -30,6 +30,7 @@ interface TicketParts {
   readonly raft: Pick<RaftServer, 'status' | 'readBarrier' | 'waitApplied'>
   readonly registry: Pick<Registry, 'state' | 'write' | 'newId'>
   readonly member: (name: string) => PoolMember | undefined
+  readonly namespacesOf?: (node: string) => readonly string[]
 }
 
 interface Holder {
@@ -77,10 +78,12 @@ export class SyncTickets implements AgentSync {
     await raft.readBarrier(this.#holdMs)
     await raft.waitApplied(lastIndex, this.#holdMs)
     this.noteNodeId(node, nodeId)
+    const namespaces = this.#parts.namespacesOf?.(node) ?? []
     return {
       ticket,
       standing: standingOf(registry.state, node),
       isReplaced: this.#replaced.has(foldCase(node)),
+      ...(namespaces.length > 0 && { namespaces }),
     }
   }
 

@@ -21,7 +21,8 @@ export function limitVersions({ registry, pool }: Parts, own: VersionLimits): Jo
     async run(pass) {
       const { versionLimits: current, formatLevel } = registry.state
       if (formatLevel < levelOf('limit-key-versions')) return
-      const limits = sharedLimits(own, pool.members())
+      const { perKey, bytes } = sharedLimits(own, pool.members())
+      const limits = { perKey, bytes: Math.ceil(bytes * registry.state.historyShare) }
       // A server with higher limits may still appear.
       if (pass.isStarting() && areLower(limits, current)) return
       if (current.perKey === limits.perKey && current.bytes === limits.bytes) return

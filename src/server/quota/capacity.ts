@@ -88,6 +88,8 @@ export function parseFloor(text: string): UpgradeFloor {
 }
 
 export interface Quota {
+  /** Set if this is the size limit of one namespace. */
+  readonly namespace?: string
   readonly bytes: number
   /** The voter whose capacity it is. */
   readonly server: string

@@ -16,7 +16,8 @@ export function describeUse(usage: StateUsage, quota: Quota): string {
   const { recordBytes, historyBytes } = countedUsage(usage, quota)
   const history = `${formatBytes(historyBytes)} of them for key versions and tombstones`
   const limit = quota.bytes === Infinity ? '' : ` of its quota of ${formatBytes(quota.bytes)}`
-  return `the state uses ${formatBytes(recordBytes + historyBytes)}${limit} (${history})`
+  const subject = quota.namespace === undefined ? 'the state' : `namespace "${quota.namespace}"`
+  return `${subject} uses ${formatBytes(recordBytes + historyBytes)}${limit} (${history})`
 }
 
 export function shortageOf(
@@ -39,9 +40,11 @@ const forceLeave = (server: string): string => `'proconsul force-leave ${server}
 
 /** Where the quota comes from, and how to get more room. */
 export function describeRemedy(
-  { server, source, fullServer, absent }: Quota,
+  { server, source, fullServer, absent, namespace }: Quota,
   { canDelete = true } = {},
 ): string {
+  if (namespace !== undefined)
+    return `Delete keys and services in it, or raise its limit with 'proconsul namespace update -name=${namespace}'`
   if (fullServer !== undefined) {
     return `The disk of server ${fullServer} is nearly full, so the state must not grow: free some space there`
   }

@@ -26,7 +26,9 @@ export type TaggedPool = Pick<GossipPool, 'self' | 'setTags'>
 
 export interface SharedQuotaParts {
   readonly raft: Pick<RaftServer, 'status'>
-  readonly state: Pick<StateReader, 'usage' | 'metadata' | 'formatLevel' | 'catalog'>
+  readonly state: Pick<StateReader, 'metadata' | 'formatLevel' | 'catalog'>
+  /** What counts against the quota. */
+  readonly stores: Pick<StateReader, 'usage'>
   readonly servers: Pick<ServerDirectory, 'all' | 'nameOf'>
   readonly nodeId: string
   /** The current settings. */
@@ -59,7 +61,7 @@ export class SharedQuota {
     const voters = this.#voters()
     const floor = this.#floor(voters)
     const quota = quotaOf(voters, floor)
-    const { recordBytes, historyBytes } = countedUsage(this.#parts.state.usage(), quota)
+    const { recordBytes, historyBytes } = countedUsage(this.#parts.stores.usage(), quota)
     const own = this.#measure()
     const isShortNow = isShort(own, { quota, floor, usedBytes: recordBytes + historyBytes })
     if (isShortNow !== own.isShort) this.#announce({ ...own, isShort: isShortNow })
@@ -118,7 +120,7 @@ export class SharedQuota {
     if (recorded !== undefined) return parseFloor(recorded)
     // A leader of an older release lets the state grow without a limit.
     if (voters.some(({ isLeader, capacity }) => isLeader && !capacity)) this.#pendingFloor = undefined
-    const { recordBytes, historyBytes } = state.usage()
+    const { recordBytes, historyBytes } = this.#parts.stores.usage()
     const floor = this.#pendingFloor ?? floorFor(recordBytes + historyBytes, voters)
     const { role, ready } = raft.status()
     if (role === 'leader' && ready) this.#pendingFloor = floor

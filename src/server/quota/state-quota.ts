@@ -48,9 +48,11 @@ export interface StateQuotaParts extends SharedQuotaParts {
   readonly metrics: Metrics
 }
 
+export type QuotaSource = Pick<SharedQuota, 'current' | 'own' | 'announceIn' | 'floorToRecord'>
+
 export class StateQuota {
   readonly #parts: StateQuotaParts
-  readonly #shared: SharedQuota
+  readonly #shared: QuotaSource
   readonly #refusals: Meter
   #quota: Quota | undefined
   /** `StateReader.restores` when the quota was last refreshed. */
@@ -69,9 +71,9 @@ export class StateQuota {
   #cancelTimer = (): void => {}
   #leaveAccount = (): void => {}
 
-  constructor(parts: StateQuotaParts) {
+  constructor(parts: StateQuotaParts, source: QuotaSource = new SharedQuota(parts)) {
     this.#parts = parts
-    this.#shared = new SharedQuota(parts)
+    this.#shared = source
     const { metrics } = parts
     this.#refusals = metrics.meter('state.quota_refusals')
     metrics.gauge('state.used_bytes', () => this.report().usedBytes)
@@ -81,7 +83,7 @@ export class StateQuota {
   start(pool: TaggedPool): void {
     this.#shared.announceIn(pool)
     this.#leaveAccount = memory.addState(() => {
-      const { recordBytes, historyBytes } = this.#parts.state.usage()
+      const { recordBytes, historyBytes } = this.#parts.stores.usage()
       return recordBytes + historyBytes
     })
     const tick = (): void => {
@@ -101,10 +103,15 @@ export class StateQuota {
     this.#leaveAccount()
   }
 
+  /** At most a few seconds old, and much cheaper than `report`. */
+  get recent(): Quota {
+    return this.#quota ?? this.#refresh()
+  }
+
   /** `bytes` is `Infinity` if there is no quota. */
   report(): QuotaReport {
     const quota = this.#refresh()
-    const { recordBytes, historyBytes } = countedUsage(this.#parts.state.usage(), quota)
+    const { recordBytes, historyBytes } = countedUsage(this.#parts.stores.usage(), quota)
     return { ...quota, usedBytes: recordBytes + historyBytes, historyBytes }
   }
 
@@ -122,17 +129,19 @@ export class StateQuota {
 
   /**
    * Calls `propose`, which must settle when the command was applied or given up. Rejects with `limits.state-quota` instead
-   * if there is no room for the command.
+   * if there is no room for the command. `state` is the store that it changes.
    */
-  admit<T>(command: Command, propose: () => Promise<T>): Promise<T> {
-    const { recordBytes } = this.#parts.state.usage()
+  admit<T>(command: Command, propose: () => Promise<T>, state = this.#parts.state): Promise<T> {
+    const { recordBytes } = this.#parts.stores.usage()
     const isOverrun = this.#reserveStart !== undefined && recordBytes > this.#reserveEnd(1)
-    if (!isOverrun && this.#queued === 0) return this.#admitNow(command, propose)
+    if (!isOverrun && this.#queued === 0) return this.#admitNow(command, propose, state)
     // Each write is judged by the applied state, so concurrent writes could all claim the same freed bytes. Serializing them prevents that.
     if (this.#queued >= queuedMax)
       return Promise.reject(failure('raft.overloaded', { waiting: this.#queued }))
     this.#queued += 1
-    const result = this.#queue.then(() => this.#admitNow(command, propose)).finally(() => (this.#queued -= 1))
+    const result = this.#queue
+      .then(() => this.#admitNow(command, propose, state))
+      .finally(() => (this.#queued -= 1))
     this.#queue = result.catch(() => {})
     return result
   }
@@ -140,7 +149,7 @@ export class StateQuota {
   /** Throws `limits.state-quota` if the records of a snapshot do not fit. A backup of a full cluster always does. */
   admitRestore(restoredBytes: number): void {
     const quota = this.#refresh()
-    const { recordBytes } = this.#parts.state.usage()
+    const { recordBytes } = this.#parts.stores.usage()
     const allowed = quota.fullServer === undefined ? quota.bytes + reserveOf(quota) : 0
     if (restoredBytes <= Math.max(allowed, recordBytes)) return
     this.#refusals.add(1)
@@ -148,8 +157,8 @@ export class StateQuota {
     throw failure('limits.state-quota', { reason: `${size}. ${describeRemedy(quota, { canDelete: false })}` })
   }
 
-  async #admitNow<T>(command: Command, propose: () => Promise<T>): Promise<T> {
-    const bytes = this.#checkGrowth(command)
+  async #admitNow<T>(command: Command, propose: () => Promise<T>, state: StateStore): Promise<T> {
+    const bytes = this.#checkGrowth(command, state)
     this.#pendingBytes += bytes
     try {
       return await propose()
@@ -159,8 +168,8 @@ export class StateQuota {
   }
 
   /** Returns the growth, or throws if it is not allowed. */
-  #checkGrowth(command: Command): number {
-    const { state, raft } = this.#parts
+  #checkGrowth(command: Command, state: StateStore): number {
+    const { stores, raft } = this.#parts
     const nodeLimitError = state.nodeLimitError(command)
     if (nodeLimitError !== undefined) throw failure('api.too-large', { reason: nodeLimitError })
     const known = this.#quota ?? this.#refresh()
@@ -172,7 +181,7 @@ export class StateQuota {
     const quota = this.#refresh()
     if (bytes > room) state.reclaim()
     this.#logChange()
-    const { recordBytes, catalogBytes } = state.usage()
+    const { recordBytes, catalogBytes } = stores.usage()
     this.#reserveStart = Math.min(this.#reserveStart ?? recordBytes, recordBytes)
     if (bytes === 0 || bytes <= this.#room(quota) - this.#pendingBytes) return bytes
     this.#catalogStart = Math.min(this.#catalogStart ?? catalogBytes, catalogBytes)
@@ -192,19 +201,19 @@ export class StateQuota {
     const reserve = write.isReserveEmpty
       ? '; the reserve for locks, sessions, deployments and check results is used up too'
       : ''
-    const use = `${describeUse(this.#parts.state.usage(), quota)}${pending}`
+    const use = `${describeUse(this.#parts.stores.usage(), quota)}${pending}`
     const reason = `${use}, and this write would add ${formatBytes(write.bytes)}${reserve}. ${describeRemedy(quota)}`
     return failure('limits.state-quota', { reason })
   }
 
   #room(quota: Quota): number {
     if (quota.fullServer !== undefined) return 0
-    const { recordBytes, historyBytes } = countedUsage(this.#parts.state.usage(), quota)
+    const { recordBytes, historyBytes } = countedUsage(this.#parts.stores.usage(), quota)
     return quota.bytes - recordBytes - historyBytes
   }
 
   #reserveRoom(priority: keyof typeof reserveShares, quota: Quota): number {
-    const { recordBytes, catalogBytes } = this.#parts.state.usage()
+    const { recordBytes, catalogBytes } = this.#parts.stores.usage()
     const room = this.#reserveEnd(reserveShares[priority]) - recordBytes
     if (priority !== 'deployment') return room
     const grownBytes = catalogBytes - (this.#catalogStart ?? catalogBytes)
@@ -231,7 +240,7 @@ export class StateQuota {
     const room = this.#room(quota)
     if (!quota.hasMajority || room >= quota.bytes * nearShare) return undefined
     const isExceeded = room < Math.max(this.#lastRefusedBytes, Math.min(quota.bytes / 50, MiB))
-    const use = describeUse(this.#parts.state.usage(), quota)
+    const use = describeUse(this.#parts.stores.usage(), quota)
     const effect = isExceeded ? 'are refused' : 'will be refused at the quota'
     const message = `${use}; writes that add data ${effect}. ${describeRemedy(quota)}`
     return { code: isExceeded ? 'quota-exceeded' : 'quota-near', message }
@@ -240,8 +249,8 @@ export class StateQuota {
   #shortage(): Condition<Code> | undefined {
     const { own } = this.#shared
     if (!own || !lacksSpace(own)) return undefined
-    const { state, servers, nodeId } = this.#parts
-    const use = describeUse(state.usage(), this.#quota ?? this.#refresh())
+    const { stores, servers, nodeId } = this.#parts
+    const use = describeUse(stores.usage(), this.#quota ?? this.#refresh())
     return shortageOf(own, use, servers.nameOf(nodeId) ?? nodeId)
   }
 

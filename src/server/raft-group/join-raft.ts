@@ -1,6 +1,7 @@
 /** Starts the Raft node of a server, with its log, snapshots and transport. */
 import { join } from 'node:path'
 import type { Server as GrpcServer } from '@grpc/grpc-js'
+import type { Stores } from '../../namespaces/state/stores.ts'
 import type { Network } from '../../agent/network.ts'
 import { hostMemoryBytes } from '../../base/system/memory.ts'
 import type { AgentConfig } from '../../config/config.ts'
@@ -36,6 +37,7 @@ export interface RaftNodeParts {
   readonly network: Pick<Network, 'servers' | 'credentials' | 'link'>
   readonly grpc: GrpcServer
   readonly state: StateStore
+  readonly stores: Stores
   readonly receipts: Receipts
   readonly onFatal: (error: Error) => void
 }
@@ -80,7 +82,7 @@ export async function joinRaft(
       store: new MeasuredStore(disk ?? new MemoryLogStore(), { ...tools, timeline }),
       snapshots: measuredSnapshots(watchedSnapshots(snapshots, timeline), tools),
       transport: measuredTransport(transport, tools),
-      machine: measuredMachine(agreement.samples.watching(stateMachine(state, parts.receipts)), tools),
+      machine: measuredMachine(agreement.samples.watching(stateMachine(parts.stores, parts.receipts)), tools),
       clock,
       random,
       log: raftLog,

@@ -11,6 +11,7 @@
  * has not run. Below the floor nobody can tell, and it is refused. See DESIGN.md.
  */
 import { hash } from 'node:crypto'
+import { withNamespacePrefix } from '../../base/rules/namespace.ts'
 import { failure, isFailure } from '../../base/failure.ts'
 import { gates } from '../../base/format-level.ts'
 import { TransientMap } from '../../base/transient-map.ts'
@@ -37,8 +38,12 @@ const stampedCluster = (state: StampParts['state']): string | undefined =>
   state.formatLevel >= gates.stamps ? state.metadata('cluster-id') : undefined
 
 /** A receipt answers only the same endpoint and token, and the log does not reveal the ID that obtains it. */
-const keyOf = ({ method, path, headers }: ClassifiedRequest, { id }: Stamp): string =>
-  hash('sha256', `${id} ${method} ${path} ${headers['x-consul-token']}`, 'binary').slice(0, stampKeyBytes)
+const keyOf = ({ method, namespace, path, headers }: ClassifiedRequest, { id }: Stamp): string =>
+  hash(
+    'sha256',
+    `${id} ${method} ${withNamespacePrefix(namespace, path)} ${headers['x-consul-token']}`,
+    'binary',
+  ).slice(0, stampKeyBytes)
 
 export class AtMostOnce {
   readonly #parts: StampParts

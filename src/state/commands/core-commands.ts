@@ -31,6 +31,8 @@ export const coreCommands = {
 
 /** First bytes that are not the number of a command. */
 export const otherNumbers = {
+  /** Begins an entry for a namespace other than `default`: see src/namespaces/state/envelope.ts. */
+  envelope: 95,
   /** An entry may begin with this number and the time at which it was written, before the first byte of its command. */
   timed: 11,
   /** After the time, an entry may have this number, two bytes with a length, and its author. */

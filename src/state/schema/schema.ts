@@ -9,7 +9,7 @@ import {
   otherNumbers,
 } from '../commands/core-commands.ts'
 import type { Topic } from '../reader.ts'
-import { blockKind, kinds, levelOfKind } from '../snapshot/snapshot-format.ts'
+import { blockKind, kinds, levelOfKind, sectionKind } from '../snapshot/snapshot-format.ts'
 import { permanentTopics } from '../topics.ts'
 import { changeCommandOf } from './change-table.ts'
 import type { CommandDeclaration, Mark, StateView, Table } from './table.ts'
@@ -115,7 +115,7 @@ function refuseClashes({ tables, commands, kinds: declared }: Schema): void {
     ...commands.map(({ type, number }): Claim => [type, number]),
   ]
   const snapshotKinds = [
-    ...Object.entries({ ...kinds, block: blockKind }),
+    ...Object.entries({ ...kinds, block: blockKind, section: sectionKind }),
     ...declared.map(({ kind, table, mark }): Claim => [(mark ?? table).name, kind]),
   ]
   const types = [...Object.keys(coreCommands), ...commands.map(({ type }) => type)]

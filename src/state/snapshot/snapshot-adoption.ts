@@ -32,6 +32,9 @@ import type { Restore, Table } from '../schema/table.ts'
 import { tableTopic } from '../schema/table-topics.ts'
 import { serviceNamesTopic } from '../topics.ts'
 
+/** Sees each valid record, as it was saved. */
+export type OnRecord = (kind: number, body: unknown) => void
+
 export interface Owner {
   /** The last entry of our log. */
   readonly position: number
@@ -43,6 +46,7 @@ export interface Owner {
   /** The format level that all servers of this cluster support. A snapshot with a higher one is rewritten. */
   readonly formatLevel: number
   readonly restore?: Restore | undefined
+  readonly onRecord?: OnRecord | undefined
   /** Returns the cluster's current records in a table. */
   recordsOf(table: Table): readonly Stamped[]
 }
@@ -54,6 +58,9 @@ export interface AdoptionOptions {
   readonly formatLevel?: number
   /** With it, tables may record the restore: see `afterRestore`. */
   readonly restore?: Restore
+  /** Replaces the present offset as the lowest one. */
+  readonly indexOffset?: number
+  readonly onRecord?: OnRecord
 }
 
 /** Both methods throw `snapshot.damaged`. The output up to then is unusable. */
@@ -63,6 +70,8 @@ export interface Adoption {
   end(): void
   /** The memory that the records read so far will take. */
   recordBytes(): number
+  /** The offset that the restored state will have, once the head was read. */
+  indexOffset(): number
   /** What the records read so far have lost, because the cluster has a lower format level. */
   readonly losses: Readonly<Losses>
 }
@@ -85,6 +94,7 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
   const held = heldTables(schema, owner)
   const heldTopics = new Set([...held.keys()].map(tableTopic))
   const reader = new SnapshotReader(schema, (kind, body) => {
+    owner.onRecord?.(kind, body)
     // The offset of this cluster follows the head instead, so the records are recounted.
     if (kind === kinds.indexOffset) return
     if (kind === kinds.head) savedLevel = (body as Head).format
@@ -127,6 +137,7 @@ export function adoption(schema: Schema, owner: Owner): Adoption {
     },
     end: () => reader.end(),
     recordBytes: () => footprint.bytes,
+    indexOffset: () => offset,
     losses,
   }
 }

@@ -54,7 +54,15 @@ export async function clusterWorld({ level = 4, networks = ['10.1.0.0/16', 'fd00
     clusterServices: { externalNodeMeta: defaultMarker },
   } as unknown as AgentConfig
   const feature = open(
-    { config, tools, conditions: { add() {} }, registry, tokens: undefined, callerOf: async () => undefined },
+    {
+      config,
+      tools,
+      conditions: { add() {} },
+      registry,
+      namespaces: {} as never,
+      tokens: undefined,
+      callerOf: async () => undefined,
+    },
     networks,
   )
   const parts = { routes, log, access }

@@ -73,6 +73,7 @@ class Leader {
     const parts: StateQuotaParts = {
       raft: { status: () => ({ ...this.status, configuration }) as unknown as RaftStatus },
       state: this.log.store,
+      stores: this.log.store,
       servers: { all: () => [{ id: 'a', node: 'a' }, ...this.others] as ServerMember[], nameOf: (id) => id },
       nodeId: 'a',
       limits: () => this,

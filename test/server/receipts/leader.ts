@@ -1,4 +1,5 @@
 /** A leader with ACLs and the real write path, on a log that commits when the test says so. */
+import { Stores } from '../../../src/namespaces/state/stores.ts'
 import { failure } from '../../../src/base/failure.ts'
 import { newestLevel } from '../../../src/base/format-level.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
@@ -60,6 +61,7 @@ export class Leader {
       group: { raft, levels: { require() {} } },
       tools: { clock, metrics: silentMetrics },
       state,
+      stores: new Stores(state),
       network: { datacenters: { here: 'dc1' } },
       resources: {},
       pools: new Promise(() => {}),

@@ -14,7 +14,7 @@ import {
 import { omissionsHeader } from '../../../ports/route.ts'
 import { readService, serviceJson } from '../../../consul-json/service.ts'
 import { checkDataJson, readCheck } from '../../../consul-json/check.ts'
-import { membersOf, text } from '../../../records/decode.ts'
+import { membersOf, text, list } from '../../../records/decode.ts'
 import { outerNodeJson, readNode } from '../../../consul-json/node.ts'
 import type { CatalogChange } from './core/compare.ts'
 import { isDenial, type Reading, type Refusal, type SentChange } from './core/types.ts'
@@ -35,6 +35,7 @@ export interface NodeCatalogParts {
   readonly datacenter: string
   readonly node: NodeData
   readonly processSecret: string
+  readonly onListedIn?: ((namespace: string) => void) | undefined
 }
 
 /** After this time without a response, the request is retried later. */
@@ -64,6 +65,9 @@ export class NodeCatalog {
       body: { Node: node.name, ID: node.id },
       headers: { [processHeader]: processSecret },
     })
+    decoded(reply, ({ Namespaces }) =>
+      list(text)(Namespaces).forEach((name) => this.#parts.onListedIn?.(name)),
+    )
     return decoded(reply, ({ Ticket, Standing, IsReplaced }) => ({
       ticket: text(Ticket),
       // An unknown value counts as `serving`, the only one that holds back no check result.

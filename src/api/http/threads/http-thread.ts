@@ -43,7 +43,7 @@ export class HttpThread {
   readonly #started = Promise.withResolvers<boolean>()
   /** Each stands in for its socket in the limits, until it emits `close`. */
   readonly #connections = new Map<number, EventEmitter>()
-  readonly #audited = new Map<number, (status: number) => void>()
+  readonly #audited = new Map<number, (status: number, namespace?: string) => void>()
   /** The callers of `reportCloses`, in the order in which the thread answers. */
   readonly #awaitingCloses: (() => void)[] = []
   #lastConnection = 0
@@ -134,7 +134,7 @@ export class HttpThread {
         if (this.#parts.audit) this.#audited.set(message.id, this.#parts.audit(message))
         return
       case 'audited':
-        this.#audited.get(message.id)?.(message.status)
+        this.#audited.get(message.id)?.(message.status, message.namespace)
         return void this.#audited.delete(message.id)
       case 'log':
         return this.#parts.log.child(message.own)[message.method](message.sentence, message.fields)

@@ -95,14 +95,15 @@ export class Leases {
     for (const slot of this.#bySlot.keys()) this.release(slot)
   }
 
-  #cover(slot: number, entry: Entry, { query, isStale, accessorId, expiresAtMs }: LeaseTerms): void {
+  #cover(slot: number, entry: Entry, { query, store, isStale, accessorId, expiresAtMs }: LeaseTerms): void {
     if (entry.hasEnded) return
     const { state } = this.#source.registry
     // The emergency token is not stored in the state, so the state cannot signal when it becomes invalid.
     const isStored = accessorId === undefined || state.access.one('tokens', accessorId).run().value
     if (entry.grant || !isStored || !this.#vouch()) return this.#end(slot, entry)
     entry.grant = { isStale, expiresAtMs }
-    entry.unwatch = state.watch([...query.topics, ...(query.busyTopics ?? [])], () => this.#end(slot, entry))
+    const topics = [...query.topics, ...(query.busyTopics ?? []), ...(store ? [reapedTopic] : [])]
+    entry.unwatch = (store ?? state).watch(topics, () => this.#end(slot, entry))
     this.#memory.setHolds(slot, true)
     this.#cancelTimer ??= this.#clock.after(vouchEveryMs, this.#keepVouching)
   }

@@ -5,7 +5,9 @@ import type { Repeat } from '../../../ports/lease.ts'
 import type { ApiReply, ApiRequest, Caller } from '../../../ports/request.ts'
 import type { TlsSettings } from '../../../ports/tls.ts'
 
-type RequestHead = Pick<ApiRequest, 'method' | 'path' | 'query' | 'headers'> & { readonly caller: Caller }
+type RequestHead = Pick<ApiRequest, 'method' | 'namespace' | 'path' | 'query' | 'headers'> & {
+  readonly caller: Caller
+}
 
 export interface RequestMessage extends RequestHead {
   readonly type: 'request'
@@ -56,7 +58,12 @@ export type ToMain =
   | ({ readonly type: 'repeated'; readonly slot: number } & Repeat)
   | { readonly type: 'release'; readonly slot: number }
   | ({ readonly type: 'audit'; readonly id: number } & RequestHead)
-  | { readonly type: 'audited'; readonly id: number; readonly status: number }
+  | {
+      readonly type: 'audited'
+      readonly id: number
+      readonly status: number
+      readonly namespace?: string | undefined
+    }
 
 export type ToThread =
   | ReplyMessage

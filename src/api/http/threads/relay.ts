@@ -29,12 +29,12 @@ export class Relay {
 
   /** With a `slot`, the request also asks for a lease. */
   ask(request: ApiRequest, slot?: number, onGrant?: OnGrant): Promise<ApiReply> {
-    const { method, path, query, headers, stream, cancellation } = request
+    const { method, namespace, path, query, headers, stream, cancellation } = request
     const id = ++this.#lastId
     const [caller, hasStream] = [callerOf(request), stream !== undefined]
     if (stream) this.#streams.offer(id, stream)
     this.#main.send(
-      { type: 'request', id, method, path, query, headers, caller, hasStream, slot },
+      { type: 'request', id, method, namespace, path, query, headers, caller, hasStream, slot },
       request.body,
     )
     const forget = cancellation.onCancel(() => this.#main.send({ type: 'cancel', id }))
@@ -63,7 +63,7 @@ export class Relay {
     const { method, path, query, headers } = request
     const id = ++this.#lastId
     this.#main.send({ type: 'audit', id, method, path, query, headers, caller: callerOf(request) })
-    return (status) => this.#main.send({ type: 'audited', id, status })
+    return (status, namespace) => this.#main.send({ type: 'audited', id, status, namespace })
   }
 
   log(own: Fields): Logger {

@@ -58,9 +58,10 @@ export class Requests {
   }
 
   #requestOf(message: RequestMessage, body: Buffer): ClassifiedRequest {
-    const { id, method, path, query, headers, caller, slot } = message
+    const { id, method, namespace, path, query, headers, caller, slot } = message
     const request = {
       method,
+      namespace,
       path,
       route: this.#parts.routes.routeOf(message),
       scope: scopeOf(message),

@@ -72,6 +72,14 @@ export class Saver {
     await withTimeout(this.#parts.clock, diskMsMax, this.#saved)
   }
 
+  /** Call after `stop`. */
+  async remove(): Promise<void> {
+    const { file, log } = this.#parts
+    await rm(file, { force: true }).catch((error: unknown) =>
+      log.warn('cannot remove the saved cache', { file, error }),
+    )
+  }
+
   #fileParts(): FileParts {
     const { scope, clock, wallNowMs } = this.#parts
     return { scope, nowMs: clock.nowMs(), wallNowMs: wallNowMs() }

@@ -16,7 +16,7 @@ const leafPath = '/v1/agent/connect/ca/leaf/'
 const { get, put, post } = featureRoutes<typeof handlers, CaContext>()
 
 export const serverRoutes: readonly FeatureRoute<typeof handlers, CaContext>[] = sharing(
-  { scope: 'cluster' },
+  { namespaces: 'shared', scope: 'cluster' },
   [
     get(rootsPath, (api) => api.listAllRoots, { permission: 'none', isCopied: true }),
     ...sharing({ permission: operatorWrite }, [
@@ -38,7 +38,11 @@ export const serverRoutes: readonly FeatureRoute<typeof handlers, CaContext>[] =
 const here = featureRoutes<AgentCertificates, AgentContext>()
 
 export const agentRoutes: readonly FeatureRoute<AgentCertificates, AgentContext>[] = answeredHere([
-  here.get(agentRootsPath, (agent) => agent.listRoots, { scope: 'cluster', permission: 'none' }),
+  here.get(agentRootsPath, (agent) => agent.listRoots, {
+    namespaces: 'shared',
+    scope: 'cluster',
+    permission: 'none',
+  }),
   here.get('/v1/agent/connect/ca/leaves', (agent) => agent.listLeaves, {
     permission: 'by-record',
     exposes: ['/v1/agent/services'],

@@ -1,4 +1,5 @@
 /** Prevents a server from serving data that the others do not share, in cases that Raft itself cannot detect. */
+import type { Stores } from '../../../namespaces/state/stores.ts'
 import type { ServerDirectory } from '../../../agent/membership/server-directory.ts'
 import type { ClusterAddress } from '../../../agent/membership/tags.ts'
 import type { Clock } from '../../../base/clock.ts'
@@ -19,6 +20,7 @@ import { StateCheck } from './state-check.ts'
 
 interface AgreementParts {
   readonly state: StateStore
+  readonly stores: Stores
   readonly servers: ServerDirectory
   readonly nodeName: string
   readonly clock: Clock
@@ -48,7 +50,7 @@ export class Agreement {
 
   constructor(parts: AgreementParts) {
     this.#parts = parts
-    this.samples = new HashSamples(parts.state)
+    this.samples = new HashSamples(parts.stores)
     this.files = parts.dataDir === undefined ? undefined : new DivergedFiles(parts.dataDir, parts.nodeId)
   }
 

@@ -210,6 +210,7 @@ export class OwnNode {
       service,
       query,
       datacenter: this.#parts.datacenter,
+      namespace: request.namespace,
     })
   }
 }

@@ -1,4 +1,5 @@
 /** Applies the agent's registrations to a list of instances that the cache only has as text. Pure. */
+import { withNamespace } from '../../../../consul-json/namespace.ts'
 import { instanceFields, serviceNodeFields } from '../../../../api/filter/fields.ts'
 import { filterOf } from '../../../../api/filter/filter.ts'
 import type { QueryString } from '../../../../api/query-string.ts'
@@ -18,6 +19,7 @@ export interface ListRead {
   readonly service: string
   readonly query: QueryString
   readonly datacenter: string
+  readonly namespace?: string | undefined
 }
 
 /** Each row is the JSON of one instance. */
@@ -53,15 +55,20 @@ export function withOwnTexts(rows: readonly string[], own: Own, read: ListRead):
 }
 
 /** The function returns undefined for an instance that the parameters leave out. */
-function encoderOf({ list, query, datacenter }: ListRead): (instance: ServiceInstance) => string | undefined {
+function encoderOf({
+  list,
+  query,
+  datacenter,
+  namespace,
+}: ListRead): (instance: ServiceInstance) => string | undefined {
   const health = list.hasChecks ? healthyInstancesWanted(query) : undefined
   const { keep } = health ?? instancesWanted(query)
   const filter = filterOf(query, health ? instanceFields : serviceNodeFields)
   return (instance) => {
     if (!keep(instance)) return undefined
     const json = health
-      ? instanceJson(instance, datacenter, health.protectedAs)
-      : serviceNodeJson(instance, datacenter)
+      ? instanceJson(instance, datacenter, health.protectedAs, namespace)
+      : withNamespace(serviceNodeJson(instance, datacenter), namespace)
     return filter.keep(json) ? JSON.stringify(json) : undefined
   }
 }

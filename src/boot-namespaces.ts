@@ -1,0 +1,139 @@
+/** Assembles what an agent has for namespaces other than `default`. See src/namespaces/DESIGN.md. */
+import type { DnsObserver } from './dns/responder.ts'
+import type { HostParts } from './agent/host.ts'
+import type { LocalServices } from './agent/local/local-services.ts'
+import type { CurrentConfig } from './agent/reconfigure.ts'
+import type { RouteTable } from './api/index.ts'
+import { shareAmong } from './base/rules/namespace.ts'
+import type { Shutdown } from './base/shutdown.ts'
+import type { NamespaceRole, Role, ViewParts } from './boot-client.ts'
+import { ownLayers, type EntryPoints } from './boot-layers.ts'
+import type { AgentPorts, FeatureOnAgent } from './features/feature.ts'
+import { Existence } from './namespaces/agent/existence.ts'
+import { configIn, pathIn } from './namespaces/agent/folders.ts'
+import { FormerDefault } from './namespaces/agent/former-default.ts'
+import { localAgentIn } from './namespaces/agent/joining.ts'
+import { Memberships } from './namespaces/agent/memberships.ts'
+import { NamespaceRequests } from './namespaces/agent/requests.ts'
+import { Views } from './namespaces/agent/views.ts'
+import type { OpenScope } from './namespaces/scope.ts'
+import type { ConditionSink } from './ports/conditions.ts'
+import type { LocalAgent } from './ports/local-services.ts'
+import { boundTo, type ApiHandler } from './ports/request.ts'
+import type { ClassifiedHandler, Layer } from './ports/route.ts'
+
+interface Parts extends Omit<HostParts, 'catalog'> {
+  readonly current: CurrentConfig
+  readonly conditions: ConditionSink
+  readonly routes: RouteTable
+  readonly role: Role
+  readonly openScope: OpenScope
+}
+
+/** What the request layers of one namespace are built from. */
+export interface Interior {
+  readonly role: NamespaceRole
+  readonly local: LocalAgent
+  readonly used: readonly FeatureOnAgent[]
+  readonly dnsObserver?: DnsObserver | undefined
+}
+
+export interface ViewContent extends Interior {
+  readonly handler: ClassifiedHandler
+  readonly dns: ClassifiedHandler
+}
+
+export interface ServedNamespaces {
+  readonly views: Views<ViewContent>
+  readonly select: Layer
+  readonly uncached: EntryPoints
+}
+
+export interface AgentNamespaces {
+  readonly memberships: Memberships
+  /** The second phase, once the agent can build request layers. */
+  serve(layersOf: (interior: Interior) => EntryPoints): Promise<ServedNamespaces>
+}
+
+/** Starts the local services of all namespaces, `default` included. */
+export async function startNamespaces(parts: Parts, shutdown: Shutdown): Promise<AgentNamespaces> {
+  const { config, current, tools, conditions, routes, role, tokens } = parts
+  const existence = new Existence(routes.classified(role.uncached))
+  const own = (handler: ClassifiedHandler): ApiHandler => routes.classified(ownLayers(tokens, handler))
+  let views: Views<ViewContent> | undefined
+  // A cache must see the writes of the sync, so that its readers can wait for them.
+  const catalogIn = (name: string): ApiHandler => {
+    const uncached = existence.bind(name, role.uncached)
+    return boundTo(
+      name,
+      own((request) => (views?.get(name)?.content?.role.handler ?? uncached)(request)),
+    )
+  }
+  const memberships = await Memberships.start({ ...parts, catalog: own(role.handler), catalogIn }, shutdown)
+  const formerDefault = new FormerDefault({
+    memberships,
+    file: pathIn(config, 'default.json'),
+    log: tools.log,
+  })
+  await formerDefault.load()
+  conditions.add(() => [...(views?.conditions() ?? []), ...formerDefault.conditions()])
+  return {
+    memberships,
+    async serve(layersOf) {
+      const cacheShare = (): number => shareAmong(views?.size ?? 1)
+      const opened = new Views<ViewContent>({
+        ...parts,
+        memberships,
+        existence,
+        served: role.namespaces,
+        async open(scope, lifetime) {
+          const view = {
+            scope,
+            lifetime,
+            existence,
+            cacheShare,
+            config: configIn(current.config, scope.namespace),
+          }
+          const interior = await openInterior(parts, memberships, view)
+          const { selected, dns } = layersOf(interior)
+          return { ...interior, handler: selected, dns }
+        },
+      })
+      views = opened
+      shutdown.push(() => opened.stop())
+      await opened.start()
+      const uncached = layersOf({
+        role: { ...role, handler: role.uncached },
+        local: memberships.host.local,
+        used: [],
+      })
+      const requests = new NamespaceRequests({
+        ...parts,
+        views,
+        memberships,
+        existence,
+        formerDefault,
+        uncached: uncached.selected,
+      })
+      return { views, select: requests.select, uncached }
+    },
+  }
+}
+
+async function openInterior(
+  { role: root, pool, tokens }: Parts,
+  memberships: Memberships,
+  view: ViewParts,
+): Promise<Interior> {
+  const { namespace, shutdown } = view.scope
+  const role = await root.inNamespace(view)
+  const startFeatures = (local: LocalServices | undefined): void => {
+    if (!local) return
+    const catalog = memberships.catalogIn(namespace)
+    const ports: AgentPorts = { local, pool, catalog, tokens, callers: role.control?.callers, memberships }
+    for (const feature of role.features) if (feature.start) shutdown.push(feature.start(ports))
+  }
+  startFeatures(memberships.get(namespace))
+  shutdown.push(memberships.joins.add((name, local) => name === namespace && startFeatures(local)))
+  return { role, local: localAgentIn(memberships, namespace), used: role.features }
+}

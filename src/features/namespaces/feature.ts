@@ -1,0 +1,11 @@
+/** Declares the routes and the table of namespaces. Their code is in src/namespaces, because the core uses it too. */
+import { namespaceRoutes } from '../../namespaces/api/routes.ts'
+import type { Feature } from '../feature.ts'
+
+export const namespaces: Feature = {
+  name: 'namespaces',
+  isNamespaced: true,
+  routes: namespaceRoutes,
+  tables: () => import('../../namespaces/state/table.ts'),
+  server: () => import('./server.ts'),
+}

@@ -1,0 +1,99 @@
+/**
+ * After a change of `default_namespace`, saved registrations stay where the former default placed them, and
+ * keep getting traffic there. Their programs now talk to another namespace, so somebody must be told.
+ */
+import { existsSync } from 'node:fs'
+import { mkdir, readFile } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import type { Condition } from '../../base/condition.ts'
+import { replaceFile } from '../../base/files/replace-file.ts'
+import type { Logger } from '../../base/logger.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { list, object, text } from '../../records/decode.ts'
+import type { Memberships } from './memberships.ts'
+
+const readSaved = object({ Default: text, Left: list(object({ Namespace: text, ID: text })) })
+type Saved = ReturnType<typeof readSaved>
+
+interface Parts {
+  readonly memberships: Pick<Memberships, 'get' | 'home'>
+  /** Undefined if the agent saves nothing. */
+  readonly file: string | undefined
+  readonly log: Logger
+}
+
+const namesMax = 5
+
+export class FormerDefault {
+  readonly #parts: Parts
+  #left: Saved['Left'] = []
+  #saved: Promise<void> = Promise.resolve()
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  async load(): Promise<void> {
+    const { memberships } = this.#parts
+    const { Default, Left } = await this.#read()
+    this.#left = Left.filter(({ Namespace }) => Namespace !== memberships.home)
+    if (Default === memberships.home) return
+    const ids = [...(memberships.get(Default)?.services().keys() ?? [])]
+    this.#left = [...this.#left, ...ids.map((ID) => ({ Namespace: Default, ID }))]
+    await this.#save()
+  }
+
+  conditions(): readonly Condition[] {
+    const left = this.#current()
+    if (left.length === 0) return []
+    const names = left.slice(0, namesMax).map(({ Namespace, ID }) => `${JSON.stringify(ID)} in ${Namespace}`)
+    const more = left.length > namesMax ? ` and ${left.length - namesMax} more` : ''
+    const message = `default_namespace is now ${this.#parts.memberships.home}, but earlier registrations still get traffic: ${names.join(', ')}${more}; run 'proconsul services deregister -namespace=OLD -id=ID' here`
+    return [{ code: 'namespace-changed', message }]
+  }
+
+  /** For the 404 to a heartbeat. Empty unless the check belongs to such a registration. */
+  hintFor(checkId: string): string {
+    const found = this.#current().find(({ Namespace, ID }) =>
+      this.#parts.memberships
+        .get(Namespace)
+        ?.checksForUpdate(checkId)
+        .some(({ serviceId }) => serviceId === ID),
+    )
+    return found
+      ? ` The agent's default_namespace has changed, and this check is still in the namespace ${found.Namespace}; deregister its service there, and register it again.`
+      : ''
+  }
+
+  #current(): Saved['Left'] {
+    const before = this.#left
+    this.#left = before.filter(({ Namespace, ID }) =>
+      this.#parts.memberships.get(Namespace)?.registrations.isSaved(ID),
+    )
+    if (this.#left.length < before.length) void this.#save()
+    return this.#left
+  }
+
+  async #read(): Promise<Saved> {
+    const { file, log, memberships } = this.#parts
+    if (file === undefined || !existsSync(file)) return { Default: defaultNamespace, Left: [] }
+    try {
+      return readSaved(JSON.parse(await readFile(file, 'utf8')))
+    } catch (error) {
+      log.warn('cannot tell whether default_namespace has changed; delete the file', { file, error })
+      return { Default: memberships.home, Left: [] }
+    }
+  }
+
+  #save(): Promise<void> {
+    const { file, log, memberships } = this.#parts
+    const write = async (): Promise<void> => {
+      if (file === undefined) return
+      await mkdir(dirname(file), { recursive: true, mode: 0o700 })
+      await replaceFile(file, JSON.stringify({ Default: memberships.home, Left: this.#left } satisfies Saved))
+    }
+    return (this.#saved = this.#saved
+      .then(write)
+      .catch((error: unknown) => log.warn('cannot save default_namespace', { file, error })))
+  }
+}

@@ -1,0 +1,185 @@
+/**
+ * The namespaces that this agent has *joined*. In each it is a node, with local services and a sync of their
+ * own. It is always a node in `default`.
+ */
+import { openLocal, startHost, type Host, type HostParts } from '../../agent/host.ts'
+import type { LocalServices } from '../../agent/local/local-services.ts'
+import { failure } from '../../base/failure.ts'
+import { Listeners } from '../../base/listeners.ts'
+import { defaultNamespace, namespacesMax } from '../../base/rules/namespace.ts'
+import type { Shutdown } from '../../base/shutdown.ts'
+import type { AgentConfig } from '../../config/config.ts'
+import { definitionsIn } from '../../config/definitions.ts'
+import type { ApiHandler } from '../../ports/request.ts'
+import type { OpenScope, Scope } from '../scope.ts'
+import { configIn, isOtherNamespace, savedNamespaces } from './folders.ts'
+import { followHostChecks } from './host-checks.ts'
+
+interface Parts extends HostParts {
+  readonly openScope: OpenScope
+  /** Like `catalog`, for another namespace. */
+  readonly catalogIn: (namespace: string) => ApiHandler
+}
+
+interface Membership {
+  readonly scope: Scope
+  readonly opened: Promise<LocalServices>
+  local?: LocalServices
+}
+
+/** Registrations outlive their namespace, so an agent may have more than the datacenter. */
+const countMax = 4 * namespacesMax
+
+export class Memberships {
+  /** Notified when the agent has joined a namespace. */
+  readonly joins = new Listeners<[name: string, local: LocalServices]>()
+  readonly #parts: Parts
+  readonly #byName = new Map<string, Membership>()
+  /** Folders that are being removed. A new membership would lose its files to that. */
+  readonly #leaving = new Map<string, Promise<void>>()
+  #config: AgentConfig
+  #host!: Host
+  #isStopped = false
+
+  private constructor(parts: Parts) {
+    this.#parts = parts
+    this.#config = parts.config
+  }
+
+  /** Starts the host in `default`, and in the namespaces of its configuration and its data directory. */
+  static async start(parts: Parts, shutdown: Shutdown): Promise<Memberships> {
+    const all = new Memberships(parts)
+    const onListedIn = (name: string): void => all.#rejoin(name)
+    const onSyncRequestIn = (name: string): void => {
+      all.get(name)?.syncOnRequest()
+      all.#rejoin(name)
+    }
+    all.#host = await startHost({ ...parts, onListedIn, onSyncRequestIn }, shutdown)
+    shutdown.push(() => all.#stopOthers())
+    const { config } = parts
+    for (const name of [...configuredIn(config), ...savedNamespaces(config, 'services')]) await all.join(name)
+    return all
+  }
+
+  get host(): Host {
+    return this.#host
+  }
+
+  /** The agent's `default_namespace`. */
+  get home(): string {
+    return this.#config.defaultNamespace
+  }
+
+  /** Without `default`. */
+  names(): readonly string[] {
+    return [...this.#byName.keys()]
+  }
+
+  get(name: string): LocalServices | undefined {
+    return name === defaultNamespace ? this.#host.local : this.#byName.get(name)?.local
+  }
+
+  /** Sends requests to the registry of a namespace, with the agent's own token. */
+  catalogIn(name: string): ApiHandler {
+    return name === defaultNamespace ? this.#parts.catalog : this.#parts.catalogIn(name)
+  }
+
+  /** Whether leaving would lose something. A membership that is still opening is about to get a registration. */
+  isInUse(name: string): boolean {
+    if (!this.#byName.has(name)) return false
+    const local = this.get(name)
+    return !local || local.services().size + local.registrations.checks.shown.size > 0 || name === this.home
+  }
+
+  /** The name must be valid. The namespace need not exist yet. */
+  async join(name: string): Promise<LocalServices> {
+    if (name === defaultNamespace) return this.#host.local
+    const known = this.#byName.get(name)
+    if (known) return known.opened
+    if (this.#isStopped) throw failure('agent.stopping')
+    if (this.#byName.size >= countMax) {
+      const reason = `this agent has services in ${countMax} namespaces; deregister those of deleted namespaces before using "${name}"`
+      throw failure('api.bad-request', { reason })
+    }
+    const scope = this.#parts.openScope(name)
+    const membership: Membership = { scope, opened: this.#open(scope) }
+    this.#byName.set(name, membership)
+    try {
+      membership.local = await membership.opened
+    } catch (error) {
+      this.#byName.delete(name)
+      throw error
+    }
+    this.joins.notify(name, membership.local)
+    return membership.local
+  }
+
+  /** For a namespace that is gone. `cleanUp` runs once its sync has stopped, and must not reject. */
+  leave(name: string, cleanUp: () => Promise<void>): Promise<void> {
+    const stopped = this.#byName.get(name)?.scope.shutdown.run()
+    this.#byName.delete(name)
+    const left = Promise.all([this.#leaving.get(name), stopped]).then(cleanUp)
+    this.#leaving.set(name, left)
+    return left.finally(() => this.#leaving.get(name) === left && this.#leaving.delete(name))
+  }
+
+  /** If a definition in any namespace is invalid, rejects with `api.bad-request` and applies none. */
+  async reconfigure(config: AgentConfig): Promise<void> {
+    for (const name of [...this.names(), ...configuredIn(config)]) await this.join(name)
+    const reloads = [undefined, ...this.names()].map((name) => ({
+      local: this.get(name ?? defaultNamespace),
+      terms: { ...config, definitions: definitionsIn(config.definitions, name) },
+    }))
+    for (const { local, terms } of reloads) local?.registrations.planReload(terms)
+    this.#config = config
+    await Promise.all(reloads.flatMap(({ local, terms }) => local?.reconfigure(terms) ?? []))
+  }
+
+  prepareRestart(restartMs: number): void {
+    this.#host.local.prepareRestart(restartMs)
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#host.local.stop(), this.#stopOthers()])
+  }
+
+  async #stopOthers(): Promise<void> {
+    this.#isStopped = true
+    const stop = ({ opened, scope }: Membership): Promise<void> => opened.then(() => scope.shutdown.run())
+    await Promise.allSettled([...this.#byName.values().map(stop), ...this.#leaving.values()])
+  }
+
+  async #open({ namespace, tools, conditions, shutdown }: Scope): Promise<LocalServices> {
+    await this.#leaving.get(namespace)
+    const { local: host } = this.#host
+    const own = { tools, config: configIn(this.#config, namespace), catalog: this.catalogIn(namespace) }
+    const local = await openLocal({ ...this.#parts, ...own }, { namespace, host })
+    shutdown.push(() => local.stop(), followHostChecks(host, local))
+    conditions.add(() => local.catalogSync.conditions())
+    local.start()
+    return local
+  }
+
+  /**
+   * A host that has lost its data directory has forgotten its namespaces. Its node there returns all the
+   * same, and would revive dead instances. So the agent syncs wherever the leader has its node.
+   */
+  #rejoin(name: string): void {
+    if (!isOtherNamespace(name) || this.#isStopped) return
+    this.join(name).catch((error: unknown) =>
+      this.#parts.tools.log.error('cannot sync this node in a namespace that lists it', {
+        namespace: name,
+        error,
+      }),
+    )
+  }
+}
+
+function configuredIn({
+  defaultNamespace: home,
+  definitions: { services, checks },
+}: AgentConfig): readonly string[] {
+  return [home, ...[...services, ...checks].flatMap(({ namespace }) => namespace ?? [])].filter(
+    isOtherNamespace,
+  )
+}

@@ -1,0 +1,150 @@
+/** Hands a request outside `default` to the view of its namespace. */
+import { nameInPath } from '../../api/name-in-path.ts'
+import { elsewhere } from '../../api/remote-datacenter.ts'
+import { failure } from '../../base/failure.ts'
+import { withTimeout } from '../../base/timeout.ts'
+import type { AgentConfig } from '../../config/config.ts'
+import { replyOf, type ApiReply } from '../../ports/request.ts'
+import type { ClassifiedHandler, ClassifiedRequest, Layer } from '../../ports/route.ts'
+import type { Tools } from '../../ports/tools.ts'
+import { selectNamespace } from '../api/select.ts'
+import { untilDeleted } from '../api/until-deleted.ts'
+import { isUnknownNamespace, type Existence } from './existence.ts'
+import { isOtherNamespace } from './folders.ts'
+import type { FormerDefault } from './former-default.ts'
+import { createSession } from './joining.ts'
+import type { Memberships } from './memberships.ts'
+import type { View, Views } from './views.ts'
+
+interface Content {
+  readonly handler: ClassifiedHandler
+}
+
+interface Parts {
+  readonly config: Pick<AgentConfig, 'server' | 'nodeName' | 'datacenter'>
+  readonly tools: Pick<Tools, 'clock' | 'log'>
+  readonly views: Pick<Views<Content>, 'get' | 'confirm' | 'ofRegistrations'>
+  readonly memberships: Memberships
+  readonly existence: Existence
+  readonly formerDefault: FormerDefault
+  /** Reaches the servers without a view. */
+  readonly uncached: ClassifiedHandler
+}
+
+/** How long a request that needs no server waits for one. */
+const optionalProbeMs = 1_000
+const logEveryMs = 60_000
+const loggedMax = 16
+
+export class NamespaceRequests {
+  readonly #parts: Parts
+  /** The unknown names and their callers that were logged in this interval. */
+  readonly #logged = new Set<string>()
+  #intervalEndMs = 0
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  readonly select: Layer = (inDefault) => {
+    const { memberships, views } = this.#parts
+    const selected = selectNamespace(
+      {
+        home: memberships.home,
+        exists: async (name) =>
+          isOtherNamespace(name) &&
+          (views.get(name) !== undefined || (await this.#probe(name))?.status === 200),
+        handle: (name, request) =>
+          this.#isForHostCheck(name, request)
+            ? inDefault({ ...request, namespace: undefined })
+            : this.#handle(name, request),
+      },
+      inDefault,
+    )
+    return (request) =>
+      request.route.updatesCheck
+        ? selected(request).then((reply) => this.#withHint(request, reply))
+        : selected(request)
+  }
+
+  async #handle(name: string, request: ClassifiedRequest): Promise<ApiReply> {
+    const { config, tools, views, memberships, uncached } = this.#parts
+    const { answeredBy, isWrite, needsOwnNode } = request.route
+    const isLocal = answeredBy === 'this-agent'
+    let view: View<Content> | ApiReply | undefined = isLocal
+      ? await this.#forAgentRoute(name, request)
+      : views.get(name)
+    // Each datacenter has its own namespaces.
+    const isRemote = (): boolean => !isLocal && elsewhere(request, config.datacenter) !== undefined
+    if (!view && isRemote()) return uncached(request)
+    view ??= await views.confirm(name)
+    if ('status' in view) return this.#refuse(name, request, view)
+    // Without the store, a server cannot tell a cluster service from one of its own.
+    if (config.server && !view.registry && isRegistration(request)) return replyOf(failure('raft.no-leader'))
+    const { handler } = view.content ?? (await view.opened)
+    if (needsOwnNode && !isRemote())
+      return createSession(
+        { join: () => memberships.join(name), nodeName: config.nodeName, clock: tools.clock },
+        handler,
+        request,
+      )
+    const reply = await untilDeleted(view.lifetime, handler, request)
+    return view.lifetime.cancelled && !isWrite ? this.#handle(name, request) : reply
+  }
+
+  async #forAgentRoute(name: string, request: ClassifiedRequest): Promise<View<Content> | undefined> {
+    const { views, memberships } = this.#parts
+    const local = memberships.get(name)
+    const hasRegistrations =
+      local !== undefined && local.services().size + local.registrations.checks.shown.size > 0
+    if (!isRegistration(request))
+      return views.get(name) ?? (hasRegistrations ? views.ofRegistrations(name) : undefined)
+    // Nobody tells a client agent of a deletion unless it has joined.
+    const view = views.get(name)
+    if (view && !view.registry && !local) await this.#probe(name)
+    return views.get(name)
+  }
+
+  /** Such a check runs in `default`, and only a caller with the right there may change it. */
+  #isForHostCheck(name: string, request: ClassifiedRequest): boolean {
+    if (!request.route.updatesCheck) return false
+    const { memberships } = this.#parts
+    const id = nameInPath(request)
+    const isOwn = (memberships.get(name)?.checksForUpdate(id).length ?? 0) > 0
+    return (
+      name === memberships.home &&
+      !isOwn &&
+      memberships.host.local.registrations.hostChecks().some((check) => check.id === id)
+    )
+  }
+
+  #probe(name: string): Promise<ApiReply | undefined> {
+    return withTimeout(this.#parts.tools.clock, optionalProbeMs, this.#parts.existence.probe(name))
+  }
+
+  #withHint(request: ClassifiedRequest, reply: ApiReply): ApiReply {
+    const hint = reply.status === 404 ? this.#parts.formerDefault.hintFor(nameInPath(request)) : ''
+    return hint === '' ? reply : { ...reply, body: Buffer.concat([reply.body, Buffer.from(hint)]) }
+  }
+
+  /** Spring ignores a refused registration, so the log may be the only trace of a mistyped name. */
+  #refuse(namespace: string, { caller }: ClassifiedRequest, reply: ApiReply): ApiReply {
+    const { clock, log } = this.#parts.tools
+    if (clock.nowMs() >= this.#intervalEndMs) {
+      this.#logged.clear()
+      this.#intervalEndMs = clock.nowMs() + logEveryMs
+    }
+    const key = `${namespace} ${caller?.remoteAddress}`
+    if (isUnknownNamespace(reply) && this.#logged.size < loggedMax && !this.#logged.has(key)) {
+      this.#logged.add(key)
+      log.warn('refused a request for a namespace that does not exist', {
+        namespace,
+        from: caller?.remoteAddress,
+      })
+    }
+    return reply
+  }
+}
+
+const isRegistration = ({ route }: ClassifiedRequest): boolean =>
+  route.answeredBy === 'this-agent' && route.namespaceIn !== undefined

@@ -1,0 +1,200 @@
+/**
+ * A *view* is what an agent needs to answer in one namespace: its request layers, and on a client agent its
+ * cache. The first request opens it, and it is discarded when the namespace is gone. Registrations are kept
+ * apart, in `memberships.ts`, because they outlive that.
+ */
+import { rm } from 'node:fs/promises'
+import { Listeners } from '../../base/listeners.ts'
+import { Cancellation } from '../../base/cancellation.ts'
+import type { Condition } from '../../base/condition.ts'
+import { failure } from '../../base/failure.ts'
+import { stopAll, type Stop } from '../../base/stop.ts'
+import type { AgentConfig } from '../../config/config.ts'
+import type { Namespaces } from '../../ports/namespaces.ts'
+import type { Registry } from '../../ports/registry.ts'
+import { replyOf, type ApiReply } from '../../ports/request.ts'
+import type { Tools } from '../../ports/tools.ts'
+import type { OpenScope, Scope } from '../scope.ts'
+import type { Existence } from './existence.ts'
+import { pathIn, savedNamespaces } from './folders.ts'
+import type { Memberships } from './memberships.ts'
+
+interface Parts<Content> {
+  readonly config: Pick<AgentConfig, 'dataDir'>
+  readonly tools: Pick<Tools, 'clock' | 'log'>
+  readonly memberships: Memberships
+  readonly existence: Existence
+  /** Undefined on a client agent. */
+  readonly served: Namespaces | undefined
+  readonly openScope: OpenScope
+  /** Must not reject. `lifetime` is that of the view. */
+  readonly open: (scope: Scope, lifetime: Cancellation) => Promise<Content>
+}
+
+export interface View<Content> {
+  readonly scope: Scope
+  /** Cancelled when the view is discarded, but not when the agent stops. */
+  readonly lifetime: Cancellation
+  /** On a server that has the namespace. */
+  readonly registry: Registry | undefined
+  readonly opened: Promise<Content>
+  content?: Content
+}
+
+/** How often the agent asks whether a missing namespace has been created. */
+const reviewMs = 5_000
+/** An idle view sends no request that would reveal a deletion, so every so many reviews ask about all. */
+const fullReviewEvery = 12
+
+export class Views<Content> {
+  /** Notified when a view has opened, or was discarded. */
+  readonly changes = new Listeners<[name: string]>()
+  readonly #parts: Parts<Content>
+  readonly #byName = new Map<string, View<Content>>()
+  /** Namespaces that are gone, but that the agent's configuration or registrations still name. */
+  readonly #missing = new Set<string>()
+  /** Resolves when the files of all discarded views are removed. */
+  #discarded: Promise<unknown> = Promise.resolve()
+  #unsubscribe: Stop | undefined
+  #cancelReview: Stop | undefined
+  #reviews = 0
+
+  constructor(parts: Parts<Content>) {
+    this.#parts = parts
+  }
+
+  /** Opens the views of joined and saved namespaces, which therefore work without servers. */
+  async start(): Promise<void> {
+    const { config, memberships, existence, served } = this.#parts
+    this.#unsubscribe = stopAll([
+      existence.news.add((name, exists) => (exists ? this.#found(name) : this.#lost(name))),
+      memberships.joins.add((name) => this.#viewOf(name)),
+      served?.onChange(() => this.#followServer(served)),
+    ])
+    for (const name of [...memberships.names(), ...savedNamespaces(config)]) await this.#viewOf(name).opened
+  }
+
+  async stop(): Promise<void> {
+    this.#unsubscribe?.()
+    this.#unsubscribe = undefined
+    this.#cancelReview?.()
+    await Promise.all([this.#discarded, ...this.#byName.values().map(close)])
+  }
+
+  get size(): number {
+    return this.#byName.size
+  }
+
+  contents(): readonly Content[] {
+    return [...this.#byName.values()].flatMap(({ content }) => (content ? [content] : []))
+  }
+
+  /** Undefined if only a server can tell whether the namespace exists. */
+  get(name: string): View<Content> | undefined {
+    if (this.#missing.has(name)) return undefined
+    const isServedHere = (): boolean => this.#isRunning && this.#parts.served?.others().has(name) === true
+    return this.#byName.get(name) ?? (isServedHere() ? this.#viewOf(name) : undefined)
+  }
+
+  /** Also while the namespace is missing, so that its registrations can still be renewed and removed. */
+  ofRegistrations(name: string): View<Content> | undefined {
+    return this.#byName.get(name)
+  }
+
+  /** Asks a server, and returns its reply unless the namespace exists. An unknown name allocates nothing. */
+  async confirm(name: string): Promise<View<Content> | ApiReply> {
+    const reply = await this.#parts.existence.probe(name)
+    if (!this.#isRunning) return replyOf(failure('agent.stopping'))
+    return reply.status === 200 ? this.#viewOf(name) : reply
+  }
+
+  conditions(): readonly Condition[] {
+    const names = [...this.#missing].filter((name) => this.#parts.memberships.isInUse(name))
+    if (names.length === 0) return []
+    const message = `this agent uses namespaces that do not exist: ${names.join(', ')}; its services there are published after 'proconsul namespace create -name=${names[0]}'`
+    return [{ code: 'namespace-missing', message }]
+  }
+
+  get #isRunning(): boolean {
+    return this.#unsubscribe !== undefined
+  }
+
+  #viewOf(name: string): View<Content> {
+    const known = this.#byName.get(name)
+    if (known) return known
+    const { openScope, open, served, tools } = this.#parts
+    const [scope, lifetime] = [openScope(name), new Cancellation()]
+    const opened = this.#discarded.then(async () => {
+      view.content = await open(scope, lifetime)
+      this.changes.notify(name)
+      return view.content
+    })
+    const view: View<Content> = { scope, lifetime, opened, registry: served?.others().get(name) }
+    this.#byName.set(name, view)
+    this.#cancelReview ??= tools.clock.after(reviewMs, () => this.#review())
+    return view
+  }
+
+  #found(name: string): void {
+    if (this.#missing.has(name)) this.#renew(name)
+  }
+
+  /** The view's cache and the sync would otherwise both wait for their next retry. */
+  #renew(name: string): void {
+    this.#missing.delete(name)
+    this.#discard(name)
+    this.#viewOf(name)
+    void this.#parts.memberships.get(name)?.syncAll()
+  }
+
+  #lost(name: string): void {
+    const { config, memberships, tools } = this.#parts
+    const isInUse = memberships.isInUse(name)
+    if (!this.#byName.has(name) || (isInUse && this.#missing.has(name))) return
+    this.#discard(name)
+    if (isInUse) {
+      this.#missing.add(name)
+      return void this.#viewOf(name)
+    }
+    this.#missing.delete(name)
+    const [closed, folder] = [this.#discarded, pathIn(config, name)]
+    this.#discarded = memberships.leave(name, async () => {
+      await closed
+      if (folder === undefined) return
+      await rm(folder, { recursive: true, force: true }).catch((error: unknown) =>
+        tools.log.warn('cannot remove the folder of a deleted namespace', { folder, error }),
+      )
+    })
+  }
+
+  #discard(name: string): void {
+    const view = this.#byName.get(name)
+    if (!view) return
+    this.#byName.delete(name)
+    this.#discarded = Promise.all([this.#discarded, close(view)]).then(() => {})
+    view.lifetime.cancel()
+    this.changes.notify(name)
+  }
+
+  /** A server's view holds one registry, which a deletion or a creation replaces. */
+  #followServer(served: Namespaces): void {
+    const registries = served.others()
+    for (const [name, { registry }] of new Map(this.#byName)) {
+      if (registry === registries.get(name)) continue
+      if (registries.has(name)) this.#renew(name)
+      else this.#lost(name)
+    }
+  }
+
+  #review(): void {
+    const { tools, existence } = this.#parts
+    const due = ++this.#reviews % fullReviewEvery === 0 ? this.#byName.keys() : this.#missing
+    for (const name of due) void existence.probe(name)
+    this.#cancelReview = this.#byName.size > 0 ? tools.clock.after(reviewMs, () => this.#review()) : undefined
+  }
+}
+
+async function close({ opened, scope }: View<unknown>): Promise<void> {
+  await opened
+  await scope.shutdown.run()
+}

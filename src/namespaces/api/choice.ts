@@ -1,0 +1,108 @@
+/** Finds the places in which a caller has named a namespace, and removes them from the request. Pure. */
+import { failure, RegistryError } from '../../base/failure.ts'
+import { exactText } from '../../base/syntax/exact-json.ts'
+import type { ClassifiedRequest } from '../../ports/route.ts'
+import { decodeBody, membersOf } from '../../records/decode.ts'
+
+export interface Choice {
+  readonly name: string
+  readonly place: string
+}
+
+export const choiceHeader = 'x-consul-namespace'
+
+/** The name of a parameter may be percent-encoded. */
+const parameter = /(?:^|&)(?:n|%6[eE])(?:s|%73)(?:=|&|$)/
+const filledField = /"namespace"\s*:\s*"[^"]/i
+
+/** Cheap, and false for nearly all requests in a cluster without namespaces. */
+export function mayChoose(request: ClassifiedRequest): boolean {
+  const { namespace, query, headers } = request
+  return (
+    namespace !== undefined || choiceHeader in headers || parameter.test(query) || mayChooseInBody(request)
+  )
+}
+
+const mayChooseInBody = ({ route, body }: ClassifiedRequest): boolean =>
+  route.namespaceIn !== undefined && filledField.test(body.toString('latin1'))
+
+export function choicesOutsideBody({ namespace, query, headers }: ClassifiedRequest): Choice[] {
+  const choices: Choice[] = []
+  if (namespace) choices.push({ name: namespace, place: 'the path' })
+  if (parameter.test(query))
+    for (const name of new URLSearchParams(query).getAll('ns')) if (name) choices.push({ name, place: '?ns' })
+  if (headers[choiceHeader]) choices.push({ name: headers[choiceHeader], place: 'X-Consul-Namespace' })
+  return choices
+}
+
+/** Leaves the body as it is. */
+export function withoutChoices(request: ClassifiedRequest, namespace?: string): ClassifiedRequest {
+  let { headers, query } = request
+  if (choiceHeader in headers) {
+    const { [choiceHeader]: _, ...others } = headers
+    headers = others
+  }
+  if (parameter.test(query))
+    query = query
+      .split('&')
+      .filter((part) => !parameter.test(part))
+      .join('&')
+  return { ...request, namespace, headers, query }
+}
+
+/**
+ * The one namespace that the request names, if any, and its body without that name. Throws
+ * `namespace.conflict` if there are several: a record that was copied from beta must not return there unnoticed.
+ */
+export function explicitChoice(request: ClassifiedRequest): {
+  readonly name: string | undefined
+  readonly body: Buffer
+} {
+  const choices = choicesOutsideBody(request)
+  const body = mayChooseInBody(request) ? takeFromBody(request, choices) : request.body
+  const [first] = choices
+  const other = choices.find(({ name }) => name !== first?.name)
+  if (!first || !other) return { name: first?.name, body }
+  const both = [first, other].map(({ name, place }) => `${JSON.stringify(name.slice(0, 80))} in ${place}`)
+  const reason = `This request names two namespaces, ${both.join(' and ')}; name only one, because nothing spans namespaces`
+  throw failure('namespace.conflict', { reason })
+}
+
+function takeFromBody({ route, body }: ClassifiedRequest, choices: Choice[]): Buffer {
+  const json = parsed(body)
+  const before = choices.length
+  for (const path of route.namespaceIn ?? []) {
+    for (const holder of objectsAt(json, path === '' ? [] : path.split('.'))) {
+      for (const [key, name] of membersNamed(holder, 'Namespace')) {
+        if (typeof name !== 'string' || name === '') continue
+        choices.push({ name, place: `the field ${path === '' ? key : `${path}.${key}`}` })
+        Reflect.deleteProperty(holder, key)
+      }
+    }
+  }
+  return choices.length === before ? body : Buffer.from(exactText(json))
+}
+
+/** Undefined for a malformed body, which its handler then refuses. */
+function parsed(body: Buffer): unknown {
+  try {
+    return decodeBody(body, (value) => value)
+  } catch (error) {
+    if (error instanceof RegistryError) return undefined
+    throw error
+  }
+}
+
+/** A list stands for each of its items. */
+function objectsAt(value: unknown, [name, ...rest]: readonly string[]): readonly object[] {
+  const objects = [value].flat().map(membersOf)
+  if (name === undefined) return objects
+  return objects.flatMap((each) => membersNamed(each, name)).flatMap(([, inner]) => objectsAt(inner, rest))
+}
+
+/** As in Go, names ignore case. Some bodies also have them in snake case. */
+function membersNamed(holder: object, name: string): readonly (readonly [string, unknown])[] {
+  return Object.entries(holder).filter(
+    ([key]) => key.replaceAll('_', '').toLowerCase() === name.toLowerCase(),
+  )
+}

@@ -1,0 +1,135 @@
+/** Creates, lists, changes and deletes namespaces. */
+import type { Call } from '../../api/call.ts'
+import { isForced } from '../../api/query-string.ts'
+import { read, type RegistryContext } from '../../api/reading/registry-context.ts'
+import { visibleToAll } from '../../api/reading/visibility.ts'
+import { emptyReply, errorReply, jsonReply } from '../../api/replies.ts'
+import { badRequest, failure } from '../../base/failure.ts'
+import { compareText } from '../../base/order.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { warningsHeaders } from '../../base/warnings-header.ts'
+import type { PoolMember } from '../../gossip/index.ts'
+import type { Namespaces } from '../../ports/namespaces.ts'
+import type { ApiReply } from '../../ports/request.ts'
+import type { Receipt } from '../../ports/stamp.ts'
+import type { Query } from '../../state/index.ts'
+import { hasOwnStore, namespaceTable, type NamespaceRecord } from '../state/table.ts'
+import { namespaceJson, putCommandOf, type NamespaceJson } from './json.ts'
+import { requireValidName } from './rules.ts'
+import { warningsFor } from './warnings.ts'
+
+export interface NamespaceContext extends RegistryContext {
+  readonly namespaces: Namespaces
+  readonly members: () => readonly PoolMember[]
+}
+
+const builtIn: NamespaceRecord = {
+  name: defaultNamespace,
+  description: 'Builtin Default Namespace',
+  meta: undefined,
+  maxBytes: 0,
+  echoesAcls: false,
+  createIndex: 1,
+  modifyIndex: 1,
+}
+
+function allRecords({ registry }: NamespaceContext): readonly NamespaceRecord[] {
+  const stored = registry.state.table(namespaceTable).rows().all()
+  return stored.every(hasOwnStore)
+    ? [builtIn, ...stored].toSorted((a, b) => compareText(a.name, b.name))
+    : stored
+}
+
+const recordOf = (context: NamespaceContext, name: string): NamespaceRecord | undefined =>
+  allRecords(context).find((record) => record.name === name)
+
+/** Waits as any read does, and returns its headers. Usage changes without an index, so no body may be cached. */
+async function waitFor(
+  context: NamespaceContext,
+  call: Call,
+  query: Query<unknown>,
+): Promise<ApiReply['headers']> {
+  return (await read(context, call, { query, form: '', visible: visibleToAll, encode: () => undefined }))
+    .headers
+}
+
+/** Undefined if the caller may not see it. The usage counts records that a right inside it may not cover. */
+function shown(
+  { namespaces }: NamespaceContext,
+  { rights }: Call,
+  record: NamespaceRecord,
+): NamespaceJson | undefined {
+  if (rights.allows('operator', 'read')) return namespaceJson(record, namespaces.usageOf(record.name))
+  return rights.hasRightIn(record.name) ? namespaceJson(record) : undefined
+}
+
+export async function listNamespaces(context: NamespaceContext, call: Call): Promise<ApiReply> {
+  const headers = await waitFor(context, call, context.registry.state.table(namespaceTable).all())
+  const all = allRecords(context)
+  const rows: readonly NamespaceJson[] = all.flatMap((record) => shown(context, call, record) ?? [])
+  return jsonReply(
+    rows,
+    200,
+    rows.length < all.length ? { ...headers, ...call.rights.omissionHeader } : headers,
+  )
+}
+
+export async function readNamespace(context: NamespaceContext, call: Call): Promise<ApiReply> {
+  const { rest: name, rights } = call
+  requireValidName(name)
+  const headers = await waitFor(context, call, context.registry.state.table(namespaceTable).get(name))
+  if (!rights.hasRightIn(name)) rights.require('operator', 'read')
+  const record = recordOf(context, name)
+  return record ? jsonReply(shown(context, call, record), 200, headers) : notFound(name, headers)
+}
+
+/** Here the namespace is the resource itself, and Consul's clients expect 404. */
+function notFound(name: string, headers: ApiReply['headers'] = {}): ApiReply {
+  return errorReply(
+    failure('api.not-found', { reason: failure('namespace.unknown', { name }).message }),
+    headers,
+  )
+}
+
+export async function putNamespace(context: NamespaceContext, call: Call): Promise<ApiReply> {
+  const command = putCommandOf(call.request.body, call.rest)
+  const recordId = command.data.name
+  const { index, result } = await context.registry.write(command, undefined, {
+    guard: call.request.guard,
+    recordId,
+  })
+  return replayPut(context, call, { position: index, result, recordId })
+}
+
+export function replayPut(
+  context: NamespaceContext,
+  call: Call,
+  { position, result, recordId: name }: Receipt,
+): ApiReply {
+  if ('refused' in result) throw badRequest(result.refused)
+  const record = result.done ? recordOf(context, name) : undefined
+  if (!record) return notFound(name)
+  const headers = warningsHeaders(hasOwnStore(record) ? warningsFor(context, call, record) : [])
+  return { ...jsonReply(namespaceJson(record), 200, headers), appliedIndex: position }
+}
+
+export async function deleteNamespace(context: NamespaceContext, call: Call): Promise<ApiReply> {
+  const { rest: name, query, request } = call
+  requireValidName(name)
+  if (name === defaultNamespace)
+    throw badRequest('The namespace default cannot be deleted; delete its keys and services instead')
+  const command = { type: 'delete-namespace', name, force: isForced(query) } as const
+  const { index, result } = await context.registry.write(command, undefined, request)
+  return replayDeletion(context, call, { position: index, result })
+}
+
+export function replayDeletion(
+  _context: unknown,
+  _call: Call,
+  { position, result }: Omit<Receipt, 'recordId'>,
+): ApiReply {
+  if ('refused' in result) throw failure('namespace.not-empty', { reason: result.refused })
+  return { ...emptyReply, appliedIndex: position }
+}
+
+export const confirmExistence = (): ApiReply => emptyReply

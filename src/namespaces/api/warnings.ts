@@ -1,0 +1,46 @@
+/** What an operator should know after creating or changing a namespace. */
+import type { Call } from '../../api/call.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { formatBytes } from '../../base/syntax/bytes.ts'
+import { knowsNamespaces } from '../server/members.ts'
+import type { NamespaceRecord } from '../state/table.ts'
+import type { NamespaceContext } from './handlers.ts'
+
+const namesMax = 10
+
+export function warningsFor(
+  context: NamespaceContext,
+  call: Call,
+  record: NamespaceRecord,
+): readonly string[] {
+  const isNew = record.createIndex === record.modifyIndex
+  return [...overbookedQuota(context), ...(isNew ? olderAgents(context, call) : [])]
+}
+
+function overbookedQuota({ namespaces }: NamespaceContext): readonly string[] {
+  const { limitBytes = Infinity, usedBytes = 0 } = namespaces.usageOf(defaultNamespace) ?? {}
+  const freeBytes = Math.max(0, limitBytes - usedBytes)
+  const limits = namespaces
+    .others()
+    .keys()
+    .reduce((sum, name) => sum + (namespaces.usageOf(name)?.limitBytes ?? 0), 0)
+  if (limits <= freeBytes) return []
+  return [
+    `The limits of all namespaces add up to ${formatBytes(limits)}, but default leaves only ${formatBytes(freeBytes)} of the quota. ` +
+      "Several full namespaces could stop writes in the others. Lower their limits with 'proconsul namespace update'.",
+  ]
+}
+
+function olderAgents({ members }: NamespaceContext, { rights }: Call): readonly string[] {
+  const older = members().filter((member) => member.status !== 'left' && !knowsNamespaces(member))
+  if (older.length === 0) return []
+  const names = older
+    .map(({ name }) => name)
+    .filter((name) => rights.allows('node', 'read', name))
+    .toSorted()
+    .slice(0, namesMax)
+  const list = names.length < older.length ? [...names, `${older.length - names.length} not shown`] : names
+  return [
+    `Agents of Consul and of releases before 0.9.0 see only the namespace default. Update them before their programs use another: ${list.join(', ')}.`,
+  ]
+}

@@ -1,0 +1,46 @@
+/** The gossip pool as the catalog of a namespace sees it: only the members whose node it has. */
+import { releaseTag } from '../../agent/membership/tags.ts'
+import { stopAll } from '../../base/stop.ts'
+import type { PoolMember } from '../../gossip/index.ts'
+import type { CatalogMembers } from '../../server/leader/reconcile.ts'
+import type { NamespaceRegistry } from './registry.ts'
+
+/** False for Consul's agents, and for releases before 0.9.0. */
+export function knowsNamespaces({ tags }: Pick<PoolMember, 'tags'>): boolean {
+  const [major = 0, minor = 0] = (tags[releaseTag] ?? '').split('.').map(Number)
+  return major > 0 || minor >= 9
+}
+
+export function membersIn(
+  { state, namespace, newNodes }: Pick<NamespaceRegistry, 'state' | 'namespace' | 'newNodes'>,
+  pool: CatalogMembers,
+): CatalogMembers {
+  const isListed = ({ name }: PoolMember): boolean => state.catalog.nodeRecord(name) !== undefined
+  return {
+    self: () => pool.self(),
+    member: (name) => pool.member(name),
+    members: () => pool.members().filter(isListed).map(shown),
+    onEvent: (listener) =>
+      stopAll([
+        pool.onEvent((event) => {
+          if (isListed(event.member)) listener({ ...event, member: shown(event.member) })
+        }),
+        newNodes.add((node) => {
+          const member = pool.member(node)
+          if (member && isListed(member)) listener({ kind: 'update', member: shown(member) })
+        }),
+      ]),
+    // The only query is the request to sync, which thus concerns this namespace alone.
+    query: (query, listener) => pool.query({ ...query, payload: Buffer.from(namespace) }, listener),
+    async forceLeave() {},
+  }
+}
+
+function shown(member: PoolMember): PoolMember {
+  // A downgraded agent is alive, but no longer runs the checks of its instances here.
+  const isUnchecked = (member.status === 'alive' || member.status === 'leaving') && !knowsNamespaces(member)
+  // A server is an ordinary host here, without the service `consul`.
+  const host =
+    member.tags['role'] === 'consul' ? { ...member, tags: { ...member.tags, role: 'node' } } : member
+  return isUnchecked ? { ...host, status: 'failed' } : host
+}

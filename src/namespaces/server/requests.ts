@@ -1,0 +1,62 @@
+/** The innermost layer of a server: hands each request to the API of its namespace. */
+import { untilDeleted } from '../api/until-deleted.ts'
+import { failure } from '../../base/failure.ts'
+import { replyOf, type ApiReply } from '../../ports/request.ts'
+import { needsLeader, type ClassifiedHandler, type ClassifiedRequest } from '../../ports/route.ts'
+import type { ServerApi } from '../../server/server.ts'
+import { choicesOutsideBody } from '../api/choice.ts'
+import {
+  affectsAll,
+  fromNamespace,
+  isServedInNamespaces,
+  onlyInDefault,
+  requireValidName,
+} from '../api/rules.ts'
+import { namespaceGone } from '../state/stores.ts'
+import type { ServedNamespace, ServerNamespaces } from './namespaces.ts'
+
+type Directory = Pick<ServerNamespaces<ServerApi>, 'get' | 'root'>
+
+export function inItsNamespace(namespaces: Directory, inDefault: ClassifiedHandler): ClassifiedHandler {
+  return (request) => {
+    const { namespace, route } = request
+    if (route.namespaces === 'unless-existing') {
+      const named = choicesOutsideBody(request).find(({ name }) => namespaces.get(name))
+      if (named) return Promise.resolve(replyOf(affectsAll(request, named.name)))
+    }
+    if (namespace === undefined) return inDefault(request)
+    const answered =
+      route.namespaces === 'shared'
+        ? inDefault({ ...request, namespace: undefined })
+        : answer(namespaces, namespace, request)
+    return answered.then(
+      (reply) => fromNamespace(namespace, reply),
+      (error: unknown) => replyOf(error),
+    )
+  }
+}
+
+async function answer(namespaces: Directory, name: string, request: ClassifiedRequest): Promise<ApiReply> {
+  if (!isServedInNamespaces(request.route)) throw onlyInDefault(request, name)
+  if (!namespaces.get(name)) {
+    requireValidName(name)
+    // This server may only be behind, even if the caller accepts stale data.
+    await namespaces.root.readBarrier('default')
+  }
+  const served = namespaces.get(name)
+  if (!served || request.receipt?.result === namespaceGone) throw failure('namespace.unknown', { name })
+  const { handler } = served.api ?? (await served.opened)
+  const reply = await untilDeleted(served.lifetime, handler, withLeaseOn(served, request))
+  // The read has waited for a barrier or a change, and has then used a store that no longer counts.
+  const isOutdated = served.lifetime.cancelled && !needsLeader(request)
+  return isOutdated ? answer(namespaces, name, request) : reply
+}
+
+function withLeaseOn({ registry }: ServedNamespace<unknown>, request: ClassifiedRequest): ClassifiedRequest {
+  const { lease } = request
+  if (!lease) return request
+  return {
+    ...request,
+    lease: { ...lease, cover: (terms) => lease.cover({ ...terms, store: registry.state }) },
+  }
+}

@@ -1,0 +1,48 @@
+/** Adapts a backup with all its namespaces to this cluster. Pure. */
+import { failure } from '../../base/failure.ts'
+import type { Adoption, AdoptionOptions } from '../../state/snapshot/snapshot-adoption.ts'
+import { sectionFrame, SectionReader, type ChunkReader } from './sections.ts'
+import type { Stores } from './stores.ts'
+
+/** Like `StateStore.adoption`. Without `force`, `end` throws `namespace.not-empty` if the backup lacks a namespace. */
+export function adoptionOfAll(
+  stores: Stores,
+  position: number,
+  { force = false, ...options }: AdoptionOptions & { readonly force?: boolean | undefined },
+): Adoption {
+  const adoptions: Adoption[] = []
+  const saved = new Set<string>()
+  let output: Iterable<Buffer>[] = []
+  const readerOf = (adoption: Adoption): ChunkReader => {
+    adoptions.push(adoption)
+    return { add: (chunk) => void output.push(adoption.add(chunk)), end: () => adoption.end() }
+  }
+  const reader = new SectionReader(
+    (onRecord) => readerOf(stores.root.adoption(position, { ...options, onRecord })),
+    (name) => {
+      saved.add(name)
+      output.push([sectionFrame(name)])
+      const indexOffset = root.indexOffset()
+      return readerOf(stores.storeOrEmpty(name).adoption(position, { ...options, metadata: {}, indexOffset }))
+    },
+  )
+  const root = adoptions[0] as Adoption
+  return {
+    ...root,
+    add(chunk) {
+      output = []
+      reader.add(chunk)
+      return output.values().flatMap((chunks) => chunks)
+    },
+    end() {
+      reader.end()
+      if (adoptions.some((each) => each.indexOffset() !== root.indexOffset()))
+        throw failure('snapshot.damaged', { reason: 'a namespace in it is newer than the whole' })
+      const lost = force ? [] : [...stores.others.keys()].filter((name) => !saved.has(name))
+      if (lost.length === 0) return
+      const reason = `A restore replaces all namespaces, and this snapshot lacks ${lost.join(', ')}; to delete them with their content, restore it with ?force or -force`
+      throw failure('namespace.not-empty', { reason })
+    },
+    recordBytes: () => adoptions.reduce((sum, each) => sum + each.recordBytes(), 0),
+  }
+}

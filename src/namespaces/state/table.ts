@@ -1,0 +1,88 @@
+/** The list of namespaces, which the store of `default` holds. Pure. */
+import { gates } from '../../base/format-level.ts'
+import { defaultNamespace, namespacesMax } from '../../base/rules/namespace.ts'
+import { field, internal, record, stamps } from '../../records/record.ts'
+import { count, flag, labels, text, type TypeOf } from '../../records/types.ts'
+import { table, type CommandDeclaration, type Table, type Unstamped } from '../../state/schema/table.ts'
+
+export const namespaceRecord = record({
+  name: field('Name', text),
+  description: field('Description', text),
+  meta: field('Meta', labels),
+  /** 0 means a share of the quota. */
+  maxBytes: field('MaxBytes', count),
+  /** Terraform crashes unless its empty `ACLs` come back, and the Go client expects none unless it sent them. */
+  echoesAcls: internal(flag),
+  ...stamps,
+})
+
+export type NamespaceRecord = TypeOf<typeof namespaceRecord>
+
+export interface PutNamespaceCommand {
+  readonly type: 'put-namespace'
+  readonly data: Omit<Unstamped<NamespaceRecord>, 'maxBytes'>
+  /** Undefined keeps the limit, because Consul's clients do not know it. */
+  readonly maxBytes: number | undefined
+  /** If the namespace is missing, the result is `done: false`. */
+  readonly mustExist: boolean
+}
+
+export interface DeleteNamespaceCommand {
+  readonly type: 'delete-namespace'
+  readonly name: string
+  /** `Stores` checks this, because a command sees only one store. */
+  readonly force: boolean
+}
+
+declare module '../../state/commands/command.ts' {
+  interface FeatureCommands {
+    readonly namespaces: PutNamespaceCommand | DeleteNamespaceCommand
+  }
+}
+
+const putNamespace: CommandDeclaration<PutNamespaceCommand> = {
+  type: 'put-namespace',
+  number: 200,
+  level: gates.namespaces,
+  growth: ({ data }, state) => state.rows(namespaceTable).growth([{ ...data, maxBytes: 0 }], []),
+  apply({ data, maxBytes, mustExist }, state, index) {
+    const rows = state.rows(namespaceTable)
+    const old = rows.get(data.name)
+    const isNew = !old && data.name !== defaultNamespace
+    if (isNew && mustExist) return { done: false }
+    if (isNew && rows.all().filter(hasOwnStore).length >= namespacesMax) {
+      const limit = `a datacenter has at most ${namespacesMax} namespaces besides default`
+      return { refused: `Cannot create namespace "${data.name}": ${limit}; delete one first` }
+    }
+    rows.put({ ...data, maxBytes: maxBytes ?? old?.maxBytes ?? 0 }, index)
+    return { done: true }
+  },
+}
+
+const deleteNamespace: CommandDeclaration<DeleteNamespaceCommand> = {
+  type: 'delete-namespace',
+  number: 201,
+  level: gates.namespaces,
+  growth: () => 0,
+  apply({ name }, state, index) {
+    const rows = state.rows(namespaceTable)
+    if (rows.get(name)) rows.delete(name, index)
+    return { done: true }
+  },
+}
+
+/** `default` has a record only after somebody has updated it. */
+export const hasOwnStore = ({ name }: NamespaceRecord): boolean => name !== defaultNamespace
+
+export const namespaceTable: Table<NamespaceRecord, never, never> = table<NamespaceRecord>({
+  name: 'namespace',
+  record: namespaceRecord,
+  key: ({ name }) => name,
+  command: [putNamespace, deleteNamespace],
+  snapshotKind: 200,
+  level: gates.namespaces,
+  consul: 'none',
+  decodedAs: 'Namespace',
+})
+
+export const tables: readonly Table[] = [namespaceTable]
