@@ -9,7 +9,7 @@ const isRepeated = ({ key }: Setting): boolean => /^tls\.(internal_rpc|https|grp
 const sections: readonly (readonly [title: string, keys: RegExp])[] = [
   [
     'The most common ones',
-    /^(server|bootstrap_expect|data_dir|datacenter|node_name|(bind|client)_addr|retry_join|encrypt|log_level)$|^ui_config.enabled$/,
+    /^(server|bootstrap_expect|data_dir|datacenter|default_namespace|node_name|(bind|client)_addr|retry_join|encrypt|log_level)$|^ui_config.enabled$/,
   ],
   [
     'Identity and addresses',

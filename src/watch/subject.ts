@@ -54,6 +54,7 @@ interface Pair {
   readonly Flags: number | bigint
   readonly Value: string | null
   readonly Session?: string
+  readonly Namespace?: string
 }
 
 /** Returns JSON in the form that Consul passes to handlers. An absent key is null. */
@@ -61,8 +62,8 @@ export function payloadOf({ type }: Subject, body: string): string {
   if (type !== 'key' && type !== 'keyprefix') return body.trim()
   if (body === '') return 'null'
   const pairs = (parseExact(body) as readonly Pair[]).map((pair) => {
-    const { Key, CreateIndex, ModifyIndex, LockIndex, Flags, Value, Session = '' } = pair
-    return { Key, CreateIndex, ModifyIndex, LockIndex, Flags, Value, Session }
+    const { Key, CreateIndex, ModifyIndex, LockIndex, Flags, Value, Session = '', Namespace } = pair
+    return { Key, CreateIndex, ModifyIndex, LockIndex, Flags, Value, Session, Namespace }
   })
   return exactText(type === 'key' ? pairs[0] : pairs)
 }

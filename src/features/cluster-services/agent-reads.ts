@@ -88,7 +88,7 @@ async function readService(parts: ReadParts, core: AgentContext, call: Call): Pr
 
 function healthOf({ view, registry }: ReadParts, instance: ServiceRecord): health.Health {
   const self = { nodeName: instance.node, datacenter: registry.datacenter }
-  return health.healthOf(self, instance, checksOf(view, instance))
+  return health.healthOf(self, instance, checksOf(view, instance), registry.namespace)
 }
 
 async function readHealthById(parts: ReadParts, core: AgentContext, call: Call): Promise<ApiReply> {

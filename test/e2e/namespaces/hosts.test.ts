@@ -178,16 +178,11 @@ test('a deletion discards the cache and keeps registrations, which return with t
 })
 
 test('without servers, a restarted agent serves the namespaces on its disk, and fails for others', async () => {
-  const keys = () =>
-    Promise.all(names.map(async (name) => (await send(host, `GET /ns/${name}/v1/kv/k?raw&stale`)).text))
-  await becomes(
-    async () => (await keys(), (await send(host, 'GET /ns/prod/v1/kv/k?cached')).header('x-cache')),
-    'HIT',
-  )
   await server.kill()
   await host.kill('SIGTERM')
   await host.start()
-  expect(await keys()).toEqual(names)
+  expect(await host.get('/ns/prod/v1/health/service/sql?stale')).toHaveLength(1)
+  expect(await dig(host, 'web.service.consul')).toBe('10.0.0.2')
   expect(await dig(host, 'sql.service.prod.ns.consul')).toBe('10.9.0.3')
   expect((await send(host, 'GET /ns/other/v1/kv/k?stale')).status).toBe(500)
   await server.start()
