@@ -5,6 +5,7 @@ import { ChangeStreams } from './api/changes.ts'
 import { ClusterStatus, Operator, Snapshots } from './api/cluster.ts'
 import { Events, Keys, Sessions, Transactions } from './api/keys.ts'
 import { ConfigEntries, Connect, Peerings } from './api/mesh.ts'
+import { Namespaces } from './api/namespaces.ts'
 import type { ReadOptions } from './api/options.ts'
 import { isPassing } from './api/read.ts'
 import type { Instance } from './discovery/instance.ts'
@@ -33,6 +34,7 @@ export class Client {
   readonly event: Events
   readonly health: Health
   readonly kv: Keys
+  readonly namespace: Namespaces
   readonly operator: Operator
   readonly peering: Peerings
   readonly query: Queries
@@ -58,6 +60,7 @@ export class Client {
     this.event = new Events(http)
     this.health = new Health(http)
     this.kv = new Keys(http)
+    this.namespace = new Namespaces(http)
     this.operator = new Operator(http)
     this.peering = new Peerings(http)
     this.query = new Queries(http)

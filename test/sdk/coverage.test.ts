@@ -170,6 +170,7 @@ const calls: { [Name in keyof Groups]: Calls<Groups[Name]> } = {
     delete: ['a'],
     deleteAll: ['a/'],
   },
+  namespace: { list: [], get: ['a'], create: [{ Name: 'a' }], update: [{ Name: 'a' }], delete: ['a'] },
   operator: {
     raftConfiguration: [],
     removePeer: [{ id: 'a' }],

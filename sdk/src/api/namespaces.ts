@@ -1,0 +1,37 @@
+import type { Namespace, NamespaceDefinition } from '../records/namespaces.ts'
+import { path } from '../transport/query.ts'
+import { Endpoints } from './endpoints.ts'
+import type { ReadOptions, RequestOptions } from './options.ts'
+import type { Read } from './read.ts'
+
+/** The namespaces of the datacenter. To work inside one, use the option `namespace`. */
+export class Namespaces extends Endpoints {
+  /** Those in which the token has a right. */
+  list(options?: ReadOptions): Read<readonly Namespace[]> {
+    return this.read(path`/v1/namespaces`, options)
+  }
+
+  get(name: string, options?: ReadOptions): Read<Namespace | undefined> {
+    return this.read<Namespace | undefined>(path`/v1/namespace/${name}`, options, {
+      absent: { data: undefined },
+    })
+  }
+
+  /** Updates it if it exists. */
+  create(definition: NamespaceDefinition, options?: RequestOptions): Promise<Namespace> {
+    return this.write('PUT', path`/v1/namespace`, { options, body: definition })
+  }
+
+  /** Clears the fields that are left out, except `MaxBytes`. */
+  update(definition: NamespaceDefinition, options?: RequestOptions): Promise<Namespace> {
+    return this.write('PUT', path`/v1/namespace/${definition.Name}`, { options, body: definition })
+  }
+
+  /** Needs `force` while it has instances, keys or sessions, which are then lost. */
+  delete(
+    name: string,
+    { force, ...options }: RequestOptions & { readonly force?: boolean } = {},
+  ): Promise<void> {
+    return this.write('DELETE', path`/v1/namespace/${name}`, { options, query: { force } })
+  }
+}
