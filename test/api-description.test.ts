@@ -33,9 +33,9 @@ test('it has every public route, and every route that the web UI calls', () => {
   ).toEqual([])
 })
 
-/** Only agents send these. `peer` is always refused, and `seperator` is an old misspelling. */
+/** Only agents send these. `partition` and `peer` are always refused, and `seperator` is an old misspelling. */
 const privateParameters =
-  'caller clients complete datacenter default-policy mesh-gateway peer results seperator topic upstream'
+  'caller clients complete datacenter default-policy mesh-gateway partition peer results seperator topic upstream'
 
 test('it knows every query parameter that a handler reads', () => {
   const read = matchesIn('src/{api,features}/**/*.ts', /(?<=\bquery\.(?:first|has|all)\(')[^']+/g)

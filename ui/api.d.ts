@@ -8,6 +8,7 @@ export interface Endpoints {
     query: {
       /** Removes the instance's checks that this request lacks. */
       'replace-existing-checks'?: boolean
+      ns?: string
     }
     body: ServiceRegistration
     response: undefined
@@ -18,7 +19,9 @@ export interface Endpoints {
       /** The instance's ID. */
       id: string
     }
-    query: Record<string, never>
+    query: {
+      ns?: string
+    }
     body: undefined
     response: undefined
   }
@@ -33,6 +36,7 @@ export interface Endpoints {
       enable: boolean
       /** Shown with the maintenance check. */
       reason?: string
+      ns?: string
     }
     body: undefined
     response: undefined
@@ -43,6 +47,7 @@ export interface Endpoints {
     query: {
       /** Returns only the items that match this expression. */
       filter?: string
+      ns?: string
     }
     body: undefined
     /** By ID. */
@@ -59,6 +64,7 @@ export interface Endpoints {
       hash?: string
       /** How long to wait with `hash`. */
       wait?: string
+      ns?: string
     }
     body: undefined
     response: AgentService
@@ -72,6 +78,7 @@ export interface Endpoints {
     query: {
       /** Returns only the status, as text. */
       format?: 'text'
+      ns?: string
     }
     body: undefined
     response: LocalHealth
@@ -85,6 +92,7 @@ export interface Endpoints {
     query: {
       /** Returns only the status, as text. */
       format?: 'text'
+      ns?: string
     }
     body: undefined
     response: LocalHealth[]
@@ -95,6 +103,7 @@ export interface Endpoints {
     query: {
       /** Returns only the items that match this expression. */
       filter?: string
+      ns?: string
     }
     body: undefined
     /** By ID. */
@@ -103,7 +112,9 @@ export interface Endpoints {
   /** Register a check */
   'PUT /v1/agent/check/register': {
     path: Record<string, never>
-    query: Record<string, never>
+    query: {
+      ns?: string
+    }
     body: CheckRegistration
     response: undefined
   }
@@ -113,7 +124,9 @@ export interface Endpoints {
       /** The check's ID. */
       id: string
     }
-    query: Record<string, never>
+    query: {
+      ns?: string
+    }
     body: undefined
     response: undefined
   }
@@ -126,6 +139,7 @@ export interface Endpoints {
     query: {
       /** Becomes the check's output. */
       note?: string
+      ns?: string
     }
     body: undefined
     response: undefined
@@ -139,6 +153,7 @@ export interface Endpoints {
     query: {
       /** Becomes the check's output. */
       note?: string
+      ns?: string
     }
     body: undefined
     response: undefined
@@ -152,6 +167,7 @@ export interface Endpoints {
     query: {
       /** Becomes the check's output. */
       note?: string
+      ns?: string
     }
     body: undefined
     response: undefined
@@ -162,7 +178,9 @@ export interface Endpoints {
       /** The check's ID. */
       id: string
     }
-    query: Record<string, never>
+    query: {
+      ns?: string
+    }
     body: {
       /** The result. */
       Status: 'critical' | 'warning' | 'passing'
@@ -177,7 +195,9 @@ export interface Endpoints {
       /** The check's ID. */
       id: string
     }
-    query: Record<string, never>
+    query: {
+      ns?: string
+    }
     body: undefined
     response: CheckRun
   }
@@ -210,6 +230,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Empty for an unknown service. */
@@ -304,6 +325,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The matching checks. */
@@ -328,6 +350,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The matching checks. */
@@ -354,6 +377,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The matching checks. */
@@ -385,6 +409,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The nodes. */
@@ -406,6 +431,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The tags of all instances, by service. */
@@ -436,6 +462,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Healthy or not. */
@@ -490,6 +517,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Null for an unknown node. */
@@ -521,6 +549,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The node with its instances. */
@@ -536,6 +565,7 @@ export interface Endpoints {
     path: Record<string, never>
     query: {
       dc?: string
+      ns?: string
     }
     body: CatalogRegistration
     /** Always `true`. */
@@ -554,6 +584,7 @@ export interface Endpoints {
       /** Spares an instance or check that was created after this index. */
       'max-create-index'?: number
       dc?: string
+      ns?: string
     }
     body: {
       /** The node's name. */
@@ -564,6 +595,8 @@ export interface Endpoints {
       CheckID?: string
       /** Default: the agent's. */
       Datacenter?: string
+      /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+      Namespace?: string
     }
     /** `false` if `max-create-index` spared it. */
     response: boolean
@@ -583,6 +616,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The most recent first. */
@@ -603,6 +637,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The most recent first. */
@@ -620,6 +655,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The most recent first. */
@@ -695,6 +731,7 @@ export interface Endpoints {
     path: Record<string, never>
     query: {
       dc?: string
+      ns?: string
     }
     /** A list is applied atomically. */
     body: OverrideChange | OverrideChange[]
@@ -719,6 +756,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Those that match all parameters. */
@@ -737,6 +775,7 @@ export interface Endpoints {
       /** The parts to remove. Default: all. */
       part?: Array<'maintenance' | 'weights' | 'tags' | 'meta'>
       dc?: string
+      ns?: string
     }
     body: undefined
     /** `false` if there was nothing to remove. */
@@ -747,6 +786,7 @@ export interface Endpoints {
     path: Record<string, never>
     query: {
       dc?: string
+      ns?: string
     }
     body: PreparedQuery
     response: Created
@@ -770,6 +810,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     response: QueryResult
@@ -787,6 +828,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The query. */
@@ -821,6 +863,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The queries. */
@@ -841,6 +884,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** One item. */
@@ -854,6 +898,7 @@ export interface Endpoints {
     }
     query: {
       dc?: string
+      ns?: string
     }
     body: PreparedQuery
     response: undefined
@@ -866,6 +911,7 @@ export interface Endpoints {
     }
     query: {
       dc?: string
+      ns?: string
     }
     body: undefined
     response: undefined
@@ -888,6 +934,7 @@ export interface Endpoints {
       /** Deletes the key unless it is written again within this time, from `1s` to `24h`. */
       expire?: string
       dc?: string
+      ns?: string
     }
     /** The value itself, without any encoding. */
     body: string | Uint8Array
@@ -919,6 +966,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     response: KeyValue[] | KeyVersion[] | string[]
@@ -940,6 +988,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Newest first. */
@@ -957,6 +1006,7 @@ export interface Endpoints {
       /** Deletes only if the key has this `ModifyIndex`. */
       cas?: number
       dc?: string
+      ns?: string
     }
     body: undefined
     /** `false` if `cas` did not match. A missing key is no error. */
@@ -978,6 +1028,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: TransactionOperation[]
     /** All operations succeeded. */
@@ -988,6 +1039,7 @@ export interface Endpoints {
     path: Record<string, never>
     query: {
       dc?: string
+      ns?: string
     }
     body?: {
       /** A name for people. */
@@ -1008,9 +1060,11 @@ export interface Endpoints {
       ServiceChecks?: Array<{
         /** The check's ID. */
         ID: string
-        /** Empty or `default`. */
+        /** Empty, or the session's own. */
         Namespace?: string
       }> | null
+      /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+      Namespace?: string
     }
     response: Created
   }
@@ -1022,6 +1076,7 @@ export interface Endpoints {
     }
     query: {
       dc?: string
+      ns?: string
     }
     body: undefined
     /** One item. */
@@ -1035,6 +1090,7 @@ export interface Endpoints {
     }
     query: {
       dc?: string
+      ns?: string
     }
     body: undefined
     /** Always `true`. */
@@ -1055,6 +1111,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Empty if there is none. */
@@ -1072,6 +1129,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Empty if there is none. */
@@ -1092,6 +1150,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Empty if there is none. */
@@ -1114,6 +1173,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     response: string
@@ -1143,6 +1203,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     response: string
@@ -1159,6 +1220,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     response: string
@@ -1229,6 +1291,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Newest first, by default up to 1,000. */
@@ -1260,6 +1323,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The timelines. */
@@ -1291,6 +1355,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Newest first. */
@@ -1304,6 +1369,7 @@ export interface Endpoints {
     }
     query: {
       dc?: string
+      ns?: string
     }
     body: undefined
     /** `false` if it is not gone. */
@@ -1314,6 +1380,7 @@ export interface Endpoints {
     path: Record<string, never>
     query: {
       dc?: string
+      ns?: string
     }
     body: {
       /** A service's name. */
@@ -1344,6 +1411,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The silences. */
@@ -1358,6 +1426,7 @@ export interface Endpoints {
       /** A node's name, instead of `service`. */
       node?: string
       dc?: string
+      ns?: string
     }
     body: undefined
     /** `false` if there was none. */
@@ -1779,10 +1848,83 @@ export interface Endpoints {
   'PUT /v1/snapshot': {
     path: Record<string, never>
     query: {
+      /** Allows it to remove the namespaces that the snapshot lacks. */
+      force?: boolean
       dc?: string
     }
     /** An archive in either format. */
     body: string | Uint8Array
+    response: undefined
+  }
+  /** Create a namespace */
+  'PUT /v1/namespace': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+    }
+    body: NamespaceInput
+    response: Namespace
+  }
+  /** Update a namespace */
+  'PUT /v1/namespace/{name}': {
+    path: {
+      /** The namespace's name. */
+      name: string
+    }
+    query: {
+      dc?: string
+    }
+    body: NamespaceInput
+    response: Namespace
+  }
+  /** Read a namespace */
+  'GET /v1/namespace/{name}': {
+    path: {
+      /** The namespace's name. */
+      name: string
+    }
+    query: {
+      dc?: string
+      index?: number
+      wait?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+    }
+    body: undefined
+    response: Namespace
+  }
+  /** List namespaces */
+  'GET /v1/namespaces': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+      index?: number
+      wait?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+    }
+    body: undefined
+    /** By name, including `default`. */
+    response: Namespace[]
+  }
+  /** Delete a namespace */
+  'DELETE /v1/namespace/{name}': {
+    path: {
+      /** The namespace's name. */
+      name: string
+    }
+    query: {
+      /** Also deletes its instances, keys and sessions. */
+      force?: boolean
+      dc?: string
+    }
+    body: undefined
     response: undefined
   }
   /** Create the first token */
@@ -2993,6 +3135,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** One item for each service. */
@@ -3012,6 +3155,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** The nodes. */
@@ -3032,6 +3176,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     response: NodeDetails
@@ -3052,6 +3197,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     response: Graph
@@ -3087,6 +3233,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Newest first. */
@@ -3106,6 +3253,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     /** Its direct children. */
@@ -3125,6 +3273,7 @@ export interface Endpoints {
       cached?: true
       consistent?: true
       leader?: true
+      ns?: string
     }
     body: undefined
     response: OpenAlerts
@@ -3838,6 +3987,8 @@ export interface Service {
   ModifyIndex: number
   /** Always empty. */
   PeerName?: string
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
 }
 
 /** How to probe a check that was written to the catalog. */
@@ -3920,6 +4071,8 @@ export interface Check {
   ModifyIndex: number
   /** The port on which a proxy exposes the check, or 0. */
   ExposedPort: number
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
 }
 
 /** An instance with its node and its health. */
@@ -3973,6 +4126,8 @@ export interface ServiceInput {
   SocketPath?: string
   /** Region and zone. */
   Locality?: Locality
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
   /** For `cas` and `delete-cas` in a transaction. */
   ModifyIndex?: number
 }
@@ -4001,6 +4156,8 @@ export interface CheckInput {
   Timeout?: string
   /** Empty for the checks of agents. */
   Definition?: Probe
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
   /** For `cas` and `delete-cas` in a transaction. */
   ModifyIndex?: number
 }
@@ -4060,6 +4217,8 @@ export interface CatalogService {
   ServiceSocketPath?: string
   /** Region and zone. */
   ServiceLocality: Locality | null
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
 }
 
 /** A client that has read a service or key in the last 24 hours. */
@@ -4134,6 +4293,8 @@ export interface CatalogRegistration {
   Check?: CheckInput
   /** Several checks. */
   Checks?: CheckInput[]
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
 }
 
 /** An instance as its agent knows it, without overrides. */
@@ -4175,6 +4336,8 @@ export interface AgentService {
   SocketPath?: string
   /** Region and zone. */
   Locality?: Locality
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
   /** The agent's datacenter. */
   Datacenter: string
   /** The value for `hash`; only when one instance is read. */
@@ -4217,6 +4380,8 @@ export interface AgentCheck {
   ModifyIndex: number
   /** The port on which a proxy exposes the check, or 0. */
   ExposedPort: number
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
   /** Why the servers reject it, if they do. */
   SyncError?: string
 }
@@ -4369,6 +4534,8 @@ export interface ServiceRegistration {
   SocketPath?: string
   /** Region and zone. */
   Locality?: Locality
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
   /** One check. */
   Check?: CheckDefinition
   /** Several checks. */
@@ -4464,6 +4631,8 @@ export interface CheckRegistration {
   FailuresBeforeCritical?: number
   /** Keeps this many bytes of output. */
   OutputMaxSize?: number
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
 }
 
 /** The check after the run. */
@@ -4500,6 +4669,8 @@ export interface CheckRun {
   ModifyIndex: number
   /** The port on which a proxy exposes the check, or 0. */
   ExposedPort: number
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
   /** This run. It differs from the check's status while that needs more consecutive results. */
   Result: {
     /** Its status. */
@@ -4631,6 +4802,8 @@ export interface KeyValue {
   ModifyIndex: number
   /** The `expire` of the last write. */
   Expire?: string
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
 }
 
 /** The token that made a change. */
@@ -6376,6 +6549,68 @@ export interface Explanation {
   }>
 }
 
+/** What a namespace holds. A change of it ends no blocking query. */
+export interface NamespaceUsage {
+  /** Its size, as the quota counts it. */
+  Bytes: number
+  /** The limit in effect, or 0 if there is none. */
+  LimitBytes: number
+  /** The number of keys. */
+  Keys: number
+  /** The number of services. */
+  Services: number
+  /** The number of instances. */
+  Instances: number
+  /** The number of sessions. */
+  Sessions: number
+  /** The number of nodes. */
+  Nodes: number
+}
+
+/** A separate registry in the cluster. */
+export interface Namespace {
+  /** Up to 63 lower-case letters, digits and inner dashes. */
+  Name: string
+  /** Free text. */
+  Description: string
+  /** Your own keys and values. */
+  Meta?: Record<string, string>
+  /** For Consul's clients; returned if it was sent. */
+  ACLs?: {
+    /** Must be empty. */
+    PolicyDefaults?: Array<Record<string, unknown>>
+    /** Must be empty. */
+    RoleDefaults?: Array<Record<string, unknown>>
+  }
+  /** The limit of its size: at least 1 MiB, or 0 for a quarter of the quota. `default` has none. */
+  MaxBytes: number
+  /** Only in reads with `operator:read`. */
+  Usage?: NamespaceUsage
+  /** The index of the write that created it. */
+  CreateIndex: number
+  /** The index of its last change. */
+  ModifyIndex: number
+}
+
+/** The definition of a namespace. Fields that are left out are cleared, except `MaxBytes`. */
+export interface NamespaceInput {
+  /** Up to 63 lower-case letters, digits and inner dashes. */
+  Name: string
+  /** Free text. */
+  Description?: string
+  /** Your own keys and values. */
+  Meta?: Record<string, string>
+  /** For Consul's clients; returned if it was sent. */
+  ACLs?: {
+    /** Must be empty. */
+    PolicyDefaults?: Array<Record<string, unknown>>
+    /** Must be empty. */
+    RoleDefaults?: Array<Record<string, unknown>>
+  }
+  /** The limit of its size: at least 1 MiB, or 0 for a quarter of the quota. `default` has none. */
+  MaxBytes?: number
+}
+
 /** How the leader manages the servers. */
 export interface AutopilotConfiguration {
   /** Removes failed servers. Default: `true`. */
@@ -6587,6 +6822,8 @@ export interface OverrideChange {
   Reason?: string
   /** The parts in this change expire after this time, from `1s` to `8760h`. Default: never. */
   TTL?: string
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
 }
 
 /** A stored search for instances. */
@@ -6687,6 +6924,8 @@ export interface QueryResult {
   Backend?: number
   /** Use the header `X-Consul-Results-Filtered-By-ACLs` instead. */
   ResultsFilteredByACLs?: boolean
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
 }
 
 /** A holder of locks. */
@@ -6711,13 +6950,15 @@ export interface Session {
   ServiceChecks: Array<{
     /** The check's ID. */
     ID: string
-    /** Empty or `default`. */
+    /** Empty, or the session's own. */
     Namespace?: string
   }> | null
   /** The index of the write that created it. */
   CreateIndex: number
   /** The index of its last change. */
   ModifyIndex: number
+  /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+  Namespace?: string
 }
 
 /** One step of a transaction. It has exactly one of `KV`, `Node`, `Service`, `Check` and `Session`. */
@@ -6736,6 +6977,8 @@ export interface TransactionOperation {
     Index?: number
     /** A session's ID. */
     Session?: string
+    /** Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does. */
+    Namespace?: string
   }
   /** On a node. */
   Node?: {

@@ -14,6 +14,7 @@ import { history } from './topics/history.ts'
 import { keys } from './topics/keys.ts'
 import { logins } from './topics/logins.ts'
 import { mesh } from './topics/mesh.ts'
+import { namespaces } from './topics/namespaces.ts'
 import { operator } from './topics/operator.ts'
 import { overrides } from './topics/overrides.ts'
 import { queries } from './topics/queries.ts'
@@ -35,6 +36,7 @@ export const topics: readonly Topic[] = [
   history,
   agent,
   operator,
+  namespaces,
   access,
   logins,
   config,
@@ -60,7 +62,17 @@ const modes = {
   consistent: present('A linearizable read, as by default. It excludes `stale`, `max_stale` and `cached`.'),
   leader: present('A default read, even if `discovery_max_stale` is set.'),
 }
-export const sharedParameters: Readonly<Record<string, Schema>> = { ...everywhere, ...blocking, ...modes }
+const namespaced = {
+  ns: text(
+    "The namespace to use. Default: the agent's `default_namespace`. The path prefix `/ns/NAME` and the header `X-Consul-Namespace` choose one too. An unknown name, or two that differ, get status 400.",
+  ),
+}
+export const sharedParameters: Readonly<Record<string, Schema>> = {
+  ...everywhere,
+  ...blocking,
+  ...modes,
+  ...namespaced,
+}
 
 const indexHeader = { 'X-Consul-Index': 'The value for `index` in the next request.' }
 const ageHeaders = {
@@ -70,7 +82,8 @@ const ageHeaders = {
 const omissionHeader = {
   'X-Consul-Results-Filtered-By-ACLs': '`true` if items were left out because the token may not read them.',
 }
-export const sharedHeaders = { ...indexHeader, ...ageHeaders, ...omissionHeader }
+const namespaceHeader = { 'X-Proconsul-Namespace': 'The namespace that answered, unless it is `default`.' }
+export const sharedHeaders = { ...indexHeader, ...ageHeaders, ...omissionHeader, ...namespaceHeader }
 
 export const sharedErrors: Readonly<Record<number, string>> = {
   400: 'The request is invalid.',
@@ -163,11 +176,14 @@ function sharedBy({ read }: Operation, route: Route): Endpoint['shared'] {
       ...(isForwarded && everywhere),
       ...(blocks && blocking),
       ...(hasModes && modes),
+      // Last, because some generated clients take parameters by position.
+      ...(route.namespaces === 'each' && namespaced),
     }),
     headers: Object.keys({
       ...(blocks && indexHeader),
       ...(read === 'blocking' && ageHeaders),
       ...(isFiltered && omissionHeader),
+      ...(route.namespaces === 'each' && namespaceHeader),
     }),
     errors: Object.keys(sharedErrors).filter((status) => applies[status] ?? true),
   }

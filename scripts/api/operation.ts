@@ -1,5 +1,5 @@
 /** What the route table does not know about an endpoint. */
-import { flag, integer, model, optional, type Members, type Schema } from './schema.ts'
+import { flag, integer, model, optional, text, type Members, type Schema } from './schema.ts'
 
 /** By media type. */
 export type Content = Readonly<Record<string, Schema>>
@@ -60,6 +60,11 @@ export const plain = 'text/plain'
 export const present = (description: string): Schema => ({ ...flag(description), format: 'presence' })
 
 export const filter = { 'filter?': 'Returns only the items that match this [expression](../filters.md).' }
+export const inNamespace = {
+  'Namespace?': text(
+    'Its namespace, which responses omit in `default`. In a request, it chooses one as `ns` does.',
+  ),
+}
 export const done = flag('Always `true`.')
 export const created = model('Created', 'Identifies a new object.', { ID: 'Its UUID.' })
 export const warnings = { 'X-Proconsul-Warnings': 'What was accepted, but may not work as intended.' }

@@ -58,7 +58,12 @@ function fieldTable(title: string, fields: readonly Field[]): string {
 }
 
 function factsOf({ permission, shared, route }: Endpoint): string {
-  const options = Object.entries({ dc: '`dc`', index: 'blocking queries', stale: 'consistency modes' })
+  const options = Object.entries({
+    dc: '`dc`',
+    ns: '`ns`',
+    index: 'blocking queries',
+    stale: 'consistency modes',
+  })
     .filter(([name]) => shared.parameters.includes(name))
     .map(([, words]) => words)
   return [

@@ -3,7 +3,7 @@ import { check as checkRecord, status as statusType } from '../../../src/records
 import { node as nodeRecord } from '../../../src/records/node.ts'
 import * as records from '../../../src/records/service.ts'
 import { exchanged, returned } from '../from-record.ts'
-import { present } from '../operation.ts'
+import { inNamespace, present } from '../operation.ts'
 import {
   about,
   choice,
@@ -65,6 +65,7 @@ export const service = returned('Service', 'An instance of a service in the cata
   'Proxy?': about(proxy, 'For a proxy or gateway.'),
   'Connect?': about(connect, 'For a service in the mesh.'),
   'PeerName?': text('Always empty.'),
+  ...inNamespace,
 })
 
 /** What both an agent's check and a check in the catalog can say about their probe. */
@@ -112,6 +113,7 @@ export const check = returned('Check', 'A health check with its latest result.',
     'Empty for the checks of agents.',
   ),
   ExposedPort: integer('The port on which a proxy exposes the check, or 0.'),
+  ...inNamespace,
 })
 
 export const instance = model('Instance', 'An instance with its node and its health.', {

@@ -1,6 +1,6 @@
 import { coordinate as coordinateRecord } from '../../../src/records/coordinate.ts'
 import { returned } from '../from-record.ts'
-import { done, filter, operation, type Topic } from '../operation.ts'
+import { inNamespace, done, filter, operation, type Topic } from '../operation.ts'
 import {
   about,
   choice,
@@ -37,7 +37,7 @@ import {
 } from '../schemas/catalog.ts'
 
 const prefixed = Object.entries(
-  membersOf(service, 'Service', 'Locality', 'PeerName', 'CreateIndex', 'ModifyIndex'),
+  membersOf(service, 'Service', 'Namespace', 'Locality', 'PeerName', 'CreateIndex', 'ModifyIndex'),
 ).map(([name, each]) => [`Service${name}`, each])
 const catalogService = model('CatalogService', 'An instance with its node, without health.', {
   ...membersOf(node, 'Meta'),
@@ -45,6 +45,7 @@ const catalogService = model('CatalogService', 'An instance with its node, witho
   ServiceName: "The service's name.",
   ...Object.fromEntries(prefixed),
   ServiceLocality: orNull(about(locality, 'Region and zone.')),
+  ...inNamespace,
 })
 
 const consumer = model('Consumer', 'A client that has read a service or key in the last 24 hours.', {
@@ -169,6 +170,7 @@ export const catalog: Topic = {
             Service: about(serviceInput, 'An instance. It needs `Service`.'),
             Check: about(checkInput, 'One check.'),
             Checks: list(checkInput, 'Several checks.'),
+            ...inNamespace,
           },
           'Node',
         ),
@@ -187,6 +189,7 @@ export const catalog: Topic = {
         'ServiceID?': 'Removes this instance and its checks.',
         'CheckID?': 'Removes this check.',
         'Datacenter?': "Default: the agent's.",
+        ...inNamespace,
       }),
       returns: flag('`false` if `max-create-index` spared it.'),
       examples: [{ body: { Node: 'db-1' } }],

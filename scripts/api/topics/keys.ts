@@ -1,6 +1,6 @@
 import { key as record } from '../../../src/records/key.ts'
 import { returned } from '../from-record.ts'
-import { json, operation, plain, present, type Topic } from '../operation.ts'
+import { inNamespace, json, operation, plain, present, type Topic } from '../operation.ts'
 import {
   about,
   binary,
@@ -31,6 +31,7 @@ export const keyValue = returned('KeyValue', 'A key with its value.', record, {
   LockIndex: 'How often the lock was acquired.',
   Session: 'The session that holds the lock.',
   'Expire?': duration('The `expire` of the last write.'),
+  ...inNamespace,
 })
 
 export const author = model('Author', 'The token that made a change.', {
@@ -39,7 +40,7 @@ export const author = model('Author', 'The token that made a change.', {
 })
 
 const version = model('KeyVersion', 'A [version](../reference/http-api.md#key-versions) of a key.', {
-  ...membersOf(keyValue, 'Key', 'LockIndex', 'Session', 'Expire', 'CreateIndex'),
+  ...membersOf(keyValue, 'Key', 'Namespace', 'LockIndex', 'Session', 'Expire', 'CreateIndex'),
   Time: orNull(time('When it was written, if that is known.')),
   Deleted: flag('The write deleted the key.'),
   'LockedAt?': time('When the current lock was acquired.'),
@@ -47,7 +48,7 @@ const version = model('KeyVersion', 'A [version](../reference/http-api.md#key-ve
 })
 
 const content = model('KeyContent', 'What a key contained.', {
-  ...membersOf(keyValue, 'Key', 'LockIndex', 'Session', 'Expire', 'CreateIndex', 'ModifyIndex'),
+  ...membersOf(keyValue, 'Key', 'Namespace', 'LockIndex', 'Session', 'Expire', 'CreateIndex', 'ModifyIndex'),
 })
 
 const changedKey = model('ChangedKey', 'What a change did to one key.', {

@@ -190,7 +190,9 @@ export const operator: Topic = {
       },
     }),
     operation('restoreSnapshot', 'PUT /v1/snapshot', 'Restore a snapshot', {
-      details: 'Replaces all data of the datacenter. The servers stay the same.',
+      details: 'Replaces all data of the datacenter, in all namespaces. The servers stay the same.',
+      parameters: { 'force?': flag('Allows it to remove the namespaces that the snapshot lacks.') },
+      replies: { 409: 'It would remove a namespace, and `force` is not set.' },
       body: binary('An archive in either format.'),
       headers: { 'X-Proconsul-Omitted': 'Data that was skipped, because it needs a higher format level.' },
     }),

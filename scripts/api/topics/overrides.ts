@@ -1,6 +1,6 @@
 import { override as record, parts } from '../../../src/features/overrides/record.ts'
 import { returned } from '../from-record.ts'
-import { done, operation, type Topic } from '../operation.ts'
+import { inNamespace, done, operation, type Topic } from '../operation.ts'
 import {
   about,
   choice,
@@ -60,6 +60,7 @@ const change = model(
       Meta: labels(notes.Meta),
       Reason: 'Why you make the change.',
       TTL: duration('The parts in this change expire after this time, from `1s` to `8760h`. Default: never.'),
+      ...inNamespace,
     },
     'Node',
   ),

@@ -1,6 +1,6 @@
 import { preparedQuery } from '../../../src/features/queries/record.ts'
 import { exchanged, unsupported } from '../from-record.ts'
-import { created, operation, readFacts, type Topic } from '../operation.ts'
+import { inNamespace, created, operation, readFacts, type Topic } from '../operation.ts'
 import { about, flag, integer, list, model, object, text } from '../schema.ts'
 import { instance, near, seesInstances } from '../schemas/catalog.ts'
 
@@ -43,6 +43,7 @@ const result = model('QueryResult', 'The instances that a query found.', {
   Failovers: integer('How many other datacenters were tried.'),
   PeerName: 'Always empty.',
   ...readFacts,
+  ...inNamespace,
 })
 
 const needs = '`query:write` on its name, if it has one'

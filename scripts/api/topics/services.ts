@@ -1,4 +1,13 @@
-import { filter, json, operation, plain, warnings, type Reply, type Topic } from '../operation.ts'
+import {
+  inNamespace,
+  filter,
+  json,
+  operation,
+  plain,
+  warnings,
+  type Reply,
+  type Topic,
+} from '../operation.ts'
 import {
   about,
   choice,
@@ -64,7 +73,7 @@ const definition = {
 const sidecar = model(
   'SidecarDefinition',
   'A proxy to register with an instance. The agent fills in what is missing.',
-  membersOf(object(definition), 'ID'),
+  membersOf(object(definition), 'ID', 'Namespace'),
 )
 const registration = model(
   'ServiceRegistration',
@@ -218,6 +227,7 @@ export const services: Topic = {
             ID: 'Another name for `CheckID`.',
             ServiceID: 'An instance on this agent. Default: the node.',
             ...membersOf(checkDefinition),
+            ...inNamespace,
           },
           'Name',
         ),

@@ -1,6 +1,6 @@
 import { session as record } from '../../../src/records/session.ts'
 import { returned } from '../from-record.ts'
-import { created, done, operation, type Topic } from '../operation.ts'
+import { inNamespace, created, done, operation, type Topic } from '../operation.ts'
 import { duration, integer, list, object, text, writable } from '../schema.ts'
 import { ofNode } from '../schemas/catalog.ts'
 
@@ -15,7 +15,8 @@ const session = returned('Session', 'A holder of locks.', record, {
   NodeChecks: 'It ends when one of these checks is critical. Default: `serfHealth`.',
   ServiceChecks: 'Checks of instances, with the same effect.',
   'ServiceChecks.ID': "The check's ID.",
-  'ServiceChecks.Namespace?': text('Empty or `default`.'),
+  'ServiceChecks.Namespace?': text("Empty, or the session's own."),
+  ...inNamespace,
 })
 
 const needs = '`session:write` on its node'

@@ -1,5 +1,5 @@
 import { code, table } from '../../markdown.ts'
-import { json, operation, readFacts, type Topic } from '../operation.ts'
+import { inNamespace, json, operation, readFacts, type Topic } from '../operation.ts'
 import { about, base64, choice, integer, list, model, object, optional, orNull, writable } from '../schema.ts'
 import { check, checkInput, ending, node, service, serviceInput } from '../schemas/catalog.ts'
 import { keyFlags, keyValue } from './keys.ts'
@@ -52,6 +52,7 @@ const step = model(
           Index: integer('The expected `ModifyIndex`.'),
           Session: "A session's ID.",
         }),
+        ...inNamespace,
       },
       'On a key.',
     ),
