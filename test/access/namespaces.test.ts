@@ -136,8 +136,8 @@ const table: readonly (readonly [
   ],
   [
     'stored blocks deny no shared rights',
-    ['operator = "read"', exact('dev', 'operator = "deny"')],
-    'dev:operator:read:',
+    ['operator = "read"', exact('dev', `operator = "deny"\n${keys('read')}`)],
+    'dev:operator:read: dev:key:read:a',
     'dev:operator:write:',
   ],
   [
@@ -269,6 +269,7 @@ describe('saving a policy', () => {
   test.each([
     exact('dev', `policy = "write"\nacl = "write"\n${keys('deny')}`),
     exact('de', keys('deny')),
+    `partition "a" { ${keys('read')} }`,
     prefixed('team-', keys('deny')) + prefixed('', keys('read')),
     exact('dev', keys('raed')),
     exact('Not a name', 'key_prefx "" { policy = "read" }'),
@@ -286,7 +287,10 @@ describe('saving a policy', () => {
     [prefixed('*', keys('deny')), 'no namespace can have this name'],
     [exact('dev', 'acl = "deny"'), '"acl" is ignored in a block'],
     [exact('dev', 'policy = "deny"'), '"policy" is ignored in a block'],
-    [exact('dev', 'agent "a" { policy = "deny" }'), '"agent" is ignored in a block'],
+    [
+      exact('dev', 'agent "a" { policy = "deny" }'),
+      '"agent" is ignored in a block, so its "deny" would have no effect; a block takes',
+    ],
     [exact('dev', exact('dev', keys('deny'))), '"namespace" is ignored in a block'],
     [exact('dev', 'key_prefx "" { policy = "deny" }'), 'did you mean "key_prefix"?'],
     [

@@ -24,6 +24,7 @@ test('a caller has the rights of the namespace, however it is found', async () =
   expect(callers.authorizerOf?.('other')).toBeUndefined()
   expect(await callers.of('t')).toBe(await callers.of('t'))
   expect(rightsIn('dev').authorizer).toBe(rightsIn('dev').authorizer)
+  expect(await controlIn(controlIn(access, 'dev'), 'default').callers.of('t')).toEqual(caller)
   expect(controlIn(access, 'default')).toBe(access)
 })
 

@@ -20,6 +20,7 @@ export const explain = recordCommand({
   examples: [
     ['For your own token', '-token=… -resource=key:shop/a -access=write'],
     ['For another token', '-accessor-id=4be56c77 -resource=service:web -access=write'],
+    ['In a namespace other than default', '-namespace=dev -resource=key:shop/a'],
   ],
   flags: {
     resource: {
@@ -40,13 +41,21 @@ export const explain = recordCommand({
     if (!resource) throw new CliError("Missing required '-resource' flag, e.g. -resource=key:shop/a")
     const [, type = resource, name = ''] = /^([^:]*):(.*)$/s.exec(resource) ?? []
     const accessor = flags['accessor-id'] ? await accessorId(api, flags) : undefined
-    const accessQuery = { Resource: type, Segment: name, Access: access, AccessorID: accessor }
+    // The route is shared, so it takes the namespace only from the body.
+    const accessQuery = {
+      Resource: type,
+      Segment: name,
+      Access: access,
+      AccessorID: accessor,
+      Namespace: api.namespace,
+    }
     const { body } = await api.send('POST', '/v1/internal/acl/explain', { body: JSON.stringify(accessQuery) })
     return { ...accessQuery, ...api.read<Explanation>(body) }
   },
-  text({ Resource, Segment, Access, Allow, Policy, Rule }) {
+  text({ Resource, Segment, Access, Namespace, Allow, Policy, Rule }) {
     const what = `${Resource}:${Access}${Segment === '' ? '' : ` on ${JSON.stringify(Segment)}`}`
-    const verdict = `${what} is ${Allow ? 'allowed' : 'denied'}`
+    const where = Namespace === undefined ? '' : ` in namespace ${JSON.stringify(Namespace)}`
+    const verdict = `${what}${where} is ${Allow ? 'allowed' : 'denied'}`
     return Rule === undefined
       ? `${verdict} by the default policy: the token has no rule for it`
       : `${verdict} by this rule of the policy ${Policy}:\n  ${Rule}`
