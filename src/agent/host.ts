@@ -74,6 +74,7 @@ export function openLocal(
       ownTls,
       tokens,
       hostChecks,
+      isOutsideDefault: inside !== undefined,
       onListedIn,
     },
     {

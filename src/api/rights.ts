@@ -34,6 +34,8 @@ export interface AccessControl {
   readonly callers: Callers
   /** Where the permissions of `callers` apply; `default` if absent. */
   readonly namespace?: string
+  /** Adds the permissions that a caller has only for this request. */
+  readonly forRequest?: (caller: Caller, request: ClassifiedRequest) => Caller
   readonly nodeName: string
   /** Listing keys needs the access `list` for the prefix (`acl.enable_key_list_policy`). */
   readonly isListingRestricted: boolean
@@ -201,7 +203,7 @@ export class Rights {
   }
 
   #take(caller: Caller): void {
-    this.#caller = caller
+    this.#caller = (this.#request && this.#control?.forRequest?.(caller, this.#request)) ?? caller
     this.#checkRoute()
   }
 

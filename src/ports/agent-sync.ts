@@ -9,6 +9,8 @@ export const inventoryPath = '/v1/internal/sync/inventory'
 /** On the writes of a sync. External clients can set neither. */
 export const ticketHeader = 'x-proconsul-ticket'
 export const keepTagsHeader = 'x-proconsul-keep-tags'
+/** On all requests of a sync outside `default`, where it gives rights. External clients cannot set it. */
+export const syncHeader = 'x-proconsul-sync'
 /** On requests for a ticket: the secret of the agent's process. */
 export const processHeader = 'x-proconsul-process'
 

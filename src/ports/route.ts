@@ -132,6 +132,8 @@ export interface RouteFacts {
   readonly hasAddresses?: boolean
   /** Returns 401 while ACLs are disabled on the agent that received the request. */
   readonly needsAccessControl?: boolean
+  /** An agent may use it for its own node in any namespace. A read must return only the node in its path. */
+  readonly isUsedBySync?: boolean
   /** The request concerns the caller's token itself, so another datacenter must not treat a local token as the anonymous token. */
   readonly isAboutToken?: boolean
   /** Reads from a reply in which datacenter its rows were found, if that may differ from the one that was queried. */

@@ -58,6 +58,7 @@ beforeAll(async () => {
   for (const agent of ofLastRelease) agent.program = oldRelease('0.8.0')
   await primary.start()
   await eventually('ACLs are ready', () => primary.get('/v1/acl/token/self'))
+  await eventually('it has a namespace', () => primary.put('/v1/namespace', { Name: 'dev' }))
   for (const [Name, Rules] of Object.entries(policies)) await primary.put('/v1/acl/policy', { Name, Rules })
   await Promise.all(older.map((agent) => agent.start()))
   for (const agent of older)

@@ -31,6 +31,7 @@ export interface LocalAgentParts {
   readonly tokens?: Pick<AgentTokens, 'get'> | undefined
   /** Outside `default`: the checks of the whole host, which run in `default`. */
   readonly hostChecks?: (() => readonly CheckData[]) | undefined
+  readonly isOutsideDefault?: boolean
   /** A ticket has named another namespace that has this node. */
   readonly onListedIn?: ((namespace: string) => void) | undefined
 }

@@ -92,17 +92,19 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
         consumes: { kind: 'service' },
         listsInstances: { of: 'service', hasChecks: true },
       }),
-      get('/v1/health/node/', health.readNodeChecks),
+      get('/v1/health/node/', health.readNodeChecks, { isUsedBySync: true }),
       get('/v1/health/checks/', health.readServiceChecks),
       get('/v1/health/state/', health.readChecksInState),
       ...stamped(replayWrite, [
         put('/v1/catalog/register', registration.register, {
+          isUsedBySync: true,
           namespaceIn: ['', 'Service', 'Check', 'Checks'],
           hasDatacenterInBody: true,
           wantsNodeName: true,
           takesResults: true,
         }),
         put('/v1/catalog/deregister', registration.deregister, {
+          isUsedBySync: true,
           namespaceIn: [''],
           hasDatacenterInBody: true,
           wantsNodeName: true,
@@ -123,7 +125,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
         listsInstances: { of: 'service', hasChecks: false },
       }),
       get('/v1/catalog/node/', catalog.readNode),
-      get('/v1/catalog/node-services/', catalog.readNodeServices),
+      get('/v1/catalog/node-services/', catalog.readNodeServices, { isUsedBySync: true }),
     ],
   ),
 
@@ -241,6 +243,7 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
       exposes: ['/v1/catalog/deregister'],
       permission: 'by-record',
       isTokenOptional: true,
+      isUsedBySync: true,
       namespaces: 'each',
       isRateExempt: true,
       retry: 'always',

@@ -1,11 +1,12 @@
 import type { AccessControl } from '../../api/rights.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { authorizerIn, type Caller, type Callers } from '../../ports/access.ts'
+import { withSyncRights } from './sync-rights.ts'
 
 /** Access control for the parts of one namespace. Tokens are still resolved and cached once for all namespaces. */
 export function controlIn(control: AccessControl, namespace: string): AccessControl {
   if (namespace === (control.namespace ?? defaultNamespace)) return control
-  return { ...control, namespace, callers: callersIn(control.callers, namespace) }
+  return { ...control, namespace, forRequest: withSyncRights, callers: callersIn(control.callers, namespace) }
 }
 
 function callersIn(callers: Callers, namespace: string): Callers {

@@ -101,15 +101,15 @@ export async function putNamespace(context: NamespaceContext, call: Call): Promi
   return replayPut(context, call, { position: index, result, recordId })
 }
 
-export function replayPut(
+export async function replayPut(
   context: NamespaceContext,
   call: Call,
   { position, result, recordId: name }: Receipt,
-): ApiReply {
+): Promise<ApiReply> {
   if ('refused' in result) throw badRequest(result.refused)
   const record = result.done ? recordOf(context, name) : undefined
   if (!record) return notFound(name)
-  const headers = warningsHeaders(hasOwnStore(record) ? warningsFor(context, call, record) : [])
+  const headers = warningsHeaders(hasOwnStore(record) ? await warningsFor(context, call, record) : [])
   return { ...jsonReply(namespaceJson(record), 200, headers), appliedIndex: position }
 }
 

@@ -2,19 +2,22 @@
 import type { Call } from '../../api/call.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { formatBytes } from '../../base/syntax/bytes.ts'
+import { accessWarnings } from '../access/warnings.ts'
 import { knowsNamespaces } from '../server/members.ts'
 import type { NamespaceRecord } from '../state/table.ts'
 import type { NamespaceContext } from './handlers.ts'
 
 const namesMax = 10
 
-export function warningsFor(
+export async function warningsFor(
   context: NamespaceContext,
   call: Call,
   record: NamespaceRecord,
-): readonly string[] {
+): Promise<readonly string[]> {
   const isNew = record.createIndex === record.modifyIndex
-  return [...overbookedQuota(context), ...(isNew ? olderAgents(context, call) : [])]
+  if (!isNew) return overbookedQuota(context)
+  const ofAccess = await accessWarnings(context, call.rights, record.name)
+  return [...ofAccess, ...overbookedQuota(context), ...olderAgents(context, call)]
 }
 
 function overbookedQuota({ namespaces }: NamespaceContext): readonly string[] {

@@ -22,6 +22,7 @@ import {
   inventoryPath,
   keepTagsHeader,
   processHeader,
+  syncHeader,
   ticketHeader,
   ticketPath,
   type Inventory,
@@ -35,6 +36,7 @@ export interface NodeCatalogParts {
   readonly datacenter: string
   readonly node: NodeData
   readonly processSecret: string
+  readonly isOutsideDefault?: boolean
   readonly onListedIn?: ((namespace: string) => void) | undefined
 }
 
@@ -143,8 +145,9 @@ export class NodeCatalog {
     target: string,
     { body, headers }: { readonly body?: unknown; readonly headers: ApiRequest['headers'] },
   ): Promise<ApiReply> {
-    const request = { ...apiRequest(method, target, body), headers }
-    const { clock, catalog } = this.#parts
+    const { clock, catalog, isOutsideDefault } = this.#parts
+    const marked = isOutsideDefault ? { ...headers, [syncHeader]: '1' } : headers
+    const request = { ...apiRequest(method, target, body), headers: marked }
     const cancelled = new Promise<ApiReply>((resolve) =>
       request.cancellation.onCancel(() => resolve(timedOut)),
     )

@@ -1,0 +1,50 @@
+/** Who gains access to a new namespace, and who lacks it. */
+import { matches } from '../../access/policy.ts'
+import { readPolicy } from '../../access/read-policy.ts'
+import type { RegistryContext } from '../../api/reading/registry-context.ts'
+import type { Rights } from '../../api/rights.ts'
+import { TimeSlice } from '../../base/steps.ts'
+
+type Context = Pick<RegistryContext, 'registry' | 'defaultPolicy'>
+
+const namesMax = 10
+
+export async function accessWarnings(
+  context: Context,
+  rights: Rights,
+  namespace: string,
+): Promise<readonly string[]> {
+  if (!rights.authorizer) return []
+  const ofDefaultPolicy =
+    context.defaultPolicy === 'allow'
+      ? `acl.default_policy is "allow", so anybody can read and change "${namespace}", even with a deny outside a namespace block. Add a block that denies it to each token, including the anonymous one, or set the default policy to "deny".`
+      : `The tokens for DNS and alerts, and the agents' default tokens, need a namespace block to see "${namespace}". For an agent's own token, node:write in default is enough.`
+  const names = await policiesFor(context, namespace)
+  if (names.length === 0) return [ofDefaultPolicy]
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : ''
+  const list = rights.allows('acl', 'read')
+    ? names.slice(0, namesMax).join(', ') + more
+    : 'their names need acl:read'
+  return [`Blocks of stored policies now apply in "${namespace}": ${list}.`, ofDefaultPolicy]
+}
+
+async function policiesFor({ registry }: Context, namespace: string): Promise<readonly string[]> {
+  const names: string[] = []
+  const slice = new TimeSlice()
+  for (const { name, rules, datacenters } of registry.state.access.all('policies').run().value) {
+    const isValidHere = datacenters.length === 0 || datacenters.includes(registry.datacenter)
+    if (isValidHere && hasBlockFor(rules, namespace)) names.push(name)
+    if (slice.isUsedUp) await slice.renew()
+  }
+  return names.toSorted()
+}
+
+function hasBlockFor(rules: string, namespace: string): boolean {
+  try {
+    return readPolicy(rules, 'state').blocks.some((block) => matches(block, namespace))
+  } catch (error) {
+    // An unreadable policy grants nothing anywhere.
+    if (error instanceof SyntaxError) return false
+    throw error
+  }
+}
