@@ -109,6 +109,7 @@ const featureMap: Readonly<Record<string, readonly string[]>> = {
   history: ['mesh', 'overrides'],
   'catalog-metrics': ['history'],
   notifications: ['history'],
+  'web-ui': ['history', 'notifications'],
   queries: ['mesh'],
   kubernetes: ['mesh'],
   consumers: ['history', 'mesh', 'queries'],

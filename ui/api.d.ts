@@ -3259,6 +3259,21 @@ export interface Endpoints {
     /** Its direct children. */
     response: FolderEntry[]
   }
+  /** Summarize the health of all namespaces */
+  'GET /v1/internal/ui/namespaces': {
+    path: Record<string, never>
+    query: {
+      dc?: string
+      stale?: true
+      max_stale?: string
+      cached?: true
+      consistent?: true
+      leader?: true
+    }
+    body: undefined
+    /** Those in which the token has a right: `default`, and then the others by name. */
+    response: NamespaceSummary[]
+  }
   /** List open alerts */
   'GET /v1/internal/ui/alerts': {
     path: Record<string, never>
@@ -7341,6 +7356,29 @@ export interface Election {
   Time: string
   /** The new leader. */
   Node: string
+}
+
+/** What fails in a namespace, as far as the token may read it there. */
+export interface NamespaceSummary {
+  /** Its name. */
+  Name: string
+  /** Its services, including those that are gone. */
+  Services: number
+  /** Those that are gone, down, flapping or degraded. */
+  FailingServices: number
+  /** Those of them without a healthy instance. */
+  DownServices: number
+  /** The five most urgent. */
+  Failing: Array<{
+    /** The service. */
+    Name: string
+    /** Its state. */
+    State: 'passing' | 'starting' | 'degraded' | 'down' | 'gone' | 'flapping' | 'maintenance'
+  }>
+  /** Nodes that fail or flap, unless they are in maintenance. */
+  FailingNodes: number
+  /** With `operator:read`: the number of its open alerts. */
+  OpenAlerts?: number
 }
 
 /** The open alerts of all watches, without those of services and nodes that the token may not read. */

@@ -1,4 +1,5 @@
 /** The namespaces of a server, for the few parts that cover all of them. */
+import { defaultNamespace } from '../base/rules/namespace.ts'
 import type { Stop } from '../base/stop.ts'
 import type { StateReader } from '../state/index.ts'
 import type { Registry } from './registry.ts'
@@ -19,4 +20,17 @@ export interface NamespaceUsage {
   readonly usedBytes: number
   /** `Infinity` if there is none. */
   readonly limitBytes: number
+}
+
+/** The part of `Namespaces` that readers need. */
+export interface OtherNamespaces {
+  others(): ReadonlyMap<string, { readonly state: StateReader }>
+}
+
+export const noNamespaces: OtherNamespaces = { others: () => new Map() }
+
+/** The state of each namespace, with `default` first. */
+export function statesOf(root: StateReader, namespaces: OtherNamespaces): ReadonlyMap<string, StateReader> {
+  const others = Array.from(namespaces.others(), ([name, { state }]) => [name, state] as const)
+  return new Map([[defaultNamespace, root], ...others])
 }

@@ -238,6 +238,30 @@ export const webUi: Topic = {
       parameters: { 'prefix?': 'The folder, with its final slash.' },
       returns: list(folderEntry, 'Its direct children.'),
     }),
+    operation(
+      'listNamespaceHealth',
+      'GET /v1/internal/ui/namespaces',
+      'Summarize the health of all namespaces',
+      {
+        read: 'modes',
+        needs: seesInstances,
+        returns: list(
+          model('NamespaceSummary', 'What fails in a namespace, as far as the token may read it there.', {
+            Name: 'Its name.',
+            Services: integer('Its services, including those that are gone.'),
+            FailingServices: integer('Those that are gone, down, flapping or degraded.'),
+            DownServices: integer('Those of them without a healthy instance.'),
+            Failing: list(
+              object({ Name: 'The service.', State: choice(serviceStates, 'Its state.') }),
+              'The five most urgent.',
+            ),
+            FailingNodes: integer('Nodes that fail or flap, unless they are in maintenance.'),
+            'OpenAlerts?': integer('With `operator:read`: the number of its open alerts.'),
+          }),
+          'Those in which the token has a right: `default`, and then the others by name.',
+        ),
+      },
+    ),
     operation('listOpenAlerts', 'GET /v1/internal/ui/alerts', 'List open alerts', {
       ...reading,
       parameters: { 'count?': present('Leaves `Alerts` empty.') },

@@ -1,8 +1,11 @@
+import { counted } from '../../base/counted.ts'
 import { compareText } from '../../base/order.ts'
 import { exitCodeBeside } from '../../base/rules/ending.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import type { TimelineJson } from '../../features/history/json.ts'
 import { serviceStates } from '../../features/history/states.ts'
-import { clusterFlags } from '../agent-api.ts'
+import type { NamespaceSummary } from '../../features/web-ui/list-namespaces.ts'
+import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { columns } from '../columns.ts'
 import { agentCommand } from '../command.ts'
 import { CliError } from '../cli-error.ts'
@@ -40,8 +43,21 @@ export const healthServices = agentCommand({
     if (flags.json) cli.print(`${JSON.stringify(rows, undefined, 2)}\n`)
     else if (rows.length === 0) cli.printError('No services match the given query.')
     else cli.print(columns([['Service', 'State', 'Since', 'Healthy', 'Cause'], ...rows.map(rowOf)]))
+    for (const line of await failuresElsewhere(api)) cli.printError(line)
   },
 })
+
+async function failuresElsewhere(api: AgentApi): Promise<readonly string[]> {
+  const own = api.namespace ?? defaultNamespace
+  // Releases before 0.9.0 lack the endpoint, and the list above is valid without it.
+  const all = await api.get<NamespaceSummary[]>('/v1/internal/ui/namespaces').catch(() => [])
+  return all
+    .filter(({ Name, FailingServices }) => Name !== own && FailingServices > 0)
+    .map(({ Name, FailingServices, Failing }) => {
+      const worst = outputLine(Failing.map((each) => `${each.Name} is ${each.State}`).join(', '))
+      return `Namespace ${Name} has ${counted(FailingServices, 'failing service')} (${worst}); see -namespace=${Name}`
+    })
+}
 
 const urgency = ({ State }: TimelineJson): number => serviceStates.findIndex((each) => each === State)
 

@@ -8,13 +8,14 @@ import {
   seesService,
   type Visibility,
 } from '../../api/reading/visibility.ts'
-import { forEachInSteps, runSteps } from '../../base/steps.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { forEachInSteps, runSteps, type Steps } from '../../base/steps.ts'
 import { enclosed, encodeRows } from '../../consul-json/encode.ts'
-import type { Authorizer } from '../../ports/access.ts'
+import { authorizerIn, type Authorizer } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Query, StateReader } from '../../state/reader.ts'
 import { openAlerts, type AlertRecords } from './open-alerts.ts'
-import { isCondition, type Announced } from './records.ts'
+import { isCondition, subjectKey, type Announced } from './records.ts'
 import { announcedTable, queueTable } from './tables.ts'
 
 const alertsMax = 1_000
@@ -37,6 +38,21 @@ export function listAlerts(context: RegistryContext, call: Call): Promise<ApiRep
       )
     },
   })
+}
+
+/** The `Total` of each namespace that has any. */
+export function* countAlerts(
+  root: StateReader,
+  viewer: Authorizer | undefined,
+): Steps<ReadonlyMap<string, number>> {
+  const subjects = new Map<string, Set<string>>()
+  for (const row of root.table(announcedTable).rows().all()) {
+    const { namespace = defaultNamespace } = row
+    if (!viewer || visiblePart(row, authorizerIn(viewer, namespace)))
+      subjects.set(namespace, (subjects.get(namespace) ?? new Set<string>()).add(subjectKey(row)))
+    yield
+  }
+  return new Map(Array.from(subjects, ([namespace, { size }]) => [namespace, size]))
 }
 
 function alertRecords(state: StateReader): Query<AlertRecords> {

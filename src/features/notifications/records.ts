@@ -64,6 +64,10 @@ const failureFields = {
   alert: optional(field('Alert', text)),
   /** The start of the last outage that the row reported while it was already open, from `gates.outageLabels`. See relapses.ts. */
   outage: optional(field('Outage', count)),
+  /** Absent in `default`. */
+  namespace: optional(field('Namespace', text)),
+  /** Only outside `default`: the check is that of an agent's host, and so fails in all of its namespaces. */
+  isOfHost: optional(field('OfHost', flag)),
 }
 const failure = record(failureFields)
 /** One failing check, as it affects one instance or node. */

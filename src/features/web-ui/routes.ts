@@ -1,8 +1,8 @@
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
-import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
+import { featureRoutes, sharing, type FeatureRoute, type Run } from '../../api/routing/route.ts'
 import type * as handlers from './handlers.ts'
 
-type WebUiApi = typeof handlers
+type WebUiApi = typeof handlers & { readonly listNamespaces: Run<RegistryContext> }
 
 const { get } = featureRoutes<WebUiApi, RegistryContext>()
 
@@ -11,6 +11,11 @@ export const webUiRoutes: readonly FeatureRoute<WebUiApi, RegistryContext>[] = [
     namespaces: 'shared',
     permission: 'by-record',
     exposes: ['/v1/status/leader', '/v1/catalog/nodes'],
+  }),
+  get('/v1/internal/ui/namespaces', (api) => api.listNamespaces, {
+    namespaces: 'shared',
+    permission: 'by-record',
+    exposes: ['/v1/health/state/', '/v1/health/service/', '/v1/health/node/'],
   }),
   ...sharing({ namespaces: 'each', permission: 'by-record', exposes: ['/v1/kv/'] }, [
     get('/v1/internal/ui/key-changes', (api) => api.listKeyChanges),
