@@ -61,7 +61,8 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   const reloads = new Listeners()
   await serveHttp(entryPoints.http, { ...parts, leases: leaseSource(parts, reloads) }, shutdown)
 
-  const watches = new WatchRunner({ ...tools, api: routes.classified(entryPoints.watches) })
+  const apiAtHome = routes.classified(entryPoints.watches)
+  const watches = new WatchRunner({ ...tools, api: apiAtHome })
   watches.set(config.watches)
   shutdown.push(() => watches.set([]))
 
@@ -73,7 +74,7 @@ export async function startApis(parts: ApiParts, shutdown: Shutdown): Promise<Ru
   const grpcTls = autoEncrypt?.forHttps(certificates.grpc) ?? certificates.grpc
   const api = routes.classified(entryPoints.xds)
   const { xdsObserver } = parts
-  const serving = { api, tokens, callers: role.control?.callers, grpcTls, xdsObserver }
+  const serving = { api, apiAtHome, tokens, callers: role.control?.callers, grpcTls, xdsObserver }
   for (const feature of parts.used) if (feature.serve) shutdown.push(await feature.serve(serving))
   return {
     reconfigure(next) {

@@ -75,11 +75,11 @@ export async function startNamespaces(parts: Parts, shutdown: Shutdown): Promise
     file: pathIn(config, 'default.json'),
     log: tools.log,
   })
-  await formerDefault.load()
   conditions.add(() => [...(views?.conditions() ?? []), ...formerDefault.conditions()])
   return {
     memberships,
     async serve(layersOf) {
+      await formerDefault.load()
       const cacheShare = (): number => shareAmong(views?.size ?? 1)
       const opened = new Views<ViewContent>({
         ...parts,

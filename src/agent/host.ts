@@ -42,10 +42,9 @@ export interface Host {
   readonly events: EventFeed
 }
 
-export async function startHost(parts: HostParts, shutdown: Shutdown): Promise<Host> {
+export function startHost(local: LocalServices, parts: HostParts, shutdown: Shutdown): Host {
   const { config, pool, catalog } = parts
   const { clock, random, log } = parts.tools
-  const local = await openLocal(parts)
   local.start()
   shutdown.push(() => local.stop())
   // The first listeners receive all events since the pool was opened, if they are added in one turn of the event loop.

@@ -107,8 +107,10 @@ export interface AgentPorts {
 }
 
 export interface ServingPorts extends Pick<AgentPorts, 'tokens' | 'callers'> {
-  /** This agent's complete API, as its watches see it. Requests without a token use the default token. */
+  /** This agent's complete API, in the namespace `default`. Requests without a token use the default token. */
   readonly api: ApiHandler
+  /** The same in the agent's `default_namespace`. */
+  readonly apiAtHome: ApiHandler
   /** Undefined if the agent records no consumers. */
   readonly xdsObserver?: XdsObserver | undefined
   /** For `ports.grpc_tls`. */

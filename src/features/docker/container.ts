@@ -4,6 +4,8 @@ import { compareText } from '../../base/order.ts'
 export interface Container {
   readonly id: string
   readonly name: string
+  /** From the label `proconsul.namespace`, unchecked. */
+  readonly namespace?: string | undefined
   /** Changes with each restart. */
   readonly startedAt: string
   /** The labels that start with `SERVICE_`, without this prefix and in lower case. */
@@ -114,6 +116,7 @@ function runningContainerOf(inspection: Inspection, networkOwner = inspection): 
   return {
     id: Id,
     name: Name.replace(/^\//, ''),
+    namespace: Config.Labels?.['proconsul.namespace'] || undefined,
     startedAt: State.StartedAt,
     labels,
     variables,

@@ -1,4 +1,6 @@
 /** Registers the containers of this host as services, from the labels that registrator introduced. */
+import type { LocalAgent } from '../../ports/local-services.ts'
+import { definitionsIn } from '../../config/definitions.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { AgentBasics, Feature, FeatureOnAgent } from '../feature.ts'
 import { ownerOf } from '../../state/container-marks.ts'
@@ -17,15 +19,19 @@ export const docker: Feature = {
 
 /** Nothing else would remove the services that the agent saved while the feature was enabled. */
 function removeLeftovers({ config, tools }: AgentBasics): FeatureOnAgent {
+  const removeIn = (namespace: string | undefined, local: LocalAgent | undefined): void => {
+    const defined = definitionsIn(config.definitions, namespace).services
+    for (const service of local?.services().values() ?? []) {
+      if (!ownerOf(service) || defined.some((each) => each.service.id === service.id)) continue
+      local
+        ?.deregisterService(service.id)
+        .catch((error: unknown) => tools.log.error("could not persist a container's removal", { error }))
+    }
+  }
   return {
-    start({ local }) {
-      for (const service of local.services().values()) {
-        if (!ownerOf(service) || config.definitions.services.some((each) => each.service.id === service.id))
-          continue
-        local
-          .deregisterService(service.id)
-          .catch((error: unknown) => tools.log.error("could not persist a container's removal", { error }))
-      }
+    start({ local, memberships }) {
+      removeIn(undefined, local)
+      for (const name of memberships.names()) removeIn(name, memberships.get(name))
       return () => {}
     },
   }

@@ -1,4 +1,8 @@
 /** Connects the engine watcher to the agent's services. */
+import type { LocalAgent } from '../../ports/local-services.ts'
+import { pathIn } from '../../namespaces/agent/folders.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
+import { Reconcilers } from './reconcilers.ts'
 import { type EngineAddress, engineAddress } from '../../agent/local/docker-engine.ts'
 import { dialErrorText } from '../../agent/local/probes/dial.ts'
 import type { Condition } from '../../base/condition.ts'
@@ -24,29 +28,29 @@ export function openDocker(
   let { config } = agent
   let definedIds = definedIdsOf(config)
   let agentNetworks: readonly Network[] = []
-  let reconciler: Reconciler | undefined
+  let reconcilers: Reconcilers | undefined
   let condition: Condition | undefined
   const site = (): Site => {
     const { nodeName, advertiseHost } = config
     return siteOf({ ...settingsOf(config, dockerSettings), nodeName, advertiseHost }, agentNetworks)
   }
 
-  function start({ local, tokens }: Pick<AgentPorts, 'local' | 'tokens'>): Stop {
+  function start({ memberships, tokens }: Pick<AgentPorts, 'memberships' | 'tokens'>): Stop {
     const token = (): string =>
       settingsOf(config, dockerSettings).token?.reveal() ??
       tokens?.get('config_file_service_registration') ??
       ''
-    noteBoot(agent, local, token())
-    const services = new Reconciler(
-      { local, clock, log, token, isDefined: (id) => definedIds.has(id) },
-      site(),
-    )
-    reconciler = services
+    const open = (name: string, local: LocalAgent): Reconciler => {
+      noteBoot(agent, name, local, token())
+      const isDefined = (id: string): boolean => definedIds.has(`${name} ${id}`)
+      return new Reconciler({ local, clock, log, token, isDefined }, site())
+    }
+    const services = (reconcilers = new Reconcilers({ memberships, open, log }))
     const onListed = (all: readonly (readonly Network[])[]): void => {
       condition = undefined
       const isOwn = ({ addresses }: Network): boolean => addresses.includes(config.advertiseHost)
       agentNetworks = all.find((networks) => networks.some(isOwn)) ?? []
-      services.setSite(site())
+      for (const each of services.all()) each.setSite(site())
       services.renewResults()
     }
     const onError = (error: Error, id?: string): void => {
@@ -60,37 +64,34 @@ export function openDocker(
         clock,
         onListed,
         onError,
-        hasServices: (id) => services.hasServices(id),
+        hasServices: (id) => services.all().some((each) => each.hasServices(id)),
         onEarlyCrash: (container, ending) => services.reportCrash(container, ending),
         onContainer: (id, container, ending) => services.setContainer(id, container, ending),
       },
-      services.unconfirmed,
+      services.all().flatMap(({ unconfirmed }) => [...unconfirmed]),
     )
     agent.conditions.add(() => (condition ? [condition] : []))
-    metrics.gauge('docker.containers', () => services.containerCount())
-    metrics.gauge('docker.problems', () => services.problemCount())
+    metrics.gauge('docker.containers', () => services.sum((each) => each.containerCount()))
+    metrics.gauge('docker.problems', () => services.sum((each) => each.problemCount()))
     log.info('registering containers', { engine: engine.text })
     return () => {
       watcher.stop()
       services.stop()
-      reconciler = undefined
+      reconcilers = undefined
     }
   }
 
   function reconfigure(next: AgentConfig): void {
     config = next
     definedIds = definedIdsOf(next)
-    reconciler?.setSite(site())
+    for (const each of reconcilers?.all() ?? []) each.setSite(site())
   }
 
   return { start, reconfigure }
 }
 
-function noteBoot(
-  { config: { dataDir }, tools }: AgentBasics,
-  local: AgentPorts['local'],
-  token: string,
-): void {
+function noteBoot({ config, tools }: AgentBasics, namespace: string, local: LocalAgent, token: string): void {
+  const dataDir = namespace === defaultNamespace ? config.dataDir : pathIn(config, namespace)
   if (!dataDir) return
   holdBackAfterReboot({ local, dataDir, boot: currentBoot(), token }).catch((error: unknown) =>
     tools.log.error("could not save the host's boot ID for its containers", { error }),
@@ -111,7 +112,9 @@ function configuredEngine(): EngineAddress {
 }
 
 function definedIdsOf({ definitions }: AgentConfig): ReadonlySet<string> {
-  return new Set(definitions.services.map(({ service }) => service.id))
+  return new Set(
+    definitions.services.map(({ service, namespace = defaultNamespace }) => `${namespace} ${service.id}`),
+  )
 }
 
 function unreachable({ text }: EngineAddress, error: Error): Condition {

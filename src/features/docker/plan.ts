@@ -1,4 +1,5 @@
 /** Turns a container into the services that it should have. Pure. */
+import { namespaceFault } from '../../base/rules/namespace.ts'
 import { metadataFault, metadataPairsMax } from '../../base/rules/metadata.ts'
 import { readServiceBody, serviceRegistration } from '../../consul-json/agent-service-body.ts'
 import type { ServiceData } from '../../state/records.ts'
@@ -37,6 +38,8 @@ const problemsMax = 20
 const labelCharactersMax = 16_384
 
 export function planOf(container: Container, site: Site): Plan {
+  const fault = container.namespace && namespaceFault(container.namespace)
+  if (fault) return { services: [], problems: [`proconsul.namespace: ${fault}`] }
   const problems: Problems = new Set(namingProblems(container))
   const services = new Map<string, PlannedService>()
   const choices = isNamed(container) ? choosePorts(container, problems) : []

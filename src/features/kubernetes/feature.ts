@@ -6,6 +6,7 @@ import { kubernetesSettings } from './settings.ts'
 
 export const kubernetes: Feature = {
   name: 'kubernetes',
+  isNamespaced: true,
   settings: kubernetesSettings,
   metrics: kubernetesMetrics,
   open(agent) {

@@ -1,4 +1,5 @@
 /** Connects the parts of the sync to each other and to the agent. */
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { realEnvironment, type CloudContext } from '../../agent/discovery/ask.ts'
 import { onNewLeader } from '../../agent/membership/user-events.ts'
 import { withToken } from '../../api/with-token.ts'
@@ -29,12 +30,14 @@ export function openKubernetes(agent: AgentBasics): FeatureOnAgent {
       pool = ports.pool
       return () => {}
     },
-    async serve({ api }) {
+    async serve({ apiAtHome: api }) {
+      const { datacenter, defaultNamespace: home } = agent.config
       sync = startSync(settings, {
         ...agent,
         api: withToken(api, () => token?.reveal() ?? ''),
         agent: agent.config.nodeName,
-        datacenter: agent.config.datacenter,
+        // It marks the exported Services, which the sync of another namespace must leave alone.
+        datacenter: home === defaultNamespace ? datacenter : `${datacenter}/${home}`,
         isAway: (name) =>
           pool?.members().some((each) => each.name === name && each.status !== 'alive') ?? false,
         world: realEnvironment(),

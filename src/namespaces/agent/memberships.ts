@@ -2,6 +2,8 @@
  * The namespaces that this agent has *joined*. In each it is a node, with local services and a sync of their
  * own. It is always a node in `default`.
  */
+import type { Stop } from '../../base/stop.ts'
+import { invariant } from '../../base/invariant.ts'
 import { openLocal, startHost, type Host, type HostParts } from '../../agent/host.ts'
 import type { LocalServices } from '../../agent/local/local-services.ts'
 import { failure } from '../../base/failure.ts'
@@ -38,30 +40,38 @@ export class Memberships {
   /** Folders that are being removed. A new membership would lose its files to that. */
   readonly #leaving = new Map<string, Promise<void>>()
   #config: AgentConfig
-  #host!: Host
+  readonly #root: LocalServices
+  readonly #claims = new Set<(name: string) => boolean>()
+  /** Undefined until the syncs start. */
+  #host: Host | undefined
   #isStopped = false
 
-  private constructor(parts: Parts) {
+  private constructor(parts: Parts, root: LocalServices) {
+    this.#root = root
     this.#parts = parts
     this.#config = parts.config
   }
 
   /** Starts the host in `default`, and in the namespaces of its configuration and its data directory. */
   static async start(parts: Parts, shutdown: Shutdown): Promise<Memberships> {
-    const all = new Memberships(parts)
     const onListedIn = (name: string): void => all.#rejoin(name)
     const onSyncRequestIn = (name: string): void => {
       all.get(name)?.syncOnRequest()
       all.#rejoin(name)
     }
-    all.#host = await startHost({ ...parts, onListedIn, onSyncRequestIn }, shutdown)
-    shutdown.push(() => all.#stopOthers())
     const { config } = parts
+    const root = await openLocal({ ...parts, onListedIn })
+    const all: Memberships = new Memberships(parts, root)
+    shutdown.push(() => all.#stopOthers())
     for (const name of [...configuredIn(config), ...savedNamespaces(config, 'services')]) await all.join(name)
+    // Features such as Docker correct saved registrations before the first sync, so none starts while files are read.
+    all.#host = startHost(root, { ...parts, onSyncRequestIn }, shutdown)
+    for (const name of all.names()) all.get(name)?.start()
     return all
   }
 
   get host(): Host {
+    invariant(this.#host, 'memberships are used after their start')
     return this.#host
   }
 
@@ -76,7 +86,7 @@ export class Memberships {
   }
 
   get(name: string): LocalServices | undefined {
-    return name === defaultNamespace ? this.#host.local : this.#byName.get(name)?.local
+    return name === defaultNamespace ? this.#root : this.#byName.get(name)?.local
   }
 
   /** Sends requests to the registry of a namespace, with the agent's own token. */
@@ -87,13 +97,20 @@ export class Memberships {
   /** Whether leaving would lose something. A membership that is still opening is about to get a registration. */
   isInUse(name: string): boolean {
     if (!this.#byName.has(name)) return false
+    if (this.#claims.values().some((needs) => needs(name))) return true
     const local = this.get(name)
     return !local || local.services().size + local.registrations.checks.shown.size > 0 || name === this.home
   }
 
+  /** Keeps the memberships that `needs` selects, although they have no registration yet. */
+  claim(needs: (name: string) => boolean): Stop {
+    this.#claims.add(needs)
+    return () => this.#claims.delete(needs)
+  }
+
   /** The name must be valid. The namespace need not exist yet. */
   async join(name: string): Promise<LocalServices> {
-    if (name === defaultNamespace) return this.#host.local
+    if (name === defaultNamespace) return this.#root
     const known = this.#byName.get(name)
     if (known) return known.opened
     if (this.#isStopped) throw failure('agent.stopping')
@@ -125,7 +142,12 @@ export class Memberships {
 
   /** If a definition in any namespace is invalid, rejects with `api.bad-request` and applies none. */
   async reconfigure(config: AgentConfig): Promise<void> {
-    for (const name of [...this.names(), ...configuredIn(config)]) await this.join(name)
+    const release = this.claim(() => true)
+    try {
+      for (const name of [...this.names(), ...configuredIn(config)]) await this.join(name)
+    } finally {
+      release()
+    }
     const reloads = [undefined, ...this.names()].map((name) => ({
       local: this.get(name ?? defaultNamespace),
       terms: { ...config, definitions: definitionsIn(config.definitions, name) },
@@ -136,11 +158,11 @@ export class Memberships {
   }
 
   prepareRestart(restartMs: number): void {
-    this.#host.local.prepareRestart(restartMs)
+    this.#root.prepareRestart(restartMs)
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#host.local.stop(), this.#stopOthers()])
+    await Promise.all([this.#root.stop(), this.#stopOthers()])
   }
 
   async #stopOthers(): Promise<void> {
@@ -151,12 +173,12 @@ export class Memberships {
 
   async #open({ namespace, tools, conditions, shutdown }: Scope): Promise<LocalServices> {
     await this.#leaving.get(namespace)
-    const { local: host } = this.#host
+    const host = this.#root
     const own = { tools, config: configIn(this.#config, namespace), catalog: this.catalogIn(namespace) }
     const local = await openLocal({ ...this.#parts, ...own }, { namespace, host })
     shutdown.push(() => local.stop(), followHostChecks(host, local))
     conditions.add(() => local.catalogSync.conditions())
-    local.start()
+    if (this.#host) local.start()
     return local
   }
 

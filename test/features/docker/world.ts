@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
+import { Listeners } from '../../../src/base/listeners.ts'
 import { engineAddress } from '../../../src/agent/local/docker-engine.ts'
 import { type Logger, silentLogger } from '../../../src/base/logger.ts'
 import { silentMetrics } from '../../../src/base/metrics.ts'
@@ -71,7 +72,21 @@ export async function anAgent(
   const address = engineAddress({ DOCKER_HOST: `unix://${engine.socketPath}` })
   const feature = isDisabled ? await docker.open?.(basics) : openDocker(basics, address)
   local.start()
-  const stopFeature = feature?.start?.({ local, tokens } as AgentPorts)
+  const locals = new Map([['default', local]])
+  const memberships = {
+    home: config.defaultNamespace,
+    joins: new Listeners<[string, typeof local]>(),
+    names: () => [...locals.keys()].slice(1),
+    get: (name: string) => locals.get(name),
+    claim: () => () => {},
+    async join(name: string) {
+      const { agent } = await aWorld()
+      if (locals.has(name)) return
+      locals.set(name, agent)
+      memberships.joins.notify(name, agent)
+    },
+  }
+  const stopFeature = feature?.start?.({ local, memberships, tokens } as unknown as AgentPorts)
   const stop = async (): Promise<void> => {
     stopFeature?.()
     await local.stop()
@@ -91,6 +106,12 @@ export async function anAgent(
     warnings,
     stop,
     ids,
+    /** As `namespace/ID`. */
+    placed: () =>
+      [...locals]
+        .flatMap(([name, each]) => [...each.services().keys()].map((id) => `${name}/${id}`))
+        .toSorted()
+        .join(' '),
     until,
     has: (...expected: string[]) => until(() => ids().join() === expected.join()),
     conditions: () => sources.flatMap((source) => source()),
