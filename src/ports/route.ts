@@ -101,6 +101,8 @@ export interface RouteFacts {
   readonly namespaces?: 'each' | 'shared' | 'unless-named' | 'unless-existing'
   /** The objects in the body whose `Namespace` chooses, as paths such as `Service.Check`. Empty is the body itself. */
   readonly namespaceIn?: readonly string[]
+  /** Those whose `Namespace` refers to another record. It must agree, but does not choose. */
+  readonly namespaceReferences?: readonly string[]
   /** It creates a session, by default on the agent's node, which must therefore be in the namespace. */
   readonly needsOwnNode?: boolean
   /** It gives a result to the check at the end of the path, which may belong to the whole host. */

@@ -73,7 +73,8 @@ export const registryRoutes: readonly Route<RegistryContext>[] = [
     ...stamped(session.replayCreation, [
       put('/v1/session/create', session.createSession, {
         needsOwnNode: true,
-        namespaceIn: ['', 'ServiceChecks'],
+        namespaceIn: [''],
+        namespaceReferences: ['ServiceChecks'],
         wantsNodeName: true,
         wantsCallerAddress: true,
       }),

@@ -10,13 +10,13 @@ function datacenterInReply(body: Buffer): string | undefined {
   return (JSON.parse(body.toString()) as { readonly Datacenter?: string }).Datacenter
 }
 
-const namespaceIn = ['', 'Service', 'Service.Failover.Targets']
+const withBody = { namespaceIn: ['', 'Service'], namespaceReferences: ['Service.Failover.Targets'] }
 
 export const queryRoutes: readonly FeatureRoute<QueryApi, RegistryContext>[] = sharing(
   { namespaces: 'each', scope: 'cluster', permission: 'by-record' },
   [
     get('/v1/query', (api) => api.listQueries),
-    ...stamped((api) => api.replayQuery, [post('/v1/query', (api) => api.createQuery, { namespaceIn })]),
+    ...stamped((api) => api.replayQuery, [post('/v1/query', (api) => api.createQuery, withBody)]),
     get('/v1/query/', (api) => api.readQuery, {
       wantsCallerAddress: true,
       wantsNodeName: true,
@@ -26,10 +26,7 @@ export const queryRoutes: readonly FeatureRoute<QueryApi, RegistryContext>[] = s
     }),
     ...stamped(
       (api) => api.replayQuery,
-      [
-        put('/v1/query/', (api) => api.updateQuery, { namespaceIn }),
-        del('/v1/query/', (api) => api.deleteQuery),
-      ],
+      [put('/v1/query/', (api) => api.updateQuery, withBody), del('/v1/query/', (api) => api.deleteQuery)],
     ),
     get('/v1/internal/query/', (api) => api.followQuery, {
       wantsNodeName: true,

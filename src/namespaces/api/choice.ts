@@ -7,6 +7,7 @@ import { decodeBody, membersOf } from '../../records/decode.ts'
 export interface Choice {
   readonly name: string
   readonly place: string
+  readonly isInBody?: true
 }
 
 export const choiceHeader = 'x-consul-namespace'
@@ -54,12 +55,15 @@ export function withoutChoices(request: ClassifiedRequest, namespace?: string): 
  * The one namespace that the request names, if any, and its body without that name. Throws
  * `namespace.conflict` if there are several: a record that was copied from beta must not return there unnoticed.
  */
-export function explicitChoice(request: ClassifiedRequest): {
+export function explicitChoice(
+  request: ClassifiedRequest,
+  home: string,
+): {
   readonly name: string | undefined
   readonly body: Buffer
 } {
   const choices = choicesOutsideBody(request)
-  const body = mayChooseInBody(request) ? takeFromBody(request, choices) : request.body
+  const body = mayChooseInBody(request) ? takeFromBody(request, home, choices) : request.body
   const [first] = choices
   const other = choices.find(({ name }) => name !== first?.name)
   if (!first || !other) return { name: first?.name, body }
@@ -68,19 +72,31 @@ export function explicitChoice(request: ClassifiedRequest): {
   throw failure('namespace.conflict', { reason })
 }
 
-function takeFromBody({ route, body }: ClassifiedRequest, choices: Choice[]): Buffer {
+function takeFromBody({ route, body }: ClassifiedRequest, home: string, choices: Choice[]): Buffer {
   const json = parsed(body)
   const before = choices.length
-  for (const path of route.namespaceIn ?? []) {
-    for (const holder of objectsAt(json, path === '' ? [] : path.split('.'))) {
+  // A list is a transaction. Its operation that names nothing means the home, as it would in Consul. It must
+  // not follow another operation into prod.
+  for (const record of [json].flat()) {
+    const own = takeFields(record, route.namespaceIn)
+    if (before + own.length === 0) choices.push({ name: home, place: "the agent's default" })
+    for (const choice of [...own, ...takeFields(record, route.namespaceReferences)]) choices.push(choice)
+  }
+  return choices.some(({ isInBody }) => isInBody) ? Buffer.from(exactText(json)) : body
+}
+
+function takeFields(record: unknown, paths: readonly string[] = []): readonly Choice[] {
+  const choices: Choice[] = []
+  for (const path of paths) {
+    for (const holder of objectsAt(record, path === '' ? [] : path.split('.'))) {
       for (const [key, name] of membersNamed(holder, 'Namespace')) {
         if (typeof name !== 'string' || name === '') continue
-        choices.push({ name, place: `the field ${path === '' ? key : `${path}.${key}`}` })
+        choices.push({ name, place: `the field ${path === '' ? key : `${path}.${key}`}`, isInBody: true })
         Reflect.deleteProperty(holder, key)
       }
     }
   }
-  return choices.length === before ? body : Buffer.from(exactText(json))
+  return choices
 }
 
 /** Undefined for a malformed body, which its handler then refuses. */

@@ -32,7 +32,7 @@ async function handleSelected(
   request: ClassifiedRequest,
 ): Promise<ApiReply> {
   try {
-    const { name: chosen, body } = explicitChoice(request)
+    const { name: chosen, body } = explicitChoice(request, home)
     const name = chosen ?? home
     const rest = body === request.body ? request : { ...request, body }
     if (name === defaultNamespace) return keepingChoice(chosen, await inDefault(withoutChoices(rest)))

@@ -44,7 +44,7 @@ export function describeRemedy(
   { canDelete = true } = {},
 ): string {
   if (namespace !== undefined)
-    return `Delete keys and services in it, or raise its limit with 'proconsul namespace update -name=${namespace}'`
+    return `Delete keys and services in it, or raise its limit with 'proconsul namespace update -name=${namespace} -max-bytes=SIZE'`
   if (fullServer !== undefined) {
     return `The disk of server ${fullServer} is nearly full, so the state must not grow: free some space there`
   }

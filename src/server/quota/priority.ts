@@ -21,7 +21,10 @@ export type Priority = 'data' | 'deployment' | 'coordination' | 'health'
 
 const maintenanceCheck = /^_(node_maintenance$|service_maintenance:)/
 
-type State = Pick<StateReader, 'catalog' | 'access' | 'schema' | 'registrationIn' | 'remembersService'>
+type State = Pick<
+  StateReader,
+  'catalog' | 'access' | 'schema' | 'registrationIn' | 'remembersService' | 'envelope'
+>
 
 export function priorityOf(command: Command, state: State): Priority {
   if (state.schema.mayUseReserve(command)) return 'coordination'
@@ -70,7 +73,10 @@ function registrationPriority(command: RegisterCommand, state: State): Priority 
   // The leader adds a member with its check, then the agent adds its addresses and metadata.
   const isMember = checks.length === 1 && checks[0]?.id === serfHealth
   const isAgent = !service && checks.length === 0 && catalog.check(node.name, serfHealth) !== undefined
-  if (isMember || isAgent) return 'coordination'
+  // Outside `default`, the agent comes first.
+  const isJoining =
+    !service && checks.length === 0 && command.byAgent !== undefined && state.envelope !== undefined
+  if (isMember || isAgent || isJoining) return 'coordination'
   return isDeployment(command, state) ? 'deployment' : 'data'
 }
 
