@@ -41,7 +41,12 @@ export function openSources<Content>(
     remote.forget()
     forgetAnswers()
   }
-  const root = openSource(base, config, forget)
+  // The authorizer for `default` changes with the rights in any namespace. A source that missed a new token would
+  // not notice its deletion either, and would keep the answers that it had fetched with it.
+  const root = openSource(base, config, () => {
+    recheckAtMs = 0
+    forget()
+  })
   const of = (namespace: string): Directory | undefined => {
     const { content, scope } = views.get(namespace) ?? {}
     if (!content || !scope) return undefined
