@@ -103,33 +103,33 @@ groups:
       # has no healthy instance, and while there is no leader to say that it has recovered.
       - alert: ProconsulServiceDown
         expr: >-
-          max by (job, service_name) (consul_service_state{state="down"}
-          or (consul_service_state{state="flapping"} and on (job, service_name) consul_service_healthy_instances == 0
-            unless on (job, service_name) consul_service_state{state="maintenance"})
+          max by (job, namespace, service_name) (consul_service_state{state="down"}
+          or (consul_service_state{state="flapping"} and on (job, namespace, service_name) consul_service_healthy_instances == 0
+            unless on (job, namespace, service_name) consul_service_state{state="maintenance"})
           or (ALERTS{alertname="ProconsulServiceDown", alertstate="firing"}
-            and on (job, service_name) consul_service_state{state=~"starting|down|gone"})
+            and on (job, namespace, service_name) consul_service_state{state=~"starting|down|gone"})
           or (ALERTS{alertname="ProconsulServiceDown", alertstate="firing"} unless on (job) consul_service_state))
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} is down: none of its instances is healthy'
+          summary: 'The service {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.service_name }} in {{ $labels.job }} is down: none of its instances is healthy'
       - alert: ProconsulServiceGone
         expr: >-
-          max by (job, service_name) (consul_service_state{state="gone"}
+          max by (job, namespace, service_name) (consul_service_state{state="gone"}
           or (ALERTS{alertname="ProconsulServiceGone", alertstate="firing"}
-            and on (job, service_name) consul_service_state{state=~"starting|down|gone"})
+            and on (job, namespace, service_name) consul_service_state{state=~"starting|down|gone"})
           or (ALERTS{alertname="ProconsulServiceGone", alertstate="firing"} unless on (job) consul_service_state))
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} is gone; "proconsul health services" shows why'
+          summary: 'The service {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.service_name }} in {{ $labels.job }} is gone; "proconsul health services" shows why'
       - alert: ProconsulServiceFlapping
         expr: >-
-          max by (job, service_name) (consul_service_state{state="flapping"}
+          max by (job, namespace, service_name) (consul_service_state{state="flapping"}
           or (ALERTS{alertname="ProconsulServiceFlapping", alertstate="firing"} unless on (job) consul_service_state))
         labels: { severity: warning }
         annotations:
-          summary: 'The service {{ $labels.service_name }} in {{ $labels.job }} is flapping; "proconsul health history" shows why'
+          summary: 'The service {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.service_name }} in {{ $labels.job }} is flapping; "proconsul health history" shows why'
       - alert: ProconsulCatalogMetricsOmitted
         expr: max by (job) (consul_catalog_metrics_omitted) > 0
         for: 15m

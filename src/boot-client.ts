@@ -120,7 +120,7 @@ export async function openClientRole(parts: RoleParts, shutdown: Shutdown): Prom
       if (own.dataDir) await mkdir(own.dataDir, { recursive: true, mode: 0o700 }).catch(() => {})
       const opened = await openCache(
         { ...scope, config: own },
-        { ...ports, ask: existence.bind(namespace, ask), inside: { namespace, share } },
+        { ...ports, ask: existence.bind(namespace, ask), inside: { namespace, share, root: cache } },
       )
       scope.shutdown.push(() => opened.stop({ removesFile: lifetime.cancelled }))
       return roleWith(opened, existence.bind(namespace, handle), namespace)

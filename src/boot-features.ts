@@ -1,7 +1,7 @@
 /** Opens the features that any agent may use. Features that provide something specific to the core are called by name. */
 import type { DnsObserver } from './dns/responder.ts'
 import type { AgentAccess } from './features/acl/on-agent.ts'
-import { openConsumers } from './features/consumers/on-agent.ts'
+import { openConsumers, type RecordIn } from './features/consumers/on-agent.ts'
 import { openFeatures, type AgentBasics, type FeatureOnAgent, type XdsObserver } from './features/feature.ts'
 import { features } from './features/features.ts'
 import { openXds } from './features/mesh/xds/feature.ts'
@@ -14,6 +14,7 @@ export interface AgentFeatures extends Required<Pick<AgentSelf, 'selfFields'>> {
   /** Undefined if ACLs are disabled. */
   readonly access: AgentAccess | undefined
   readonly dnsObserver: DnsObserver | undefined
+  readonly recordIn: RecordIn | undefined
   readonly xdsObserver: XdsObserver | undefined
 }
 
@@ -30,6 +31,7 @@ export async function openAgentFeatures(
     used,
     access,
     dnsObserver: consumers.dnsObserver,
+    recordIn: consumers.recordIn,
     xdsObserver: consumers.xdsObserver,
     selfFields: xds.selfFields,
   }

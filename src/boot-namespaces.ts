@@ -8,6 +8,7 @@ import { shareAmong } from './base/rules/namespace.ts'
 import type { Shutdown } from './base/shutdown.ts'
 import type { NamespaceRole, Role, ViewParts } from './boot-client.ts'
 import { ownLayers, type EntryPoints } from './boot-layers.ts'
+import type { RecordIn } from './features/consumers/on-agent.ts'
 import type { AgentPorts, FeatureOnAgent } from './features/feature.ts'
 import { Existence } from './namespaces/agent/existence.ts'
 import { configIn, pathIn } from './namespaces/agent/folders.ts'
@@ -28,6 +29,7 @@ interface Parts extends Omit<HostParts, 'catalog'> {
   readonly routes: RouteTable
   readonly role: Role
   readonly openScope: OpenScope
+  readonly recordIn: RecordIn | undefined
 }
 
 /** What the request layers of one namespace are built from. */
@@ -51,6 +53,8 @@ export interface ServedNamespaces {
 
 export interface AgentNamespaces {
   readonly memberships: Memberships
+  /** The features of all open views. */
+  used(): readonly FeatureOnAgent[]
   /** The second phase, once the agent can build request layers. */
   serve(layersOf: (interior: Interior) => EntryPoints): Promise<ServedNamespaces>
 }
@@ -78,6 +82,7 @@ export async function startNamespaces(parts: Parts, shutdown: Shutdown): Promise
   conditions.add(() => [...(views?.conditions() ?? []), ...formerDefault.conditions()])
   return {
     memberships,
+    used: () => views?.contents().flatMap(({ used }) => used) ?? [],
     async serve(layersOf) {
       await formerDefault.load()
       const cacheShare = (): number => shareAmong(views?.size ?? 1)
@@ -121,7 +126,7 @@ export async function startNamespaces(parts: Parts, shutdown: Shutdown): Promise
 }
 
 async function openInterior(
-  { role: root, pool, tokens }: Parts,
+  { role: root, pool, tokens, recordIn }: Parts,
   memberships: Memberships,
   view: ViewParts,
 ): Promise<Interior> {
@@ -135,5 +140,7 @@ async function openInterior(
   }
   startFeatures(memberships.get(namespace))
   shutdown.push(memberships.joins.add((name, local) => name === namespace && startFeatures(local)))
-  return { role, local: localAgentIn(memberships, namespace), used: role.features }
+  const consumers = recordIn?.(view.scope) ?? {}
+  const used = [consumers, ...role.features]
+  return { role, local: localAgentIn(memberships, namespace), used, dnsObserver: consumers.dnsObserver }
 }

@@ -13,7 +13,7 @@ import { StateDirectory } from './dns/index.ts'
 import { openServerConsumers } from './features/consumers/server.ts'
 import { loadServerFeatures, loadTables, openFeatures, type ServerFeature } from './features/feature.ts'
 import { features } from './features/features.ts'
-import { openNotifications, openSilences } from './features/notifications/server.ts'
+import { openNotifications, type Notifications } from './features/notifications/server.ts'
 import { Replication } from './follow/replication.ts'
 import type { Caller } from './ports/access.ts'
 import type { Registry } from './ports/registry.ts'
@@ -22,7 +22,7 @@ import { openServer, type ServerApi } from './server/server.ts'
 export { recoverNodeId } from './server/raft-group/origin.ts'
 export { readRemains, writePeersFile } from './server/raft-group/recovery.ts'
 
-type Api = ServerApi & Pick<Role, 'control' | 'features'>
+type Api = ServerApi & Pick<Role, 'control' | 'features'> & { readonly notifications: Notifications }
 
 interface ApiPlace {
   readonly registry: Registry
@@ -104,23 +104,25 @@ async function openApi(
   const ports = { ...basics, callerOf }
   const consumers = openServerConsumers(ports, control?.callers)
   const declared = await openFeatures(serverFeatures, ports)
-  const notifications = inside ? openSilences(ports) : openNotifications(ports)
-  const used = [...(acl ? [acl] : []), consumers, ...declared, notifications]
+  const notifications = inside?.root.notifications ?? openNotifications(ports)
+  const alerts = inside ? notifications.inNamespace(ports) : notifications
+  const used = [...(acl ? [acl] : []), consumers, ...declared, alerts]
   const handlers = used.flatMap((feature) => feature.handlers ?? [])
   const names = new StateDirectory(registry.state, clock)
   const addressOwnerAt = (address: string) => names.addressOwner(address).run().value
-  const { defaultPolicy } = config.acl
   return {
+    notifications,
     control,
     features: [
       ...used.map(({ agentHandlers }) => ({ handlers: agentHandlers })),
-      { reconfigure: notifications.reconfigure },
+      { reconfigure: inside ? undefined : notifications.reconfigure },
     ],
     tasks: [...used, replication],
     fromAgents: consumers.fromAgents,
     handler: createRegistryApi(
       {
         registry,
+        namespaces,
         clock,
         random,
         log,
@@ -129,7 +131,7 @@ async function openApi(
         routes,
         access: control,
         features: handlers,
-        defaultPolicy,
+        defaultPolicy: config.acl.defaultPolicy,
       },
       config,
     ),

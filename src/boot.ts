@@ -61,7 +61,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const routes = new RouteTable(features.flatMap((feature) => feature.routes ?? []))
   const { conditions } = resources
   const opened = await openAgentFeatures({ config, tools, conditions }, () => conditions.current())
-  const { access, dnsObserver, xdsObserver, selfFields } = opened
+  const { access, dnsObserver, xdsObserver, recordIn, selfFields } = opened
   const tokens = access?.tokens
   conditions.add(() => [...followMonitor.conditions(), ...certificates.conditions()])
   tokens?.onChange(followMonitor.notifyInputChange)
@@ -76,11 +76,12 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   role.joinCluster?.(pools, joiners)
 
   const parts = { ...base, current, conditions, certificates, routes, role, tokens, pools, server, used }
-  const namespaces = await startNamespaces({ ...parts, processSecret, pool: pools.lan }, shutdown)
+  const namespaces = await startNamespaces({ ...parts, processSecret, recordIn, pool: pools.lan }, shutdown)
   const { memberships } = namespaces
   const [{ local }, catalog] = [memberships.host, memberships.catalogIn(defaultNamespace)]
   conditions.add(() => local.catalogSync.conditions())
-  if (!server) shutdown.push(announceOutdatedHealth({ pool: pools.lan, sync: local.catalogSync, clock, log }))
+  const sync = { isCutOff: () => memberships.all().some(({ catalogSync }) => catalogSync.isCutOff()) }
+  if (!server) shutdown.push(announceOutdatedHealth({ pool: pools.lan, sync, clock, log }))
   const reporter = new ConditionReporter({
     self: { id: nodeId, node: config.nodeName },
     ask: routes.classified(role.handler),
@@ -92,7 +93,8 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   for (const feature of used) if (feature.start) shutdown.push(feature.start(ports))
   const departure = new Departure({ server, pools, local: memberships }, config)
   const leave = (force: boolean) => lifecycle.leaveOnRequest(departure, force)
-  const self = describeSelf({ ...parts, local, resources, selfFields, leave, reload })
+  const everywhere = { locals: () => memberships.all(), used: () => [...used, ...namespaces.used()] }
+  const self = describeSelf({ ...parts, ...everywhere, resources, selfFields, leave, reload })
   const apis = await startApis({ ...parts, limits, self, namespaces, dnsObserver, xdsObserver }, shutdown)
 
   shutdown.push(joiners.start())

@@ -6808,6 +6808,8 @@ export interface CatalogOverride {
   }>
   /** When the instance or node left the catalog. */
   AbsentSince?: string
+  /** Only outside `default`: the reason of a drain there, which covers the whole host. */
+  HostMaintenance?: string
   /** The index of the write that created it. */
   CreateIndex: number
   /** The index of its last change. */

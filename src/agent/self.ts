@@ -14,16 +14,16 @@ interface SelfSources extends Pick<AgentSelf, 'leave' | 'reload' | 'selfFields'>
   readonly current: { readonly config: AgentConfig }
   readonly nodeId: string
   readonly pools: Pools
-  readonly local: LocalServices
+  readonly locals: () => readonly LocalServices[]
   readonly server: OwnServer | undefined
   readonly certificates: Certificates
   readonly resources: Resources
-  /** The features that this agent uses. */
-  readonly used: readonly Partial<Pick<AgentSelf, 'stats'>>[]
+  /** The features that this agent uses, in all namespaces. */
+  readonly used: () => readonly Partial<Pick<AgentSelf, 'stats'>>[]
 }
 
 export function describeSelf(sources: SelfSources): AgentSelf {
-  const { current, nodeId, pools, local, server, certificates, leave, reload } = sources
+  const { current, nodeId, pools, locals, server, certificates, leave, reload } = sources
   const { disk, conditions } = sources.resources
   const { config } = current
   return {
@@ -40,8 +40,8 @@ export function describeSelf(sources: SelfSources): AgentSelf {
     },
     coordinate: () => (config.coordinates ? pools.lan.coordinate() : undefined),
     stats: () => {
-      const core = statsOf({ config, pools, local, server, certificates, disk, conditions })
-      return sources.used.reduce((all, feature) => ({ ...all, ...feature.stats?.() }), core)
+      const core = statsOf({ config, pools, locals: locals(), server, certificates, disk, conditions })
+      return sources.used().reduce((all, feature) => ({ ...all, ...feature.stats?.() }), core)
     },
     selfFields: () => sources.selfFields?.() ?? {},
     leave,

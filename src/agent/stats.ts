@@ -16,7 +16,8 @@ export interface StatsSources {
   readonly pools: Pools
   /** Undefined on a client agent. */
   readonly server: Pick<OwnServer, 'status' | 'quota'> | undefined
-  readonly local: Pick<LocalAgent, 'services' | 'checks'>
+  /** One for each namespace that the agent has joined. */
+  readonly locals: readonly Pick<LocalAgent, 'services' | 'checks'>[]
   readonly certificates: Pick<Certificates, 'expiresMs' | 'warnings'>
   /** The disk that holds a server's data directory. */
   readonly disk: Pick<DiskWatch, 'freeBytes' | 'warning'> | undefined
@@ -24,11 +25,11 @@ export interface StatsSources {
 }
 
 export function statsOf(sources: StatsSources): Readonly<Record<string, Section>> {
-  const { config, pools, server, local, certificates, disk } = sources
+  const { config, pools, server, locals, certificates, disk } = sources
   const conditions = sources.conditions.current().map(({ code, message }) => [code, message] as const)
   const status = server?.status()
   return {
-    agent: agentSection(local),
+    agent: agentSection(locals),
     build: { version },
     ...(conditions.length > 0 && { conditions: Object.fromEntries(conditions) }),
     consul: {
@@ -71,14 +72,14 @@ function tlsSection({ expiresMs = 0, warnings }: StatsSources['certificates']): 
   }
 }
 
-function agentSection(local: StatsSources['local']): Section {
-  const checks = [...local.checks().values()]
+function agentSection(locals: StatsSources['locals']): Section {
+  const checks = locals.flatMap((local) => [...local.checks().values()])
   const ofType = (type: string): string => String(checks.filter((check) => check.type === type).length)
   return {
     check_monitors: ofType('script'),
     check_ttls: ofType('ttl'),
     checks: String(checks.length),
-    services: String(local.services().size),
+    services: String(locals.reduce((sum, local) => sum + local.services().size, 0)),
   }
 }
 

@@ -1,4 +1,5 @@
 /** Handles requests for the replicated registry, on a server. */
+import { noNamespaces, type OtherNamespaces } from '../ports/namespaces.ts'
 import type { Registry } from '../ports/registry.ts'
 import type { ClassifiedHandler } from '../ports/route.ts'
 import type { Clock } from '../base/clock.ts'
@@ -17,6 +18,7 @@ import { registryRoutes } from './routing/routes.ts'
 
 export interface RegistryApiParts extends DispatchParts {
   readonly registry: Registry
+  readonly namespaces?: OtherNamespaces
   readonly clock: Clock
   readonly random: Random
   readonly metrics: Metrics
@@ -34,6 +36,7 @@ export function createRegistryApi(parts: RegistryApiParts, settings: ApiConfig):
   const { answerBytesMax = 64 * 1_048_576, defaultPolicy } = parts
   const context: RegistryContext = {
     registry,
+    namespaces: parts.namespaces ?? noNamespaces,
     clock,
     random,
     log,

@@ -304,8 +304,8 @@ export const conditionTable = {
     'Look up the skipped change in [the history](history.md)',
   ),
   'notifications-limited': action(
-    "A watch's filter names a status that never occurs, or its token cannot read some nodes or services",
-    'Correct the filter, or give the watch a token with more read permissions',
+    "A watch's filter names a status that never occurs, its namespace does not exist, or its token cannot read some namespaces, nodes or services",
+    'Correct the filter or the namespace, or give the watch a token with more read permissions',
   ),
   'notifications-blocked': action(
     'A watch is sending nothing: 200 messages are queued, its token is rejected, the history is disabled, or the format level is below 4',

@@ -11,4 +11,8 @@ export interface Condition<Code extends ConditionCode = ConditionCode> {
   readonly affected?: readonly string[]
   /** Replaces `affected` in reports to the leader. */
   readonly affectedCount?: number
+  /** Absent in `default`. The message names it too. */
+  readonly namespace?: string
+  /** Only if the condition stands for the same one in several namespaces. */
+  readonly namespaceCount?: number
 }

@@ -25,10 +25,11 @@ export function scopeOpener(
   return (namespace) => {
     const shutdown = new Shutdown()
     const label = `namespace "${namespace}"`
-    const named = (condition: Condition): Condition =>
-      condition.message.includes(label)
-        ? condition
-        : { ...condition, message: `in ${label}: ${condition.message}` }
+    const named = ({ message, ...rest }: Condition): Condition => ({
+      ...rest,
+      namespace,
+      message: message.includes(label) ? message : `in ${label}: ${message}`,
+    })
     return {
       namespace,
       shutdown,

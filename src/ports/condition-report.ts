@@ -26,8 +26,9 @@ function withinLimits(conditions: readonly Condition[]): Condition[] {
   return [...new Map(known.map((each) => [each.code, each])).values()]
     .toSorted((a, b) => rank(a) - rank(b))
     .slice(0, conditionsMax)
-    .map(({ code, message, affected, affectedCount = affected?.length ?? 0 }) => ({
+    .map(({ code, message, affected, affectedCount = affected?.length ?? 0, namespaceCount = 1 }) => ({
       code,
+      ...(Number.isSafeInteger(namespaceCount) && namespaceCount > 1 && { namespaceCount }),
       ...(Number.isSafeInteger(affectedCount) && affectedCount > 0 && { affectedCount }),
       message: message.length > messageLengthMax ? `${message.slice(0, messageLengthMax - 1)}…` : message,
     }))

@@ -47,6 +47,13 @@ export class StateStore extends StateQueries implements StateReader {
    * versions keep it, and the `author`.
    */
   apply(position: number, command: Command, writtenAt?: number, author?: Author): CommandResult {
+    const result = applyCommand(this.tables, command, this.beginEntry(position, writtenAt, author))
+    this.endEntry()
+    return result
+  }
+
+  /** Returns the index of the entry. */
+  protected beginEntry(position: number, writtenAt?: number, author?: Author): number {
     const { tables } = this
     const index = position + tables.indexOffset
     invariant(index > tables.applied, 'log entries are applied in order', { index, applied: tables.applied })
@@ -54,9 +61,11 @@ export class StateStore extends StateQueries implements StateReader {
     tables.kv.sweep()
     tables.kv.versions.writtenAt = writtenAt
     tables.kv.versions.author = author
-    const result = applyCommand(tables, command, index)
-    tables.reportInstanceChanges()
-    return result
+    return index
+  }
+
+  protected endEntry(): void {
+    this.tables.reportInstanceChanges()
   }
 
   /** Counts a log entry that changes nothing here. */

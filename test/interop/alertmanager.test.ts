@@ -1,6 +1,7 @@
 /** Debian's Alertmanager accepts our notifications, and fires and resolves its own. */
 import { afterAll, expect, onTestFailed, test } from 'vitest'
 import { newestLevel } from '../../src/base/format-level.ts'
+import { becomes, create, send, serving, web } from '../e2e/namespaces/world.ts'
 import { AgentProcess, proconsul } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
@@ -34,6 +35,10 @@ const upgraded = new AgentProcess(`${net}.3`, 'server-2', [
   `-data-dir=${folder.path}/data`,
   `-config-file=${folder.path}/watches.json`,
 ])
+const host = new AgentProcess(`${net}.4`, 'host-3', [
+  `-retry-join=${server.host}`,
+  `-data-dir=${folder.path}/host`,
+])
 const config = `
 route: { receiver: pager, group_by: [severity], group_wait: 0s, group_interval: 1s }
 receivers: [{ name: pager, webhook_configs: [{ url: '${pager.origin}' }] }]
@@ -51,7 +56,7 @@ async function startAlertmanager(): Promise<void> {
 }
 
 afterAll(async () => {
-  await Promise.all([alertmanager?.stop(), server.kill(), upgraded.kill()])
+  await Promise.all([alertmanager?.stop(), server.kill(), upgraded.kill(), host.kill()])
   pager.stop()
   folder.remove()
 })
@@ -183,4 +188,42 @@ test('the second outage of a flapping service notifies, and replaces the alert o
   expect(await gone()).toHaveLength(1)
   await server.api.request('DELETE', '/v1/health/gone/cart')
   await active('')
+})
+
+const namespaces = ['beta', 'default', 'dev', 'prod', 'qa']
+const subjects = async (): Promise<string[]> =>
+  (await firing())
+    .map(({ labels: { namespace = 'default', service, node } }) => `${namespace}/${service ?? node}`)
+    .sort()
+
+test('a recovery in dev leaves the alert of prod firing', async () => {
+  await create(server, 'beta', 'dev', 'prod', 'qa')
+  await host.start()
+  for (const name of namespaces)
+    await eventually('web is registered', () =>
+      host.put(`/ns/${name}/v1/agent/service/register`, web('a')).then(() => true),
+    )
+  await becomes(
+    () => serving(server, namespaces),
+    namespaces.map(() => 'a'),
+  )
+  for (const name of ['dev', 'prod']) await send(host, `PUT /ns/${name}/v1/agent/check/fail/service:web`)
+  await becomes(subjects, ['dev/web', 'prod/web'])
+  await notified('dev', ({ labels }) => labels['namespace'] === 'dev')
+  await send(host, 'PUT /ns/dev/v1/agent/check/pass/service:web')
+  await notified(
+    'the recovery',
+    ({ status, labels }) => status === 'resolved' && labels['namespace'] === 'dev',
+  )
+  expect(await subjects()).toEqual(['prod/web'])
+  await send(host, 'PUT /ns/prod/v1/agent/check/pass/service:web')
+  await active('')
+})
+
+test('a dead host in five namespaces fires once as a host, and a deletion resolves its namespace', async () => {
+  await host.kill()
+  const expected = ['default/host-3', ...namespaces.map((name) => `${name}/web`)].sort()
+  await becomes(subjects, expected)
+  await send(server, 'DELETE /v1/namespace/qa?force')
+  await becomes(subjects, expected.slice(0, -1))
 })

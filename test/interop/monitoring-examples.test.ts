@@ -36,8 +36,8 @@ const backups = (lastSuccess: string): object[] => [
   { series: `proconsul_backup_interval_seconds{${labels}}`, values: '3600x300' },
 ]
 
-const shop = (state: string, values: string): object => ({
-  series: `consul_service_state{${labels}, service_name="shop", state="${state}"}`,
+const shop = (state: string, values: string, namespace = ''): object => ({
+  series: `consul_service_state{${labels}, service_name="shop", state="${state}"${namespace && `, namespace="${namespace}"`}}`,
   values,
 })
 
@@ -114,6 +114,16 @@ const cases = [
     name: 'a lost service whose successor is still starting',
     series: [shop('gone', '1x235 stale'), shop('starting', '_x236 1x10'), ...backups('0+60x300')],
     fires: ['ProconsulServiceGone'],
+  },
+  {
+    name: 'a service that is back in prod while it starts in dev',
+    series: [
+      shop('down', '1x235 stale', 'prod'),
+      shop('passing', '_x236 1x10', 'prod'),
+      shop('starting', '1x300', 'dev'),
+      ...backups('0+60x300'),
+    ],
+    fires: [],
   },
   {
     name: 'a service that is back',

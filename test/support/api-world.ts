@@ -118,7 +118,7 @@ export function registryWorld(
       overrideHandlers,
       historyHandlers,
       notificationHandlers(() => undefined),
-      webUiHandlers(),
+      webUiHandlers,
       caHandlers(
         {
           isEnabled: true,

@@ -37,6 +37,7 @@ const override = returned('CatalogOverride', 'What is overridden for one instanc
   Reason: 'Why.',
   'Origins.SetAt': time('When.'),
   ExpiresAt: 'When the part expires.',
+  HostMaintenance: 'Only outside `default`: the reason of a drain there, which covers the whole host.',
   AbsentSince: 'When the instance or node left the catalog.',
 })
 

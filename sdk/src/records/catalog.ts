@@ -360,6 +360,8 @@ export interface Override extends Pick<OverrideChange, 'Node' | 'Maintenance' | 
   readonly Origins: { readonly [Part in Capitalize<OverridePart>]?: OverrideOrigin }
   /** When the instance or node left the catalog. */
   readonly AbsentSince?: string
+  /** Only outside `default`: the reason of a drain there, which covers the whole host. */
+  readonly HostMaintenance?: string
   readonly CreateIndex: number
   readonly ModifyIndex: number
 }

@@ -5,6 +5,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Metrics } from '../../base/metrics.ts'
 import type { Stop } from '../../base/stop.ts'
 import type { ConditionSink, ConditionSource } from '../../ports/conditions.ts'
+import { mergeNamespaces } from './merge-conditions.ts'
 
 interface Tools {
   readonly clock: Clock
@@ -34,7 +35,7 @@ export class Conditions implements ConditionSink {
 
   /** Empty if all is well. */
   current(): readonly Condition[] {
-    return this.#sources.flatMap(({ read }) => read())
+    return mergeNamespaces(this.#sources.flatMap(({ read }) => read()))
   }
 
   /** Polls the sources for the log and the metrics. */
@@ -44,7 +45,7 @@ export class Conditions implements ConditionSink {
     const poll = (): void => {
       cancel = clock.after(pollMs, poll)
       const polled = this.#sources.map(({ read, logsItself }) => ({ found: read(), logsItself }))
-      const current = polled.flatMap(({ found }) => found)
+      const current = mergeNamespaces(polled.flatMap(({ found }) => found))
       for (const { code } of current) metrics.meter('agent.condition_seconds', { code }).add(pollMs / 1_000)
       logChanges(polled.flatMap(({ found, logsItself }) => (logsItself ? [] : found)))
       this.#onPoll(current)
@@ -57,18 +58,21 @@ export class Conditions implements ConditionSink {
 /** Returns a function that logs which conditions were raised and cleared since its last call. */
 function changeLogger(clock: Clock, log: Logger): (found: readonly Condition[]) => void {
   const loggedAtMs = new Map<string, number>()
-  const announced = new Set<string>()
+  const announced = new Map<string, Condition>()
+  const keyOf = ({ code, namespace = '' }: Condition): string => `${code} ${namespace}`
   return (found) => {
-    for (const { code, message } of found) {
-      if (clock.nowMs() < (loggedAtMs.get(code) ?? -Infinity) + repeatMs) continue
-      loggedAtMs.set(code, clock.nowMs())
-      announced.add(code)
-      log.warn(message, { condition: code })
+    for (const [key, atMs] of loggedAtMs) if (clock.nowMs() >= atMs + repeatMs) loggedAtMs.delete(key)
+    for (const condition of found) {
+      if (loggedAtMs.has(keyOf(condition))) continue
+      loggedAtMs.set(keyOf(condition), clock.nowMs())
+      announced.set(keyOf(condition), condition)
+      log.warn(condition.message, { condition: condition.code })
     }
-    for (const code of announced) {
-      if (found.some((each) => each.code === code)) continue
-      announced.delete(code)
-      log.info('the condition has cleared', { condition: code })
+    const current = new Set(found.map(keyOf))
+    for (const [key, { code, namespace }] of announced) {
+      if (current.has(key)) continue
+      announced.delete(key)
+      log.info('the condition has cleared', { condition: code, ...(namespace && { namespace }) })
     }
   }
 }

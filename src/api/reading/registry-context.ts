@@ -1,3 +1,4 @@
+import type { OtherNamespaces } from '../../ports/namespaces.ts'
 import type { Registry, WriteOptions } from '../../ports/registry.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -37,6 +38,8 @@ export interface ReadContext {
 /** What the handlers of the replicated registry use. */
 export interface RegistryContext extends ReadContext {
   readonly registry: Registry
+  /** For the shared routes that sum up all namespaces. */
+  readonly namespaces: OtherNamespaces
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger

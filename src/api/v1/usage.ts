@@ -1,6 +1,7 @@
 /** Number of registered items, counted as in Consul: `/v1/operator/usage`. */
 import { compareKeys } from '../../base/order.ts'
 import { withoutCaller, type ApiReply } from '../../ports/request.ts'
+import { statesOf } from '../../ports/namespaces.ts'
 import { routedHeader } from '../../ports/route.ts'
 import { failure } from '../../base/failure.ts'
 import type { NodeWithServices } from '../../state/reader.ts'
@@ -9,7 +10,7 @@ import { encodeJson } from '../../consul-json/encode.ts'
 import { read, type RegistryContext } from '../reading/registry-context.ts'
 import { visibleToAll } from '../reading/visibility.ts'
 import { jsonReply } from '../replies.ts'
-import { forEachInSteps } from '../../base/steps.ts'
+import { forEachInSteps, runSteps } from '../../base/steps.ts'
 
 /** Kinds of services in a service mesh. `connect-native` is a property, not a kind. */
 const meshKinds = [
@@ -35,34 +36,53 @@ export async function readUsage(context: RegistryContext, call: Call): Promise<A
     query: registry.state.nodesWithServices(),
     form: 'usage',
     visible: visibleToAll,
-    encode: async (nodes) => encodeJson(await countsOf(nodes)),
+    encode: async (nodes) => encodeJson(await countsOf([nodes])),
   })
-  const own = [registry.datacenter, JSON.parse(reply.body.toString()) as object] as const
+  const counts =
+    context.namespaces.others().size > 0
+      ? await countAll(context)
+      : (JSON.parse(reply.body.toString()) as object)
+  const own = [registry.datacenter, counts] as const
   const others = isGlobal ? await askOthers(context, call) : []
   const usage = [own, ...others].toSorted(compareKeys)
   return jsonReply({ Usage: Object.fromEntries(usage), ...metaOf(reply) }, 200, reply.headers)
 }
 
-async function countsOf(nodes: readonly NodeWithServices[]): Promise<object> {
+/** Not cached, because no index covers all namespaces. */
+async function countAll({ registry, namespaces }: RegistryContext): Promise<object> {
+  const catalogs: (readonly NodeWithServices[])[] = []
+  for (const state of statesOf(registry.state, namespaces).values()) {
+    const query = state.nodesWithServices()
+    const steps = query.prepare?.()
+    if (steps) await runSteps(steps)
+    catalogs.push(query.run().value)
+  }
+  return countsOf(catalogs)
+}
+
+async function countsOf(catalogs: readonly (readonly NodeWithServices[])[]): Promise<object> {
+  const nodeNames = new Set<string>()
   const names = new Set<string>()
   const ofKind = new Map<string, number>()
   const count = (kind: string): unknown => ofKind.set(kind, (ofKind.get(kind) ?? 0) + 1)
   const counts = { all: 0, consul: 0 }
-  await forEachInSteps(nodes, ({ services }) => {
-    for (const { name, kind, connect } of services) {
-      names.add(name.toLowerCase())
-      count(kind)
-      if (connect?.native) count('connect-native')
-      if (kind === '' && name === 'consul') counts.consul += 1
-    }
-    counts.all += services.length
-  })
+  for (const [at, nodes] of catalogs.entries())
+    await forEachInSteps(nodes, ({ node, services }) => {
+      nodeNames.add(node.name.toLowerCase())
+      for (const { name, kind, connect } of services) {
+        names.add(`${at} ${name.toLowerCase()}`)
+        count(kind)
+        if (connect?.native) count('connect-native')
+        if (kind === '' && name === 'consul') counts.consul += 1
+      }
+      counts.all += services.length
+    })
   return {
     Services: names.size,
     ServiceInstances: counts.all,
     ConnectServiceInstances: Object.fromEntries(meshKinds.map((kind) => [kind, ofKind.get(kind) ?? 0])),
     BillableServiceInstances: (ofKind.get('') ?? 0) - counts.consul,
-    Nodes: nodes.length,
+    Nodes: nodeNames.size,
   }
 }
 

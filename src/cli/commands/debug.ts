@@ -3,6 +3,7 @@ import { appendFile, mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import type { AgentSelf } from '../../../sdk/src/index.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { formatDurationMs } from '../../base/duration.ts'
 import { exactText } from '../../base/syntax/exact-json.ts'
 import type { AgentApi } from '../agent-api.ts'
@@ -127,6 +128,16 @@ class Capture {
     over.abort()
     await measuring
     await endLog?.()
+    if (wanted.includes('agent')) await this.#noteNamespaces()
+  }
+
+  /** This needs a server, which may be just what the agent lacks, and so comes last. */
+  async #noteNamespaces(): Promise<void> {
+    const all = await this.#api
+      .get<readonly { Name: string }[]>('/v1/internal/ui/namespaces', { stale: true })
+      .catch(() => [])
+    if (Array.isArray(all) && all.some(({ Name }) => Name !== defaultNamespace))
+      await writeFile(join(this.#folder, 'namespaces.json'), `${exactText(all)}\n`)
   }
 
   async #note(file: string, path: string): Promise<void> {

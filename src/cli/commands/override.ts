@@ -147,6 +147,9 @@ async function list(api: AgentApi, { node, id, name, 'with-tag': tag }: Flags): 
       (part === 'Maintenance' && override.Maintenance) || origin.Reason,
     ]),
   )
+  for (const { Node, HostMaintenance } of all)
+    if (HostMaintenance !== undefined)
+      rows.push([Node, '-', '-', 'maintenance of the whole host', '-', '-', '-', HostMaintenance])
   return columns([['Node', 'ID', 'Service', 'Override', 'Set by', 'Set at', 'Expires', 'Reason'], ...rows])
 }
 

@@ -25,13 +25,16 @@ interface CachePorts {
   /** Undefined if ACLs are disabled. */
   readonly tokens: AgentTokens | undefined
   /** Undefined in `default`. `share` is the fraction of the configured size that this cache may use. */
-  readonly inside?: { readonly namespace: string; readonly share: () => number } | undefined
+  readonly inside?:
+    | { readonly namespace: string; readonly share: () => number; readonly root: ClientCache }
+    | undefined
 }
 
 export interface ClientCache extends FeatureOnAgent {
   /** Serves the HTTP reads that accept cached data. */
   readonly layer: Layer
   readonly directory: DirectoryLayer
+  readonly ownNode: OwnNode
   stop(options?: { readonly removesFile: boolean }): Promise<void>
 }
 
@@ -60,7 +63,15 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
   const pins = new Pins({ cache, clock, patterns: () => (isHome ? settings().services : []), secrets })
   pins.update()
   const ownSecrets = (): readonly string[] => [tokens?.get('agent') ?? '', secret()]
-  const ownNode = new OwnNode({ cache, clock, datacenter, nodeName, classify, secrets: ownSecrets })
+  const ownNode = new OwnNode({
+    cache,
+    clock,
+    datacenter,
+    nodeName,
+    classify,
+    secrets: ownSecrets,
+    inDefault: inside?.root.ownNode,
+  })
   const readParts = {
     cache,
     ownNode,
@@ -76,6 +87,7 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
   measureCache(status, metrics)
   conditions.add(() => [...cacheConditions(status), ...(saver?.conditions() ?? [])])
   return {
+    ownNode,
     start: ({ local }) => ownNode.start(local),
     layer: (forward) => new CachedReads({ ...readParts, forward }).handle,
     directory: (remote, viewer) =>
@@ -84,7 +96,7 @@ export async function openCache(agent: AgentBasics, ports: CachePorts): Promise<
       current.config = next
       pins.update()
     },
-    stats: () => ({ cache: cacheStats(status) }),
+    stats: () => ({ [inside ? `cache/${inside.namespace}` : 'cache']: cacheStats(status) }),
     async stop({ removesFile } = { removesFile: false }) {
       pins.stop()
       await saver?.stop()

@@ -2,7 +2,7 @@
 import { promHeading, promSample } from '../../base/prometheus.ts'
 import type { Steps } from '../../base/steps.ts'
 
-/** A sample's value, followed by the value of each label. */
+/** A sample's value, followed by the value of each label. It lacks any further labels. */
 export type Sample = readonly [value: number, ...labels: string[]]
 
 export interface Family {
@@ -62,7 +62,7 @@ function* write(
 function lineOf({ name, labels }: Family, [value, ...values]: Sample): string {
   return promSample(
     name,
-    labels.map((label, at) => [label, values[at] ?? '']),
+    labels.slice(0, values.length).map((label, at) => [label, values[at] ?? '']),
     value,
   )
 }

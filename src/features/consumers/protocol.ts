@@ -36,6 +36,8 @@ export interface Report {
 }
 
 export const gossipQueryName = 'proconsul:consumers'
+/** Its payload is a namespace, a space and a question. Under the other name, an agent of 0.8.0 would report the readers of `default`. */
+export const namespacedQueryName = 'proconsul:ns-consumers'
 /** An agent's gossip response. `partial` also means that no server accepted the report. */
 export type Outcome = 'complete' | 'partial'
 
@@ -55,6 +57,14 @@ export function decodeQuestion(
 ): { readonly id: string; readonly subject: Subject } | undefined {
   const [, id, topic = '', name = ''] = /^([0-9a-f-]{36}) (\w+) (.*)$/s.exec(payload.toString()) ?? []
   return id !== undefined && isTopic(topic) ? { id, subject: { topic, name } } : undefined
+}
+
+export const inNamespace = (namespace: string, question: Buffer): Buffer =>
+  Buffer.concat([Buffer.from(`${namespace} `), question])
+
+export function splitNamespace(payload: Buffer): readonly [namespace: string, question: Buffer] {
+  const at = payload.indexOf(' ')
+  return [payload.toString('latin1', 0, at), payload.subarray(at + 1)]
 }
 
 export const isTopic = (text: string): text is Subject['topic'] => topics.some((each) => each === text)

@@ -2,7 +2,15 @@
 import { releaseTag } from '../../agent/membership/tags.ts'
 import { failure } from '../../base/failure.ts'
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
-import { encodeQuestion, gossipQueryName, type Outcome, type Subject } from './protocol.ts'
+import { knowsNamespaces } from '../../namespaces/server/members.ts'
+import {
+  encodeQuestion,
+  gossipQueryName,
+  inNamespace,
+  namespacedQueryName,
+  type Outcome,
+  type Subject,
+} from './protocol.ts'
 
 export interface Round {
   /** Servers store the reports under this ID. */
@@ -21,9 +29,11 @@ const roundsMax = 8
 export class Rounds {
   readonly #pool: Pool
   readonly #newId: () => string
+  readonly #namespace: string | undefined
   readonly #running = new Map<string, Promise<Round>>()
 
-  constructor(pool: Pool, newId: () => string) {
+  constructor(pool: Pool, newId: () => string, namespace?: string) {
+    this.#namespace = namespace
     this.#pool = pool
     this.#newId = newId
   }
@@ -42,15 +52,16 @@ export class Rounds {
 
   async #run(subject: Subject): Promise<Round> {
     const id = this.#newId()
-    const members = this.#pool.members().filter(recordsReaders)
+    const [namespace, question] = [this.#namespace, encodeQuestion(id, subject)]
+    const members = this.#pool.members().filter(namespace ? knowsNamespaces : recordsReaders)
     const namesOf = (wanted: PoolMember['status']): string[] =>
       members.filter(({ status }) => status === wanted).map(({ name }) => name)
     const awaited = new Set(namesOf('alive'))
     const allAnswered = Promise.withResolvers<void>()
     let isPartial = false
     const query = {
-      name: gossipQueryName,
-      payload: encodeQuestion(id, subject),
+      name: namespace ? namespacedQueryName : gossipQueryName,
+      payload: namespace ? inNamespace(namespace, question) : question,
       timeoutMs: timeoutMs(members.length),
     }
     const ended = this.#pool.query(query, {

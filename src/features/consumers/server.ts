@@ -52,7 +52,7 @@ export function openServerConsumers(
       }),
     fromAgents: recorder ? recording(recorder) : (next) => next,
     whileServer({ pool }) {
-      joined = { pool, rounds: new Rounds(pool, () => registry.newId()) }
+      joined = { pool, rounds: new Rounds(pool, () => registry.newId(), registry.namespace) }
       return () => {
         inbox.clear()
         recent.clear()

@@ -10,9 +10,17 @@ const tag = 'notify'
 
 /** Leaves out handlers and secrets, which may differ between servers and must not reach other agents. */
 function digestOf(watches: readonly HealthWatch[]): string | undefined {
-  const parts = watches.map(({ name, filter, forMs, recoveryForMs, format, hasConditions }) =>
+  const parts = watches.map(({ name, namespace, filter, forMs, recoveryForMs, format, hasConditions }) =>
     // Servers of the last release must compute the same digest for the same watch.
-    JSON.stringify([name, filter, forMs, recoveryForMs, format, ...(hasConditions ? ['conditions'] : [])]),
+    JSON.stringify([
+      name,
+      filter,
+      forMs,
+      recoveryForMs,
+      format,
+      ...(hasConditions ? ['conditions'] : []),
+      ...(namespace ? [{ namespace }] : []),
+    ]),
   )
   return parts.length === 0 ? undefined : hash('sha256', parts.toSorted().join()).slice(0, 8)
 }

@@ -3,7 +3,16 @@
  * holds one alert, which resolves with its last holder. A row joins an alert about the same problem, but a new outage always gets a new one. Pure.
  */
 import type { Ledger } from './ledger.ts'
-import { failureKey, failureOf, outageKey, ownerKey, serviceOf, subjectKey, triggersOf } from './records.ts'
+import {
+  failureKey,
+  failureOf,
+  outageKey,
+  ownerKey,
+  serviceKey,
+  serviceOf,
+  subjectKey,
+  triggersOf,
+} from './records.ts'
 import { isRelapse, isWhole, reportsOutage } from './records.ts'
 import type { Announced, Change, Failure, Message, Outgoing } from './records.ts'
 import { alertOf } from './subject-alerts.ts'
@@ -19,10 +28,10 @@ export function withAlerts(
 ): Omit<QueueNotificationCommand, 'type'> {
   const { watch, event } = message
   const [rows, known] = [ledger.announced.where('watch', watch), ledger.outages.where('watch', watch)]
-  const outageOf = (serviceName: string): Announced | undefined =>
-    ledger.outages.get(outageKey({ watch, node: '', serviceName }))
+  const outageOf = (change: Change, serviceName: string): Announced | undefined =>
+    ledger.outages.get(outageKey({ ...change, watch, node: '', serviceName }))
   const opened = triggersOf(message).filter(
-    (change) => reportsOutage(change) && !outageOf(change.serviceName),
+    (change) => reportsOutage(change) && !outageOf(change, change.serviceName),
   )
   const outages = Array.from(
     new Map(opened.map((change) => [ownerKey(change), change])).values(),
@@ -30,11 +39,11 @@ export function withAlerts(
       watch,
       ...failureOf(change),
       // A sidecar that follows its service is no news.
-      alert: outageOf(serviceOf(change))?.alert ?? `critical ${groupId}`,
+      alert: outageOf(change, serviceOf(change))?.alert ?? `critical ${groupId}`,
     }),
   )
   const page = outages.find(({ alert }) => alert === `critical ${groupId}`)?.alert ?? ''
-  const joined = alertsToJoin(message, rows, (change) => outageOf(serviceOf(change)) !== undefined)
+  const joined = alertsToJoin(message, rows, (change) => outageOf(change, serviceOf(change)) !== undefined)
   const changes = message.changes.map((change) => ({
     ...change,
     alert: (needsNewAlert(change) ? undefined : joined(change)) ?? `${change.status} ${groupId}`,
@@ -70,7 +79,7 @@ function alertsToJoin(
   const [own, ofSubject, ofService] = [
     lookUp(rows, failureKey),
     lookUp(current, subjectKey),
-    lookUp(rows, serviceOf),
+    lookUp(rows, serviceKey),
   ]
   return (change) =>
     own(change) ??

@@ -14,7 +14,7 @@ export const seesConditions = (viewer: Authorizer | undefined): boolean =>
   viewer?.allows('operator', 'read', '') ?? true
 
 export interface ConditionRow {
-  /** Its `instances` is the number of affected nodes. */
+  /** Its `instances` is the number of affected nodes, each counted once for every namespace. */
   readonly row: Failure
   /** With only the visible nodes. */
   readonly group: ConditionGroup
@@ -38,7 +38,7 @@ export function conditionRows(
         : {
             checkName: `${code} on ${nodes.length === 1 ? first.node : `${nodes.length} nodes`}`,
             output: `${listed(nodes)}: ${mayRead ? first.message : 'details need agent:read'}`,
-            instances: nodes.length,
+            instances: visible.reduce((sum, { namespaceCount = 1 }) => sum + namespaceCount, 0),
           }
     const check = { ...noCheck, checkId: conditionPrefix + code, ...about }
     const nowhere = { node: '', serviceId: '', serviceName: '', service: '' }

@@ -53,7 +53,8 @@ export function bodyOf(
     bytesMax: watch.textBytesMax,
     bytesOf: (text: string): number => Buffer.byteLength(escape(text)),
   }
-  const view = viewOf(message, { datacenter, validUntil, uiUrl: watch.uiUrl, room, isShort })
+  const isForTemplate = watch.template !== undefined
+  const view = viewOf(message, { datacenter, validUntil, uiUrl: watch.uiUrl, room, isShort, isForTemplate })
   return watch.template ? render(watch.template, view, escape) : JSON.stringify(view)
 }
 

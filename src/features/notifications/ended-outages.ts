@@ -4,10 +4,10 @@ import { outageOf } from '../history/states.ts'
 import { isCritical, timelineOf } from './evidence.ts'
 import { PastTimes } from './past-times.ts'
 import { latestMs } from './planner.ts'
-import { ownerKey, type Announced } from './records.ts'
+import { namespaceOf, ownerKey, type Announced } from './records.ts'
 
 interface Moment {
-  readonly state: StateReader
+  readonly states: ReadonlyMap<string, StateReader>
   readonly nowMs: number
   readonly outages: readonly Announced[]
   readonly announced: readonly Announced[]
@@ -26,13 +26,14 @@ export class EndedOutages {
   }
 
   /** The outages that have been over for `recovery_for`, or whose service no longer has a critical row. */
-  due({ state, nowMs, outages, announced }: Moment): readonly Announced[] {
+  due({ states, nowMs, outages, announced }: Moment): readonly Announced[] {
     const before = this.#endsMs
     const alarmed = new Set(outages.length > 0 ? announced.filter(isCritical).map(ownerKey) : [])
     this.#endsMs = new Map()
     this.#past.advance(nowMs)
     return outages.filter((outage) => {
-      const [owner, service] = [ownerKey(outage), timelineOf(state, outage.serviceName)]
+      const state = states.get(namespaceOf(outage))
+      const [owner, service] = [ownerKey(outage), state && timelineOf(state, outage.serviceName)]
       if (!alarmed.has(owner)) return true
       if (service && outageOf(service) !== undefined) return false
       const endMs = before.get(owner) ?? (service ? latestMs(service.since) : nowMs)

@@ -15,6 +15,8 @@ export interface WatchFilter {
   readonly countsHealthy: boolean
   /** The values that the filter compares `ServiceName` with. */
   readonly services: readonly string[]
+  /** The same for `Namespace`. */
+  readonly namespaces: readonly string[]
 }
 
 const word: Field = { kind: 'text' }
@@ -34,6 +36,7 @@ const filterFields: Fields = {
   Inherited: { kind: 'flag' },
   Status: word,
   Output: word,
+  Namespace: word,
 }
 
 const possibleValues: Readonly<Record<string, readonly string[]>> = {
@@ -47,14 +50,17 @@ export function compileFilter(text: string | undefined): WatchFilter {
   const test = expression && testOf(expression)
   const comparisons = expression ? comparisonsIn(expression) : []
   const reads = (name: string): boolean => comparisons.some(({ selector }) => selector[0] === name)
+  const valuesOf = (name: string): readonly string[] =>
+    comparisons.flatMap(({ selector, operator, value = '' }) =>
+      selector[0] === name && operator === 'Equal' && value !== '' ? [value] : [],
+    )
   return {
     matches: (row) => test?.(row, unlimited) ?? true,
     mistakes: comparisons.flatMap(errorIn),
     readsHealth: ['ServiceState', 'Healthy', 'Instances'].some(reads),
     countsHealthy: reads('Healthy'),
-    services: comparisons.flatMap(({ selector, operator, value = '' }) =>
-      selector[0] === 'ServiceName' && operator === 'Equal' && value !== '' ? [value] : [],
-    ),
+    services: valuesOf('ServiceName'),
+    namespaces: valuesOf('Namespace'),
   }
 }
 

@@ -66,7 +66,7 @@ const escapeCard = (text: string): string => escapeTags(text).replaceAll(/\{(?=\
 const alertLabels = (
   severity: string,
   outage = 'Outage',
-): string => `"labels": { {{#${outage}}}"outage": "{{${outage}}}",{{/${outage}}}
+): string => `"labels": { {{#${outage}}}"outage": "{{${outage}}}",{{/${outage}}}{{#Namespace}}"namespace": "{{Namespace}}",{{/Namespace}}
     "alertname": "HealthCheckFailing", "severity": "{{${severity}}}", "datacenter": "{{Datacenter}}", "watch": "{{Watch}}",
     "node": "{{Node}}", "service": "{{ServiceName}}", "service_id": "{{ServiceID}}", "check": "{{CheckID}}",
     "team": "{{ServiceMeta.team}}{{^ServiceMeta.team}}{{NodeMeta.team}}{{/ServiceMeta.team}}" }`
@@ -95,7 +95,7 @@ const pagerEvent = `{ "dedup_key": "{{DedupKey}}",
   "event_action": "{{#IsRecovery}}resolve{{/IsRecovery}}{{^IsRecovery}}trigger{{/IsRecovery}}",
   "client": "Proconsul", {{#Link}}"client_url": "{{Link}}",{{/Link}}
   "payload": { "summary": "{{Title}}", "source": "{{Datacenter}}", "severity": "{{Status}}", "timestamp": "{{Time}}",
-    "class": "{{Event}}", "custom_details": { "text": "{{Text}}", "watch": "{{Watch}}" } } }`
+    "class": "{{Event}}", {{#Namespace}}"group": "{{Namespace}}", {{/Namespace}}"custom_details": { "text": "{{Text}}", "watch": "{{Watch}}" } } }`
 
 const chatText = '{ "msgtype": "text", "text": { "content": "{{Title}}\\n{{Text}}" } }'
 

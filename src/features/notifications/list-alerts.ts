@@ -15,16 +15,19 @@ import { authorizerIn, type Authorizer } from '../../ports/access.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import type { Query, StateReader } from '../../state/reader.ts'
 import { openAlerts, type AlertRecords } from './open-alerts.ts'
-import { isCondition, subjectKey, type Announced } from './records.ts'
+import { isCondition, qualified, subjectKey, type Announced } from './records.ts'
 import { announcedTable, queueTable } from './tables.ts'
 
 const alertsMax = 1_000
 
-export function listAlerts(context: RegistryContext, call: Call): Promise<ApiReply> {
+/** `context` is that of `default`, whose state has the records of all namespaces. */
+export function listAlerts(context: RegistryContext, call: Call, namespace?: string): Promise<ApiReply> {
   const { state, datacenter } = context.registry
   const limit = call.query.has('count') ? 0 : alertsMax
+  // A lease would watch the store of the namespace, which never has these records.
+  if (namespace !== undefined) call.request.lease?.end()
   return read(context, call, {
-    query: alertRecords(state),
+    query: alertRecords(state, namespace),
     form: String(limit),
     // The token may lose the route's permission while the query waits.
     permission: () => ({ resource: 'operator', access: 'read', name: '' }),
@@ -55,16 +58,19 @@ export function* countAlerts(
   return new Map(Array.from(subjects, ([namespace, { size }]) => [namespace, size]))
 }
 
-function alertRecords(state: StateReader): Query<AlertRecords> {
+function alertRecords(state: StateReader, namespace: string | undefined): Query<AlertRecords> {
   const [rows, messages] = [state.table(announcedTable).all(), state.table(queueTable).all()]
   return {
-    key: 'open-alerts',
+    key: qualified(namespace, 'open-alerts'),
     topics: [...rows.topics, ...messages.topics],
     run() {
       const [announced, queue] = [rows.run(), messages.run()]
       return {
         index: Math.max(announced.index, queue.index),
-        value: { announced: announced.value, queue: queue.value },
+        value: {
+          announced: announced.value.filter((row) => row.namespace === namespace),
+          queue: queue.value,
+        },
       }
     },
   }

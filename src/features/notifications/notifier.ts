@@ -4,8 +4,11 @@ import { gates } from '../../base/format-level.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Condition } from '../../base/condition.ts'
 import { runSteps } from '../../base/steps.ts'
+import { statesOf } from '../../ports/namespaces.ts'
+import type { StateReader } from '../../state/index.ts'
 import type { Repeat } from '../../server/leader/task-loop.ts'
 import { historyLimit, historyTimelines, limitKey } from '../history/tables.ts'
+import type { Unhealthy } from './coverage.ts'
 import { deliver, receiverOf } from './deliver.ts'
 import { unhealthyTimelinesOf, type UnhealthyTimelines } from './failures.ts'
 import { ledgerOf, reinstatementOf, removalOf, type Ledger } from './ledger.ts'
@@ -52,8 +55,7 @@ export class Notifier {
   readonly #startedMs: number
   #watches: readonly HealthWatch[] = []
   #ledger: Ledger
-  #failing: { readonly index: number; readonly unhealthy: UnhealthyTimelines } | undefined
-  #losses = new Losses()
+  #failing = new WeakMap<StateReader, { readonly index: number; readonly unhealthy: UnhealthyTimelines }>()
   #removeOrphansAtMs = Infinity
   /** When the last restore happened, in wall-clock time. */
   #restoredMs = 0
@@ -189,20 +191,24 @@ export class Notifier {
     for (const running of this.#running.values()) await running.update(await this.#unhealthy())
   }
 
-  /** Reads all timelines only after one of them has changed. */
-  async #unhealthy(): Promise<UnhealthyTimelines> {
-    const { registry } = this.#parts
-    const { state } = registry
-    const { index } = state
-      .store(historyTimelines)
-      .query(() => 0)
-      .run()
-    if (this.#failing?.index !== index)
-      this.#failing = {
-        index,
-        unhealthy: await runSteps(unhealthyTimelinesOf(state, this.#losses, registry.nowMs()), 0),
+  /** Reads all timelines of a namespace only after one of them has changed. */
+  async #unhealthy(): Promise<Unhealthy> {
+    const { registry, namespaces } = this.#parts
+    const all = new Map<string, UnhealthyTimelines>()
+    for (const [name, state] of statesOf(registry.state, namespaces)) {
+      const { index } = state
+        .store(historyTimelines)
+        .query(() => 0)
+        .run()
+      let known = this.#failing.get(state)
+      if (known?.index !== index) {
+        const losses = known?.unhealthy.losses ?? new Losses()
+        known = { index, unhealthy: await runSteps(unhealthyTimelinesOf(state, losses, registry.nowMs()), 0) }
+        this.#failing.set(state, known)
       }
-    return this.#failing.unhealthy
+      all.set(name, known.unhealthy)
+    }
+    return all
   }
 
   async #reinstate(): Promise<void> {
@@ -212,8 +218,7 @@ export class Notifier {
     if (!restored.isCurrent()) return this.#reinstate()
     this.#ledger = restored
     this.#restoredMs = registry.nowMs()
-    this.#failing = undefined
-    this.#losses = new Losses()
+    this.#failing = new WeakMap()
     this.#stopUnless(() => false)
     this.#startMissing()
   }

@@ -7,6 +7,7 @@ import {
   changeOf,
   failureKey,
   isWhole,
+  originOf,
   ownerKey,
   subjectKey,
   type Change,
@@ -116,9 +117,12 @@ export class Planner {
     const flapping = returns.filter(({ change }) => isWhole(change, 'flapping'))
     const failures = Map.groupBy([...candidates, ...flapping], eventOf)
     const drafts = (event: Draft['event'], all: readonly Candidate[], holdMs: number): Draft[] => {
-      const groups = dueGroups(all, situation.nowMs, Math.min(holdMs, groupWaitMsMax))
+      const byOrigin = [...Map.groupBy(all, ({ change }) => originOf(change)).values()]
       // Services that are gone at the same moment have usually lost their node.
-      return (groups.length > (event === 'gone' ? 1 : causesMax) ? [groups.flat()] : groups)
+      const groupsMax = event === 'gone' ? 1 : causesMax
+      return byOrigin
+        .map((own) => dueGroups(own, situation.nowMs, Math.min(holdMs, groupWaitMsMax)))
+        .flatMap((groups) => (groups.length > groupsMax ? [groups.flat()] : groups))
         .flatMap((changes) => (isStateful(format) ? bySubject(changes, event, situation) : [changes]))
         .map((changes) => ({ event, changes }))
     }

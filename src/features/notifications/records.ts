@@ -1,4 +1,5 @@
 /** The replicated records of notifications. Times are the leader's, in seconds since 1970. */
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { field, optional, record, stamps } from '../../records/record.ts'
 import {
   choice,
@@ -139,12 +140,30 @@ export const isWhole = ({ serviceId, checkId }: Failure, kind: WholeKind): boole
 export const isCondition = ({ node, checkId }: Failure): boolean =>
   node === '' && checkId.startsWith(conditionPrefix)
 
-export const failureKey = ({ node, serviceId, serviceName, checkId }: Failure): string =>
-  JSON.stringify([node, serviceId, serviceName, checkId])
+type Placed = Pick<Failure, 'namespace'>
+
+export const namespaceOf = ({ namespace }: Placed): string => namespace ?? defaultNamespace
+
+export function withoutNamespace<Row extends Failure>(row: Row): Row {
+  if (row.namespace === undefined) return row
+  const { namespace: _, ...rest } = row
+  return rest as Row
+}
+
+/** Names and keys in `default` stay as earlier releases stored and sent them. */
+export const qualified = (namespace: string | undefined, name: string): string =>
+  namespace === undefined ? name : `${namespace}/${name}`
+
+/** The namespace in which the cause lies. For a host that is `default`, wherever its instances are. */
+export const originOf = ({ namespace, isOfHost }: Failure): string | undefined =>
+  isOfHost ? undefined : namespace
+
+export const failureKey = ({ namespace, node, serviceId, serviceName, checkId }: Failure): string =>
+  qualified(namespace, JSON.stringify([node, serviceId, serviceName, checkId]))
 
 export const announcedKey = (row: Unstamped<Announced>): string => `${row.watch} ${failureKey(row)}`
 
-export const outageKey = (row: Pick<Announced, 'watch' | 'node' | 'serviceName'>): string =>
+export const outageKey = (row: Pick<Announced, 'watch' | 'namespace' | 'node' | 'serviceName'>): string =>
   `${row.watch} ${ownerKey(row)}`
 
 export const messageKey = ({ watch, sequence, id }: Message): string =>
@@ -156,20 +175,26 @@ export const isOfNode = ({ node, serviceId, isInherited }: Failure): boolean =>
 /** Sidecars count as their service. */
 export const serviceOf = ({ facts, serviceName }: Failure): string => facts?.service ?? serviceName
 
+export const serviceKey = (row: Failure): string => qualified(row.namespace, `service ${serviceOf(row)}`)
+
 /** Failures share a cause if the same check fails on several nodes, or if they concern one service. */
 export function causeOf(each: Failure): string {
-  if (isWhole(each, 'flapping') || isCondition(each)) return each.checkId
-  return isOfNode(each) ? `check ${each.checkId}` : `service ${serviceOf(each)}`
+  if (isWhole(each, 'flapping') || isCondition(each)) return qualified(originOf(each), each.checkId)
+  return isOfNode(each) ? qualified(originOf(each), `check ${each.checkId}`) : serviceKey(each)
 }
 
 /** The service, or the node for its own checks. */
-export const ownerKey = ({ node, serviceName }: Pick<Failure, 'node' | 'serviceName'>): string =>
-  foldCase(serviceName === '' ? `node ${node}` : `service ${serviceName}`)
+export const ownerKey = ({
+  namespace,
+  node,
+  serviceName,
+}: Pick<Failure, 'namespace' | 'node' | 'serviceName'>): string =>
+  qualified(namespace, foldCase(serviceName === '' ? `node ${node}` : `service ${serviceName}`))
 
 /** The node or service that someone has to look at. */
 export function subjectKey(each: Failure): string {
-  if (isOfNode(each)) return `node ${each.node}`
-  return each.serviceName === '' ? each.checkId : `service ${serviceOf(each)}`
+  if (isOfNode(each)) return qualified(originOf(each), `node ${each.node}`)
+  return each.serviceName === '' ? each.checkId : serviceKey(each)
 }
 
 /** Drops all further fields. */
@@ -187,9 +212,18 @@ export function failureOf(source: Failure): Failure {
     facts,
     alert,
     outage,
+    namespace,
+    isOfHost,
   } = source
   const failure = { node, serviceId, serviceName, checkId, checkName, isInherited, status, since, output }
-  return { ...failure, ...(facts && { facts }), ...(alert && { alert }), ...(outage && { outage }) }
+  return {
+    ...failure,
+    ...(facts && { facts }),
+    ...(alert && { alert }),
+    ...(outage && { outage }),
+    ...(namespace && { namespace }),
+    ...(isOfHost && { isOfHost }),
+  }
 }
 
 export const changeOf = (source: Failure, { previous = '', reason = '' }: Partial<Change> = {}): Change => ({

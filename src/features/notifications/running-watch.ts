@@ -1,20 +1,19 @@
 /** One watch on the leader: selects its failures, queues the messages that are due, and hands them to the sender. */
 import { denied } from '../../access/authorizers.ts'
-import { seesNode } from '../../api/reading/visibility.ts'
 import { runSteps, type Steps } from '../../base/steps.ts'
 import type { Authorizer } from '../../ports/access.ts'
 import type { ReportedConditions } from '../../ports/conditions.ts'
-import { historyTimelines } from '../history/tables.ts'
+import { statesOf, type OtherNamespaces } from '../../ports/namespaces.ts'
+import type { StateReader } from '../../state/index.ts'
 import { conditionRows, seesConditions } from './conditions.ts'
-import type { UnhealthyTimelines } from './failures.ts'
+import { Coverage, isSilencedIn, refreshedIn, type Sight, type Unhealthy } from './coverage.ts'
 import { compileFilter, type WatchFilter } from './filter.ts'
 import { formats, isStateful } from './formats.ts'
 import { inPortions, Planner, type Draft } from './planner.ts'
-import { changeOf, failureKey, noticeOf, outageKey, ownerKey, type Failure, type Message } from './records.ts'
-import { isUnderSilence, refreshed, Selection } from './selection.ts'
+import { changeOf, failureKey, noticeOf, outageKey, type Failure, type Message } from './records.ts'
 import { Sender, type SenderParts } from './sender.ts'
 import type { HealthWatch } from './settings.ts'
-import { blindSpots } from './visibility.ts'
+import { blindSpots, seesAnyNode } from './visibility.ts'
 import { gates } from '../../base/format-level.ts'
 import { unheld, withAlerts } from './alerts.ts'
 import { EndedOutages } from './ended-outages.ts'
@@ -23,6 +22,7 @@ import { withRelapses } from './relapses.ts'
 import { alertOf } from './subject-alerts.ts'
 
 export interface WatchParts extends SenderParts {
+  readonly namespaces: OtherNamespaces
   /** Undefined selects the agent's default token. Resolves with undefined if ACLs are disabled. */
   authorizerOf(token: string | undefined): Promise<Authorizer | undefined>
 }
@@ -45,6 +45,7 @@ export class RunningWatch {
   blocker: string | undefined
   readonly #parts: WatchParts
   readonly #filter: WatchFilter
+  readonly #coverage: Coverage
   readonly #planner: Planner
   readonly #endedOutages: EndedOutages
   readonly #startedMs: number
@@ -61,6 +62,7 @@ export class RunningWatch {
     this.#parts = parts
     this.#startedMs = parts.clock.nowMs()
     this.#filter = compileFilter(watch.filter)
+    this.#coverage = new Coverage(watch.namespace, this.#filter)
     this.sender = new Sender(watch, parts, () => this.#reminders())
   }
 
@@ -75,7 +77,7 @@ export class RunningWatch {
   }
 
   /** Rejects if a write fails. */
-  async update(unhealthy: UnhealthyTimelines): Promise<void> {
+  async update(unhealthy: Unhealthy): Promise<void> {
     const rights = await this.#rights()
     // Without permissions, everything would seem to have recovered.
     if ('blocker' in rights) {
@@ -96,17 +98,29 @@ export class RunningWatch {
     return !this.#isStopped && this.#parts.ledger.isCurrent()
   }
 
+  get #sight(): Sight {
+    const { registry, namespaces } = this.#parts
+    const root = registry.state
+    return { root, states: statesOf(root, namespaces), viewer: this.#viewer, nowMs: registry.nowMs() }
+  }
+
+  get #covered(): ReadonlyMap<string, StateReader> {
+    const { registry, namespaces } = this.#parts
+    return new Map([...statesOf(registry.state, namespaces)].filter(([name]) => this.#coverage.covers(name)))
+  }
+
   async #reviewOutages(): Promise<void> {
     const { registry, ledger } = this.#parts
-    const [{ state }, { name, format }] = [registry, this.watch]
+    const { name, format } = this.watch
     for (const command of migrationOf(ledger.announced.where('watch', name)))
       if (this.#isActive) await registry.write(command)
     const [announced, outages] = [ledger.announced.where('watch', name), ledger.outages.where('watch', name)]
-    const [ended] = inPortions(this.#endedOutages.due({ state, nowMs: registry.nowMs(), announced, outages }))
+    const sight = this.#sight
+    const [ended] = inPortions(this.#endedOutages.due({ ...sight, announced, outages }))
     if (!ended || !this.#isActive) return
     const resolves = unheld(ended, [...announced, ...new Set(outages).difference(new Set(ended))])
     const changes = ended.map((row) =>
-      changeOf(refreshed({ state, viewer: this.#viewer }, { ...row, output: '' }), { reason: 'passing' }),
+      changeOf(refreshedIn(sight, { ...row, output: '' }), { reason: 'passing' }),
     )
     const message = { ...this.#messageOf({ event: 'recovery', changes }), alerts: { page: '', resolves } }
     const queue = resolves.length > 0 && isStateful(format) ? [message] : []
@@ -124,9 +138,9 @@ export class RunningWatch {
   }
 
   #checkVisibility(viewer: Authorizer | undefined): void {
-    const { clock, registry } = this.#parts
+    const { clock } = this.#parts
     if (clock.nowMs() < this.#visibility.untilMs) return
-    const warnings = viewer ? [...blindSpots(registry.state, viewer, this.watch)] : []
+    const warnings = [...blindSpots(this.#covered, viewer, this.watch)]
     if (this.watch.hasConditions && !seesConditions(viewer))
       warnings.push('it sees no conditions; give it a token with operator:read')
     this.#visibility = { warnings, untilMs: clock.nowMs() + visibilityMs }
@@ -136,9 +150,8 @@ export class RunningWatch {
     const remedy = 'give it a token with node:read and service:read'
     try {
       const viewer = await this.#parts.authorizerOf(this.watch.token)
-      if (!viewer || viewer.allowsAllBelow('node', 'read', '')) return { viewer }
-      const nodes = this.#parts.registry.state.store(historyTimelines).current().nodes()
-      return nodes.some(({ node }) => seesNode(viewer, node))
+      const covered = this.#covered
+      return !viewer || covered.size === 0 || seesAnyNode(covered, viewer)
         ? { viewer }
         : { blocker: `its token may read no node; ${remedy}` }
     } catch (error) {
@@ -151,39 +164,36 @@ export class RunningWatch {
     return this.watch.hasConditions && seesConditions(this.#viewer) ? reportedConditions : undefined
   }
 
-  *#plan(unhealthy: UnhealthyTimelines, hasOutages: boolean): Steps<readonly Draft[]> {
-    const { registry, ledger, clock } = this.#parts
+  *#plan(unhealthy: Unhealthy, hasOutages: boolean): Steps<readonly Draft[]> {
+    const { ledger, clock } = this.#parts
     if (this.sender.error) this.#failedAtMs = clock.nowMs()
     const announced = ledger.announced.where('watch', this.watch.name)
     const context = {
-      state: registry.state,
-      nowMs: registry.nowMs(),
-      filter: this.#filter,
-      viewer: this.#viewer,
+      ...this.#sight,
       announced,
-      outages: hasOutages ? new Set(ledger.outages.where('watch', this.watch.name).map(ownerKey)) : undefined,
+      outages: hasOutages ? ledger.outages.where('watch', this.watch.name) : undefined,
       forMs: this.watch.forMs,
       hasFailedLately: clock.nowMs() < this.#failedAtMs + reportLagMs,
       isNewLeader: clock.nowMs() < this.#startedMs + ownConditionsMs,
       conditions: this.#conditions,
     }
-    const situation = yield* new Selection(context).situation(unhealthy)
+    const situation = yield* this.#coverage.situation(context, unhealthy)
     return yield* this.#planner.plan(situation, this.watch)
   }
 
   /** A receiver that expires alerts would resolve the silenced failures if reminders omitted them. */
   #reminders(): readonly Failure[] {
-    const { registry, ledger } = this.#parts
-    const { state } = registry
+    const { ledger } = this.#parts
+    const sight = this.#sight
     const forgets = formats[this.watch.format].repeatMs > 0
     // A condition's row stays open while the condition moves or spreads to other nodes.
     const conditions = conditionRows(this.#conditions?.groups() ?? [], this.#viewer)
     const current = new Map(conditions.map(({ row }) => [failureKey(row), row]))
     return ledger.announced
       .where('watch', this.watch.name)
-      .filter((row) => forgets || !isUnderSilence(state, row, registry.nowMs()))
+      .filter((row) => forgets || !isSilencedIn(sight, row))
       .map((row) => ({ ...(current.get(failureKey(row)) ?? row), since: row.since, alert: alertOf(row) }))
-      .map((row) => refreshed({ state, viewer: this.#viewer }, row))
+      .map((row) => refreshedIn(sight, row))
   }
 
   /** Resolves with the limit that holds messages back, if any. Later passes find their changes again. */

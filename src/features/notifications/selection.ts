@@ -27,21 +27,17 @@ import { endingOf, isFailing, isHeld, isLeftOver, type UnhealthyTimelines } from
 import type { WatchFilter } from './filter.ts'
 import { loopOf, lostAmong, suddenLosses, type Losses, type ServiceLosses } from './losses.ts'
 import type { Ending, Return, PlanInput } from './planner.ts'
-import {
-  conditionPrefix,
-  failureKey,
-  isCondition,
-  isWhole,
-  ownerKey,
-  serviceOf,
-  wholeChecks,
-} from './records.ts'
+import { conditionPrefix, failureKey, isCondition, isWhole, ownerKey, wholeChecks } from './records.ts'
 import type { Announced, Failure, WholeKind } from './records.ts'
-import { isSilenced } from './silences/table.ts'
+import { isUnderSilence } from './silences/covering.ts'
 import { alarmOf, isOutage, newestOf, announcedBy } from './announced.ts'
+
+export type Selected = Pick<PlanInput, 'failing' | 'fallbacks' | 'returns' | 'endingOf'>
 
 export interface SelectionContext {
   readonly state: StateReader
+  /** The state of `default`. */
+  readonly root: StateReader
   /** The current wall-clock time. */
   readonly nowMs: number
   readonly filter: WatchFilter
@@ -64,14 +60,6 @@ export function isVisible(
   { node, serviceName }: Timeline | Failure,
 ): boolean {
   return !viewer || ((node === '' || seesNode(viewer, node)) && seesService(viewer, serviceName))
-}
-
-export function isUnderSilence(state: StateReader, failure: Failure | Evidence, nowMs: number): boolean {
-  const names = [failure.serviceName, 'service' in failure ? failure.service : serviceOf(failure)]
-  return (
-    isSilenced(state, { node: failure.node, service: '' }, nowMs) ||
-    names.some((service) => service !== '' && isSilenced(state, { node: '', service }, nowMs))
-  )
 }
 
 /** Updates an announced failure with its service's current health. Its labels are unchanged, because they identify alerts. */
@@ -121,21 +109,15 @@ export class Selection {
     this.#at = context
   }
 
-  *situation(unhealthy: UnhealthyTimelines): Steps<PlanInput> {
-    const { state, nowMs, announced, filter } = this.#at
+  *situation(unhealthy: UnhealthyTimelines): Steps<Selected> {
+    const { state, announced } = this.#at
     for (const each of announced) yield this.#index(each)
     for (const each of unhealthy.members) yield this.#selectChecks(each)
     if (state.formatLevel >= gates.notificationFacts) yield* this.#selectWholes(unhealthy)
     return {
-      nowMs,
-      announced,
       failing: this.#failing,
       fallbacks: this.#fallbacks,
       returns: this.#returns,
-      sharesAlerts: this.#at.outages !== undefined,
-      isTimedByMatch: filter.readsHealth,
-      isSilenced: (failure) => isUnderSilence(state, failure, nowMs),
-      refreshed: (failure) => refreshed(this.#at, failure),
       endingOf: (failure) => this.#endingOf(failure, unhealthy.losses),
     }
   }
@@ -302,7 +284,7 @@ export class Selection {
       .map(({ loss, since }) => ({ ...departureEvidence(state, sample, loss), state: 'degraded', since }))
       .filter((each) => !hasLabels || this.#selects(each))
     if (lost.length === 0 || keeps('lost') || (loop && reportsFlapping()) || filter.countsHealthy) return
-    const first = lost.find((each) => !hasLabels || !isUnderSilence(state, each, nowMs))
+    const first = lost.find((each) => !hasLabels || !isUnderSilence(this.#at, each))
     const more = lost.length > 1 ? `; ${lost.length - 1} more are lost` : ''
     if (first) offer('lost', first.since, { ...first, output: first.output + more })
   }
@@ -379,8 +361,8 @@ export class Selection {
 
   /** The row for a whole service, if the watch selects any of the evidence for it. */
   #whole(kind: WholeKind, since: number, evidence: readonly Evidence[]): Failure | undefined {
-    const { state, nowMs } = this.#at
-    const chosen = evidence.find((each) => this.#selects(each) && !isUnderSilence(state, each, nowMs))
+    const { state } = this.#at
+    const chosen = evidence.find((each) => this.#selects(each) && !isUnderSilence(this.#at, each))
     if (!chosen) return undefined
     const { id: checkId, name: checkName } = wholeChecks[kind]
     const where = chosen.serviceId === '' ? '' : `${chosen.serviceId} on ${chosen.node}`

@@ -10,7 +10,7 @@ import { Undelivered, type Deliver } from './deliver.ts'
 import { formats, type Format } from './formats.ts'
 import type { LeaderRegistry, Ledger } from './ledger.ts'
 import { inPortions } from './planner.ts'
-import { changeOf, messageKey, noticeOf, serviceOf, subjectKey } from './records.ts'
+import { changeOf, messageKey, noticeOf, serviceKey, subjectKey } from './records.ts'
 import type { Failure, Outgoing, Queued } from './records.ts'
 import type { HealthWatch } from './settings.ts'
 import { titleOf } from './text.ts'
@@ -139,7 +139,7 @@ export class Sender {
   /** The receiver may just have been repaired, so each earlier message gets a last attempt before it is skipped. */
   async #settleBefore(accepted: Pick<Queued, 'id' | 'sequence' | 'changes'>): Promise<void> {
     const keysOf = (change: Failure): string[] =>
-      change.serviceName === '' ? [subjectKey(change)] : [subjectKey(change), `service ${serviceOf(change)}`]
+      change.serviceName === '' ? [subjectKey(change)] : [subjectKey(change), serviceKey(change)]
     const keys = new Set(accepted.changes.flatMap(keysOf))
     let isOutdated = false
     for (const earlier of this.#queue.filter(({ sequence }) => sequence < accepted.sequence)) {

@@ -20,6 +20,7 @@ import { announcedTable, queueTable } from './tables.ts'
 /** `running` returns undefined while this server has no watch. */
 export function notificationHandlers(
   running: () => Pick<Notifier, 'status' | 'test'> | undefined,
+  rootContext?: () => RegistryContext | undefined,
 ): Handlers<RegistryContext> {
   const status = (): readonly WatchStatus[] => running()?.status() ?? []
   async function test(_context: RegistryContext, { query }: Call): Promise<ApiReply> {
@@ -35,16 +36,24 @@ export function notificationHandlers(
     })
   }
   const listAlerts = async (context: RegistryContext, call: Call): Promise<ApiReply> =>
-    (await import('./list-alerts.ts')).listAlerts(context, call)
+    (await import('./list-alerts.ts')).listAlerts(
+      rootContext?.() ?? context,
+      call,
+      context.registry.namespace,
+    )
   const api = { ...silences, listAlerts, readStatus: (): ApiReply => jsonReply(status()), test }
   return (core) => bindFeatureRoutes(notificationRoutes, api, core)
 }
 
-export function openNotifications(
-  server: ServerPorts,
-): FeatureOnServer & Pick<FeatureOnAgent, 'reconfigure'> {
+export interface Notifications extends FeatureOnServer, Pick<FeatureOnAgent, 'reconfigure'> {
+  /** Silences belong to one namespace, while the watches and their records exist once. */
+  inNamespace(server: ServerPorts): FeatureOnServer
+}
+
+export function openNotifications(server: ServerPorts): Notifications {
   const { registry, tools, conditions } = server
   let { watches } = settingsOf(server.config, notificationSettings)
+  let context: RegistryContext | undefined
   let pool: GossipPool | undefined
   /** Only set while this server is the leader. */
   let repeat: Repeat | undefined
@@ -62,7 +71,17 @@ export function openNotifications(
   tools.metrics.gauge('notifications.queued', () => notifier && queued())
   conditions.add(() => [...(notifier?.conditions() ?? []), ...(pool ? differences(pool) : [])])
   return {
-    handlers: notificationHandlers(() => notifier),
+    handlers(core) {
+      context = core
+      return notificationHandlers(() => notifier)(core)
+    },
+    inNamespace: (inside) => ({
+      handlers: notificationHandlers(
+        () => undefined,
+        () => context,
+      ),
+      whileLeader: (ofLeader) => ofLeader(expireSilences(inside.registry, tools.clock)),
+    }),
     whileServer(cluster) {
       pool = cluster.pool
       publishWatches(pool, watches)
@@ -88,19 +107,12 @@ export function openNotifications(
   }
 }
 
-function partsOf({ registry, tools, tokens, callerOf }: ServerPorts): NotifierParts {
+function partsOf({ registry, namespaces, tools, tokens, callerOf }: ServerPorts): NotifierParts {
   return {
     ...tools,
     log: tools.log.child({ area: 'notifications' }),
     registry,
+    namespaces,
     authorizerOf: async (token) => (await callerOf(token ?? tokens?.get('default') ?? ''))?.authorizer,
-  }
-}
-
-/** Silences belong to one namespace, while the watches exist once. */
-export function openSilences({ registry, tools }: ServerPorts): ReturnType<typeof openNotifications> {
-  return {
-    handlers: notificationHandlers(() => undefined),
-    whileLeader: (repeat) => repeat(expireSilences(registry, tools.clock)),
   }
 }

@@ -5,7 +5,14 @@ import { server } from '../../config/node.ts'
 import type { Resolver } from '../../config/resolver.ts'
 import { rule, setting } from '../../config/setting.ts'
 import { isObject, type Block } from '../../config/values.ts'
-import { handlerOf, refuseUnknownFields, text, watches, type WatchHandler } from '../../config/watches.ts'
+import {
+  handlerOf,
+  namespaceOf,
+  refuseUnknownFields,
+  text,
+  watches,
+  type WatchHandler,
+} from '../../config/watches.ts'
 import { compileFilter } from './filter.ts'
 import { formats, type FormatName } from './formats.ts'
 import { checkJson, parseTemplate, type Template } from './template.ts'
@@ -14,6 +21,8 @@ import { exampleViews } from './view.ts'
 export interface HealthWatch {
   /** Identifies the watch on all servers. */
   readonly name: string
+  /** Undefined covers all namespaces, whatever the agent's default. */
+  readonly namespace: string | undefined
   readonly filter: string | undefined
   /** How long a failure, and its end, must last before the watch announces it. */
   readonly forMs: number
@@ -51,7 +60,7 @@ const ownFields = [
   'secret',
   'max_length',
 ]
-const commonFields = ['type', 'token', 'args', 'handler', 'handler_type', 'http_handler_config']
+const commonFields = ['type', 'namespace', 'token', 'args', 'handler', 'handler_type', 'http_handler_config']
 
 /** Throws an error with a message if the watch is invalid. */
 export function readHealthWatch(json: Block, uiUrl = ''): HealthWatch {
@@ -70,6 +79,7 @@ export function readHealthWatch(json: Block, uiUrl = ''): HealthWatch {
   const forMs = durationOf(json, 'for') ?? 30_000
   return {
     name,
+    namespace: namespaceOf(json),
     filter,
     forMs,
     recoveryForMs: durationOf(json, 'recovery_for') ?? forMs,

@@ -124,8 +124,10 @@ export const announcedTable: Table<Announced, never, 'watch'> = table<Announced,
   record: announced,
   key: announcedKey,
   snapshotKind: 90,
-  levelOf: ({ node, checkId }) =>
-    node === '' || checkId === wholeChecks.flapping.id ? gates.notificationFacts : gates.notifications,
+  levelOf: ({ namespace, node, checkId }) => {
+    if (namespace) return gates.namespaces
+    return node === '' || checkId === wholeChecks.flapping.id ? gates.notificationFacts : gates.notifications
+  },
   dispensable: { facts: gates.notificationFacts, alert: gates.announcedOutages, outage: gates.outageLabels },
   decodedAs: 'AnnouncedFailure',
 })
@@ -137,6 +139,7 @@ export const queueTable: Table<Queued, never, 'watch'> = table<Queued, never, 'w
   key: messageKey,
   snapshotKind: 91,
   levelOf({ changes, alerts }) {
+    if (changes.some(({ namespace }) => namespace)) return gates.namespaces
     if (changes.some(({ outage }) => outage)) return gates.outageLabels
     if (alerts) return gates.announcedOutages
     return changes.some(({ facts }) => facts) ? gates.notificationFacts : gates.notifications
@@ -151,6 +154,7 @@ export const outageTable: Table<Announced, never, 'watch'> = table<Announced, ne
   record: announced,
   key: outageKey,
   snapshotKind: 93,
+  levelOf: ({ namespace }) => (namespace ? gates.namespaces : gates.announcedOutages),
   dispensable: { outage: gates.outageLabels },
   decodedAs: 'AnnouncedOutage',
 })

@@ -2,6 +2,7 @@
 import { counted } from '../../base/counted.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import { causeOf, isCondition, isOfNode, isReturn, isWhole, serviceOf, wholeChecks } from './records.ts'
+import { originOf, qualified, serviceKey, withoutNamespace } from './records.ts'
 import type { Change, Facts, Outgoing } from './records.ts'
 
 /** How much room a text has. */
@@ -54,8 +55,9 @@ const hasNoneHealthy = (facts: Facts | undefined): boolean => facts?.healthy ===
 /** Services without a healthy instance come first. A sidecar represents its service only if the service itself has no change. */
 export function byService(changes: readonly Change[]): readonly ServiceChanges[] {
   const ofServices = changes.filter(({ serviceName }) => serviceName !== '')
-  return [...Map.groupBy(ofServices, serviceOf)]
-    .map(([name, all]) => {
+  return [...Map.groupBy(ofServices, serviceKey).values()]
+    .map((all) => {
+      const name = serviceOf(all[0] as Change)
       const rank = (each: Change): number => (each.isInherited ? 2 : 0) + (each.serviceName === name ? 0 : 1)
       const sorted = all.toSorted((a, b) => rank(a) - rank(b)) as [Change, ...Change[]]
       return { name, facts: sorted[0].facts, changes: sorted }
@@ -71,7 +73,19 @@ const isUnrecovered = ({ serviceName, facts, checkId, reason }: Change): boolean
 const hasLostCapacity = (change: Change): boolean =>
   change.reason === '' ? isWhole(change, 'lost') : change.output !== ''
 
+/** Undefined in `default`, and for a message about several namespaces. */
+export function commonNamespace({ changes }: Outgoing): string | undefined {
+  const namespace = changes[0]?.namespace
+  return changes.every((each) => each.namespace === namespace) ? namespace : undefined
+}
+
 export function titleOf(message: Outgoing, datacenter: string): string {
+  const namespace = commonNamespace(message)
+  if (namespace !== undefined)
+    return titleOf(
+      { ...message, changes: message.changes.map(withoutNamespace) },
+      `${datacenter}/${namespace}`,
+    )
   const { event, changes } = message
   if (event === 'test') return `[TEST] ${datacenter}: a test message`
   if (event === 'skipped') return `[SKIPPED] ${datacenter}: this receiver has refused a message`
@@ -119,7 +133,7 @@ function failuresIn(changes: readonly Change[]): string {
   const [first] = changes
   const [only] = services
   if (only && !changes.some(isOfNode)) return servicesIn(services)
-  const nodes = distinct(changes.map(({ node }) => node))
+  const nodes = distinct(changes.map(nodeOf))
   const where = nodes.length === 1 ? `node ${nodes[0]}` : `${nodes.length} nodes`
   const affected = only ? `, with ${counted(services.length, 'service')}${downAmong(services)}` : ''
   if (!first || new Set(changes.map(causeOf)).size > 1) return `several checks on ${where}${affected}`
@@ -128,9 +142,11 @@ function failuresIn(changes: readonly Change[]): string {
     : `check "${first.checkName}" on ${where}${affected}`
 }
 
+const nodeOf = (change: Change): string => change.node && qualified(originOf(change), change.node)
+
 /** A sidecar's counts must not be mistaken for its service's counts. */
 const labelOf = ({ name, changes: [first] }: ServiceChanges): string =>
-  first.serviceName === name ? name : `${name} (sidecar)`
+  qualified(first.namespace, first.serviceName === name ? name : `${name} (sidecar)`)
 
 function downAmong(services: readonly ServiceChanges[]): string {
   const count = services.filter(({ facts }) => facts?.state === 'down').length
@@ -167,7 +183,9 @@ export function summaryOf(change: Change): string {
   const { node, serviceId, serviceName } = change
   const subject = serviceId === '' ? node || serviceName : `${serviceId} on ${node}`
   if (isCondition(change)) return oneLine(predicateOf(change))
-  return oneLine(subject === '' ? change.checkName : `${subject}: ${predicateOf(change)}`)
+  return oneLine(
+    subject === '' ? change.checkName : `${qualified(change.namespace, subject)}: ${predicateOf(change)}`,
+  )
 }
 
 interface Line {
@@ -178,7 +196,7 @@ interface Line {
 }
 
 function nodeLines(changes: readonly Change[]): Line[] {
-  const keyOf = ({ node, checkId }: Change): string => JSON.stringify([node, checkId])
+  const keyOf = (each: Change): string => JSON.stringify([nodeOf(each), each.checkId])
   const own = new Set(changes.filter(({ serviceId }) => serviceId === '').map(keyOf))
   // An instance may have been removed while its node's check has recovered.
   const groups = Map.groupBy(
@@ -187,7 +205,7 @@ function nodeLines(changes: readonly Change[]): Line[] {
   )
   return [...groups.values()].map((group) => {
     const first = group[0] as Change
-    const name = listed(distinct(group.map(({ node }) => node)))
+    const name = listed(distinct(group.map(nodeOf)))
     const head = `${name}: ${predicateOf({ ...first, serviceId: '' })}`
     return { name, head, output: first.reason === '' ? first.output : '', notes: first.facts?.notes ?? '' }
   })
@@ -201,8 +219,9 @@ const conditionLine = (change: Change): Line => ({
 })
 
 function serviceLine(service: ServiceChanges, isBack: boolean): Line {
-  const { name, facts, changes } = service
+  const { facts, changes } = service
   const [first] = changes
+  const name = qualified(first.namespace, service.name)
   const start = `${labelOf(service)}: ${facts ? `${healthOf(facts)}; ` : ''}`
   if (isBack) return { name, head: `${start}it is back`, output: '', notes: '' }
   const lost = changes.find((each) => each.reason !== '' && hasLostCapacity(each))

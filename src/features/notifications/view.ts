@@ -1,10 +1,28 @@
 /** A message as receivers and templates see it. */
 import { hash } from 'node:crypto'
 import { timeOfSeconds } from '../../consul-json/kv.ts'
-import { changeOf, isOfNode, isRelapse, isReturn, serviceOf, subjectKey } from './records.ts'
+import {
+  changeOf,
+  isOfNode,
+  isRelapse,
+  isReturn,
+  originOf,
+  serviceOf,
+  subjectKey,
+  withoutNamespace,
+} from './records.ts'
 import type { Change, Facts, Failure, Message, Outgoing } from './records.ts'
 import type { View } from './template.ts'
-import { byService, fitted, summaryOf, textOf, titleOf, worstOf, type TextLimit } from './text.ts'
+import {
+  byService,
+  commonNamespace,
+  fitted,
+  summaryOf,
+  textOf,
+  titleOf,
+  worstOf,
+  type TextLimit,
+} from './text.ts'
 
 export interface Delivery {
   readonly datacenter: string
@@ -16,6 +34,8 @@ export interface Delivery {
   readonly room: TextLimit
   /** Omits text that comes from checks and registrations, because the receiver has rejected it. */
   readonly isShort: boolean
+  /** Templates need every variable. A JSON body has `Namespace` only outside `default`. */
+  readonly isForTemplate?: boolean
 }
 
 const shortBytesMax = 500
@@ -24,14 +44,22 @@ export function viewOf(whole: Outgoing, delivery: Delivery): View {
   const { datacenter, isShort } = delivery
   const message = isShort ? { ...whole, changes: whole.changes.map(withoutDetails) } : whole
   const { id, watch, event, time, changes } = message
-  const links = new Set(changes.map((change) => linkOf(change, isReturn(message), delivery)))
-  const link = links.size === 1 ? [...links].join() : pageLink('', delivery)
+  const namespace = commonNamespace(message)
+  const named = (name: string | undefined): View =>
+    name !== undefined || delivery.isForTemplate ? { Namespace: name ?? '' } : {}
+  // A message about a host in several namespaces leads to its page in `default`.
+  const causes = changes.map((change) =>
+    namespace || isReturn(message) || originOf(change) ? change : withoutNamespace(change),
+  )
+  const links = new Set(causes.map((change) => linkOf(change, isReturn(message), delivery)))
+  const link = links.size === 1 ? [...links].join() : pageLink('', namespace, delivery)
   const status = worstOf(changes)
   const alert = message.alert ?? [changes[0] ? subjectKey(changes[0]) : '', status]
   return {
     ID: id,
     Watch: watch,
     Datacenter: datacenter,
+    ...named(namespace),
     Event: event,
     IsRecovery: event === 'recovery',
     Time: timeOfSeconds(time),
@@ -41,15 +69,17 @@ export function viewOf(whole: Outgoing, delivery: Delivery): View {
     Shortened: isShort,
     DedupKey: hash('sha256', JSON.stringify([datacenter, watch, ...alert])).slice(0, 32),
     Count: changes.length,
-    Services: byService(changes).map(({ name, facts }, at, all) => ({
+    Services: byService(changes).map(({ name, facts, changes: [first] }, at, all) => ({
+      ...named(first.namespace),
       Name: name,
       State: facts?.state ?? '',
       Healthy: facts?.healthy ?? 0,
       Instances: facts?.instances ?? 0,
-      Link: pageLink(`services/${segment(name)}`, delivery),
+      Link: pageLink(`services/${segment(name)}`, first.namespace, delivery),
       Last: at === all.length - 1,
     })),
     Checks: changes.map((change, at) => ({
+      ...named(change.namespace),
       ...rowOf(change),
       Link: linkOf(change, isReturn(message), delivery),
       // The clock of an earlier leader may have been ahead.
@@ -109,12 +139,17 @@ function rowOf(change: Change): View {
 
 const segment = (name: string): string => encodeURIComponent(name.toWellFormed())
 
-const pageLink = (path: string, { uiUrl, datacenter }: Delivery): string =>
-  uiUrl === '' ? '' : `${uiUrl}${path}?dc=${segment(datacenter)}`
+const pageLink = (path: string, namespace: string | undefined, { uiUrl, datacenter }: Delivery): string =>
+  uiUrl === '' ? '' : `${uiUrl}${path}?dc=${segment(datacenter)}${namespace ? `&ns=${namespace}` : ''}`
 
 function linkOf(change: Change, isBack: boolean, delivery: Delivery): string {
-  if (isOfNode(change) && !isBack) return pageLink(`nodes/${segment(change.node)}`, delivery)
-  return pageLink(change.serviceName === '' ? '' : `services/${segment(serviceOf(change))}`, delivery)
+  if (isOfNode(change) && !isBack)
+    return pageLink(`nodes/${segment(change.node)}`, change.namespace, delivery)
+  return pageLink(
+    change.serviceName === '' ? '' : `services/${segment(serviceOf(change))}`,
+    change.namespace,
+    delivery,
+  )
 }
 
 /** One view for each possible message shape. The settings validate templates against them. */
@@ -140,7 +175,7 @@ export function exampleViews(): readonly [View, ...View[]] {
   const view = (event: Message['event'], changes: readonly Change[], uiUrl = ''): View =>
     viewOf(
       { watch: 'default', sequence: 1, id: 'id', event, time: 0, changes },
-      { datacenter: 'dc1', validUntil: 0, uiUrl, room, isShort: false },
+      { datacenter: 'dc1', validUntil: 0, uiUrl, room, isShort: false, isForTemplate: true },
     )
   return [
     view('failure', [changeOf(failure)], 'http://localhost/ui/'),
@@ -150,6 +185,7 @@ export function exampleViews(): readonly [View, ...View[]] {
     ...[0, 1].map((previousOutage) =>
       view('failure', [{ ...changeOf(failure), outage: 2, previousOutage }, ...several]),
     ),
+    view('failure', [changeOf({ ...failure, namespace: 'dev' })], 'http://localhost/ui/'),
     view('recovery', [changeOf(failure, { reason: 'passing' })]),
     view(
       'recovery',

@@ -113,7 +113,14 @@ export async function removeOverride(context: RegistryContext, call: Call): Prom
   const { registry } = context
   const remove = partsOf(call)
   await catchUp(context, call)
-  const found = removable(registry.state, call).filter((record) => remove.some((part) => part in record))
+  const named = removable(registry.state, call)
+  const found = named.filter((record) => remove.some((part) => part in record))
+  const drained = named.find(({ hostMaintenance }) => hostMaintenance !== undefined)
+  if (drained && found.length === 0 && remove.includes('maintenance')) {
+    throw failure('api.bad-request', {
+      reason: `${describe(drained)} is drained as a whole host; remove that override in the namespace default`,
+    })
+  }
   const commands = inPortions(found.map((record) => ({ ...targetOf(record), remove })))
   const last = commands.at(-1)
   if (!last) return removeNothing(context, call.request, changeOverrides([]))

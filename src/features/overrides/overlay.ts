@@ -31,9 +31,10 @@ function combinedMeta(registered: Labels | undefined, changes: Labels): Labels {
 }
 
 /** The check that an agent would register. */
-function maintenanceCheckOf({ serviceId, maintenance, origins }: OverrideRecord): Overlay['check'] {
+function maintenanceCheckOf(record: OverrideRecord): Overlay['check'] {
+  const { serviceId, hostMaintenance, maintenance = hostMaintenance, origins } = record
   if (maintenance === undefined) return undefined
-  const index = origins[partNames.maintenance]?.index ?? 0
+  const index = origins[partNames.maintenance]?.index ?? record.hostIndex ?? 0
   return {
     id: maintenanceCheckId(serviceId || undefined),
     name: maintenanceCheckName(serviceId || undefined),

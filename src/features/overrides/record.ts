@@ -47,6 +47,9 @@ export const override = record({
   absentSince: optional(field('AbsentSince', time)),
   /** The node's ID when it was last seen, so that the override follows the node to a new name. */
   nodeId: optional(internal(textOrNone)),
+  /** Only outside `default`: the reason why the whole host is drained there, and since which index. See host-drains.ts. */
+  hostMaintenance: optional(field('HostMaintenance', textOrNone)),
+  hostIndex: optional(internal(count)),
   ...stamps,
 })
 

@@ -5,6 +5,7 @@ import type { CatalogLookup } from '../../state/reader.ts'
 import { table, type CommandDeclaration, type StateView, type Table } from '../../state/schema/table.ts'
 import { foldCase } from '../../state/topics.ts'
 import { followInstance, followNode, nodeIdOf } from './following.ts'
+import { copyHostDrain } from './host-drains.ts'
 import { overlayOf } from './overlay.ts'
 import { keyOf, override, partNames, parts, targetOf } from './record.ts'
 import type { Origin, OverrideData, OverrideRecord, Part, Parts } from './record.ts'
@@ -99,6 +100,19 @@ export const overrideTable: Table<OverrideRecord, never, 'node' | 'service' | 'n
   dispensable: { nodeId: gates.overrideNodeIds },
   overlay: overlayOf,
   onNodeChange: (node, state, index) => followNode(state.rows(overrideTable), node, state, index),
+  ofHosts: {
+    nodesIn: (written) =>
+      written.type === 'change-overrides'
+        ? written.changes.flatMap(({ node, serviceId }) => (serviceId === '' ? node : []))
+        : [],
+    copy: (node, root, state, index) =>
+      copyHostDrain(
+        node,
+        { rows: root.table(overrideTable).rows(), catalog: root.catalog },
+        { rows: state.rows(overrideTable), catalog: state.catalog },
+        index,
+      ),
+  },
   onRecordChange: {
     'cluster service': (change, state) => followInstance(state.rows(overrideTable), change, state),
   },
@@ -140,9 +154,17 @@ function changed(
     values[part] = isSet ? set.parts[part] : before?.[part]
     origins[name] = origin
   }
-  if (Object.keys(origins).length === 0) return undefined
+  const { hostMaintenance, hostIndex = 0 } = before ?? {}
+  const ofHost = hostMaintenance !== undefined && { hostMaintenance, hostIndex }
+  if (Object.keys(origins).length === 0 && !ofHost) return undefined
   const absentSince = set ? 0 : (change.absentSince ?? before?.absentSince)
-  return { ...targetOf(change), ...(values as Parts), origins, ...(absentSince ? { absentSince } : {}) }
+  return {
+    ...targetOf(change),
+    ...(values as Parts),
+    origins,
+    ...ofHost,
+    ...(absentSince ? { absentSince } : {}),
+  }
 }
 
 /** Whether the catalog has the node, or the instance under this name. */

@@ -37,6 +37,10 @@ export function listLeaders(context: RegistryContext, call: Call): Promise<ApiRe
   })
 }
 
+export async function listNamespaces(context: RegistryContext, call: Call): Promise<ApiReply> {
+  return (await import('./list-namespaces.ts')).listNamespaces(context, call)
+}
+
 export function listKeyChanges(context: RegistryContext, call: Call): Promise<ApiReply> {
   const limit = limitOf(call)
   const access = call.rights.isListingRestricted ? 'list' : 'read'

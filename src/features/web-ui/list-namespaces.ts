@@ -4,7 +4,7 @@ import { readOptions, refuseForeign } from '../../api/reading/read-options.ts'
 import { freshness, type RegistryContext } from '../../api/reading/registry-context.ts'
 import { jsonReply } from '../../api/replies.ts'
 import { fairSemaphore, runSteps, type Steps } from '../../base/steps.ts'
-import { statesOf, type OtherNamespaces } from '../../ports/namespaces.ts'
+import { statesOf } from '../../ports/namespaces.ts'
 import type { ApiReply } from '../../ports/request.ts'
 import { countAlerts } from '../notifications/list-alerts.ts'
 import { healthOf, type NamespaceHealth } from './namespace-health.ts'
@@ -18,12 +18,8 @@ export interface NamespaceSummary extends NamespaceHealth {
 const inTurn = fairSemaphore()
 
 /** It never blocks, because no single store sees all changes. */
-export async function listNamespaces(
-  context: RegistryContext,
-  call: Call,
-  namespaces: OtherNamespaces,
-): Promise<ApiReply> {
-  const [{ registry }, { rights }] = [context, call]
+export async function listNamespaces(context: RegistryContext, call: Call): Promise<ApiReply> {
+  const [{ registry, namespaces }, { rights }] = [context, call]
   const { mode, headers } = readOptions(call, context)
   refuseForeign(call.request, registry.datacenter)
   await registry.readBarrier(mode)

@@ -1,8 +1,8 @@
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
-import { featureRoutes, sharing, type FeatureRoute, type Run } from '../../api/routing/route.ts'
+import { featureRoutes, sharing, type FeatureRoute } from '../../api/routing/route.ts'
 import type * as handlers from './handlers.ts'
 
-type WebUiApi = typeof handlers & { readonly listNamespaces: Run<RegistryContext> }
+type WebUiApi = typeof handlers
 
 const { get } = featureRoutes<WebUiApi, RegistryContext>()
 

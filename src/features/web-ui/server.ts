@@ -1,23 +1,17 @@
 /** The server part of the web UI. See `ServerFeature`. */
-import type { Call } from '../../api/call.ts'
 import type { RegistryContext } from '../../api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../api/routing/route.ts'
-import { noNamespaces, type OtherNamespaces } from '../../ports/namespaces.ts'
-import type { ApiReply } from '../../ports/request.ts'
 import type { LeaderTask } from '../../server/leader/task-loop.ts'
 import type { FeatureOnServer, ServerPorts } from '../feature.ts'
 import * as handlers from './handlers.ts'
 import { webUiRoutes } from './routes.ts'
 import { elections } from './tables.ts'
 
-export function webUiHandlers(namespaces: OtherNamespaces = noNamespaces): Handlers<RegistryContext> {
-  const listNamespaces = async (context: RegistryContext, call: Call): Promise<ApiReply> =>
-    (await import('./list-namespaces.ts')).listNamespaces(context, call, namespaces)
-  return (core) => bindFeatureRoutes(webUiRoutes, { ...handlers, listNamespaces }, core)
-}
+export const webUiHandlers: Handlers<RegistryContext> = (core) =>
+  bindFeatureRoutes(webUiRoutes, handlers, core)
 
 export const open = async (server: ServerPorts): Promise<FeatureOnServer> => ({
-  handlers: webUiHandlers(server.namespaces),
+  handlers: webUiHandlers,
   ...(server.registry.namespace === undefined && { whileLeader: (repeat) => repeat(recordElection(server)) }),
 })
 

@@ -85,6 +85,11 @@ export class Memberships {
     return [...this.#byName.keys()]
   }
 
+  /** With `default`. */
+  all(): readonly LocalServices[] {
+    return [defaultNamespace, ...this.names()].flatMap((name) => this.get(name) ?? [])
+  }
+
   get(name: string): LocalServices | undefined {
     return name === defaultNamespace ? this.#root : this.#byName.get(name)?.local
   }

@@ -1,7 +1,13 @@
 /** The store of a namespace other than `default`. This class has all that it reads of the root, the store of `default`. */
 import type { Coordinate } from '../../base/coordinate.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
-import { StateStore, type AccessReader, type SetMetadataCommand, type Topic } from '../../state/index.ts'
+import {
+  StateStore,
+  type AccessReader,
+  type Author,
+  type SetMetadataCommand,
+  type Topic,
+} from '../../state/index.ts'
 import { namespacesTopic } from '../../state/topics.ts'
 import { encodeEnvelope } from './envelope.ts'
 
@@ -39,6 +45,27 @@ export class NamespaceStore extends StateStore {
     this.isDeleted = false
     this.envelope = encodeEnvelope(this.name, createIndex)
     this.historyShare = this.tables.changes.keys.share = historyShare
+  }
+
+  /** Takes part in an entry of the root that has changed what applies to these hosts, such as a drain. */
+  followHosts(nodes: readonly string[], position: number, writtenAt?: number, author?: Author): void {
+    const own = nodes.filter((node) => this.catalog.nodeRecord(node))
+    if (own.length === 0) return
+    this.beginEntry(position, writtenAt, author)
+    this.#copyFromRoot(own)
+    super.endEntry()
+  }
+
+  /** A drained host that joins this namespace must not get traffic for even one index. */
+  protected override endEntry(): void {
+    const { changedNodes } = this.tables.catalog
+    if (changedNodes.length > 0) this.#copyFromRoot([...new Set(changedNodes)])
+    super.endEntry()
+  }
+
+  #copyFromRoot(nodes: readonly string[]): void {
+    for (const { ofHosts } of this.schema.tables)
+      if (ofHosts) for (const node of nodes) ofHosts.copy(node, this.#root, this.tables, this.tables.applied)
   }
 
   /** The next `flush` wakes all watchers, which ends the leases of HTTP threads. */

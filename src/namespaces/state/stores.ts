@@ -1,11 +1,19 @@
 /**
- * The stores of all namespaces, behind one log. Only a creation, a deletion, a new format level and a restore
- * concern more than one. Pure.
+ * The stores of all namespaces, behind one log. Only a creation, a deletion, a new format level, a restore and
+ * the drain of a host concern more than one. Pure.
  */
 import { shareAmong } from '../../base/rules/namespace.ts'
 import { counted } from '../../base/counted.ts'
 import { Listeners } from '../../base/listeners.ts'
-import type { Author, Command, CommandResult, Schema, StateStore, StateUsage } from '../../state/index.ts'
+import type {
+  Author,
+  Command,
+  CommandResult,
+  Schema,
+  StateStore,
+  StateUsage,
+  Table,
+} from '../../state/index.ts'
 import { StateHash } from '../../state/state-hash.ts'
 import type { StagedRestore } from '../../state/store.ts'
 import { nameOnEnvelope } from './envelope.ts'
@@ -21,6 +29,7 @@ export class Stores {
   readonly schema: Schema
   /** Notified by `flush` if the list of namespaces, or one of its records, may have changed. */
   readonly changes = new Listeners()
+  readonly #ofHosts: readonly NonNullable<Table['ofHosts']>[]
   #others: ReadonlyMap<string, NamespaceStore> = new Map()
   /** The stores that were deleted since the last `flush`. Undefined while the list is unchanged. */
   #deleted: NamespaceStore[] | undefined
@@ -28,6 +37,7 @@ export class Stores {
   constructor(root: StateStore) {
     this.root = root
     this.schema = root.schema
+    this.#ofHosts = root.schema.tables.flatMap(({ ofHosts }) => ofHosts ?? [])
   }
 
   /** All but `default`, sorted by name. */
@@ -65,6 +75,9 @@ export class Stores {
       this.#followList(this.#others)
     if (command.type === 'raise-format-level')
       for (const store of this.#others.values()) store.apply(position, command, writtenAt)
+    const hosts = this.#others.size > 0 ? this.#ofHosts.flatMap(({ nodesIn }) => nodesIn(command)) : undefined
+    if (hosts?.length)
+      for (const store of this.#others.values()) store.followHosts(hosts, position, writtenAt, author)
     return result
   }
 

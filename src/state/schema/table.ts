@@ -6,8 +6,8 @@ import type { Author } from '../author.ts'
 import type { Catalog } from '../catalog/catalog.ts'
 import type { Overlay } from '../catalog/overlay.ts'
 import type { InstanceMark } from '../changes.ts'
-import type { CommandResult, RegisterCommand, TableCommand } from '../commands/command.ts'
-import type { CatalogLookup, Topic } from '../reader.ts'
+import type { Command, CommandResult, RegisterCommand, TableCommand } from '../commands/command.ts'
+import type { CatalogLookup, StateReader, Topic } from '../reader.ts'
 import type { ServiceInstance, SessionRecord, Stamped } from '../records.ts'
 import type { StateHash } from '../state-hash.ts'
 import type { CustomStore, StoreRef } from './custom-store.ts'
@@ -201,6 +201,13 @@ type Declaration<Row, Unique extends string, Group extends string> = Writes<Row>
   readonly overlay?: (record: Row) => Overlay
   /** Runs before `onInstanceChange` for each node that a log entry added, changed or removed, or whose own checks it changed. */
   readonly onNodeChange?: (node: string, state: StateWriter, index: number) => void
+  /** For records of `default` that apply to a host in all of its namespaces. */
+  readonly ofHosts?: {
+    /** The nodes whose records a command in `default` changes. */
+    readonly nodesIn: (command: Command) => readonly string[]
+    /** Runs in another namespace within the same entry, and also when the node changes there. */
+    readonly copy: (node: string, root: StateReader, state: StateWriter, index: number) => void
+  }
   /** Runs at the end of a log entry for each name that may have joined or left a list of `serviceNames`. */
   readonly onNameChange?: (service: string, state: StateWriter, index: number) => void
   /** Runs at the end of the log entry that raises the format level to that of the table. `before` is the level until then. */

@@ -12,6 +12,7 @@ import { silenceTable, type Target } from '../../../src/features/notifications/s
 import { textOf, titleOf } from '../../../src/features/notifications/text.ts'
 import type { Authorizer } from '../../../src/ports/access.ts'
 import type { ConditionGroup } from '../../../src/ports/conditions.ts'
+import type { StateStore } from '../../../src/state/index.ts'
 import { changeTable, type CheckStatus, type Command } from '../../../src/state/index.ts'
 import { ManualClock } from '../../support/manual-clock.ts'
 import { newStore } from '../../support/new-store.ts'
@@ -43,6 +44,7 @@ const stopAfterTest = (world: WeakRef<World>): void => onTestFinished(() => worl
 
 export class World {
   readonly state = newStore()
+  readonly namespaces = new Map<string, { readonly state: StateStore }>()
   readonly clock = new ManualClock()
   readonly attempts: Outgoing[] = []
   #delivered: Outgoing[] = []
@@ -78,6 +80,16 @@ export class World {
     for (const command of commands) this.#apply(command)
   }
 
+  /** Creates the namespace if it is new. */
+  writeIn(namespace: string, ...commands: readonly Command[]): void {
+    const known = this.namespaces.get(namespace)
+    const state = known?.state ?? newStore()
+    this.namespaces.set(namespace, { state })
+    for (const command of [...(known ? [] : atLevel(newestLevel)), ...commands])
+      state.apply(++this.#index, command, Math.floor(this.nowMs() / 1_000))
+    state.flush()
+  }
+
   #lead(watches: readonly HealthWatch[]): Notifier {
     const write = async (command: Command) => {
       const outcome = this.#apply(command)
@@ -100,6 +112,7 @@ export class World {
             isComplete: () => this.areConditionsComplete,
           },
         },
+        namespaces: { others: () => this.namespaces },
         clock: this.clock,
         log: silentLogger,
         metrics: silentMetrics,

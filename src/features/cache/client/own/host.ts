@@ -22,13 +22,12 @@ export function ownHost(
   overlays: readonly Overlay[] | undefined,
   denials: ReadonlyMap<string, string>,
   kept: KeptFields,
+  ofHost: readonly Overlay[] = [],
 ): OwnHost {
   const host = new Host(nodeRecordOf(node as NodeData, undefined, 0), { bytes: 0 }, (instance) => instance)
-  if (overlays?.length) {
-    host.setOverlays(
-      new Map(overlays.map((each) => [overlayKey(each.serviceId, each.serviceName), each])),
-      '',
-    )
+  const all = [...ofHost, ...(overlays ?? [])]
+  if (all.length > 0) {
+    host.setOverlays(new Map(all.map((each) => [overlayKey(each.serviceId, each.serviceName), each])), '')
   }
   for (const service of services.values()) host.setService(serviceRecordOf(host, service, undefined, 0))
   for (const check of [healthCheck(true), ...checks.values()]) {

@@ -39,6 +39,8 @@ export interface OwnNodeParts {
   readonly classify: RouteTable['classify']
   /** The secrets of the tokens with which the agent may read its overrides. */
   readonly secrets: () => readonly string[]
+  /** In another namespace. A drain of the host must hold even if no server has copied it here yet. */
+  readonly inDefault?: OwnNode | undefined
 }
 
 interface Running {
@@ -61,6 +63,7 @@ export class OwnNode {
   /** Undefined after a local change. */
   #host: OwnHost | undefined
   #overridesUsed: Content | undefined
+  #hostOverridesUsed: Content | undefined
   /** Number of changes that readers have seen, and that the first update after an outage may lack. */
   #unsent = 0
 
@@ -155,11 +158,15 @@ export class OwnNode {
     const { local, overrides } = running
     const { content } = overrides
     if (content !== this.#overridesUsed) [this.#host, this.#overridesUsed] = [undefined, content]
+    const { inDefault } = this.#parts
+    const ofHost = inDefault && inDefault.#running?.overrides.content
+    if (ofHost !== this.#hostOverridesUsed) [this.#host, this.#hostOverridesUsed] = [undefined, ofHost]
     return (this.#host ??= ownHost(
       local.catalogSync.registrations(),
       content && overlaysIn(content),
       local.denials(),
       keptFieldsIn(running),
+      ofHost && overlaysIn(ofHost).filter(({ serviceId }) => serviceId === ''),
     ))
   }
 

@@ -1,0 +1,28 @@
+/** Which failures a silence covers. Pure. */
+import { serfHealth } from '../../../state/catalog/serf-health.ts'
+import type { StateReader } from '../../../state/index.ts'
+import type { Evidence } from '../evidence.ts'
+import { serviceOf, type Failure } from '../records.ts'
+import { isSilenced } from './table.ts'
+
+interface Moment {
+  readonly state: StateReader
+  /** The state of `default`. */
+  readonly root: StateReader
+  readonly nowMs: number
+}
+
+export function isUnderSilence({ state, root, nowMs }: Moment, failure: Failure | Evidence): boolean {
+  const names = [failure.serviceName, 'service' in failure ? failure.service : serviceOf(failure)]
+  const node = { node: failure.node, service: '' }
+  return (
+    isSilenced(state, node, nowMs) ||
+    (isSilenced(root, node, nowMs) && isAgent(failure.node, [root, state])) ||
+    names.some((service) => service !== '' && isSilenced(state, { node: '', service }, nowMs))
+  )
+}
+
+/** External nodes of the same name are unrelated. A host that has left is in neither catalog, and its losses stay silent. */
+const isAgent = (node: string, states: readonly StateReader[]): boolean =>
+  states.some(({ catalog }) => catalog.check(node, serfHealth)) ||
+  states.every(({ catalog }) => !catalog.nodeRecord(node))

@@ -1,0 +1,42 @@
+/**
+ * A drain of an agent's node in `default` covers its whole host. Each other namespace that has the node keeps
+ * a copy, as a field of its own that no request can change. Runs inside log entries. Pure.
+ */
+import { serfHealth } from '../../state/catalog/serf-health.ts'
+import type { RowReader, Rows } from '../../state/schema/rows.ts'
+import type { StateView } from '../../state/schema/table.ts'
+import type { CatalogLookup } from '../../state/reader.ts'
+import { keyOf, type OverrideData, type OverrideRecord } from './record.ts'
+
+type Group = 'node' | 'service' | 'nodeId'
+
+interface Root {
+  readonly rows: RowReader<OverrideRecord, never, Group>
+  readonly catalog: CatalogLookup
+}
+
+interface Namespace extends Pick<StateView, 'catalog'> {
+  readonly rows: Rows<OverrideRecord, never, Group>
+}
+
+export function copyHostDrain(node: string, root: Root, { rows, catalog }: Namespace, index: number): void {
+  if (root.rows.size + rows.size === 0) return
+  const target = { node: catalog.nodeRecord(node)?.name ?? node, serviceId: '', serviceName: '' }
+  const drain = drainOf(node, root, catalog)
+  const before: OverrideData = rows.get(keyOf(target)) ?? { ...target, origins: {} }
+  const { hostMaintenance, hostIndex: _, ...own } = before
+  if (hostMaintenance === drain) return
+  if (drain !== undefined) rows.put({ ...own, hostMaintenance: drain, hostIndex: index }, index)
+  else if (Object.keys(own.origins).length > 0) rows.put(own, index)
+  else rows.delete(keyOf(target), index)
+}
+
+/** A returning or renamed agent may reach a namespace before `default`. Then only its ID shows who it is. */
+function drainOf(node: string, root: Root, catalog: CatalogLookup): string | undefined {
+  const record = catalog.nodeRecord(node)
+  if (!record) return undefined
+  const isAgent = [root.catalog, catalog].some((each) => each.check(node, serfHealth))
+  const byName = isAgent ? root.rows.get(keyOf({ node, serviceId: '', serviceName: '' })) : undefined
+  const byId = root.rows.where('nodeId', record.id.toLowerCase()).find(({ serviceId }) => serviceId === '')
+  return (byName ?? byId)?.maintenance
+}

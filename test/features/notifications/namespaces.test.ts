@@ -1,0 +1,146 @@
+import { expect, test } from 'vitest'
+import { alertEvents } from '../../../src/features/notifications/alerts.ts'
+import type { Outgoing } from '../../../src/features/notifications/records.ts'
+import { viewOf } from '../../../src/features/notifications/view.ts'
+import { denied, type Authorizer } from '../../../src/ports/access.ts'
+import type { Command } from '../../../src/state/index.ts'
+import { check, instance, removal } from '../history/world.ts'
+import { node, silence, watchOf, World } from './world.ts'
+
+function everywhere(world: World, ...commands: Command[]): void {
+  world.write(...commands)
+  for (const name of ['dev', 'prod']) world.writeIn(name, ...commands)
+}
+
+async function healthy(fields: object = {}): Promise<World> {
+  const world = new World(fields)
+  everywhere(world, node('passing'), instance('web-1', 'passing'))
+  expect(await world.after(40)).toEqual([])
+  return world
+}
+
+const titles = async (world: World) => (await world.read(60)).map((text) => text.split('\n')[0])
+const room = { bytesMax: 4_000, bytesOf: (text: string) => text.length }
+const view = (message: Outgoing) =>
+  viewOf(message, { datacenter: 'dc1', validUntil: 0, uiUrl: '/ui/', room, isShort: false })
+const pages = async (world: World) =>
+  (await world.messagesAfter(60)).flatMap((each) => alertEvents(each, each.alerts?.resolves ?? [])).map(view)
+
+test('a recovery in dev resolves only the alert of dev, also after an election', async () => {
+  const world = await healthy({ format: 'pagerduty' })
+  everywhere(world, instance('web-1', 'critical'))
+  const opened = await pages(world)
+  expect(opened.map(({ Title, Link }) => [Title, Link])).toEqual([
+    ['[CRITICAL] dc1: web is down, 0 of 1 healthy', '/ui/services/web?dc=dc1'],
+    ['[CRITICAL] dc1/dev: web is down, 0 of 1 healthy', '/ui/services/web?dc=dc1&ns=dev'],
+    ['[CRITICAL] dc1/prod: web is down, 0 of 1 healthy', '/ui/services/web?dc=dc1&ns=prod'],
+  ])
+  expect(JSON.stringify(opened[0])).not.toContain('Namespace')
+  expect(new Set(opened.map(({ DedupKey }) => DedupKey)).size).toBe(3)
+  world.elect([watchOf({ format: 'pagerduty' })])
+  world.writeIn('dev', instance('web-1', 'passing'))
+  expect(await pages(world)).toMatchObject([{ IsRecovery: true, DedupKey: opened[1]?.['DedupKey'] }])
+})
+
+test('a dead host pages once, and its slow return to one namespace does not page again', async () => {
+  const world = await healthy({ format: 'pagerduty', recovery_for: '0s' })
+  everywhere(world, node('critical'))
+  const opened = await pages(world)
+  expect(opened).toMatchObject([
+    { Title: '[CRITICAL] dc1: node n1, with 3 services (3 down)', Count: 4, Link: '/ui/nodes/n1?dc=dc1' },
+  ])
+  expect(opened[0]?.['Text']).toContain('prod/web: down, 0 of 1 healthy')
+  world.write(node('passing'))
+  expect(await world.after(10)).toEqual([])
+  everywhere(world, node('passing'))
+  expect(await pages(world)).toMatchObject([{ IsRecovery: true, DedupKey: opened[0]?.['DedupKey'] }])
+})
+
+test.each([{ namespace: 'prod' }, { filter: 'Namespace == prod' }])(
+  '%o sees only prod and its hosts',
+  async (fields) => {
+    const world = await healthy(fields)
+    everywhere(world, node('critical'))
+    expect((await world.messagesAfter(60)).map(view)).toMatchObject([
+      { Title: '[CRITICAL] dc1/prod: node n1, with 1 service (1 down)', Count: 2 },
+    ])
+  },
+)
+
+test('a host that fails in only one namespace is reported there', async () => {
+  const world = await healthy()
+  world.writeIn('dev', node('critical'))
+  expect(await world.after(60)).toEqual(['failure: n1 critical, web-1 critical'])
+})
+
+test('external nodes of one name share neither alerts nor silences', async () => {
+  const world = await healthy()
+  world.write(silence({ node: 'db' }))
+  everywhere(world, check({ id: 'ping', name: 'ping', serviceId: '', status: 'passing' }, 'db'))
+  everywhere(world, check({ id: 'ping', name: 'ping', serviceId: '', status: 'critical' }, 'db'))
+  expect(await titles(world)).toEqual(
+    ['dev', 'prod'].map((name) => `[CRITICAL] dc1/${name}: check "ping" on node db`),
+  )
+})
+
+test("the silence of an agent's node in default covers every namespace", async () => {
+  const world = await healthy()
+  world.write(silence({ node: 'n1' }))
+  everywhere(world, node('critical'))
+  expect(await titles(world)).toEqual([])
+})
+
+test('other silences cover only their own namespace', async () => {
+  const world = await healthy()
+  world.write(silence({ service: 'web' }))
+  world.writeIn('dev', silence({ node: 'n1' }))
+  everywhere(world, instance('web-1', 'critical'))
+  expect(await titles(world)).toEqual(['[CRITICAL] dc1/prod: web is down, 0 of 1 healthy'])
+})
+
+test('a new namespace is covered, and its alerts close when it is deleted', async () => {
+  const world = await healthy({ format: 'pagerduty' })
+  world.writeIn('beta', instance('web-1', 'passing'), instance('web-1', 'critical'))
+  const [opened] = await pages(world)
+  world.namespaces.delete('beta')
+  expect(await pages(world)).toMatchObject([
+    { Title: '[CLOSED] dc1/beta: web has no instance', DedupKey: opened?.['DedupKey'] },
+  ])
+  expect(world.notifier.status()).toMatchObject([{ Announced: 0 }])
+})
+
+test('a token reports where it may read, and raises a condition for the rest', async () => {
+  const world = await healthy()
+  const all: Authorizer = {
+    id: 'all',
+    allows: () => true,
+    allowsAllBelow: () => true,
+    allowsAnyRecord: () => true,
+  }
+  world.authorizerOf = async () => ({ ...denied, in: (name) => (name === 'dev' ? all : denied) })
+  everywhere(world, instance('web-1', 'critical'))
+  expect(await titles(world)).toEqual(['[CRITICAL] dc1/dev: web is down, 0 of 1 healthy'])
+  expect(world.notifier.conditions()).toEqual([
+    { code: 'notifications-limited', message: expect.stringContaining('cannot read namespace prod') },
+  ])
+})
+
+test('a watch for a missing namespace raises a condition', async () => {
+  expect((await healthy({ namespace: 'prd' })).codes).toEqual(['notifications-limited'])
+})
+
+test('a minimum of instances applies only where the service has been', async () => {
+  const world = await healthy({ filter: 'ServiceName == web and Healthy < 1' })
+  world.writeIn('empty')
+  world.writeIn('prod', removal({ serviceId: 'web-1' }))
+  expect(await titles(world)).toEqual(['[CRITICAL] dc1/prod: web has no instance'])
+})
+
+test('a condition is reported once, and again when it reaches another namespace', async () => {
+  const world = await healthy({ conditions: true })
+  for (const namespaceCount of [1, 2]) {
+    const nodes = [{ node: 's1', isServer: true, message: 'full', namespaceCount }]
+    world.conditions = [{ code: 'namespace-full', severity: 'action', nodes }]
+    expect(await titles(world)).toEqual(['[CRITICAL] dc1: namespace-full on s1'])
+  }
+})
