@@ -16,6 +16,8 @@ export interface Shot {
   readonly answers?: Readonly<Record<string, (json: object) => object>>
   /** Taken on an agent of its own, during this incident. */
   readonly incident?: keyof typeof incidents | keyof typeof misleadingIncidents
+  /** Taken on an agent of its own, with this many namespaces besides `default`. */
+  readonly namespaces?: number
   readonly isAnonymous?: boolean
   readonly width?: number | undefined
   /** Without it, the whole page. */

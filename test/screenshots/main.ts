@@ -6,10 +6,12 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { startBrowser } from '../browser/chromium.ts'
 import { AgentProcess } from '../support/agent-process.ts'
+import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { lookWords, take, type Shot } from './camera.ts'
 import { ClockFile } from './clock-file.ts'
 import { managementToken } from './day.ts'
+import { addEnvironments } from './environments.ts'
 import { incidents, misleadingIncidents, startCompany } from './incidents.ts'
 import { largeGraph } from './large-graph.ts'
 import { auditorId, brokenExport, leaderKey } from './large-records.ts'
@@ -110,6 +112,34 @@ const views: Readonly<Record<string, Omit<Shot, 'file' | 'look'>>> = {
     height: 800,
   },
   'token-rights': { path: token, steps: [grant, '.attached li + li button', 'button.main'], height: 800 },
+  ...Object.fromEntries(
+    [0, 1, 3, 64].flatMap((namespaces) => [
+      [`namespaces-${namespaces}`, { path: 'namespaces', namespaces, height: 800 }],
+      [`elsewhere-${namespaces}`, { path: '', namespaces, height: 800 }],
+    ]),
+  ),
+  'namespace-overview': { path: '?ns=prod', namespaces: 3, height: 800 },
+  'namespace-alerts': { path: 'alerts?ns=dev', namespaces: 3, height: 800 },
+  'namespace-new': { path: 'namespaces', namespaces: 3, steps: ['button.main'], height: 800 },
+  'namespace-delete': { path: 'namespaces', namespaces: 3, steps: ['.destructive'], height: 800 },
+  'namespace-drain': {
+    path: 'nodes/app-01?ns=dev',
+    namespaces: 3,
+    steps: ['.actions button + button'],
+    height: 800,
+  },
+  'namespace-compare': {
+    path: 'kv/?ns=beta&view=compare&from=/&from-ns=dev',
+    namespaces: 3,
+    answers: { '/v1/catalog/datacenters': () => ['dc1', 'eu-west'] },
+    height: 800,
+  },
+  'namespace-policy': {
+    path: 'access/policies/new?ns=dev',
+    namespaces: 3,
+    steps: ['.template button'],
+    height: 800,
+  },
   login: { path: 'access', isAnonymous: true },
   search: { path: '', steps: ['key=Control+k', 'type=orders-1'], height: 800 },
 }
@@ -239,12 +269,31 @@ async function takeIncidents(shots: readonly Shot[]): Promise<void> {
   }
 }
 
+async function takeNamespaces(shots: readonly Shot[]): Promise<void> {
+  for (const [count, own] of Map.groupBy(shots, ({ namespaces }) => namespaces)) {
+    if (count === undefined) continue
+    const agent = new AgentProcess(`${await claimNet()}.1`, 'server-1', [
+      '-dev',
+      `-hcl=acl { enabled = true, tokens { initial_management = "${managementToken}" } }`,
+    ])
+    try {
+      await agent.start()
+      await eventually('there is a leader', () => agent.get('/v1/status/leader'))
+      await addEnvironments(agent, count)
+      await takeAll(agent.host, own)
+    } finally {
+      await agent.kill()
+    }
+  }
+}
+
 async function takeChosen(): Promise<void> {
   const shots = chosenShots()
-  const usual = shots.filter(({ incident }) => !incident)
+  const usual = shots.filter(({ incident, namespaces }) => !incident && namespaces === undefined)
   if (options.agent) await takeAll(options.agent, usual)
   else if (usual.length > 0) await withServers((host) => takeAll(host, usual))
   await takeIncidents(shots)
+  await takeNamespaces(shots)
 }
 
 if (options.help) console.log(usage)

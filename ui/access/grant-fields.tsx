@@ -4,6 +4,7 @@ import { say } from '../parts/language.tsx'
 import { TextField, type RecordForm } from './fields.tsx'
 import { IdentityFields } from './identity-fields.tsx'
 import { LinkFields } from './link-fields.tsx'
+import { NamespaceBlock } from './namespace-block.tsx'
 
 export function PolicyFields({ form }: { form: RecordForm }): ComponentChildren {
   return (
@@ -21,6 +22,7 @@ export function PolicyFields({ form }: { form: RecordForm }): ComponentChildren 
           onInput={(event) => form.change({ Rules: event.currentTarget.value })}
         />
       </label>
+      <NamespaceBlock form={form} />
     </>
   )
 }

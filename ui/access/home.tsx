@@ -133,11 +133,12 @@ function TrialDenials(): ComponentChildren {
         <p class="empty">{say('nothingDenied')}</p>
       ) : (
         <ul class="rows">
-          {denials.map(({ AccessorID, Resource, Access, Segment, Count }) => (
-            <li key={`${AccessorID} ${Resource} ${Access} ${Segment}`}>
+          {denials.map(({ AccessorID, Resource, Access, Segment, Namespace, Count }) => (
+            <li key={`${AccessorID} ${Resource} ${Access} ${Segment} ${Namespace}`}>
               <a class="row plain" href={accessLink('tokens', AccessorID)}>
                 <b>{verbatim(`${Resource}:${Access}`)}</b>
                 <span class="mono">{verbatim(Segment)}</span>
+                {Namespace && <span class="kind">{verbatim(Namespace)}</span>}
                 <span class="count">{sentence('deniedTimes', { token: AccessorID, count: Count })}</span>
               </a>
             </li>

@@ -4,8 +4,10 @@ import type { OpenAlerts } from '../api.d.ts'
 import { SilenceList } from '../catalog/silences.tsx'
 import { useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { FailuresElsewhere } from '../namespaces/elsewhere.tsx'
 import { WatchList, useWatches } from '../overview/watches.tsx'
 import { ActionOutlet, useActions, type Actions } from '../parts/actions.tsx'
+import { namedNamespace } from '../parts/addresses.ts'
 import { SearchField } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
 import { say, sentence, written } from '../parts/language.tsx'
@@ -43,6 +45,7 @@ export function AlertsView(): ComponentChildren {
           {sentence('alertsUnreadable', { reason: alerts.error })}
         </p>
       )}
+      <FailuresElsewhere isForAlerts />
       <AlertList alerts={alerts} actions={actions} />
       {watches?.length === 0 && (
         <div class="empty">
@@ -75,7 +78,9 @@ function AlertList({ alerts, actions }: { alerts: Live<OpenAlerts>; actions: Act
     return (
       alerts.status === 'ok' && (
         <Absence responses={[alerts]} hidden={say('noAlertsVisible')}>
-          <p class="empty">{say('noAlerts')}</p>
+          <p class="empty">
+            {namedNamespace() ? sentence('noAlertsIn', { name: namedNamespace() }) : say('noAlerts')}
+          </p>
         </Absence>
       )
     )

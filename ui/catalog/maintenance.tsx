@@ -1,10 +1,12 @@
 /** Maintenance mode, and the removal of dead nodes and instances. */
 import type { ComponentChildren } from 'preact'
 import type { Check, CatalogOverride } from '../api.d.ts'
-import { Outage, send } from '../data/client.ts'
+import { Outage, sendIn } from '../data/client.ts'
 import { request } from '../data/request.ts'
+import { shownScope, type Scope } from '../data/scope.ts'
+import { HostLink, NodeReach } from '../namespaces/reach.tsx'
 import type { Action, Actions } from '../parts/actions.tsx'
-import { localCommand, otherDatacenter } from '../parts/addresses.ts'
+import { isInDefault, localCommand, otherDatacenter } from '../parts/addresses.ts'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { selfWhenKnown } from '../parts/self.ts'
 import { useLatest } from './latest.ts'
@@ -53,10 +55,12 @@ const isOwn = async ({ Node }: Target): Promise<boolean> =>
 
 /** Toggles the agent's own maintenance mode. */
 async function switchAtAgent(
+  scope: Scope,
   { ServiceID: id }: Target,
   query: { enable: boolean; reason?: string },
 ): Promise<void> {
-  await send(
+  await sendIn(
+    scope,
     id
       ? request('PUT /v1/agent/service/maintenance/{id}', { path: { id }, query })
       : request('PUT /v1/agent/maintenance', { query }),
@@ -64,20 +68,26 @@ async function switchAtAgent(
 }
 
 function start(target: Target): Action {
+  const scope = shownScope()
   const { Node, ServiceID } = target
   return {
     title: say('startMaintenance'),
-    about: sentence('maintenanceStarts', { name: ServiceID || Node }),
+    about: [
+      sentence('maintenanceStarts', { name: ServiceID || Node }),
+      !ServiceID && <NodeReach node={Node} />,
+    ],
     fields: <OriginFields isFirst />,
     name: say('startMaintenance'),
     async run(valueOf) {
       const [reason, TTL] = [valueOf('reason'), valueOf('ttl')]
+      // Older servers do not support overrides. The maintenance mode of an agent cannot expire, and would
+      // drain its host in all namespaces.
+      const hasFallback = TTL === '0s' && isInDefault()
       try {
         await setOverrides([{ Node, ServiceID, Maintenance: reason || say('noMaintenanceReason'), TTL }])
       } catch (error) {
-        // Older servers do not support overrides, and the maintenance mode of an agent cannot expire.
-        if (error instanceof Outage || TTL !== '0s' || !(await isOwn(target))) throw error
-        await switchAtAgent(target, { enable: true, reason })
+        if (error instanceof Outage || !hasFallback || !(await isOwn(target))) throw error
+        await switchAtAgent(scope, target, { enable: true, reason })
       }
     },
   }
@@ -85,9 +95,12 @@ function start(target: Target): Action {
 
 /** Ends an override first, then the agent's own maintenance. */
 function end(target: Target, { isHere, isOverride }: { isHere: boolean; isOverride: boolean }): Action {
+  const scope = shownScope()
   const { Node: node, ServiceID: id } = target
   const title = say('endMaintenance')
   const about = sentence('maintenanceEnds', { name: id || node })
+  if (!isOverride && !id && !isInDefault())
+    return { title, about: [say('maintenanceOfHost'), say('space'), <HostLink node={node} />] }
   if (!isOverride && !isHere)
     return {
       title,
@@ -97,38 +110,46 @@ function end(target: Target, { isHere, isOverride }: { isHere: boolean; isOverri
           {say('space')}
           {sentence('onItsHost', { node })}
           <pre translate={false} tabIndex={0}>
-            {localCommand('maint', '-disable', ...(id ? [`-service=${id}`] : []))}
+            {id ? localCommand('maint', '-disable', `-service=${id}`) : 'proconsul maint -disable'}
           </pre>
         </>
       ),
     }
   return {
     title,
-    about,
+    about: [about, !id && <NodeReach node={node} />],
     name: title,
     isHarmless: true,
     async run() {
       if (isOverride) return removeOverride(target, 'Maintenance')
-      await switchAtAgent(target, { enable: false })
+      await switchAtAgent(scope, target, { enable: false })
       // The list may lack an override that was just set. Older servers reject this request.
-      return removeOverride(target, 'Maintenance').catch(() => {})
+      return removeOverride(target, 'Maintenance', scope).catch(() => {})
     },
   }
 }
 
 function removal({ Node, ServiceID }: Target, hasAgent: boolean): Action {
+  const scope = shownScope()
   const title = say(ServiceID ? 'deregister' : 'removeNode')
   return {
     title,
-    about: sentence('willBeRemoved', { name: <b>{verbatim(ServiceID || Node)}</b> }),
+    about: [
+      sentence('willBeRemoved', { name: <b>{verbatim(ServiceID || Node)}</b> }),
+      !ServiceID && hasAgent && <NodeReach node={Node} />,
+    ],
     name: title,
     async run() {
-      // Otherwise gossip would bring the node back.
-      if (!ServiceID && hasAgent)
-        await send(
+      // Otherwise gossip would bring the node back. That happens only in `default`, and leaving affects all namespaces.
+      if (!ServiceID && hasAgent && isInDefault())
+        await sendIn(
+          scope,
           request('PUT /v1/agent/force-leave/{node}', { path: { node: Node }, query: { prune: true } }),
         )
-      await send(request('PUT /v1/catalog/deregister', { body: { Node, ...(ServiceID && { ServiceID }) } }))
+      await sendIn(
+        scope,
+        request('PUT /v1/catalog/deregister', { body: { Node, ...(ServiceID && { ServiceID }) } }),
+      )
     },
   }
 }

@@ -3,7 +3,7 @@ import { useMemo } from 'preact/hooks'
 import type { Check } from '../api.d.ts'
 import { useLive, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
-import { otherDatacenter } from '../parts/addresses.ts'
+import { isInDefault, otherDatacenter } from '../parts/addresses.ts'
 import { clusterNodes, type ClusterNode } from './cluster-nodes.ts'
 
 /** Most checks pass, so only the failing ones are fetched. */
@@ -22,12 +22,12 @@ export interface ClusterNodes {
 
 /**
  * Combines the nodes in the catalog with their status in gossip, which is faster and needs no leader. An agent only
- * receives the gossip of its own datacenter.
+ * receives the gossip of its own datacenter, and only `default` has a node for each member.
  *
  * @param isPolled whether the view needs the connection that would wait for changes of nodes
  */
 export function useNodes(isPolled = false): ClusterNodes {
-  const hasGossip = otherDatacenter() === ''
+  const hasGossip = otherDatacenter() === '' && isInDefault()
   const nodes = useLive(request('GET /v1/catalog/nodes'), { isPolled, intervalMs: 2_000 })
   const failing = useLive(failingChecks)
   const gossip = useLive(hasGossip && request('GET /v1/agent/members'))

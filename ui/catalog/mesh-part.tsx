@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact'
 import { useRef } from 'preact/hooks'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { isInDefault } from '../parts/addresses.ts'
 import { say } from '../parts/language.tsx'
 import { lazy } from '../parts/lazy.tsx'
 import type { ServiceData } from './service-data.ts'
@@ -36,7 +37,7 @@ export function MeshSections({
 }): ComponentChildren {
   const filter = `Name == ${JSON.stringify(name)}`
   const entries = useOptional(
-    request('GET /v1/config/{kind}', { path: { kind: '' }, query: { filter } }),
+    isInDefault() && request('GET /v1/config/{kind}', { path: { kind: '' }, query: { filter } }),
     10_000,
   )
   const kind = instances.value?.[0]?.Service.Kind ?? ''

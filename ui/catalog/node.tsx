@@ -7,8 +7,9 @@ import { useFailingCalls } from '../graph/failing-calls.ts'
 import { OwnHistory } from '../history/own-history.tsx'
 import { LastDay } from '../history/past.tsx'
 import { useTimelines } from '../history/timelines.ts'
+import { HostLink } from '../namespaces/reach.tsx'
 import { ActionOutlet, useActions, type Actions } from '../parts/actions.tsx'
-import { serviceLink, viewLink } from '../parts/addresses.ts'
+import { isInDefault, serviceLink, viewLink } from '../parts/addresses.ts'
 import { classes } from '../parts/classes.ts'
 import { SearchField } from '../parts/filters.tsx'
 import { Breadcrumbs, Heading } from '../parts/heading.tsx'
@@ -61,6 +62,7 @@ export function NodeDetail({ name }: { name: string }): ComponentChildren {
       {isLoaded && !found && (
         <Absence responses={[node, checks]} hidden={sentence('nodeHidden', { name })}>
           <p class="empty">{sentence('noSuchNode', { name })}</p>
+          {!isInDefault() && <HostLink node={name} />}
         </Absence>
       )}
       {found && (

@@ -2,9 +2,10 @@
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
 import type { CatalogOverride, OverrideChange, Service } from '../api.d.ts'
-import { send } from '../data/client.ts'
+import { sendIn } from '../data/client.ts'
 import { useLive } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { shownScope, type Scope } from '../data/scope.ts'
 import type { Subject } from '../history/feed.ts'
 import type { Actions } from '../parts/actions.tsx'
 import { classes } from '../parts/classes.ts'
@@ -129,14 +130,16 @@ function partText(
 }
 
 export async function setOverrides(changes: readonly OverrideChange[]): Promise<void> {
+  const scope = shownScope()
   for (let at = 0; at < changes.length; at += changesMax)
-    await send(request('PUT /v1/catalog/override', { body: changes.slice(at, at + changesMax) }))
+    await sendIn(scope, request('PUT /v1/catalog/override', { body: changes.slice(at, at + changesMax) }))
 }
 
 /** Without a node, removes the override for all instances of the service. */
 export async function removeOverride(
   { Node, ServiceID, ServiceName }: Partial<Target>,
   part: Part,
+  scope: Scope = shownScope(),
 ): Promise<void> {
   const query = {
     node: Node,
@@ -144,5 +147,5 @@ export async function removeOverride(
     service: ServiceName || undefined,
     part: [part.toLowerCase() as Lowercase<Part>],
   }
-  await send(request('DELETE /v1/catalog/override', { query }))
+  await sendIn(scope, request('DELETE /v1/catalog/override', { query }))
 }

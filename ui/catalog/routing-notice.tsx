@@ -3,13 +3,16 @@ import type { ComponentChildren } from 'preact'
 import type { DiscoveryChain } from '../api.d.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { isInDefault } from '../parts/addresses.ts'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { ShareRow } from './share-row.tsx'
 
 /** Undefined if all calls in the mesh go to the whole service. */
 export function useDividingChain(service: string): DiscoveryChain | undefined {
-  const chain = useOptional(request('GET /v1/discovery-chain/{service}', { path: { service } }), 3_000).value
-    ?.Chain
+  const chain = useOptional(
+    isInDefault() && request('GET /v1/discovery-chain/{service}', { path: { service } }),
+    3_000,
+  ).value?.Chain
   const start = chain?.Nodes[chain.StartNode]
   if (!chain || !start) return undefined
   const target = chain.Targets[start.Resolver?.Target ?? '']

@@ -3,6 +3,7 @@ import type { Graph, Instance, Timeline } from '../api.d.ts'
 import { useLive, useOptional, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { useTimelines } from '../history/timelines.ts'
+import { isInDefault } from '../parts/addresses.ts'
 import { concerning, isOfInstances, outdatedNodes, type ConditionGroup } from './condition-groups.ts'
 import { useConditions } from './condition-notices.tsx'
 import { isSidecar, rateInstances, type RatedInstance } from './instance-verdicts.ts'
@@ -32,7 +33,7 @@ export function useServiceData(name: string): ServiceData {
   // The page shows the real status of protected instances, regardless of their metadata.
   const selection = { path: { service: name }, query: { 'protect-status': 'critical' } } as const
   const instances = useLive(request('GET /v1/health/service/{service}', selection))
-  const proxies = useOptional(request('GET /v1/health/connect/{service}', selection), 3_000)
+  const proxies = useOptional(isInDefault() && request('GET /v1/health/connect/{service}', selection), 3_000)
   const graph = useOptional(
     request('GET /v1/internal/ui/graph', { query: { service: name, 'caller-failures': true } }),
     3_000,
@@ -47,7 +48,7 @@ export function useServiceData(name: string): ServiceData {
   const outdated = outdatedNodes(conditions)
   const context = { outdated, failingCalls: graph.value && failingCallsByService(graph.value) }
   // Without its sidecars, a service that is down could look healthy for a moment.
-  const hasProxies = proxies.isLoaded || proxies.error !== '' || proxies.isUnanswered
+  const hasProxies = !isInDefault() || proxies.isLoaded || proxies.error !== '' || proxies.isUnanswered
   const isLoaded = instances.isLoaded && hasProxies && own.isLoaded && ofSidecars.isLoaded
   return {
     name,

@@ -4,6 +4,7 @@ import type { Silence } from '../api.d.ts'
 import { send } from '../data/client.ts'
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
+import { NodeReach } from '../namespaces/reach.tsx'
 import type { Actions } from '../parts/actions.tsx'
 import { nodeLink, serviceLink } from '../parts/addresses.ts'
 import { dateOf, say, sentence, verbatim } from '../parts/language.tsx'
@@ -121,7 +122,10 @@ export function askToSilence(kind: Kind, name: string, actions: Actions): void {
   const target = kind === 'node' ? { Node: name } : { Service: name }
   actions.ask({
     title: say('silenceNotifications'),
-    about: sentence(kind === 'node' ? 'silenceOfNode' : 'silenceOfService', { name }),
+    about:
+      kind === 'node'
+        ? [sentence('silenceOfNode', { name }), <NodeReach node={name} />]
+        : sentence('silenceOfService', { name }),
     fields: <OriginFields isFirst isRequired />,
     name: say('silence'),
     isHarmless: true,

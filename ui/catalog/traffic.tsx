@@ -6,6 +6,7 @@ import type { Instance, CatalogOverride, ServiceSplitterEntry } from '../api.d.t
 import { useOptional } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import type { Actions } from '../parts/actions.tsx'
+import { isInDefault } from '../parts/addresses.ts'
 import { percent, say, sentence, verbatim } from '../parts/language.tsx'
 import { lazy } from '../parts/lazy.tsx'
 import { useLatest } from './latest.ts'
@@ -41,7 +42,7 @@ export function useTraffic(name: string, found: readonly Instance[] | undefined,
   const all = found ?? []
   const instances = useLatest(all)
   const entry = useOptional(
-    request('GET /v1/config/{kind}/{name}', { path: { kind: 'service-splitter', name } }),
+    isInDefault() && request('GET /v1/config/{kind}/{name}', { path: { kind: 'service-splitter', name } }),
     2_000,
   ).value
   return useMemo(

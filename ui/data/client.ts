@@ -1,9 +1,9 @@
 /** Sends single requests to the agent, and interprets its responses. */
-import { inDatacenter } from '../parts/addresses.ts'
 import { parseWithFlags } from '../parts/exact-flags.ts'
 import { say } from '../parts/language.tsx'
 import { ask } from '../parts/session.ts'
 import { request, type ApiRequest } from './request.ts'
+import { inScope, type Scope } from './scope.ts'
 
 export interface ApiResponse<T> extends Response {
   json(): Promise<T>
@@ -13,15 +13,21 @@ interface FetchOptions {
   readonly signal?: AbortSignal
   /** Instead of the user's. */
   readonly token?: string
-  /** Does not add the datacenter that the page shows. */
+  /** Does not add the datacenter and the namespace that the page shows. */
   readonly isLocal?: boolean
+  /** Instead of the one that the page shows. */
+  readonly scope?: Scope | undefined
 }
 
 export function fetchApi<T>(
   { method, url, body }: ApiRequest<T>,
-  { signal, token, isLocal }: FetchOptions = {},
+  { signal, token, isLocal, scope }: FetchOptions = {},
 ): Promise<ApiResponse<T>> {
-  return ask(isLocal ? url : inDatacenter(url), { method, body: body ?? null, signal: signal ?? null }, token)
+  return ask(
+    isLocal ? url : inScope(url, scope),
+    { method, body: body ?? null, signal: signal ?? null },
+    token,
+  )
 }
 
 export const isFiltered = ({ headers }: Response): boolean => headers.has('X-Consul-Results-Filtered-By-ACLs')
@@ -59,8 +65,12 @@ export async function whenAvailable(): Promise<void> {
 }
 
 /** Resolves with the parsed response; rejects with an error message for the user. */
-export async function send<T>(sent: ApiRequest<T>, onHeaders?: (headers: Headers) => void): Promise<T> {
-  const response = await fetchApi(sent).catch(() => {
+export async function send<T>(
+  sent: ApiRequest<T>,
+  onHeaders?: (headers: Headers) => void,
+  scope?: Scope,
+): Promise<T> {
+  const response = await fetchApi(sent, { scope }).catch(() => {
     throw new Outage(say('noResponseToChange'))
   })
   const body = await response.text()
@@ -70,3 +80,6 @@ export async function send<T>(sent: ApiRequest<T>, onHeaders?: (headers: Headers
   const message = say('changeRejected', { reason: reasonOf(response, body) })
   throw outages.has(codeOf(response)) ? new Outage(message) : new Error(message)
 }
+
+/** For an action with several requests. The user may switch to another namespace between two of them. */
+export const sendIn = <T>(scope: Scope, sent: ApiRequest<T>): Promise<T> => send(sent, undefined, scope)

@@ -1,17 +1,20 @@
 /** Hooks for live data. Components that use the same request with the same options share one query. */
 import { effect, signal } from '@preact/signals'
 import { useLayoutEffect, useMemo } from 'preact/hooks'
-import { inDatacenter } from '../parts/addresses.ts'
 import { secret } from '../parts/session.ts'
 import { LiveQuery, isForLeader, pending, type Live, type QueryOptions } from './live-query.ts'
 import type { ApiRequest } from './request.ts'
+import { inScope } from './scope.ts'
 
 export type { Live }
+
+export const hasFailed = ({ status, isUnanswered }: Live<unknown>): boolean =>
+  isUnanswered || status === 'failed'
 
 export interface LiveOptions extends QueryOptions {
   /** The shell does not report errors, because the caller handles them. */
   readonly isQuiet?: boolean
-  /** Does not add the datacenter that the page shows. */
+  /** Does not add the datacenter and the namespace that the page shows. */
   readonly isLocal?: boolean
 }
 
@@ -81,7 +84,7 @@ class SharedQuery extends LiveQuery<unknown> {
 export function useLiveAll<T>(requests: readonly ApiRequest<T>[], options: LiveOptions = {}): Live<T>[] {
   const wanted = requests.map(({ url: given, ...rest }) => {
     const local = isForLeader(given) ? given : `${given}${given.includes('?') ? '&' : '?'}stale`
-    const url = options.isLocal ? local : inDatacenter(local)
+    const url = options.isLocal ? local : inScope(local)
     return { key: `${url} ${JSON.stringify(options)}`, request: { ...rest, url } }
   })
   const queries = useMemo(

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact'
 import { kindText } from '../catalog/proxies.ts'
 import { verdictWord } from '../catalog/service-health.tsx'
-import { inDatacenter, root, serviceLink } from '../parts/addresses.ts'
+import { inDatacenter, inNamespace, root, serviceLink } from '../parts/addresses.ts'
 import { withoutColours } from '../parts/health.tsx'
 import { list, say, sentence, verbatim } from '../parts/language.tsx'
 import { StateMark } from '../parts/states.tsx'
@@ -44,7 +44,7 @@ export function nameOf({
 export function urlOf({ Name: name, Datacenter: datacenter }: Vertex): string | undefined {
   if (name === undefined) return undefined
   return datacenter
-    ? inDatacenter(`${root}services/${encodeURIComponent(name)}`, datacenter)
+    ? inDatacenter(inNamespace(`${root}services/${encodeURIComponent(name)}`), datacenter)
     : serviceLink(name)
 }
 

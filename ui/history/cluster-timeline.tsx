@@ -1,7 +1,7 @@
 /** The timeline of the whole cluster. The URL stores the period, event kinds and search. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { parameter, setParameter } from '../parts/addresses.ts'
+import { localCommand, parameter, setParameter } from '../parts/addresses.ts'
 import { clusterNow } from '../parts/clock.ts'
 import { SearchField, matching } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
@@ -73,7 +73,7 @@ function Events(): ComponentChildren {
           {limit < limits.max ? (
             <button onClick={() => setLimit(limits.max)}>{say('loadEarlier')}</button>
           ) : (
-            <code>proconsul health history</code>
+            <code>{localCommand('health history')}</code>
           )}
         </p>
       )}

@@ -6,8 +6,9 @@ import { actionOf, type Edit } from '../../src/key-plan/plan.ts'
 import { planRevert } from '../../src/key-plan/revert.ts'
 import type { KeyChangeSet } from '../api.d.ts'
 import { request } from '../data/request.ts'
+import { shownScope, type Scope } from '../data/scope.ts'
 import { facts, firstFew, tokenOf } from '../history/names.tsx'
-import { changeLink, otherDatacenter } from '../parts/addresses.ts'
+import { changeLink } from '../parts/addresses.ts'
 import { dateOf, say, sentence } from '../parts/language.tsx'
 import { secret } from '../parts/session.ts'
 import { useFirst } from '../parts/show-more.tsx'
@@ -37,8 +38,8 @@ interface Found {
 }
 
 export function ChangeView({ folder, index, review }: FolderProps & { index: number }): ComponentChildren {
-  const datacenter = otherDatacenter()
-  const { value, error } = useTask((signal) => find({ folder, datacenter }, index, signal), [secret()])
+  const scope = shownScope()
+  const { value, error } = useTask((signal) => find({ folder, ...scope }, index, signal), [secret()])
   if (!value) return <Unfinished error={error} />
   const { change, edits } = value
   return (
@@ -51,7 +52,7 @@ export function ChangeView({ folder, index, review }: FolderProps & { index: num
         <button
           class="main"
           aria-busy={review.activity.value === 'planning'}
-          onClick={() => review.open(() => undoOf(value, datacenter))}
+          onClick={() => review.open(() => undoOf(value, scope))}
         >
           {say('undoChange')}
         </button>
@@ -113,10 +114,10 @@ function OwnedKeys({ names }: { names: readonly string[] }): ComponentChildren {
 }
 
 /** Goes up from the folder until it has the whole change. Starting at the root would let any busy key make it incomplete. */
-async function find({ folder, datacenter }: Place, index: number, signal: AbortSignal): Promise<Found> {
+async function find({ folder, ...scope }: Place, index: number, signal: AbortSignal): Promise<Found> {
   const read = (key: string, query: { change: number } | { limit: number }) =>
     readRows(
-      datacenter,
+      scope,
       request('GET /v1/kv-changes/{key}', { path: { key }, query: { ...query, stale: true } }),
       signal,
     ).catch((error: Error) => (error instanceof Denied ? undefined : Promise.reject(error)))
@@ -137,20 +138,20 @@ async function find({ folder, datacenter }: Place, index: number, signal: AbortS
   }))
   const recent = request('GET /v1/internal/ui/key-changes', { query: { limit: 10_000, stale: true } })
   // A hint that cannot be loaded must not block an undo during an outage.
-  const rows = (await readRows(datacenter, recent, signal).catch(() => undefined))?.rows ?? []
+  const rows = (await readRows(scope, recent, signal).catch(() => undefined))?.rows ?? []
   return { change, edits, readsAllKeys: root !== undefined, otherParts: otherPartsOf(index, rows) }
 }
 
-async function undoOf(found: Found, datacenter: string): Promise<Proposal> {
+async function undoOf(found: Found, scope: Scope): Promise<Proposal> {
   const { change, edits: made } = found
   // The folder may be far larger than the change. Only the deletion of a tree exceeds a transaction.
   const stored =
     made.length <= operationsMax
       ? await readKeys(
-          datacenter,
+          scope,
           made.map(({ key }) => key),
         )
-      : (await readFolder({ folder: sharedFolder(made), datacenter })).keys
+      : (await readFolder({ folder: sharedFolder(made), ...scope })).keys
   const { edits, conflicts } = await inSlices(planRevert([change], stored))
   const isWhole = change.Complete && conflicts.length === 0 && found.otherParts.length === 0
   const isAutomatic = mayBeAutomatic(change.Keys.map(({ Kind }) => ({ Kind, Author: change.Author })))

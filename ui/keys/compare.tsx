@@ -5,15 +5,19 @@ import { isSame } from '../../src/key-plan/content.ts'
 import type { Edit } from '../../src/key-plan/plan.ts'
 import { useDatacenters } from '../data/cluster.ts'
 import { useOptional } from '../data/live.ts'
+import { namesIn, useNamespaces } from '../data/namespaces.ts'
 import { request } from '../data/request.ts'
+import { scopeKey } from '../data/scope.ts'
 import { firstFew } from '../history/names.tsx'
 import {
   encodeKey,
   inDatacenter,
+  namedNamespace,
   otherDatacenter,
   parameter,
   root,
   setParameter,
+  shownNamespace,
   withParameters,
 } from '../parts/addresses.ts'
 import { say, sentence } from '../parts/language.tsx'
@@ -40,8 +44,11 @@ interface Pair {
 const asFolder = (typed: string): string => (typed === '/' ? '' : typed.replace(/\/?$/, '/'))
 
 function namesOf({ source, target }: Pair): Record<keyof Pair, string> {
-  const nameOf = ({ folder, datacenter }: Place): string =>
-    `${folder || '/'}${source.datacenter === target.datacenter ? '' : ` (${datacenter})`}`
+  const differing = (['namespace', 'datacenter'] as const).filter((part) => source[part] !== target[part])
+  const nameOf = (place: Place): string => {
+    const scope = differing.map((part) => place[part]).join(', ')
+    return `${place.folder || '/'}${scope && ` (${scope})`}`
+  }
   return { source: nameOf(source), target: nameOf(target) }
 }
 
@@ -50,16 +57,23 @@ const swappedLink = ({ source, target }: Pair): string =>
     view: 'compare',
     from: target.folder || '/',
     ...(source.datacenter !== target.datacenter && { 'from-dc': target.datacenter }),
+    ...(namedNamespace() !== '' && { ns: source.namespace }),
+    ...(source.namespace !== target.namespace && { ns: source.namespace, 'from-ns': target.namespace }),
   })
 
 export function CompareTab({ folder, review }: FolderProps): ComponentChildren {
   const datacenters = useDatacenters()
   const [round, setRound] = useState(0)
   if (!datacenters) return <Unfinished error={undefined} />
-  const target = { folder, datacenter: otherDatacenter() || (datacenters[0] ?? '') }
+  const target = {
+    folder,
+    datacenter: otherDatacenter() || (datacenters[0] ?? ''),
+    namespace: shownNamespace(),
+  }
   const source = {
     folder: asFolder(parameter('from')),
     datacenter: parameter('from-dc') || target.datacenter,
+    namespace: parameter('from-ns') || target.namespace,
   }
   const pair = { source, target }
   return (
@@ -83,7 +97,10 @@ interface SourceFormProps {
 function SourceForm({ pair, datacenters, onSubmit }: SourceFormProps): ComponentChildren {
   const [typed, setTyped] = useState(parameter('from'))
   const [datacenter, setDatacenter] = useState(pair.source.datacenter)
-  const isHere = datacenter === pair.target.datacenter
+  const [namespace, setNamespace] = useState(pair.source.namespace)
+  const isRemote = datacenter !== pair.target.datacenter
+  const namespaces = namesIn(useNamespaces(isRemote ? datacenter : undefined))
+  const isHere = !isRemote && namespace === pair.target.namespace
   const path = { key: folderOf(typed || pair.target.folder.slice(0, -1)) }
   const near = useOptional(
     isHere && request('GET /v1/kv/{key}', { path, query: { keys: true, separator: '/' } }),
@@ -96,7 +113,8 @@ function SourceForm({ pair, datacenters, onSubmit }: SourceFormProps): Component
   const submit = (event: Event): void => {
     event.preventDefault()
     setParameter('from', typed || sameName)
-    setParameter('from-dc', isHere ? '' : datacenter)
+    setParameter('from-dc', isRemote ? datacenter : '')
+    setParameter('from-ns', namespace === pair.target.namespace ? '' : namespace)
     onSubmit()
   }
   return (
@@ -119,22 +137,18 @@ function SourceForm({ pair, datacenters, onSubmit }: SourceFormProps): Component
           <option key={key} value={key} />
         ))}
       </datalist>
-      {(datacenters.length > 1 || !isHere) && (
-        <label class="field">
-          {say('sourceDatacenter')}
-          <select
-            translate={false}
-            value={datacenter}
-            onChange={(event) => setDatacenter(event.currentTarget.value)}
-          >
-            {[...new Set([...datacenters, datacenter])].map((name) => (
-              <option key={name} value={name}>
-                {name}
-              </option>
-            ))}
-          </select>
-        </label>
-      )}
+      <NameSelect
+        label={say('sourceDatacenter')}
+        names={datacenters}
+        value={datacenter}
+        onChange={setDatacenter}
+      />
+      <NameSelect
+        label={say('sourceNamespace')}
+        names={namespaces}
+        value={namespace}
+        onChange={setNamespace}
+      />
       <button>{say('compare')}</button>
       {parameter('from') !== '' && (
         <a class="button" href={swappedLink(pair)}>
@@ -145,9 +159,34 @@ function SourceForm({ pair, datacenters, onSubmit }: SourceFormProps): Component
   )
 }
 
+interface NameSelectProps {
+  readonly label: string
+  readonly names: readonly string[]
+  readonly value: string
+  readonly onChange: (name: string) => void
+}
+
+/** Shown only if there is a choice. */
+function NameSelect({ label, names, value, onChange }: NameSelectProps): ComponentChildren {
+  const options = [...new Set([...names, value])]
+  if (options.length === 1) return undefined
+  return (
+    <label class="field">
+      {label}
+      <select translate={false} value={value} onChange={(event) => onChange(event.currentTarget.value)}>
+        {options.map((name) => (
+          <option key={name} value={name}>
+            {name}
+          </option>
+        ))}
+      </select>
+    </label>
+  )
+}
+
 async function compare({ source, target }: Pair, signal?: AbortSignal): Promise<Comparison> {
   const isNested = source.folder.startsWith(target.folder) || target.folder.startsWith(source.folder)
-  if (isNested && source.datacenter === target.datacenter)
+  if (isNested && scopeKey(source) === scopeKey(target))
     throw new Error(say('foldersOverlap', namesOf({ source, target })))
   const sideAt = async (place: Place) => ({ ...place, ...(await readFolder(place, { signal })) })
   return inSlices(comparisonOf(...(await Promise.all([sideAt(source), sideAt(target)]))), signal)

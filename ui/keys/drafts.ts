@@ -1,6 +1,6 @@
 /** Unsaved text of keys. It is kept until it is saved or discarded, even while other views are open. */
 import { signal } from '@preact/signals'
-import { otherDatacenter } from '../parts/addresses.ts'
+import { scopeKey } from '../data/scope.ts'
 
 export interface Draft {
   /** With `\n` as line ending. */
@@ -16,14 +16,14 @@ export interface Draft {
 
 const drafts = signal<ReadonlyMap<string, Draft>>(new Map())
 
-const idOf = (key: string): string => `${otherDatacenter()}/${key}`
+const idOf = (key: string): string => `${scopeKey()}/${key}`
 
 export interface DraftSlot {
   get(): Draft | undefined
   set(draft: Draft | undefined): void
 }
 
-/** Stays bound to the datacenter shown now, because a write may end after the user has switched to another. */
+/** Stays bound to the scope shown now, because a write may end after the user has switched to another. */
 export function draftSlot(key: string): DraftSlot {
   const id = idOf(key)
   return {

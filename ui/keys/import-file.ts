@@ -1,4 +1,5 @@
 /** What an import does differently from `kv sync`: it moves keys, keeps flags that the file omits, and overwrites locked keys. */
+import { defaultNamespace } from '../../src/base/rules/namespace.ts'
 import { bytesOf, isSame, textOf, type Steps, type StoredKey } from '../../src/key-plan/content.ts'
 import { readExport } from '../../src/key-plan/export-file.ts'
 import { plan, type Edit, type SourceEntry } from '../../src/key-plan/plan.ts'
@@ -21,11 +22,13 @@ const problemsByMember = new Map<string | undefined, BadEntry['problem']>([
   ['flags', 'entryWithBadFlags'],
   ['value', 'entryWithBadValue'],
   ['expire', 'entryWithBadExpiry'],
+  ['namespace', 'entryOfOtherNamespace'],
 ])
 
 /** All entries, or something that is wrong. Undefined if the file is not a list of keys. */
 export async function readImport(
   text: string,
+  namespace: string = defaultNamespace,
 ): Promise<{ entries: Entry[] } | { fault: Fault } | { bad: BadEntry } | undefined> {
   let parsed: unknown
   try {
@@ -35,7 +38,7 @@ export async function readImport(
     return fault && { fault }
   }
   if (!Array.isArray(parsed) || parsed.length === 0) return undefined
-  const rows: { key?: unknown; flags?: unknown }[] = parsed.map((row) =>
+  const rows: { key?: unknown; flags?: unknown; namespace?: unknown }[] = parsed.map((row) =>
     Object.fromEntries(Object.entries(row ?? {}).map(([name, value]) => [name.toLowerCase(), value])),
   )
   const bad = (at: number, problem: BadEntry['problem'], found = '') => {
@@ -55,6 +58,8 @@ export async function readImport(
   const read = await readExport(bytesOf(`[${rows.map((row) => stringifyWithFlags(row)).join(',\n')}]`))
   if (!Array.isArray(read))
     return bad((read.line ?? 1) - 1, problemsByMember.get(read.detail) ?? 'entryWithBadFlags')
+  const foreign = read.findIndex((entry) => entry.namespace && entry.namespace !== namespace)
+  if (foreign >= 0) return bad(foreign, 'entryOfOtherNamespace', JSON.stringify(rows[foreign]?.namespace))
   return {
     entries: read.map(({ name: key, value, flags, expire }, at) => ({
       key,

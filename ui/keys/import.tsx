@@ -1,6 +1,7 @@
 /** Imports a file of `proconsul kv export` into the open folder, after showing what that changes. */
 import type { ComponentChildren } from 'preact'
 import { firstFew } from '../history/names.tsx'
+import { shownNamespace } from '../parts/addresses.ts'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { useFirst } from '../parts/show-more.tsx'
 import { inSlices, mapInSlices } from '../parts/task.ts'
@@ -81,7 +82,7 @@ function InvalidValues({ values }: { values: readonly InvalidValue[] }): Compone
 }
 
 async function entriesIn(file: File): Promise<Entry[]> {
-  const read = await readImport(await file.text())
+  const read = await readImport(await file.text(), shownNamespace())
   if (!read) throw new Error(say('notAnExport'))
   if ('entries' in read) return read.entries
   if ('fault' in read) {

@@ -4,8 +4,9 @@ import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import type { Outcome } from '../../src/key-plan/apply.ts'
 import { actionOf, type Edit } from '../../src/key-plan/plan.ts'
+import { scopeKey, shownScope, type Scope } from '../data/scope.ts'
 import { firstFew } from '../history/names.tsx'
-import { changeLink, folderLink, otherDatacenter } from '../parts/addresses.ts'
+import { changeLink, folderLink } from '../parts/addresses.ts'
 import { DialogTitle } from '../parts/dialog-title.tsx'
 import { placeOf } from '../parts/focus.ts'
 import { say, sentence } from '../parts/language.tsx'
@@ -25,16 +26,16 @@ effect(() => {
 })
 
 /** The browser's Back button leaves a view during a write. The next folder view then shows its progress or failure. */
-function reviewIn(datacenter: string): Review {
-  const last = latest.get(datacenter)
+function reviewIn(scope: Scope): Review {
+  const last = latest.get(scopeKey(scope))
   if (last?.activity.peek() === 'writing' || last?.plan.peek()?.failed) return last
-  const review = new Review(datacenter)
-  latest.set(datacenter, review)
+  const review = new Review(scope)
+  latest.set(scopeKey(scope), review)
   return review
 }
 
 /** Render `ReviewOutlet` with the result. */
-export const useReview = (): Review => useMemo(() => reviewIn(otherDatacenter()), [])
+export const useReview = (): Review => useMemo(() => reviewIn(shownScope()), [])
 
 export function ReviewOutlet({ review }: { review: Review }): ComponentChildren {
   const [plan, error, succeeded] = [review.plan.value, review.error.value, review.succeeded.value]

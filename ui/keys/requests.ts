@@ -1,11 +1,11 @@
-/** The reads and writes behind key plans. Each names its datacenter, because the user may switch to another meanwhile. */
+/** The reads and writes behind key plans. Each names its scope, because the user may switch to another meanwhile. */
 import type { Send } from '../../src/key-plan/apply.ts'
 import { storedKeyOf, type KeyJson, type Steps, type StoredKey } from '../../src/key-plan/content.ts'
 import { mayHideSilently } from '../../src/key-plan/hidden.ts'
 import { searchBytesMax } from '../../src/key-plan/search.ts'
 import { codeOf, fetchApi, isFiltered, isForeign, parseBody, reasonOf } from '../data/client.ts'
 import { request, withQuery, type ApiRequest } from '../data/request.ts'
-import { inDatacenter } from '../parts/addresses.ts'
+import { inScope, type Scope } from '../data/scope.ts'
 import { say } from '../parts/language.tsx'
 import { hasAccessControl, selfWhenKnown } from '../parts/self.ts'
 import { secret } from '../parts/session.ts'
@@ -15,23 +15,17 @@ const requestMsMax = 120_000
 /** Leaves room for Base64 and the other members. */
 const replyBytesMax = 1.5 * searchBytesMax
 
-export interface Place {
+export interface Place extends Scope {
   /** Empty, or with a final slash. */
   readonly folder: string
-  /** Empty for the agent's own. */
-  readonly datacenter: string
 }
 
 /** Another token might succeed. */
 export class Denied extends Error {}
 
-async function fetchIn(
-  datacenter: string,
-  wanted: ApiRequest<unknown>,
-  stop?: AbortSignal,
-): Promise<Response> {
+async function fetchIn(scope: Scope, wanted: ApiRequest<unknown>, stop?: AbortSignal): Promise<Response> {
   const signal = AbortSignal.any([AbortSignal.timeout(requestMsMax), ...(stop ? [stop] : [])])
-  const url = inDatacenter(wanted.url, datacenter)
+  const url = inScope(wanted.url, scope)
   const response = await fetchApi({ ...wanted, url }, { signal, isLocal: true }).catch(() => undefined)
   if (!response || isForeign(response)) throw new Error(say('noResponse'))
   return response
@@ -51,11 +45,11 @@ async function limitedText({ body }: Response): Promise<string> {
 
 /** `rows` is undefined after status 404. */
 export async function readRows<Row>(
-  datacenter: string,
+  scope: Scope,
   list: ApiRequest<Row[]>,
   signal?: AbortSignal,
 ): Promise<{ readonly rows: readonly Row[] | undefined; readonly isFiltered: boolean }> {
-  const response = await fetchIn(datacenter, list, signal)
+  const response = await fetchIn(scope, list, signal)
   const body = await limitedText(response)
   if (response.ok || response.status === 404)
     return { rows: response.ok ? parseBody(list, body) : undefined, isFiltered: isFiltered(response) }
@@ -76,38 +70,42 @@ export function* decoded(rows: readonly KeyJson[]): Steps<StoredKey[]> {
 }
 
 export async function readFolder(
-  { folder, datacenter }: Place,
+  { folder, ...scope }: Place,
   { signal, stale }: { readonly signal?: AbortSignal | undefined; readonly stale?: true } = {},
 ): Promise<FolderKeys> {
   const list = request('GET /v1/kv/{key}', { path: { key: folder }, query: { recurse: true, stale } })
-  const [found] = await Promise.all([readRows(datacenter, list, signal), selfWhenKnown()])
+  const [found] = await Promise.all([readRows(scope, list, signal), selfWhenKnown()])
   return {
     keys: await inSlices(decoded(found.rows ?? []), signal),
-    isPartial: found.isFiltered || (await mayHideKeys({ folder, datacenter })),
+    isPartial: found.isFiltered || (await mayHideKeys({ folder, ...scope })),
   }
 }
 
 /** Whether a listing that is not marked as filtered may still lack keys. In doubt it may, so that no copy deletes them. */
-async function mayHideKeys({ folder, datacenter }: Place): Promise<boolean> {
+async function mayHideKeys({ folder, datacenter, namespace }: Place): Promise<boolean> {
   // Without ACLs, the question would get a 401, which makes browsers forget a proxy's password.
   if (hasAccessControl() === false) return false
   if (secret() === '' || !hasAccessControl()) return true
-  return mayHideSilently(folder, { datacenter, token: secret() }, senderTo('')).catch(() => true)
+  return mayHideSilently(
+    folder,
+    { datacenter, token: secret() },
+    senderTo({ datacenter: '', namespace }),
+  ).catch(() => true)
 }
 
 /** Those that exist. */
-export async function readKeys(datacenter: string, names: readonly string[]): Promise<StoredKey[]> {
+export async function readKeys(scope: Scope, names: readonly string[]): Promise<StoredKey[]> {
   const found = await Promise.all(
-    names.map((key) => readRows(datacenter, request('GET /v1/kv/{key}', { path: { key } }))),
+    names.map((key) => readRows(scope, request('GET /v1/kv/{key}', { path: { key } }))),
   )
   return inSlices(decoded(found.flatMap(({ rows = [] }) => rows)))
 }
 
 export const senderTo =
-  (datacenter: string): Send =>
+  (scope: Scope): Send =>
   async ({ method, path, query = {}, body }) => {
     const wanted = { method, url: withQuery(path, query), body: body as ApiRequest<unknown>['body'] }
-    const response = await fetchIn(datacenter, wanted)
+    const response = await fetchIn(scope, wanted)
     const index = Number(response.headers.get('X-Consul-Index')) || undefined
     return { status: response.status, text: await response.text(), index }
   }

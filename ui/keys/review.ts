@@ -4,6 +4,7 @@ import type { ComponentChildren } from 'preact'
 import { apply, type Outcome } from '../../src/key-plan/apply.ts'
 import { batches } from '../../src/key-plan/batches.ts'
 import type { Edit } from '../../src/key-plan/plan.ts'
+import type { Scope } from '../data/scope.ts'
 import { senderTo } from './requests.ts'
 
 export interface Proposal {
@@ -36,11 +37,11 @@ export class Review {
   readonly succeeded = signal<Outcome>()
   /** Counts the attempts to write, after which views read their keys again. */
   readonly writes = signal(0)
-  readonly #datacenter: string
+  readonly #scope: Scope
   #turn = 0
 
-  constructor(datacenter: string) {
-    this.#datacenter = datacenter
+  constructor(scope: Scope) {
+    this.#scope = scope
   }
 
   async open(propose: Propose): Promise<void> {
@@ -69,7 +70,7 @@ export class Review {
     if (plan.failed) return this.open(plan.propose)
     this.activity.value = 'writing'
     addEventListener('beforeunload', askBeforeLeaving)
-    const outcome = await apply(plan.batches, senderTo(this.#datacenter))
+    const outcome = await apply(plan.batches, senderTo(this.#scope))
     removeEventListener('beforeunload', askBeforeLeaving)
     this.activity.value = undefined
     this.plan.value = outcome.failure && { ...plan, failed: outcome }

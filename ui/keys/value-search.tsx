@@ -3,7 +3,8 @@ import { effect, signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { search, type Match } from '../../src/key-plan/search.ts'
-import { keyLink, otherDatacenter } from '../parts/addresses.ts'
+import { scopeKey, shownScope } from '../data/scope.ts'
+import { keyLink } from '../parts/addresses.ts'
 import { say, verbatim } from '../parts/language.tsx'
 import { secret } from '../parts/session.ts'
 import { useFirst } from '../parts/show-more.tsx'
@@ -34,13 +35,13 @@ effect(() => {
 export const SearchTab = (props: FolderProps): ComponentChildren => <Search key={secret()} {...props} />
 
 function Search({ folder }: FolderProps): ComponentChildren {
-  const [datacenter, last] = [otherDatacenter(), lastQuery.value]
-  const query = last?.folder === folder && last.datacenter === datacenter ? last : undefined
+  const [scope, last] = [shownScope(), lastQuery.value]
+  const query = last?.folder === folder && scopeKey(last) === scopeKey(scope) ? last : undefined
   const [text, setText] = useState(query?.text ?? '')
   const [ignoresCase, setIgnoresCase] = useState(query?.ignoresCase ?? true)
   const submit = (event: Event): void => {
     event.preventDefault()
-    lastQuery.value = { folder, datacenter, text, ignoresCase }
+    lastQuery.value = { folder, ...scope, text, ignoresCase }
   }
   return (
     <>

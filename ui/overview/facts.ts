@@ -4,12 +4,14 @@ import { useNodes } from '../catalog/members.ts'
 import { useServiceHealth } from '../catalog/service-health.tsx'
 import { useCluster } from '../data/cluster.ts'
 import { lostAt } from '../data/connection.ts'
-import { useLive, type Live } from '../data/live.ts'
+import { hasFailed, useLive, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
 import { callsOf } from '../graph/calls.ts'
 import { useFailingCalls } from '../graph/failing-calls.ts'
 import type { Event } from '../history/events.ts'
 import { useTimelines, type Timelines } from '../history/timelines.ts'
+import { useElsewhere } from '../namespaces/elsewhere.tsx'
+import { isInDefault } from '../parts/addresses.ts'
 import { mayOmit } from '../parts/visibility.tsx'
 import type { Facts } from './verdict.ts'
 import type { AllConditions } from './warnings.tsx'
@@ -17,8 +19,6 @@ import type { AllConditions } from './warnings.tsx'
 const notAlwaysWell = 'Strip matches "[cws]" or Status != passing'
 
 export const useNodeTimelines = (): Timelines => useTimelines({ of: 'nodes', filter: notAlwaysWell }, 2_000)
-
-const hasFailed = ({ status, isUnanswered }: Live<unknown>): boolean => isUnanswered || status === 'failed'
 
 function gapOf(sources: readonly Live<unknown>[]): Facts['gap'] {
   if (sources.some(hasFailed)) return 'failed'
@@ -36,6 +36,7 @@ export function useFacts(
   const members = useNodes(true)
   const health = useServiceHealth(members.failing, conditions.ofDatacenter)
   const graph = useFailingCalls()
+  const elsewhere = useElsewhere()
   const sources = [cluster, ...health.sources, ...members.sources]
   const current: Facts = {
     cluster: cluster.value,
@@ -47,15 +48,18 @@ export function useFacts(
     conditions: conditions.ofDatacenter,
     calls: graph.value && callsOf(graph.value),
     events,
+    otherNamespaces: elsewhere.others,
+    isOutsideDefault: !isInDefault(),
     isOutdated: lostAt.value !== undefined || sources.some(hasFailed),
-    gap: gapOf([...sources, leadersView, conditions.source, ofNodes.source, graph]),
+    gap: gapOf([...sources, leadersView, conditions.source, ofNodes.source, graph, ...elsewhere.sources]),
     isPartial:
-      mayOmit(health.summaries, ...members.sources, conditions.source, graph) ||
+      mayOmit(health.summaries, ...members.sources, conditions.source, graph, ...elsewhere.sources) ||
       conditions.source.status === 'denied',
   }
   const facts = useMemo(() => current, Object.values(current))
   if (health.summaries.status === 'denied') return 'denied'
   if (!(cluster.isLoaded || cluster.status === 'denied') || !members.isLoaded || !health.isLoaded)
     return facts.isOutdated ? 'unknown' : 'loading'
-  return members.nodes.length === 0 && mayOmit(...members.sources) ? 'denied' : facts
+  // Only `default` always has nodes.
+  return isInDefault() && members.nodes.length === 0 && mayOmit(...members.sources) ? 'denied' : facts
 }

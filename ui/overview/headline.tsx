@@ -17,6 +17,8 @@ const titles = {
   'health-outdated': 'healthIsOutdated',
   'agents-in-trouble': 'agentsInTrouble',
   notifications: 'notificationsInTrouble',
+  'outage-elsewhere': 'outagesElsewhere',
+  'trouble-elsewhere': 'troubleElsewhere',
   pending: 'loading',
   'visible-is-well': 'visibleIsWell',
   'all-is-well': 'allIsWell',
@@ -43,6 +45,8 @@ export function Headline({ verdict }: { verdict: Verdict }): ComponentChildren {
 function linesOf(verdict: Verdict): [title: ComponentChildren, detail: ComponentChildren] {
   const { kind, count, incidents } = verdict
   const [[first], others, down] = [incidents, incidents.length - 1, downIn(incidents)]
+  if (kind === 'outage-elsewhere' && count === 1)
+    return [sentence('outageElsewhere', { name: verdict.downElsewhere[0] }), undefined]
   if (kind !== 'failures')
     return [
       say(titles[kind], { count }),

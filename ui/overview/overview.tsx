@@ -4,8 +4,9 @@ import { MissingServices } from '../catalog/consumers.tsx'
 import { SilenceList } from '../catalog/silences.tsx'
 import { useFeed } from '../history/feed.ts'
 import { IncidentList } from '../incidents/incident-list.tsx'
+import { FailuresElsewhere } from '../namespaces/elsewhere.tsx'
 import { ActionOutlet, useActions } from '../parts/actions.tsx'
-import { otherDatacenter } from '../parts/addresses.ts'
+import { isInDefault, namedNamespace, otherDatacenter } from '../parts/addresses.ts'
 import { say, sentence } from '../parts/language.tsx'
 import { useTitle } from '../parts/navigation.ts'
 import { StateMark } from '../parts/states.tsx'
@@ -35,6 +36,7 @@ export function Overview(): ComponentChildren {
     return (
       <>
         {facts === 'unknown' && <UnknownState />}
+        {facts === 'unknown' && <FailuresElsewhere />}
         <Warnings conditions={conditions} />
         {facts === 'loading' && <p class="empty">{say('loading')}</p>}
       </>
@@ -43,12 +45,17 @@ export function Overview(): ComponentChildren {
   return (
     <>
       <Headline verdict={verdict} />
+      <FailuresElsewhere />
       <Warnings conditions={conditions} />
       <ActionOutlet actions={actions} />
       <Tiles facts={facts} />
       <div class="columns">
         <section>
-          <h2>{say('needsAttention')}</h2>
+          <h2>
+            {namedNamespace()
+              ? sentence('needsAttentionIn', { name: namedNamespace() })
+              : say('needsAttention')}
+          </h2>
           <IncidentList incidents={verdict.incidents} actions={actions}>
             <p class="empty">{say(calm)}</p>
           </IncidentList>
@@ -65,7 +72,7 @@ export function Overview(): ComponentChildren {
         servers={verdict.servers}
         term={otherDatacenter() ? undefined : conditions.self?.Stats['raft']?.['term']}
       />
-      <Leaders />
+      {isInDefault() && <Leaders />}
     </>
   )
 }
@@ -86,6 +93,7 @@ function NothingToSee(): ComponentChildren {
     <>
       <h1 tabIndex={-1}>{say('cannotSeeCluster')}</h1>
       <p class="empty">{sentence('logInToSee', { link: <a href={loginAddress()}>{say('logIn')}</a> })}</p>
+      <FailuresElsewhere />
     </>
   )
 }

@@ -1,9 +1,10 @@
 /** Chooses the overview's headline. Pure, so the cluster simulator can check it. */
-import type { Check, RaftConfiguration, Timeline } from '../api.d.ts'
+import type { Check, NamespaceSummary, RaftConfiguration, Timeline } from '../api.d.ts'
 import { alive, causesOf, type Cause } from '../catalog/causes.ts'
 import { isOfNotifications, needsAction, type ConditionGroup } from '../catalog/condition-groups.ts'
 import { incidentsOf, type Incident, type IncidentFacts } from '../incidents/incidents.ts'
 import { failureOf } from '../incidents/suspect.ts'
+import { isFailing } from '../namespaces/health.ts'
 
 export interface Server {
   readonly name: string
@@ -30,6 +31,9 @@ export interface Facts extends IncidentFacts {
   readonly gap?: 'pending' | 'failed' | undefined
   /** The user may not see everything. */
   readonly isPartial?: boolean
+  readonly otherNamespaces?: readonly NamespaceSummary[]
+  /** The servers are nodes of `default`, so `nodes` says nothing about them. */
+  readonly isOutsideDefault?: boolean
 }
 
 type Kind =
@@ -37,6 +41,8 @@ type Kind =
   | 'no-leader'
   | 'servers-down'
   | 'failures'
+  | 'outage-elsewhere'
+  | 'trouble-elsewhere'
   | 'servers-in-trouble'
   | 'health-outdated'
   | 'agents-in-trouble'
@@ -52,16 +58,26 @@ export interface Verdict {
   readonly servers: readonly Server[]
   readonly causes: readonly Cause[]
   readonly incidents: readonly Incident[]
+  /** The other namespaces in which a service is down. */
+  readonly downElsewhere: readonly string[]
 }
 
 export function verdictOf(facts: Facts): Verdict {
   const { nodes, services, failing, timelineOf = () => undefined } = facts
-  const servers = serversOf(facts)
+  const servers = facts.isOutsideDefault ? [] : serversOf(facts)
   const causes = causesOf(nodes, services, failing, timelineOf)
   const incidents = incidentsOf(causes, facts)
   const urgent = facts.conditions.filter(needsAction)
-  const { kind, count = 0 } = kindOf(facts, servers, incidents) ?? kindOfConditions(urgent) ?? calm(facts)
-  const isRed = kind === 'no-leader' || servers.some(isLost) || incidents.some(({ isOutage }) => isOutage)
+  const downElsewhere = (facts.otherNamespaces ?? [])
+    .filter(({ DownServices }) => DownServices > 0)
+    .map(({ Name }) => Name)
+  const { kind, count = 0 } =
+    kindOf(facts, servers, incidents, downElsewhere) ?? kindOfConditions(urgent) ?? calm(facts)
+  const isRed =
+    kind === 'no-leader' ||
+    downElsewhere.length > 0 ||
+    servers.some(isLost) ||
+    incidents.some(({ isOutage }) => isOutage)
   const state =
     kind === 'pending'
       ? 'starting'
@@ -70,7 +86,7 @@ export function verdictOf(facts: Facts): Verdict {
         : isRed && kind !== 'unknown'
           ? 'critical'
           : 'warning'
-  return { kind, count, state, servers, causes, incidents }
+  return { kind, count, state, servers, causes, incidents, downElsewhere }
 }
 
 const isLost = ({ voter, up }: Server) => voter && !up
@@ -80,15 +96,18 @@ function kindOf(
   { cluster, isOutdated }: Facts,
   servers: readonly Server[],
   incidents: readonly Incident[],
+  downElsewhere: readonly string[],
 ): { kind: Kind; count?: number } | undefined {
   if (isOutdated) return { kind: 'unknown' }
-  if (cluster && !servers.some(({ leads }) => leads)) return { kind: 'no-leader' }
+  if (cluster && !cluster.Servers.some(({ Leader }) => Leader)) return { kind: 'no-leader' }
   const count = servers.filter(isLost).length
   const onlyServers = incidents.every(
     (each) =>
       !each.hasSpread && failureOf(each)?.kind === 'node' && servers.some(({ name }) => name === each.name),
   )
   if (count > 0 && onlyServers) return { kind: 'servers-down', count }
+  if (downElsewhere.length > 0 && !incidents.some(({ isOutage }) => isOutage))
+    return { kind: 'outage-elsewhere', count: downElsewhere.length }
   return incidents.length > 0 ? { kind: 'failures' } : undefined
 }
 
@@ -103,7 +122,9 @@ function kindOfConditions(urgent: readonly ConditionGroup[]): { kind: Kind; coun
   return { kind: 'agents-in-trouble', count: Math.max(named, ...ofAgents.map((each) => each.count)) }
 }
 
-function calm({ gap, isPartial }: Facts): { kind: Kind; count?: number } {
+function calm({ gap, isPartial, otherNamespaces = [] }: Facts): { kind: Kind; count?: number } {
+  const count = otherNamespaces.filter(isFailing).length
+  if (count > 0) return { kind: 'trouble-elsewhere', count }
   if (gap) return { kind: gap === 'failed' ? 'unknown' : 'pending' }
   return { kind: isPartial ? 'visible-is-well' : 'all-is-well' }
 }

@@ -1,5 +1,6 @@
 /** URLs of the page's own views. They can be bookmarked and shared. */
 import { computed, signal } from '@preact/signals'
+import { defaultNamespace } from '../../src/base/rules/namespace.ts'
 import { track } from './track.ts'
 
 /** Path of the page, which `ui_config.content_path` can change. All modules of the bundle are served from there. */
@@ -16,7 +17,7 @@ export function parameter(name: string): string {
 
 /** Keeps the view open, and adds no entry to the browser's history. An empty value removes the parameter. */
 export function setParameter(name: string, value: string): void {
-  history.replaceState(null, '', withParameter(name, value))
+  history.replaceState(history.state, '', withParameter(name, value))
   urlVersion.value++
 }
 
@@ -44,8 +45,21 @@ export function inDatacenter(address: string, name = otherDatacenter()) {
     : `${address}${address.includes('?') ? '&' : '?'}dc=${encodeURIComponent(name)}`
 }
 
+const namespace = computed(() => parameter('ns'))
+
+/** The namespace in the URL. Empty in a cluster without namespaces. */
+export const namedNamespace = (): string => namespace.value
+
+export const shownNamespace = (): string => namedNamespace() || defaultNamespace
+
+export const isInDefault = (): boolean => shownNamespace() === defaultNamespace
+
+/** The same view in a namespace, by default the one shown. */
+export const inNamespace = (link: string, ns = namedNamespace()): string =>
+  ns === '' ? link : withParameters(link, { ns })
+
 /** A view by its path below `root`. */
-export const viewLink = (path = '') => inDatacenter(`${root}${path}`)
+export const viewLink = (path = '', ns?: string) => inNamespace(inDatacenter(`${root}${path}`), ns)
 
 export const serviceLink = (name: string) => itemLink('services', name)
 
@@ -93,7 +107,8 @@ export function command(words: string, ...args: readonly string[]) {
 
 /** Like `command`, but for the agent on the host where the command is run. */
 export function localCommand(words: string, ...args: readonly string[]) {
-  return `proconsul ${[words, ...args.map(quoted)].join(' ')}`
+  const scope = namedNamespace() === '' ? [] : [`-namespace=${namedNamespace()}`]
+  return `proconsul ${[words, ...[...scope, ...args].map(quoted)].join(' ')}`
 }
 
 /** A command for the datacenter shown. */

@@ -23,6 +23,7 @@ const own = new Set([
   'entries',
   'kv',
   'access',
+  'namespaces',
 ])
 
 function keyOf(parts: readonly string[]) {
@@ -44,10 +45,11 @@ export function fromConsul(
   const parts = path.split('/').filter((part, place) => !(place < 2 && /^[_~]/.test(part)))
   const [datacenter = '', view = '', ...rest] = parts
   if (own.has(datacenter) || !Object.hasOwn(views, view)) return undefined
+  const ns = /^(?:_[^/]*\/)?~([^/]+)/.exec(path)?.[1] ?? given.get('ns')
   const found = views[view]?.(rest) ?? []
   return {
     path: (view === 'kv' ? found : found.filter(Boolean)).join('/'),
-    parameters: { ...filterOf(view, rest, given), dc: decodeURIComponent(datacenter) },
+    parameters: { ...filterOf(view, rest, given), dc: decodeURIComponent(datacenter), ...(ns && { ns }) },
   }
 }
 

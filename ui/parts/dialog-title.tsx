@@ -1,7 +1,8 @@
 import type { ComponentChildren } from 'preact'
 import { useDatacenters } from '../data/cluster.ts'
-import { otherDatacenter } from './addresses.ts'
+import { namedNamespace, otherDatacenter } from './addresses.ts'
 import { sentence, verbatim } from './language.tsx'
+import { isSharedView } from './navigation.ts'
 
 interface Props {
   readonly title: string
@@ -9,15 +10,18 @@ interface Props {
   readonly isReplicated?: boolean | undefined
 }
 
-/** Names the datacenter, because all of them have the same views, and often the same keys. */
+/** Names the datacenter and the namespace, because all of them have the same views, and often the same keys. */
 export function DialogTitle({ title, isReplicated }: Props): ComponentChildren {
   const all = useDatacenters() ?? []
   const name = otherDatacenter() || all[0]
-  const text = isReplicated && all.length > 1 ? 'inDatacenterAndReplicas' : 'inNamedDatacenter'
+  const namespace = isSharedView() ? '' : namedNamespace()
+  const here = namespace === '' ? 'inNamedDatacenter' : 'inNamedNamespace'
+  const text = isReplicated && all.length > 1 ? 'inDatacenterAndReplicas' : here
+  const place = { name: <b>{verbatim(name)}</b>, namespace: <b>{verbatim(namespace)}</b> }
   return (
     <>
       <h2 id="question">{title}</h2>
-      {name && <p class="where">{sentence(text, { name: <b>{verbatim(name)}</b> })}</p>}
+      {name && <p class="where">{sentence(text, place)}</p>}
     </>
   )
 }

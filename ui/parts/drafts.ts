@@ -1,6 +1,6 @@
 /** Unsaved work in a form. It is kept until it is saved or discarded, even while other views are open. */
 import { signal } from '@preact/signals'
-import { otherDatacenter } from './addresses.ts'
+import { scopeKey } from '../data/scope.ts'
 
 export interface DraftHandle<T> {
   readonly get: () => T | undefined
@@ -26,10 +26,10 @@ export class Drafts<T> {
     })
   }
 
-  /** A draft in the current datacenter. The handle stays bound to it if the user navigates away during a save. */
+  /** A draft in the scope shown. The handle stays bound to it if the user navigates away during a save. */
   at(name: string): DraftHandle<T> {
-    const active = this.#slot(`active ${otherDatacenter()} ${name}`)
-    const aside = this.#slot(`aside ${otherDatacenter()} ${name}`)
+    const active = this.#slot(`active ${scopeKey()} ${name}`)
+    const aside = this.#slot(`aside ${scopeKey()} ${name}`)
     const isUnsaved = (draft = active.get()): boolean => draft !== undefined && this.#isUnsaved(draft)
     return {
       ...active,

@@ -1,7 +1,7 @@
 /** Which view is open. */
 import { signal } from '@preact/signals'
 import { useLayoutEffect } from 'preact/hooks'
-import { root, urlVersion, withParameters } from './addresses.ts'
+import { isInDefault, root, shownNamespace, urlVersion, withParameters } from './addresses.ts'
 import { fromConsul } from './consul-urls.ts'
 
 export interface Visit {
@@ -15,6 +15,11 @@ export interface Visit {
 }
 
 export const visit = signal<Visit>({ id: 0, path: '', url: '' })
+
+export const openSection = (): string => visit.value.path.split('/')[0] ?? ''
+
+/** Whether the open view is the same in all namespaces. */
+export const isSharedView = (): boolean => ['access', 'namespaces', 'oidc'].includes(openSection())
 
 function pathHere(): string {
   const path = location.pathname.slice(root.length)
@@ -55,7 +60,8 @@ export function followLink(event: MouseEvent): void {
 const product = 'Proconsul'
 
 function setTitle(title: string): void {
-  document.title = title === '' ? product : `${title} · ${product}`
+  const namespace = isInDefault() || isSharedView() ? [] : [shownNamespace()]
+  document.title = title === '' ? product : [title, ...namespace, product].join(' · ')
 }
 
 /** Every view sets the title of the window. */

@@ -3,6 +3,7 @@ import { signal } from '@preact/signals'
 import type { AgentSelf } from '../api.d.ts'
 import { codeOf, fetchApi } from '../data/client.ts'
 import { request } from '../data/request.ts'
+import { shownNamespace } from './addresses.ts'
 
 /** The API description leaves the contents of `DebugConfig` open. */
 interface Self extends AgentSelf {
@@ -47,6 +48,7 @@ export function dashboardOf(service: string, datacenter: string) {
   const template = known.value?.DebugConfig?.UIConfig?.DashboardURLTemplates?.['service']
   const values: Readonly<Record<string, string>> = {
     'Service.Name': service,
+    'Service.Namespace': shownNamespace(),
     Datacenter: datacenter || (known.value?.Config.Datacenter ?? ''),
   }
   const href = template?.replaceAll(/\{\{\s*([\w.]+)\s*\}\}/g, (_, name) =>

@@ -1,5 +1,6 @@
 /** The user's token. The browser stores it until the tab is closed. A new tab gets it from the open ones. */
 import { signal } from '@preact/signals'
+import { defaultNamespace } from '../../src/base/rules/namespace.ts'
 import { reloadAt } from './focus.ts'
 
 const place = 'proconsul-token'
@@ -76,7 +77,10 @@ tabs.addEventListener('message', ({ data }) => {
 /** Calls `fetch` with this token or another one. */
 export async function ask(address: string, options: RequestInit = {}, token = secret()) {
   // Agents do not list an observer as a consumer of what it reads.
-  const headers = { 'X-Proconsul-Observer': 'true', ...(token === '' ? {} : { 'X-Consul-Token': token }) }
+  const headers: Record<string, string> = { 'X-Proconsul-Observer': 'true' }
+  if (token !== '') headers['X-Consul-Token'] = token
+  // Otherwise an agent with a `default_namespace` would answer from there, on a page that says `default`.
+  if (!/[?&]ns=/.test(address)) headers['X-Consul-Namespace'] = defaultNamespace
   // The browser's cache ignores the token, and may answer a page that Back has loaded after a logout.
   const response = await fetch(address, { ...options, headers, cache: 'no-store' })
   if (response.headers.get('X-Proconsul-Error') === 'access.unknown-token') session.isDoubted = true

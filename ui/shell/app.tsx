@@ -7,6 +7,13 @@ import { SearchDialog } from '../search/search.tsx'
 import { ErrorBoundary } from './boundary.tsx'
 import { UnknownDatacenter, useIsDatacenterUnknown, useOwnDatacenterRedirect } from './datacenters.tsx'
 import { Header } from './header.tsx'
+import {
+  MissingNamespace,
+  NamespacesLink,
+  RightsElsewhere,
+  useIsNamespaceMissing,
+  useNamespaceRedirect,
+} from './namespaces.tsx'
 import { Banner, Denial } from './problems.tsx'
 import { View } from './routes.tsx'
 
@@ -14,22 +21,30 @@ export function App(): ComponentChildren {
   const { id, path } = visit.value
   const [section = ''] = path.split('/')
   const isUnknown = useIsDatacenterUnknown()
+  const isMissing = useIsNamespaceMissing()
   // The search closes when another view opens.
   const [searchedIn, setSearchedIn] = useState<number>()
   const openSearch = (): void => setSearchedIn(visit.value.id)
   const view = useMemo(() => <View path={path} />, [id])
   const release = self()?.Config.Revision.replace('proconsul-', '')
   useOwnDatacenterRedirect()
+  useNamespaceRedirect()
   useSearchShortcut(openSearch)
   return (
     <>
       <Header section={section === 'entries' ? 'intentions' : section} onSearch={openSearch} />
       <Banner path={path} />
       <main id="main" key={id}>
+        <RightsElsewhere />
         {!isUnknown && section !== '' && <Denial />}
-        <ErrorBoundary>{isUnknown ? <UnknownDatacenter /> : view}</ErrorBoundary>
+        <ErrorBoundary>
+          {isUnknown ? <UnknownDatacenter /> : isMissing ? <MissingNamespace /> : view}
+        </ErrorBoundary>
       </main>
-      <footer>{release && <small>Proconsul {release}</small>}</footer>
+      <footer>
+        {release && <small>Proconsul {release}</small>}
+        <NamespacesLink />
+      </footer>
       {searchedIn === id && (
         <ErrorBoundary>
           <SearchDialog onClose={() => setSearchedIn(undefined)} />

@@ -2,7 +2,14 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
 import { useDatacenters } from '../data/cluster.ts'
-import { inDatacenter, otherDatacenter, root, setParameter, withParameter } from '../parts/addresses.ts'
+import {
+  inDatacenter,
+  inNamespace,
+  otherDatacenter,
+  root,
+  setParameter,
+  withParameter,
+} from '../parts/addresses.ts'
 import { say, sentence, verbatim } from '../parts/language.tsx'
 import { navigate, openView, useTitle } from '../parts/navigation.ts'
 
@@ -30,7 +37,7 @@ export function UnknownDatacenter(): ComponentChildren {
       <ul class="rows">
         {names.map((name, at) => (
           <li key={name}>
-            <a class="row plain" href={inDatacenter(root, at === 0 ? '' : name)}>
+            <a class="row plain" href={inDatacenter(inNamespace(root), at === 0 ? '' : name)}>
               {verbatim(name)}
             </a>
           </li>

@@ -1,10 +1,11 @@
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import { root, viewLink } from '../parts/addresses.ts'
+import { isInDefault, root, viewLink } from '../parts/addresses.ts'
 import { language, languages, say, switchLanguage, verbatim } from '../parts/language.tsx'
 import { person } from '../parts/reader.ts'
 import { hasAccessControl } from '../parts/self.ts'
 import { DatacenterSelect } from './datacenters.tsx'
+import { NamespaceSelect } from './namespaces.tsx'
 import { Leadership } from './problems.tsx'
 
 const tabs = [
@@ -32,6 +33,7 @@ export function Header({ section, onSearch }: { section: string; onSearch: () =>
         Proconsul
       </a>
       <DatacenterSelect />
+      <NamespaceSelect />
       <Tabs current={section} />
       <button class="find" title={say('searchAll')} aria-keyshortcuts="Control+K Meta+K" onClick={onSearch}>
         <span>{say('search')}</span>
@@ -61,7 +63,8 @@ function skip(event: Event): void {
 }
 
 function Tabs({ current }: { current: string }): ComponentChildren {
-  const shown = hasAccessControl() ? [...tabs, accessTab] : tabs
+  const here = tabs.filter(({ section }) => section !== 'intentions' || isInDefault())
+  const shown = hasAccessControl() ? [...here, accessTab] : here
   const nav = useRef<HTMLElement>(null)
   // On a phone, the tabs are one line that scrolls.
   useLayoutEffect(() => {

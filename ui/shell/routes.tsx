@@ -3,10 +3,11 @@ import type { ComponentChildren } from 'preact'
 import { NodeList } from '../catalog/nodes.tsx'
 import { ServiceList } from '../catalog/services.tsx'
 import { Overview } from '../overview/overview.tsx'
-import { viewLink } from '../parts/addresses.ts'
+import { isInDefault, viewLink } from '../parts/addresses.ts'
 import { say } from '../parts/language.tsx'
 import { lazy } from '../parts/lazy.tsx'
 import { useTitle } from '../parts/navigation.ts'
+import { MeshOnlyInDefault } from './namespaces.tsx'
 
 const AlertsView = lazy(async () => (await import('../alerts/alerts.tsx')).AlertsView)
 const ClusterTimeline = lazy(async () => (await import('../history/cluster-timeline.tsx')).ClusterTimeline)
@@ -17,6 +18,7 @@ const MeshView = lazy(async () => (await import('../mesh/views.tsx')).MeshView)
 const FolderView = lazy(async () => (await import('../keys/folder.tsx')).FolderView)
 const KeyView = lazy(async () => (await import('../keys/key.tsx')).KeyView)
 const AccessView = lazy(async () => (await import('../access/views.tsx')).AccessView)
+const NamespacesView = lazy(async () => (await import('../namespaces/namespaces.tsx')).NamespacesView)
 const CallbackView = lazy(async () => (await import('../access/callback.tsx')).CallbackView)
 
 export function View({ path }: { path: string }): ComponentChildren {
@@ -38,11 +40,13 @@ export function View({ path }: { path: string }): ComponentChildren {
       return <ClusterGraph />
     case 'intentions':
     case 'entries':
-      return <MeshView section={section} rest={rest} />
+      return isInDefault() ? <MeshView section={section} rest={rest} /> : <MeshOnlyInDefault />
     case 'kv':
       return key === '' || key.endsWith('/') ? <FolderView folder={key} /> : <KeyView name={key} />
     case 'access':
       return <AccessView rest={rest} />
+    case 'namespaces':
+      return <NamespacesView />
     case 'oidc':
       return <CallbackView />
     default:

@@ -1,0 +1,41 @@
+/** The namespaces of the datacenter shown. */
+import { defaultNamespace, namespaceHeader } from '../../src/base/rules/namespace.ts'
+import type { Namespace, NamespaceSummary } from '../api.d.ts'
+import { useLive, useOptional, type Live } from './live.ts'
+import { request } from './request.ts'
+
+const intervalMs = 2_000
+
+/** Has no value with servers before 0.9.0. */
+export const useNamespaces = (datacenter?: string): Live<Namespace[]> =>
+  useLive(request('GET /v1/namespaces', { query: { dc: datacenter } }), {
+    isOptional: true,
+    isPolled: true,
+    isLocal: datacenter !== undefined,
+    intervalMs,
+  })
+
+/** `default` comes first. */
+export function namesIn({ value }: Live<Namespace[]>): readonly string[] {
+  const names = value?.map(({ Name }) => Name) ?? [defaultNamespace]
+  return names.toSorted((a, b) => Number(b === defaultNamespace) - Number(a === defaultNamespace))
+}
+
+export const hasNamespaces = (list: Live<Namespace[]>): boolean =>
+  namesIn(list).some((name) => name !== defaultNamespace)
+
+export const useSummaries = (isNeeded: boolean): Live<NamespaceSummary[]> =>
+  useOptional(isNeeded && request('GET /v1/internal/ui/namespaces'), intervalMs)
+
+/** An empty `ns` lets the agent choose. Unlike `/v1/agent/self`, this needs no permission. */
+const homeProbe = request('GET /v1/agent/checks', { query: { ns: '', filter: 'CheckID == ""' } })
+
+/** The agent's `default_namespace`, which may not exist. Undefined while the first request runs. */
+export function useHome(): string | undefined {
+  const { headers, isUnanswered } = useLive(homeProbe, {
+    isOptional: true,
+    isLocal: true,
+    intervalMs: 60_000,
+  })
+  return headers || isUnanswered ? (headers?.get(namespaceHeader) ?? defaultNamespace) : undefined
+}

@@ -1,0 +1,128 @@
+/** The choice of the namespace that the page shows. */
+import type { ComponentChildren } from 'preact'
+import { useLayoutEffect } from 'preact/hooks'
+import { defaultNamespace } from '../../src/base/rules/namespace.ts'
+import { lostAt } from '../data/connection.ts'
+import { hasNamespaces, namesIn, useHome, useNamespaces } from '../data/namespaces.ts'
+import { links } from '../history/names.tsx'
+import { namespaceToName } from '../namespaces/choice.ts'
+import {
+  isInDefault,
+  namedNamespace,
+  setParameter,
+  shownNamespace,
+  viewLink,
+  withParameter,
+} from '../parts/addresses.ts'
+import { Heading } from '../parts/heading.tsx'
+import { say, sentence, verbatim } from '../parts/language.tsx'
+import { isSharedView, navigate, openSection, openView, useTitle, visit } from '../parts/navigation.ts'
+import { LoginLink, mayOmit } from '../parts/visibility.tsx'
+
+/** Adds the namespace to an address without one, once the datacenter has any. */
+export function useNamespaceRedirect(): void {
+  const [all, home, { id, path }] = [useNamespaces(), useHome(), visit.value]
+  const isStartPage = path === '' && !visit.value.url.includes('?')
+  const name =
+    namedNamespace() === '' &&
+    all.isLoaded &&
+    home !== undefined &&
+    openSection() !== 'oidc' &&
+    namespaceToName({ isStartPage, names: namesIn(all), home, isFiltered: all.isFiltered })
+  useLayoutEffect(() => {
+    if (!name) return
+    setParameter('ns', name)
+    // The view already shows `default`, and may have an open form.
+    if (name !== defaultNamespace) openView()
+  }, [name, id])
+}
+
+/** Whether the namespace has been deleted, never existed, or is hidden from the user. */
+export function useIsNamespaceMissing(): boolean {
+  const all = useNamespaces()
+  const isAbsent = all.status === 'ok' && !lostAt.value && !namesIn(all).includes(shownNamespace())
+  return isAbsent && !isInDefault() && !isSharedView()
+}
+
+/** Replaces the view, which would keep showing the last responses of a deleted namespace. */
+export function MissingNamespace(): ComponentChildren {
+  const [all, name] = [useNamespaces(), shownNamespace()]
+  const title = mayOmit(all) ? 'namespaceHidden' : 'noNamespace'
+  useTitle(say(title, { name }))
+  return (
+    <>
+      <Heading title={sentence(title, { name })}>{mayOmit(all) && <LoginLink class="button" />}</Heading>
+      {namesIn(all).length > 0 && (
+        <ul class="rows">
+          {namesIn(all).map((each) => (
+            <li key={each}>
+              <a class="row plain" href={viewLink('', each)}>
+                {verbatim(each)}
+              </a>
+            </li>
+          ))}
+        </ul>
+      )}
+    </>
+  )
+}
+
+/** An older link leads to `default`, where a team's token finds only empty lists. */
+export function RightsElsewhere(): ComponentChildren {
+  const names = namesIn(useNamespaces())
+  if (!isInDefault() || names.length === 0 || names.includes(defaultNamespace)) return undefined
+  return (
+    <p class="notice warning no-rights">
+      {sentence('rightsElsewhere', { names: links(names, (name) => viewLink('', name)) })}
+    </p>
+  )
+}
+
+export function MeshOnlyInDefault(): ComponentChildren {
+  useTitle(say('mesh'))
+  return (
+    <>
+      <Heading title={say('meshOnlyInDefault')} />
+      <a href={withParameter('ns', defaultNamespace)}>{say('openInDefault')}</a>
+    </>
+  )
+}
+
+/** No namespace can have this name. */
+const allOption = '*'
+
+/** The same view, if it exists there. */
+function addressIn(name: string): string {
+  if (name === allOption) return viewLink('namespaces')
+  if (['namespaces', 'intentions', 'entries'].includes(openSection())) return viewLink('', name)
+  const { pathname, searchParams } = new URL(location.href)
+  searchParams.set('ns', name)
+  searchParams.delete('change')
+  return `${pathname}?${searchParams}`
+}
+
+export function NamespaceSelect(): ComponentChildren {
+  const all = useNamespaces()
+  if (!hasNamespaces(all) && isInDefault()) return undefined
+  return (
+    <select
+      class="namespaces"
+      aria-label={say('namespace')}
+      title={say('namespace')}
+      value={openSection() === 'namespaces' ? allOption : shownNamespace()}
+      onChange={(event) => navigate(addressIn(event.currentTarget.value))}
+    >
+      <option value={allOption}>{say('allNamespaces')}</option>
+      {[...new Set([...namesIn(all), shownNamespace()])].map((name) => (
+        <option key={name} value={name} translate={false}>
+          {name}
+        </option>
+      ))}
+    </select>
+  )
+}
+
+/** The way to the first namespace. */
+export function NamespacesLink(): ComponentChildren {
+  return Boolean(useNamespaces().value?.length) && <a href={viewLink('namespaces')}>{say('namespaces')}</a>
+}
