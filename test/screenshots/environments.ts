@@ -30,7 +30,6 @@ export async function addEnvironments(agent: AgentProcess, count: number): Promi
     const Description = ['Serves customers', 'Deployed from every merge'][at]
     await agent.put('/v1/namespace', { Name, Description, MaxBytes: Name === 'dev' ? 2 ** 20 : 0 })
     await fill(agent, Name, Name === 'prod' ? ['postgres', 'orders'] : at % 12 === 2 ? ['checkout-1'] : [])
-    if (Name === 'dev')
-      for (const part of [1, 2]) await agent.put(`/v1/kv/fixtures/${part}?ns=dev`, 'x'.repeat(430_000))
+    if (Name === 'dev') await agent.put('/v1/kv/fixtures?ns=dev', 'x'.repeat(430_000))
   }
 }

@@ -56,7 +56,8 @@ export function OverrideList({
   actions: Actions
   isCard?: boolean
 }): ComponentChildren {
-  if (!override) return null
+  // Outside `default`, a record may only repeat the drain of its host, which the node's checks show.
+  if (!override || !parts.some((part) => override.Origins[part])) return null
   const confirm = (part: Part): void =>
     actions.ask({
       title: say('removeOverride'),
