@@ -38,10 +38,11 @@ const register = (name: string, Status: string) =>
     Check: { Name: 'http', ServiceID: 'web', Status, Output: `output of ${name}` },
   })
 
-test('the first namespace is created from the footer, and gets a copy of the keys', async () => {
+test('the first namespace is created from the list of services, and gets a copy of the keys', async () => {
   await eventually('there is a leader', () => agent.put('/v1/kv/app/size?ns=default', '1'))
   await open('kv/app/')
   await see('size')
+  await link('Services').click()
   await link('Namespaces').click()
   expect(await choice().count()).toBe(0)
   await button('New namespace').click()

@@ -24,7 +24,7 @@ export function NamespaceBlock({ form }: { form: RecordForm }): ComponentChildre
   const isJson = rules.trimStart().startsWith('{')
   if (name === undefined || form.isBuiltIn || isJson) return undefined
   return (
-    <div class="actions template">
+    <div class="template">
       <select
         aria-label={say('namespaceOfBlock')}
         translate={false}

@@ -2,9 +2,10 @@
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
 import type { Check } from '../api.d.ts'
+import { useNamespaces } from '../data/namespaces.ts'
 import { facts } from '../history/names.tsx'
 import { Past } from '../history/past.tsx'
-import { command, localCommand, otherDatacenter, serviceLink } from '../parts/addresses.ts'
+import { command, localCommand, otherDatacenter, serviceLink, viewLink } from '../parts/addresses.ts'
 import { classes } from '../parts/classes.ts'
 import { SearchField, searchWords } from '../parts/filters.tsx'
 import { Heading } from '../parts/heading.tsx'
@@ -49,6 +50,7 @@ export function ServiceList(): ComponentChildren {
           </>
         }
       >
+        <NamespacesLink />
         <SearchField label={say('searchServices')} />
       </Heading>
       <ConditionNotices groups={useConditions().filter(freezesHealth)} />
@@ -159,6 +161,16 @@ function InstanceHealth({ service }: { service: Listed }): ComponentChildren {
       <HealthBar counts={instances} />
       <HealthyShare service={{ instances, state }} />
     </>
+  )
+}
+
+/** The way to the first namespace. In the footer, arriving content would push it away with the focus. */
+function NamespacesLink(): ComponentChildren {
+  if (!useNamespaces().value?.length) return undefined
+  return (
+    <a class="to-namespaces" href={viewLink('namespaces')}>
+      {say('namespaces')}
+    </a>
   )
 }
 

@@ -164,10 +164,11 @@ function Row({ record, summary, isOutdated, actions, onSaved }: RowProps): Compo
   )
 }
 
-const sizeOf = (bytes: number): string =>
-  bytes < MiB
-    ? `${written(Math.ceil(bytes / 1_024))} KiB`
-    : `${written(Math.round((10 * bytes) / MiB) / 10)} MiB`
+function sizeOf(bytes: number): string {
+  if (bytes < MiB) return `${written(Math.ceil(bytes / 1_024))} KiB`
+  const [amount, unit] = bytes < 1_024 * MiB ? [bytes / MiB, 'MiB'] : [bytes / MiB / 1_024, 'GiB']
+  return `${written(Math.round(10 * amount) / 10)} ${unit}`
+}
 
 function Usage({ usage }: { usage: NamespaceUsage }): ComponentChildren {
   const { Bytes: bytes, LimitBytes: limit } = usage

@@ -41,11 +41,12 @@ export function Overview(): ComponentChildren {
         {facts === 'loading' && <p class="empty">{say('loading')}</p>}
       </>
     )
+  const isWorstHere = verdict.downElsewhere.length === 0 && verdict.incidents.some(({ isOutage }) => isOutage)
   const calm = facts.isOutdated ? 'noTroubleKnown' : facts.isPartial ? 'noTroubleVisible' : 'noTrouble'
   return (
     <>
       <Headline verdict={verdict} />
-      <FailuresElsewhere />
+      {!isWorstHere && <FailuresElsewhere />}
       <Warnings conditions={conditions} />
       <ActionOutlet actions={actions} />
       <Tiles facts={facts} />
@@ -67,6 +68,7 @@ export function Overview(): ComponentChildren {
           <SilenceList actions={actions} />
         </div>
       </div>
+      {isWorstHere && <FailuresElsewhere />}
       <MissingServices />
       <Servers
         servers={verdict.servers}

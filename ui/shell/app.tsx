@@ -9,7 +9,6 @@ import { UnknownDatacenter, useIsDatacenterUnknown, useOwnDatacenterRedirect } f
 import { Header } from './header.tsx'
 import {
   MissingNamespace,
-  NamespacesLink,
   RightsElsewhere,
   useIsNamespaceMissing,
   useNamespaceRedirect,
@@ -41,10 +40,7 @@ export function App(): ComponentChildren {
           {isUnknown ? <UnknownDatacenter /> : isMissing ? <MissingNamespace /> : view}
         </ErrorBoundary>
       </main>
-      <footer>
-        {release && <small>Proconsul {release}</small>}
-        <NamespacesLink />
-      </footer>
+      <footer>{release && <small>Proconsul {release}</small>}</footer>
       {searchedIn === id && (
         <ErrorBoundary>
           <SearchDialog onClose={() => setSearchedIn(undefined)} />

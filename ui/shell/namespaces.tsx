@@ -121,8 +121,3 @@ export function NamespaceSelect(): ComponentChildren {
     </select>
   )
 }
-
-/** The way to the first namespace. */
-export function NamespacesLink(): ComponentChildren {
-  return Boolean(useNamespaces().value?.length) && <a href={viewLink('namespaces')}>{say('namespaces')}</a>
-}
