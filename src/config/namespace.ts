@@ -8,7 +8,7 @@ export const defaultNamespaceSetting = setting('default_namespace', {
   default: defaultNamespace,
   help: 'Namespace of the requests, DNS names, services and watches that name none',
   example: '"dev"',
-  debug: (name: string) => (name === defaultNamespace ? {} : { DefaultNamespace: name }),
+  debug: (name: string) => ({ DefaultNamespace: name === defaultNamespace ? undefined : name }),
   convert(given: string, { problems }: Resolver): string {
     const name = given || defaultNamespace
     const fault = namespaceFault(name)

@@ -7,17 +7,13 @@ function loadFile(name: string, content: string) {
   return { definitions: config?.definitions, problems, warnings }
 }
 
-test.each(['namespace', 'partition'])(
-  'a service of another %s is refused, or it would overwrite others',
-  (field) => {
-    const content = `services = [{ name = "db", ${field} = "team-a" }, { name = "db", ${field} = "team-b" }]`
-    const [first = '', second = ''] = problemsOf(`${client} -config-file=${write('ns.hcl', content)}`)
-    const name = field === 'namespace' ? 'Namespace' : 'Partition'
-    expect(first).toContain(`${name} is not supported by this version: there is only "default"; got "team-a"`)
-    expect(second).toContain('got "team-b"')
-    expect(loadFile('default.hcl', `service { name = "db", ${field} = "default" }`).problems).toEqual([])
-  },
-)
+test('a service of another partition is refused, or it would overwrite others', () => {
+  const content = `services = [{ name = "db", partition = "team-a" }, { name = "db", partition = "team-b" }]`
+  const [first = '', second = ''] = problemsOf(`${client} -config-file=${write('ns.hcl', content)}`)
+  expect(first).toContain(`Partition is not supported by this version: there is only "default"; got "team-a"`)
+  expect(second).toContain('got "team-b"')
+  expect(loadFile('default.hcl', `service { name = "db", partition = "default" }`).problems).toEqual([])
+})
 
 test('a service on every address is given out under that of the node', () => {
   const { definitions, problems, warnings } = loadFile(

@@ -30,6 +30,7 @@ describe('defaults', () => {
         nodeId: undefined,
         nodeMeta: { 'consul-network-segment': '', 'consul-version': '1.22.0' },
         datacenter: 'dc1',
+        defaultNamespace: 'default',
         primaryDatacenter: 'dc1',
         acl: {
           enabled: false,

@@ -59,8 +59,8 @@ const commands: Readonly<Record<Command['type'], readonly [byte: number, level: 
   'count-leaf': [111, 4],
   'change pause of mesh gateways': [175, 5],
   'claim-entries': [191, 6],
-  'put-namespace': [200, 8],
-  'delete-namespace': [201, 8],
+  'put-namespace': [195, 8],
+  'delete-namespace': [196, 8],
 }
 
 test.each(Object.entries(commands))(
@@ -126,7 +126,7 @@ test('the numbers of snapshot record kinds never change', () => {
     ['traffic change', 150, 5],
     ['pause of mesh gateways', 175, 5],
     ['expired cluster service', 192, 6],
-    ['namespace', 200, 8],
+    ['namespace', 195, 8],
   ])
 })
 

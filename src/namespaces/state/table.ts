@@ -42,7 +42,7 @@ declare module '../../state/commands/command.ts' {
 
 const putNamespace: CommandDeclaration<PutNamespaceCommand> = {
   type: 'put-namespace',
-  number: 200,
+  number: 195,
   level: gates.namespaces,
   growth: ({ data }, state) => state.rows(namespaceTable).growth([{ ...data, maxBytes: 0 }], []),
   apply({ data, maxBytes, mustExist }, state, index) {
@@ -61,7 +61,7 @@ const putNamespace: CommandDeclaration<PutNamespaceCommand> = {
 
 const deleteNamespace: CommandDeclaration<DeleteNamespaceCommand> = {
   type: 'delete-namespace',
-  number: 201,
+  number: 196,
   level: gates.namespaces,
   growth: () => 0,
   apply({ name }, state, index) {
@@ -79,7 +79,7 @@ export const namespaceTable: Table<NamespaceRecord, never, never> = table<Namesp
   record: namespaceRecord,
   key: ({ name }) => name,
   command: [putNamespace, deleteNamespace],
-  snapshotKind: 200,
+  snapshotKind: 195,
   level: gates.namespaces,
   consul: 'none',
   decodedAs: 'Namespace',
