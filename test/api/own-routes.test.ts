@@ -22,7 +22,7 @@ const consulPatterns = new Set(
   connect/intentions/exact discovery-chain/ internal/ui/gateway-intentions/
   event/fire/ event/list exported-services imported-services health/checks/ health/connect/ health/ingress/ health/node/
   health/service/ health/state/ internal/acl/authorize internal/ui/node/ internal/ui/nodes
-  internal/ui/services kv/ operator/autopilot/configuration operator/autopilot/health
+  internal/ui/services kv/ namespace namespace/ namespaces operator/autopilot/configuration operator/autopilot/health
   operator/autopilot/state operator/keyring operator/raft/configuration operator/raft/peer
   operator/raft/transfer-leader operator/usage peering/ peering/establish peering/token peerings query
   query/ session/create session/destroy/ session/info/ session/list session/node/ session/renew/ snapshot

@@ -1,5 +1,6 @@
 /** Streams of changes, read as a browser reads them. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { testNamespace } from '../support/test-namespace.ts'
 import { Cancellation } from '../../src/base/cancellation.ts'
 import type { Command, RegisterCommand, ServiceData } from '../../src/state/index.ts'
 import { readEvents, type ReceivedEvent } from '../support/event-reader.ts'
@@ -87,7 +88,7 @@ test('a client receives the current state, then each put and delete with the pre
 
 test('without recurse it is about one key', async () => {
   const reader = await open('kv/a')
-  expect(await reader.take(2)).toEqual(['reset  @0', 'ready  @0'])
+  expect(await reader.take(2)).toEqual(['reset  @0', `ready  @${testNamespace ? 1 : 0}`])
   apply(put('ab'), put('a'))
   expect(await reader.take(1)).toEqual(['put a @12'])
 })
@@ -171,13 +172,14 @@ test('deleting thousands of keys resets their followers, and no others', async (
 })
 
 test('restoring a snapshot resets all clients', async () => {
+  if (testNamespace) world.registry.stores.apply(2, { type: 'raise-format-level', level: 8 })
   apply(put('a', 'old'))
-  const archive = [...world.registry.state.snapshot()]
+  const archive = [...world.registry.stores.snapshot()]
   apply(put('a', 'new'))
   const reader = await open('kv/a', '12')
   const next = reader.take(3)
   await world.clock.advanceUntil(() => world.clock.pending > 0, 0)
-  const restoring = world.registry.state.restore()
+  const restoring = world.registry.stores.restore()
   for (const chunk of archive) restoring.add(chunk)
   restoring.finish(20)
   expect(await next).toEqual(['reset  @0', 'put a @0', 'ready  @20'])

@@ -370,4 +370,17 @@ export const onPurpose: readonly Difference[] = [
       })
     },
   },
+  {
+    why: 'There are namespaces, and a request for an unknown one is never served from `default`.',
+    ours(theirs, { target, line }) {
+      const isShared = /^\/v1\/(status|coordinate|operator|agent\/members|catalog\/datacenters)/.test(target)
+      if (isShared || !/[?&]ns=x|X-Consul-Namespace: x/.test(line)) return theirs
+      return refusal(
+        400,
+        /^\/v1\/(event|config|agent\/connect)/.test(target)
+          ? /exists only in the namespace default/
+          : /^Namespace "x" does not exist/,
+      )
+    },
+  },
 ]

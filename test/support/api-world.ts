@@ -1,5 +1,8 @@
+import { testNamespace } from './test-namespace.ts'
+import { namespaceRoutes } from '../../src/namespaces/api/routes.ts'
+import * as namespaceHandlers from '../../src/namespaces/api/handlers.ts'
 import { SharedGraphs } from '../../src/features/consumers/shared-graphs.ts'
-import type { ApiHandler, ApiReply, ApiRequest } from '../../src/ports/request.ts'
+import { boundTo, type ApiHandler, type ApiReply, type ApiRequest } from '../../src/ports/request.ts'
 import { type ClassifiedHandler, needsLeader } from '../../src/ports/route.ts'
 import type { RegistryContext } from '../../src/api/reading/registry-context.ts'
 import { bindFeatureRoutes, type Handlers } from '../../src/api/routing/route.ts'
@@ -115,6 +118,12 @@ export function registryWorld(
     routes,
     features: [
       queryHandlers,
+      (core: RegistryContext) =>
+        bindFeatureRoutes(namespaceRoutes, namespaceHandlers, {
+          ...core,
+          namespaces: registry.namespaces,
+          members: () => [],
+        }),
       overrideHandlers,
       historyHandlers,
       notificationHandlers(() => undefined),
@@ -142,6 +151,31 @@ export function registryWorld(
     defaultPolicy: acl?.defaultPolicy ?? 'allow',
     ...(answerBytesMax !== undefined && { answerBytesMax }),
   }
-  const api = classified(createRegistryApi(parts, { ...apiConfig, ...settings }))
+  const own = createRegistryApi(parts, { ...apiConfig, ...settings })
+  const api = classified(testNamespace === undefined ? own : inside(testNamespace, own))
   return { registry, clock, api }
+}
+
+/** Sends each request into the namespace, and removes its name from the answers, so that a test can expect what it does in `default`. */
+function inside(home: string, api: ClassifiedHandler): ClassifiedHandler {
+  const field = new RegExp(`"Namespace":"${home}",|,"Namespace":"${home}"`, 'g')
+  const known = new WeakMap<Buffer, Buffer>()
+  const plain = (bytes: Buffer) => {
+    if (!known.has(bytes) && bytes.includes('"Namespace"'))
+      known.set(bytes, Buffer.from(bytes.toString().replace(field, '')))
+    return known.get(bytes) ?? bytes
+  }
+  const selected = boundTo(home, api)
+  return async (request) => {
+    const { headers, body, stream, ...rest } = await selected(request)
+    const pieces = async function* () {
+      for await (const piece of stream ?? []) yield plain(piece)
+    }
+    return {
+      ...rest,
+      headers,
+      body: plain(body),
+      ...(stream && { stream: { [Symbol.asyncIterator]: pieces } }),
+    }
+  }
 }

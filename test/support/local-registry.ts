@@ -1,4 +1,8 @@
 import { hash } from 'node:crypto'
+import { testNamespace } from './test-namespace.ts'
+import { creation } from '../namespaces/log.ts'
+import type { Namespaces } from '../../src/ports/namespaces.ts'
+import { Stores } from '../../src/namespaces/state/stores.ts'
 import type { NodeCondition } from '../../src/ports/conditions.ts'
 import type { UserEvent } from '../../src/ports/events.ts'
 import type { GroupHealth, GroupOperator, RaftView, TimelineEntry } from '../../src/ports/operator.ts'
@@ -25,6 +29,14 @@ export function soleLeader(term = () => 1) {
   return { status, readBarrier: async () => {}, waitApplied: async () => {} }
 }
 
+const ofRoot = /format-level|access|coordinates|namespace/
+
+/** It is created at index 1, which the empty answers of `default` have too. */
+function newNamespace(stores: Stores, name: string) {
+  stores.apply(1, creation(name))
+  return stores.storeOrEmpty(name)
+}
+
 /** A registry of one server without a log: commands are applied as they come. */
 export class LocalRegistry implements Registry {
   readonly datacenter = 'dc1'
@@ -34,7 +46,14 @@ export class LocalRegistry implements Registry {
   otherServers: readonly ApiHandler[] = []
   /** Those of them that did not answer lately. */
   readonly silent = new Set<string>()
-  readonly state = newStore()
+  readonly stores = new Stores(newStore())
+  readonly state = testNamespace === undefined ? this.stores.root : newNamespace(this.stores, testNamespace)
+  readonly namespaces: Namespaces = {
+    root: this,
+    others: () => new Map(),
+    onChange: () => () => {},
+    usageOf: () => undefined,
+  }
   /** The modes in which reads asked for leave. */
   readonly barriers: Consistency[] = []
   /** What the next reads have to wait for. */
@@ -145,8 +164,9 @@ export class LocalRegistry implements Registry {
   apply(command: Command, author?: Author): { readonly index: number; readonly result: CommandResult } {
     // Each entry is a second younger than the one before.
     const writtenAt = this.state.versionLimits.perKey > 0 ? 1_700_000_000 + this.index : undefined
-    const result = this.state.apply(++this.index, command, writtenAt, author)
-    this.state.flush()
+    const envelope = ofRoot.test(command.type) ? undefined : this.state.envelope
+    const result = this.stores.apply(++this.index, command, writtenAt, author, envelope)
+    this.stores.flush()
     return { index: this.index, result }
   }
 

@@ -27,16 +27,16 @@ const substitutes: Readonly<Record<string, string>> = {
   'src/base/tls/self-check.ts': 'simulated:self-check',
 }
 
-/** `edit` applies to the current release. */
+/** `edit` and `sources` apply to the current release. */
 export async function buildBundles(
   folder: string,
-  { releases, edit }: { releases: readonly Release[]; edit?: SourceEdit },
+  { releases, edit, sources }: { releases: readonly Release[]; edit?: SourceEdit; sources?: string },
 ): Promise<Bundles> {
   mkdirSync(folder, { recursive: true })
   const bundles: Partial<Record<Release, string>> = {}
   for (const release of releases) {
     const code = await (release === 'current'
-      ? bundle(join(import.meta.dirname, '../../..'), edit)
+      ? bundle(sources ?? join(import.meta.dirname, '../../..'), edit)
       : bundle(realpathSync(oldSources(release)), undefined))
     // A process compiles each file once, so other code needs another name.
     const file = resolve(folder, `agent-${release}-${hash('sha256', code).slice(0, 12)}.cjs`)

@@ -53,6 +53,10 @@ export const cores: Readonly<Record<string, Core>> = {
     tests: ['key-plan/{delivery,files,plan,shell-pattern}', 'cli/kv/*', 'ui/formats'],
   },
   spring: { sources: ['key-plan/spring/*'], tests: ['key-plan/spring'] },
+  namespaces: {
+    sources: ['namespaces/state/*', 'namespaces/api/{choice,select,rules,json}'],
+    tests: ['namespaces/*'],
+  },
   lock: { sources: ['cli/lock/*'], tests: ['cli/lock', 'cli/lock/*'] },
 }
 

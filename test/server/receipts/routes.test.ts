@@ -50,6 +50,10 @@ async function writeCore(twice: Twice): Promise<void> {
   await twice('PUT /v1/catalog/deregister', { Node: 'n' })
   await twice('PUT /v1/operator/autopilot/configuration', {})
   await twice('DELETE /v1/health/gone/web')
+  await twice('PUT /v1/namespace', { Name: 'dev' })
+  await twice('PUT /v1/namespace/dev', { Description: 'changed' })
+  await twice('DELETE /v1/namespace/dev')
+  await twice('PUT /v1/namespace/dev', {}, { status: 404 })
   const query = { Name: 'q', Service: { Service: 'web' } }
   const { ID } = await twice('POST /v1/query', query)
   await twice('POST /v1/query', query, { status: 500 })
