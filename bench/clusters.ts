@@ -42,7 +42,12 @@ export class BenchCluster {
 
   async start(): Promise<void> {
     for (const agent of this.agents) this.startAgent(agent)
-    await this.leader()
+    const { api } = await this.leader()
+    for (const Name of this.product.namespaces ?? []) {
+      const create = async () =>
+        (await api.request('PUT', '/v1/namespace', { body: JSON.stringify({ Name }) })).status === 200
+      await eventually(`the namespace ${Name} exists`, create)
+    }
   }
 
   dataDir(agent: BenchAgent): string {

@@ -1,7 +1,7 @@
 /**
  * Measures three real servers among thousands of simulated hosts, at rest and on their worst day. This needs root.
  *
- *     node scripts/run.mjs bench/datacenter.ts [--hosts=5000] [--only=plain,secured,consul] [--rest=30] [--away=120]
+ *     node scripts/run.mjs bench/datacenter.ts [--hosts=5000] [--only=plain,namespaces,secured,consul] [--rest=30] [--away=120]
  *                                              [--phases=idle,third,agent,joins,servers]
  *
  * Each phase also prints to the standard error its results, its elections, and the cores that the simulator took.
@@ -32,6 +32,12 @@ const watch = `watches = [{ type = "health_changes" name = "on-call" http_handle
 const consul = findProgram('consul')
 const variants: Readonly<Record<string, Product>> = {
   plain: consulLike('proconsul', ours, joining),
+  namespaces: consulLike(
+    'ten namespaces',
+    ours,
+    joining,
+    Array.from({ length: 10 }, (_, at) => `n${at}`),
+  ),
   secured: withServerSettings(
     consulLike('secured', ours, [...joining, `-encrypt=${secrets.key}`, `-hcl=${acl}`]),
     [watch],

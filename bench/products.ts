@@ -18,6 +18,8 @@ export interface Product {
   readonly program: string
   /** Port of its HTTP API. */
   readonly port: number
+  /** Created at the start. */
+  readonly namespaces?: readonly string[]
   args(place: LocalNames): string[]
   /** True if this server is the leader and ready. */
   leads(api: ApiClient, host: string): Promise<boolean>
@@ -28,8 +30,14 @@ export interface Product {
 }
 
 /** Proconsul and Consul have the same commands, and here the same timings: the fastest that both support. */
-export function consulLike(name: string, program: string, flags: readonly string[] = []): Product {
+export function consulLike(
+  name: string,
+  program: string,
+  flags: readonly string[] = [],
+  namespaces?: readonly string[],
+): Product {
   return {
+    ...(namespaces && { namespaces }),
     name,
     program,
     port: 8500,
@@ -44,7 +52,9 @@ export function consulLike(name: string, program: string, flags: readonly string
     async leads(api, host) {
       const { body } = await api.request('GET', '/v1/status/leader')
       if (body.toString() !== `"${host}:8300"`) return false
-      return (await api.request('GET', '/v1/kv/?keys&consistent')).status === 200
+      return (
+        (await api.request('GET', `${namespaces ? '/ns/default' : ''}/v1/kv/?keys&consistent`)).status === 200
+      )
     },
     async put(api, key, value) {
       return (await api.request('PUT', `/v1/kv/${key}`, { body: value })).status === 200

@@ -63,7 +63,7 @@ process.on('message', (order: Order) => {
       clients.get(order.number)?.stop()
       return void clients.delete(order.number)
     case 'sync':
-      return clients.get(order.number)?.syncOnRequest()
+      return clients.get(order.number)?.syncOnRequest(order.namespace)
     case 'new-leader':
       return spread((client) => client.noteNewLeader(), spreadMs)
     case 'servers':

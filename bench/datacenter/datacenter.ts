@@ -44,7 +44,7 @@ export class Datacenter {
     this.pool = pool
     this.simulator = simulator
     simulator.on('message', (number: number) => this.confirmed.add(number))
-    pool.syncRequests.add((number) => this.#order({ kind: 'sync', number }))
+    pool.syncRequests.add((number, namespace) => this.#order({ kind: 'sync', number, namespace }))
     pool.newLeaders.add(() => this.#order({ kind: 'new-leader' }))
     pool.changes.add(() => this.#order({ kind: 'servers', alive: this.#liveServers() }))
   }
@@ -74,7 +74,13 @@ export class Datacenter {
         host: server.host,
       })),
     )
-    const setup: ClientSetup = { size, isConsul, servers, secrets }
+    const setup: ClientSetup = {
+      size,
+      isConsul,
+      servers,
+      secrets,
+      namespaces: cluster.product.namespaces ?? [],
+    }
     const simulator = fork(join(import.meta.dirname, 'clients.ts'), [JSON.stringify(setup)], {
       execArgv: ['--max-semi-space-size=64'],
     })

@@ -18,7 +18,7 @@ import type { Subject } from '../../src/features/cache/protocol.ts'
 import { schema } from '../../src/features/features.ts'
 import type { GossipPool } from '../../src/gossip/index.ts'
 import { inventoryPath, ticketPath } from '../../src/ports/agent-sync.ts'
-import { replyOf, type ApiHandler } from '../../src/ports/request.ts'
+import { replyOf, type ApiHandler, boundTo } from '../../src/ports/request.ts'
 import type { OutgoingCredentials } from '../../src/rpc/credentials.ts'
 import { identityOf, serviceCount, servicesOf } from '../identity.ts'
 import { SimulatedHost } from '../simulated-host.ts'
@@ -134,19 +134,24 @@ function startSync(
   const { name: nodeName, id: nodeId, address } = identityOf(number)
   const taggedAddresses = { lan: address, wan: address, lan_ipv4: address, wan_ipv4: address }
   const own = { nodeName, nodeId, address, taggedAddresses, processSecret: processSecretOf(number) }
-  const local = new LocalServices(
-    { ...tools, catalog, clusterSize: () => setup.size },
-    { ...(configs[number % serviceCount] as AgentConfig), ...own },
-    { files: undefined, registered: undefined },
-  )
-  local.start()
+  const config = configs[number % serviceCount] as AgentConfig
+  const home = setup.namespaces[number % setup.namespaces.length]
+  const open = (handler: ApiHandler, definitions: AgentConfig['definitions']): LocalServices =>
+    new LocalServices(
+      { ...tools, catalog: handler, clusterSize: () => setup.size },
+      { ...config, ...own, definitions },
+      { files: undefined, registered: undefined },
+    )
+  const locals = new Map([[home ?? '', open(boundTo(home, catalog), config.definitions)]])
+  if (home) locals.set('', open(ask, { services: [], checks: [] }))
+  locals.forEach((local) => local.start())
   return {
-    noteNewLeader: () => local.syncSoon({ isPrecaution: true }),
-    syncOnRequest() {
-      isRequested = true
-      local.syncOnRequest()
+    noteNewLeader: () => locals.forEach((local) => local.syncSoon({ isPrecaution: true })),
+    syncOnRequest(namespace) {
+      isRequested ||= namespace === (home ?? '')
+      locals.get(namespace)?.syncOnRequest()
     },
-    stop: () => void local.stop(),
+    stop: () => locals.forEach((local) => void local.stop()),
   }
 }
 

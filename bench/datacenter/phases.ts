@@ -34,8 +34,14 @@ function paced<T>(count: number, perSecond: number, run: (number: number) => T):
   )
 }
 
-async function checksIn(state: string, agent: BenchAgent): Promise<number> {
-  const checks = await read<readonly { Node: string }[]>(agent, `/v1/health/state/${state}`)
+async function checksIn(
+  state: string,
+  agent: BenchAgent,
+  { product }: Datacenter['cluster'],
+): Promise<number> {
+  const readIn = (name: string) =>
+    read<readonly { Node: string }[]>(agent, `/v1/health/state/${state}`, name && `ns=${name}`)
+  const checks = (await Promise.all((product.namespaces ?? ['']).map(readIn))).flat()
   return checks.filter(({ Node }) => Node.startsWith('app-')).length
 }
 
@@ -48,7 +54,7 @@ async function start(datacenter: Datacenter): Promise<Rows> {
   })
   const follower = await cluster.follower()
   const tookMs = await until(
-    async () => (await checksIn('passing', follower)) === size * (instancesPerHost + 1),
+    async () => (await checksIn('passing', follower, cluster)) === size * (instancesPerHost + 1),
     2_000,
   )
   datacenter.keepJoined()
@@ -74,7 +80,7 @@ async function thirdReturns(datacenter: Datacenter): Promise<Rows> {
   const untilGossipFails = (count: number): Promise<number> =>
     until(async () => (await selfOf(leader)).Stats.serf_lan['failed'] === String(count), 500)
   const untilCritical = (count: number): Promise<number> =>
-    until(async () => (await checksIn('critical', follower)) === count, 500)
+    until(async () => (await checksIn('critical', follower, cluster)) === count, 500)
   for (const number of third) datacenter.failHost(number)
   const failedMs = (await untilGossipFails(third.length)) + (await untilCritical(third.length))
   confirmed.clear()
@@ -142,7 +148,7 @@ async function serversRestart({ cluster, pool }: Datacenter): Promise<Rows> {
       longestMs,
       await until(() => cluster.product.put(client.api, 'key', String(performance.now()))),
     )
-    failed = Math.max(failed, await checksIn('critical', client).catch(() => 0))
+    failed = Math.max(failed, await checksIn('critical', client, cluster).catch(() => 0))
   }
   return {
     'the first write': seconds(writeMs),

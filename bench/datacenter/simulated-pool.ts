@@ -43,7 +43,7 @@ export class SimulatedPool {
   /** Notified when a real agent has failed or returned. */
   readonly changes = new Listeners()
   readonly newLeaders = new Listeners()
-  readonly syncRequests = new Listeners<[number: number]>()
+  readonly syncRequests = new Listeners<[number: number, namespace: string]>()
   readonly #envelope: Envelope
   readonly #byName: ReadonlyMap<string, Peer>
   readonly #reals = new Map<string, Real>()
@@ -148,7 +148,7 @@ export class SimulatedPool {
     } else if (message?.kind === 'query' && message.body.name === 'proconsul:sync' && number !== undefined) {
       const response = { ...message.body, from: identityOf(number).name, flags: 0 }
       this.#send(from, [asUserMessage(encodeSerf('response', response))])
-      this.syncRequests.notify(number)
+      this.syncRequests.notify(number, message.body.payload.toString())
     }
   }
 

@@ -1,0 +1,51 @@
+/**
+ * Measures what namespaces cost: requests inside one, requests without any beside a build that has none, and fifty empty ones.
+ *
+ *     node scripts/run.mjs bench/namespaces.ts [--release=0.8.0 | --before=PROGRAM] [--starts=3] [--slices=28] [--warm-up-slices=12]
+ */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { chosenRelease, ourBundle } from './bundles.ts'
+import { withClusters } from './clusters.ts'
+import { memoryOf } from './memory.ts'
+import { option, readWork, textOption } from './option.ts'
+import { processorTime } from './processor-time.ts'
+import { consulLike } from './products.ts'
+import { measureRequests } from './requests.ts'
+import { scenarios } from './scenarios.ts'
+
+const program = ourBundle()
+const without = consulLike('no namespaces', program)
+const before = textOption('before', Object.values(chosenRelease())[0] ?? '')
+const idleMs = 20_000
+
+await measureRequests(
+  scenarios.filter(({ name }) =>
+    ['Put, leader', 'Get, default, leader', 'Register with a check'].includes(name),
+  ),
+  [
+    without,
+    consulLike('inside one', program, ['-hcl=default_namespace = "dev"'], ['dev']),
+    ...(before ? [consulLike('before', before)] : []),
+    { ...without, name: 'control' },
+  ],
+  readWork({ slices: 28, warmUpSlices: 12 }),
+  option('starts', 3),
+)
+
+const fifty = consulLike(
+  '50 empty namespaces',
+  program,
+  [],
+  Array.from({ length: 50 }, (_, at) => `n${at}`),
+)
+await withClusters([without, fifty], { hasClient: false }, async (clusters) => {
+  await sleep(idleMs)
+  const rows = clusters.map(async (cluster) => {
+    const pid = (await cluster.leader()).process?.pid ?? 0
+    const usedSeconds = processorTime(pid)
+    await sleep(idleMs)
+    const share = (100_000 * (processorTime(pid) - usedSeconds)) / idleMs
+    return `An idle leader with ${cluster.product.name}: ${memoryOf(pid).resident.toFixed(0)} MB, ${share.toFixed(1)} % of a core.`
+  })
+  console.log((await Promise.all(rows)).join('\n'))
+})
