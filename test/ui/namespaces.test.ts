@@ -1,8 +1,10 @@
 /** Which namespace the page opens, and how the others change its headline. */
 import { expect, test } from 'vitest'
+import * as agentRules from '../../src/base/rules/namespace.ts'
 import type { NamespaceSummary, RaftConfiguration } from '../../ui/api.d.ts'
 import { readImport } from '../../ui/keys/import-file.ts'
 import { namespaceToName } from '../../ui/namespaces/choice.ts'
+import { defaultNamespace, isNamespaceName, namespaceHeader } from '../../ui/namespaces/rules.ts'
 import { verdictOf, type Facts } from '../../ui/overview/verdict.ts'
 
 test.each([
@@ -55,4 +57,10 @@ test('an import refuses a file that names another namespace', async () => {
   expect(await readImport(file, 'default')).toEqual({
     bad: { problem: 'entryOfOtherNamespace', entry: 2, key: 'b', found: '"dev"' },
   })
+})
+
+test('the page names namespaces as the agent does', () => {
+  expect({ ...agentRules }).toMatchObject({ defaultNamespace, namespaceHeader })
+  for (const name of ['', '1', 'a-b', '-a', 'a-', 'Dev', 'a.b', 'a_b', '*', 'a'.repeat(63), 'a'.repeat(64)])
+    expect(isNamespaceName(name), name).toBe(agentRules.namespaceFault(name) === undefined)
 })

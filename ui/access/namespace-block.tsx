@@ -1,8 +1,8 @@
 /** Adds a team's rights in one namespace to the rules of a policy. */
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { defaultNamespace } from '../../src/base/rules/namespace.ts'
 import { namesIn, useNamespaces } from '../data/namespaces.ts'
+import { defaultNamespace } from '../namespaces/rules.ts'
 import { shownNamespace } from '../parts/addresses.ts'
 import { say } from '../parts/language.tsx'
 import type { RecordForm } from './fields.tsx'

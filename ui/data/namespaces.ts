@@ -1,6 +1,6 @@
 /** The namespaces of the datacenter shown. */
-import { defaultNamespace, namespaceHeader } from '../../src/base/rules/namespace.ts'
 import type { Namespace, NamespaceSummary } from '../api.d.ts'
+import { defaultNamespace, namespaceHeader } from '../namespaces/rules.ts'
 import { useLive, useOptional, type Live } from './live.ts'
 import { request } from './request.ts'
 

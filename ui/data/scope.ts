@@ -1,5 +1,5 @@
 /** The datacenter and the namespace that a request is for. */
-import { defaultNamespace } from '../../src/base/rules/namespace.ts'
+import { defaultNamespace } from '../namespaces/rules.ts'
 import { inDatacenter, otherDatacenter, shownNamespace, withParameters } from '../parts/addresses.ts'
 
 export interface Scope {

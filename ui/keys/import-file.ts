@@ -1,8 +1,8 @@
 /** What an import does differently from `kv sync`: it moves keys, keeps flags that the file omits, and overwrites locked keys. */
-import { defaultNamespace } from '../../src/base/rules/namespace.ts'
 import { bytesOf, isSame, textOf, type Steps, type StoredKey } from '../../src/key-plan/content.ts'
 import { readExport } from '../../src/key-plan/export-file.ts'
 import { plan, type Edit, type SourceEntry } from '../../src/key-plan/plan.ts'
+import { defaultNamespace } from '../namespaces/rules.ts'
 import { parseWithFlags, stringifyWithFlags } from '../parts/exact-flags.ts'
 import type { TextWith } from '../texts/types.ts'
 import { sharedFolders } from './folder-names.ts'

@@ -1,5 +1,5 @@
 /** Which namespace an address without one means. Pure. */
-import { defaultNamespace } from '../../src/base/rules/namespace.ts'
+import { defaultNamespace } from './rules.ts'
 
 export interface Arrival {
   /** The address is the page's root, without any parameter. */

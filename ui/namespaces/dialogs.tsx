@@ -1,8 +1,5 @@
 /** Creates, changes and deletes a namespace. */
 import type { ComponentChildren } from 'preact'
-import { defaultNamespace, namespaceFault } from '../../src/base/rules/namespace.ts'
-import { MiB } from '../../src/base/syntax/bytes.ts'
-import { warningsHeader, warningsIn } from '../../src/base/warnings-header.ts'
 import type { Namespace, NamespaceUsage } from '../api.d.ts'
 import { send } from '../data/client.ts'
 import { request, type ApiRequest } from '../data/request.ts'
@@ -10,6 +7,7 @@ import type { Action } from '../parts/actions.tsx'
 import { setParameter, shownNamespace } from '../parts/addresses.ts'
 import { list, say, sentence } from '../parts/language.tsx'
 import { visit } from '../parts/navigation.ts'
+import { MiB, defaultNamespace, isNamespaceName } from './rules.ts'
 
 export interface Saved {
   readonly name: string
@@ -21,7 +19,7 @@ type OnSaved = (saved: Saved) => void
 
 async function warningsOf(write: ApiRequest<Namespace>): Promise<readonly string[]> {
   let warnings: readonly string[] = []
-  await send(write, (headers) => (warnings = warningsIn(headers.get(warningsHeader))))
+  await send(write, (headers) => (warnings = JSON.parse(headers.get('X-Proconsul-Warnings') ?? '[]')))
   return warnings
 }
 
@@ -32,7 +30,7 @@ export function creation(taken: readonly string[], onSaved: OnSaved): Action {
   const faultOf = (name: string): string =>
     taken.includes(name)
       ? say('namespaceExists', { name })
-      : namespaceFault(name)
+      : !isNamespaceName(name)
         ? say('namespaceNameRule')
         : ''
   return {

@@ -1,8 +1,6 @@
 /** All namespaces of a datacenter, with their health and usage. */
 import type { ComponentChildren } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import { defaultNamespace } from '../../src/base/rules/namespace.ts'
-import { MiB } from '../../src/base/syntax/bytes.ts'
 import type { Namespace, NamespaceSummary, NamespaceUsage } from '../api.d.ts'
 import { hasFailed } from '../data/live.ts'
 import { hasNamespaces, namesIn, useNamespaces, useSummaries } from '../data/namespaces.ts'
@@ -19,6 +17,7 @@ import { RowMark, StateMark } from '../parts/states.tsx'
 import { change, contentsOf, creation, deletion, type Saved } from './dialogs.tsx'
 import { failuresOf } from './elsewhere.tsx'
 import { isFailing, stateOfNamespace, worstFirst } from './health.ts'
+import { MiB, defaultNamespace } from './rules.ts'
 
 const nearlyFull = 0.8
 

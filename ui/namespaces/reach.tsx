@@ -1,8 +1,8 @@
 /** A host is a node in several namespaces, and only `default` acts on all of them. */
 import type { ComponentChildren } from 'preact'
-import { defaultNamespace } from '../../src/base/rules/namespace.ts'
 import { isInDefault, namedNamespace, viewLink } from '../parts/addresses.ts'
 import { say, sentence } from '../parts/language.tsx'
+import { defaultNamespace } from './rules.ts'
 
 export function HostLink({ node }: { node: string }): ComponentChildren {
   return <a href={viewLink(`nodes/${encodeURIComponent(node)}`, defaultNamespace)}>{say('openHost')}</a>

@@ -6,7 +6,7 @@ import { groupConditions, withEarlierOfClients, type ConditionGroup } from '../c
 import { ConditionNotices } from '../catalog/condition-notices.tsx'
 import { useLive, type Live } from '../data/live.ts'
 import { request } from '../data/request.ts'
-import { otherDatacenter } from '../parts/addresses.ts'
+import { isInDefault, otherDatacenter } from '../parts/addresses.ts'
 import { sentence } from '../parts/language.tsx'
 
 export interface AllConditions {
@@ -47,7 +47,9 @@ function ownConditions(self: AgentSelf | undefined, listed: readonly Condition[]
 }
 
 export function Warnings({ conditions: { all, self } }: { conditions: AllConditions }): ComponentChildren {
-  const services = useLive(request('GET /v1/agent/services'), { intervalMs: 5_000 }).value ?? {}
+  // The agent's own datacenter may lack a namespace of the one shown.
+  const mayAsk = isInDefault() || otherDatacenter() === ''
+  const services = useLive(mayAsk && request('GET /v1/agent/services'), { intervalMs: 5_000 }).value ?? {}
   const node = self?.Config.NodeName ?? ''
   const refused = Object.values(services).filter(({ SyncError }) => SyncError)
   const isRepeated = ({ code, nodes }: ConditionGroup): boolean =>

@@ -1,6 +1,6 @@
 /** URLs of the page's own views. They can be bookmarked and shared. */
 import { computed, signal } from '@preact/signals'
-import { defaultNamespace } from '../../src/base/rules/namespace.ts'
+import { defaultNamespace } from '../namespaces/rules.ts'
 import { track } from './track.ts'
 
 /** Path of the page, which `ui_config.content_path` can change. All modules of the bundle are served from there. */

@@ -1,6 +1,6 @@
 /** The user's token. The browser stores it until the tab is closed. A new tab gets it from the open ones. */
 import { signal } from '@preact/signals'
-import { defaultNamespace } from '../../src/base/rules/namespace.ts'
+import { defaultNamespace } from '../namespaces/rules.ts'
 import { reloadAt } from './focus.ts'
 
 const place = 'proconsul-token'

@@ -1,11 +1,11 @@
 /** The choice of the namespace that the page shows. */
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
-import { defaultNamespace } from '../../src/base/rules/namespace.ts'
 import { lostAt } from '../data/connection.ts'
 import { hasNamespaces, namesIn, useHome, useNamespaces } from '../data/namespaces.ts'
 import { links } from '../history/names.tsx'
 import { namespaceToName } from '../namespaces/choice.ts'
+import { defaultNamespace } from '../namespaces/rules.ts'
 import {
   isInDefault,
   namedNamespace,
