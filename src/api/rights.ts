@@ -128,12 +128,6 @@ export class Rights {
     if (!this.allows(resource, access, name)) throw this.refusal(resource, access, name)
   }
 
-  /** Throws `access.denied`. What applies to a whole host needs its right in `default`, wherever the request arrives. */
-  requireIn(namespace: string, resource: Resource, access: Access, name = ''): void {
-    if (this.authorizerIn(namespace)?.allows(resource, access, name) ?? true) return
-    throw this.refusal(resource, access, name, namespace)
-  }
-
   /** Returns the rows that the caller may see, and a header if it omits others. */
   shown<Row>(
     all: readonly Row[],
@@ -170,16 +164,14 @@ export class Rights {
   }
 
   /** Unknown permissions are not reported as a denial, because clients treat status 403 as final and drop their data. */
-  refusal(resource: Resource, access: Access, name = '', where = this.#control?.namespace): Error {
+  refusal(resource: Resource, access: Access, name = ''): Error {
     if (this.#caller?.isUnresolved) {
       const error = failure('access.unresolved')
       if (!this.#request?.route.isLivenessProbe) return error
       return new RegistryError(error.code, 403, `Permission denied: ${error.message}`)
     }
     const token = this.#caller?.accessorId ?? anonymousAccessorId
-    // A request in `default` gets Consul's message. Any other is told the namespace, even if that is `default`.
-    const isNamed = namespaceOfRight(resource, where) ?? namespaceOfRight(resource, this.#control?.namespace)
-    const namespace = isNamed && where
+    const namespace = namespaceOfRight(resource, this.#control?.namespace)
     return failure('access.denied', { token, permission: `${resource}:${access}`, name, namespace })
   }
 

@@ -1,5 +1,4 @@
 /** The endpoints that list consumers, and those through which agents and servers contribute to the lists. */
-import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { ownerOf, type Call } from '../../api/call.ts'
 import { filterOf } from '../../api/filter/filter.ts'
 import { readOptions } from '../../api/reading/read-options.ts'
@@ -237,11 +236,11 @@ async function partOf(context: ConsumersContext, call: Call, { id, asked }: Cons
   return { server: pool.self().name, consumers: merged.slice(0, consumersMax), isComplete, hasHidden }
 }
 
-/** An agent may only report for a node on which it has write permission. Its token needs no right outside `default`. */
+/** An agent may only report for a node on which it has write permission. */
 export function takeReport({ inbox }: ConsumersContext, { rest, request, rights }: Call): ApiReply {
   if (!isUuid(rest)) throw failure('api.bad-request', { reason: 'the path must end with a round ID' })
   const report = decodeReport(request.body)
-  rights.requireIn(defaultNamespace, 'node', 'write', report.node)
+  rights.require('node', 'write', report.node)
   inbox.add(rest, report)
   return emptyReply
 }

@@ -3,6 +3,7 @@ import { stopAll } from '../../base/stop.ts'
 import { settingsOf } from '../../config/feature-settings.ts'
 import type { DnsObserver } from '../../dns/responder.ts'
 import type { Scope } from '../../namespaces/scope.ts'
+import { syncHeader } from '../../ports/agent-sync.ts'
 import { apiRequest, type ApiHandler } from '../../ports/request.ts'
 import type { AgentBasics, AgentPorts, FeatureOnAgent, XdsObserver } from '../feature.ts'
 import { decodeQuestion, gossipQueryName, reportRowsMax, type Outcome, type Report } from './protocol.ts'
@@ -81,12 +82,20 @@ export function openConsumers({ config, tools: { clock, log } }: AgentBasics): A
         pool.onQuery(namespacedQueryName, async ({ payload }) => {
           const [name, question] = splitNamespace(payload)
           const recorder = others.get(name)
-          return answer(recorder ? await report(recorder, question, memberships.catalogIn(name)) : 'complete')
+          return answer(
+            recorder ? await report(recorder, question, asOwnNode(memberships.catalogIn(name))) : 'complete',
+          )
         }),
       ])
     },
   }
 }
+
+/** As in the sync, the agent's `node:write` in `default` then counts in the namespace. */
+const asOwnNode =
+  (catalog: ApiHandler): ApiHandler =>
+  (request) =>
+    catalog({ ...request, headers: { ...request.headers, [syncHeader]: '1' } })
 
 const observers = (recorder: Recorder): ReturnType<RecordIn> => ({
   fromPrograms: (next) => (request) => recorder.observe(request, next),

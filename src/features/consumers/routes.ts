@@ -31,6 +31,7 @@ export const consumerRoutes: readonly FeatureRoute<ConsumersApi, handlers.Consum
     }),
     get(reportsPath, (api) => api.readPart, { exposes: ['/v1/catalog/service/', '/v1/kv/'] }),
     put(reportsPath, (api) => api.takeReport, {
+      isUsedBySync: true,
       answeredBy: 'any-server',
       retry: 'after-loss',
       exposes: ['/v1/catalog/register'],

@@ -22,7 +22,7 @@ const keyWatch = (name: string): string =>
 const cluster = new AccessCluster(net, {
   server: [
     '-hcl=performance { http_threads = 1 } telemetry { prometheus_retention_time = "60s" disable_hostname = true }',
-    `-hcl=watches = [{ type = "health_changes" name = "on-call" token = "${alertToken}" ${handler('alerts')} }]`,
+    `-hcl=watches = [{ type = "health_changes" name = "on-call" for = "0s" token = "${alertToken}" ${handler('alerts')} }]`,
   ],
   client: [
     '-hcl=check { id = "disk" name = "disk" ttl = "1h" status = "passing" }',

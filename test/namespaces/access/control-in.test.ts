@@ -47,8 +47,6 @@ test('an error names the namespace, unless a block could not help or the request
   expect(() => rightsIn('dev').require('key', 'write', 'a')).toThrow(/'key:write' on "a" in namespace "dev"$/)
   expect(() => rightsIn('dev').require('operator', 'read')).toThrow(/'operator:read'$/)
   expect(() => rightsIn('default').require('key', 'write', 'a')).toThrow(/on "a"$/)
-  expect(() => rightsIn('dev').requireIn('default', 'key', 'read', 'dev')).toThrow(/in namespace "default"$/)
-  expect(() => rightsIn('dev').requireIn('default', 'key', 'read', 'default')).not.toThrow()
 })
 
 test('unknown rights are no denial in a namespace either', () => {
