@@ -294,7 +294,7 @@ test.for([false, ...ifFull(true)])(
       `-datacenter=${name}`,
       `-retry-join-wan=${server.host}`,
     ])
-    onTestFinished(async () => void (await secondary.kill()))
+    onTestFinished(() => secondary.kill().then(() => {}))
     const token = await cluster.tokenFor('team-dev')
     await secondary.start()
     for (const Name of ['dev', 'prod'])
