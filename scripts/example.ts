@@ -1,16 +1,19 @@
 /**
  * `npm run example LANGUAGE`: starts three instances of a service and a program that calls them, kills one instance, and
  * shows that the calls go on. Exits with code 2 if a tool of the language is missing. `npm run example mesh` shows the
- * service mesh instead, `npm run example failover` the loss of a leader, and `npm run example config` a rollback of keys.
+ * service mesh instead, `npm run example failover` the loss of a leader, `npm run example config` a rollback of keys, and
+ * `npm run example environments` their promotion from one namespace to another.
  */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { Client } from '../sdk/src/index.ts'
-import { endConfigStory, tellConfigStory } from './example-config.ts'
+import { tellConfigStory } from './example-config.ts'
+import { tellEnvironmentsStory } from './example-environments.ts'
 import { endFailoverStory, tellFailoverStory } from './example-failover.ts'
 import { type Command, languages, type Tool } from './example-languages.ts'
 import { endMeshStory, tellMeshStory } from './example-mesh.ts'
 import { endPrograms, startProgram, until, type Program } from './example-programs.ts'
+import { endShopStory } from './example-shop.ts'
 
 const answersAfterwards = 10
 const name = process.argv[2] ?? ''
@@ -96,11 +99,12 @@ async function tell(story: () => Promise<void>, cleanUp: () => Promise<void>): P
 async function main(): Promise<void> {
   if (name === 'mesh') return tell(tellMeshStory, endMeshStory)
   if (name === 'failover') return tell(tellFailoverStory, endFailoverStory)
-  if (name === 'config') return tell(tellConfigStory, endConfigStory)
+  if (name === 'config') return tell(tellConfigStory, endShopStory)
+  if (name === 'environments') return tell(tellEnvironmentsStory, endShopStory)
   const language = languages[name]
   if (!language)
     throw new Error(
-      `name a language: npm run example ${Object.keys(languages).join('|')}, or mesh, or failover, or config`,
+      `name a language: npm run example ${Object.keys(languages).join('|')}, or mesh, or failover, or config, or environments`,
     )
   const missing = language.tools.find((tool) => !isPresent(tool))
   if (missing) {
