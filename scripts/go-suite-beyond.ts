@@ -13,7 +13,7 @@ export const beyond: Readonly<Record<string, readonly string[]>> = {
   'peering is absent': words(`
     TestAPI_Peering_ACLDeny TestAPI_Peering_GenerateToken_ExternalAddresses
     TestAPI_Peering_GenerateToken_Read_Establish_Delete TestAPI_Peering_List TestAPI_Peering_Read_ErrorHandling`),
-  'namespaces are for the Enterprise edition': words('TestAPI_Namespaces'),
+  'namespaces have no default policies or roles': words('TestAPI_Namespaces'),
   'there are no profiles of a program in Go': words(`
     TestAPI_DebugGoroutine TestAPI_DebugHeap TestAPI_DebugProfile TestAPI_DebugTrace`),
   'it wants the hash of a structure in Go': words('TestAPI_AgentService'),
