@@ -1,5 +1,6 @@
 /** Finds the places in which a caller has named a namespace, and removes them from the request. Pure. */
 import { failure, RegistryError } from '../../base/failure.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { exactText } from '../../base/syntax/exact-json.ts'
 import type { ClassifiedRequest } from '../../ports/route.ts'
 import { decodeBody, membersOf } from '../../records/decode.ts'
@@ -80,19 +81,21 @@ function takeFromBody({ route, body }: ClassifiedRequest, home: string, choices:
   for (const record of [json].flat()) {
     const own = takeFields(record, route.namespaceIn)
     if (before + own.length === 0) choices.push({ name: home, place: "the agent's default" })
-    for (const choice of [...own, ...takeFields(record, route.namespaceReferences)]) choices.push(choice)
+    // Consul's free edition stores a reference to `default`, and returns it.
+    const references = takeFields(record, route.namespaceReferences, defaultNamespace)
+    for (const choice of [...own, ...references]) choices.push(choice)
   }
   return choices.some(({ isInBody }) => isInBody) ? Buffer.from(exactText(json)) : body
 }
 
-function takeFields(record: unknown, paths: readonly string[] = []): readonly Choice[] {
+function takeFields(record: unknown, paths: readonly string[] = [], kept?: string): readonly Choice[] {
   const choices: Choice[] = []
   for (const path of paths) {
     for (const holder of objectsAt(record, path === '' ? [] : path.split('.'))) {
       for (const [key, name] of membersNamed(holder, 'Namespace')) {
         if (typeof name !== 'string' || name === '') continue
         choices.push({ name, place: `the field ${path === '' ? key : `${path}.${key}`}`, isInBody: true })
-        Reflect.deleteProperty(holder, key)
+        if (name !== kept) Reflect.deleteProperty(holder, key)
       }
     }
   }

@@ -11,7 +11,7 @@ const routesWithoutCases: Readonly<Record<string, RegExp>> = {
   'They act on a whole agent or cluster':
     /^PUT \/v1\/(agent\/(leave|reload|join\/|force-leave\/)|snapshot|acl\/bootstrap)$/,
   'There is no peering': / \/v1\/peering\//,
-  'Only Consul Enterprise has them': / \/v1\/acl\/oidc\//,
+  'Only Consul Enterprise has them': / \/v1\/(acl\/oidc\/|namespace)/,
   'Only Proconsul has them':
     / \/v1\/(agent\/check\/run\/|catalog\/override|health\/(gone\/|silence)|operator\/notifications\/test|config-(batch|accept-primary)|connect\/mesh-gateway-modes)$/,
   'Only our agents and commands call them':
