@@ -21,7 +21,7 @@ test.each<[name: string, kind: string, namespace?: string | undefined, datacente
   ['web.service.dev.dc1', 'nothing'],
   ['web.service.d/v.ns', 'nothing'],
   ['web.service.dev.ns.default.ap', 'nothing'],
-])('%s.consul is a %s', (name, kind, namespace = undefined, datacenter = undefined) => {
+])('%s.consul is a %s', (...[name, kind, namespace, datacenter]) => {
   const parsed = subjectOf(`${name}.consul`.split('.'), place)
   expect([parsed.subject.kind, parsed.namespace, parsed.datacenter]).toEqual([kind, namespace, datacenter])
 })

@@ -19,7 +19,9 @@ async function single(number: number, flags: readonly string[], program?: string
   const own = ['-server', '-bootstrap-expect=1', `-data-dir=${cluster.dataDir(number)}`]
   const agent = new AgentProcess(cluster.host(number), `s${number}`, [...own, ...flags])
   agent.program = program ?? agent.program
-  onTestFinished(async () => void (await agent.kill()))
+  onTestFinished(async () => {
+    await agent.kill()
+  })
   await agent.start()
   await eventually('it is in its catalog', () => agent.get(`/v1/catalog/node/${agent.name}`))
   return agent
@@ -39,10 +41,14 @@ test('the path, the parameter and the header each choose, and repeated reads nev
   await client.put('/ns/dev/v1/kv/a', 'changed')
   expect(await values(server)).toEqual(['default', 'changed', 'prod'])
   await client.put('/ns/dev/v1/kv/a', 'dev')
-  expect(await send(client, 'GET /ns/dev/v1/kv/a')).toMatchObject({ namespace: 'dev', json: [{ Namespace: 'dev' }] })
+  expect(await send(client, 'GET /ns/dev/v1/kv/a')).toMatchObject({
+    namespace: 'dev',
+    json: [{ Namespace: 'dev' }],
+  })
   expect((await send(client, 'GET /ns/default/v1/kv/a')).text).not.toContain('Namespace')
   expect(await send(client, 'GET /ns/dev/v1/kv/absent')).toMatchObject({ status: 404, namespace: 'dev' })
-  for (const agent of [client, server]) expect(await send(agent, 'GET /ns/typo/v1/kv/a?stale')).toMatchObject(unknown)
+  for (const agent of [client, server])
+    expect(await send(agent, 'GET /ns/typo/v1/kv/a?stale')).toMatchObject(unknown)
 })
 
 test('guards match without the prefix, and redirects keep it', async () => {
@@ -87,7 +93,9 @@ test('a full namespace keeps its locks, and stops no write in another', async ()
   for (const name of names) await client.put(`/ns/${name}/v1/kv/large`, 'x'.repeat(100_000))
   expect(await conditionsOf(await cluster.leader())).toContain('namespace-full')
   await client.put('/v1/namespace/brief', { Description: 'keeps its limit' })
-  expect(await client.get('/v1/namespace/brief')).toMatchObject({ Usage: { LimitBytes: 2 ** 20, Sessions: 1 } })
+  expect(await client.get('/v1/namespace/brief')).toMatchObject({
+    Usage: { LimitBytes: 2 ** 20, Sessions: 1 },
+  })
   await client.put('/v1/namespace/brief', { MaxBytes: 0 })
   await client.put('/ns/brief/v1/kv/more', 'x'.repeat(5_000))
 })
@@ -99,7 +107,10 @@ test('a backup restores all namespaces, here and in a new cluster, but not below
   await create(client, 'newer')
   expect(await send(client, 'GET /v1/snapshot?format=consul')).toMatchObject(unsupported)
   expect(await send(client, 'PUT /ns/dev/v1/snapshot?force', bytes)).toMatchObject(unsupported)
-  expect(await send(client, 'PUT /v1/snapshot', bytes)).toMatchObject({ status: 409, code: 'namespace.not-empty' })
+  expect(await send(client, 'PUT /v1/snapshot', bytes)).toMatchObject({
+    status: 409,
+    code: 'namespace.not-empty',
+  })
   expect((await send(client, 'PUT /v1/snapshot?force&ns=stray', bytes)).status).toBe(200)
   expect(await values(client)).toEqual(names)
   expect(await send(client, 'GET /ns/newer/v1/kv/a')).toMatchObject(unknown)
@@ -107,7 +118,9 @@ test('a backup restores all namespaces, here and in a new cluster, but not below
   const file = `${cluster.dataDir(9)}.snap`
   writeFileSync(file, bytes)
   expect((await run(['snapshot', 'inspect', file])).stdout).toMatch(/ Namespace +Count +Size[^]* prod /)
-  expect((await run(['snapshot', 'decode', file])).stdout).toContain('{"Type":"KVS","Namespace":"dev","Data":')
+  expect((await run(['snapshot', 'decode', file])).stdout).toContain(
+    '{"Type":"KVS","Namespace":"dev","Data":',
+  )
   const [fresh, held] = await Promise.all([
     single(5, [`-bootstrap-snapshot=${file}`]),
     single(6, ['-hcl=format_level = 7']),
@@ -130,13 +143,25 @@ test('each datacenter has its own namespaces, and an older one refuses them', as
   expect((await send(west, 'GET /ns/far/v1/kv/a?raw')).text).toBe('far')
   expect(await send(client, 'GET /ns/dev/v1/kv/a?dc=west')).toMatchObject(unknown)
   expect(await send(client, 'GET /ns/dev/v1/kv/a?dc=old')).toMatchObject(unsupported)
-  expect(await send(client, 'PUT /v1/txn?ns=dev&dc=old', [{ KV: { Verb: 'set', Key: 'a' } }])).toMatchObject(unsupported)
+  expect(await send(client, 'PUT /v1/txn?ns=dev&dc=old', [{ KV: { Verb: 'set', Key: 'a' } }])).toMatchObject(
+    unsupported,
+  )
   expect(await old.get('/v1/kv/?keys')).toEqual(['seen'])
 
   for (const ns of ['default', 'prod'])
-    await west.put(`/v1/catalog/register?ns=${ns}`, { Node: ns, Address: '10.0.0.1', Service: { Service: 'web' } })
-  await send(client, 'POST /ns/prod/v1/query', { Name: 'q', Service: { Service: 'web', Failover: { Datacenters: ['old', 'west'] } } })
-  expect(await client.get('/ns/prod/v1/query/q/execute')).toMatchObject({ Namespace: 'prod', Nodes: [{ Node: { Node: 'prod' } }] })
+    await west.put(`/v1/catalog/register?ns=${ns}`, {
+      Node: ns,
+      Address: '10.0.0.1',
+      Service: { Service: 'web' },
+    })
+  await send(client, 'POST /ns/prod/v1/query', {
+    Name: 'q',
+    Service: { Service: 'web', Failover: { Datacenters: ['old', 'west'] } },
+  })
+  expect(await client.get('/ns/prod/v1/query/q/execute')).toMatchObject({
+    Namespace: 'prod',
+    Nodes: [{ Node: { Node: 'prod' } }],
+  })
 })
 
 test('three busy namespaces lose and repeat no write when the leader is killed', async () => {
@@ -163,9 +188,11 @@ test('a wiped follower gets all namespaces from a Raft snapshot', async () => {
   for (let at = 0; at < 200; at++) await send(leader, 'PUT /ns/dev/v1/kv/large', Buffer.alloc(500_000, at))
   await follower.start()
   await cluster.ready()
+  await becomes(() => conditionsOf(follower), expect.not.stringContaining('catching-up'))
   expect(follower.output).toContain('installed a snapshot from the leader')
   await Promise.all(cluster.servers.filter((each) => each !== follower).map((each) => each.kill()))
-  const stale = (name: string) => send(follower, `GET /ns/${name}/v1/kv/busy/99?raw&stale`).then(({ text }) => text)
+  const stale = (name: string) =>
+    send(follower, `GET /ns/${name}/v1/kv/busy/99?raw&stale`).then(({ text }) => text)
   await becomes(() => Promise.all(names.map(stale)), names)
   expect(cluster.output()).not.toContain('diverged')
 })
