@@ -3,11 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { testNamespace } from '../support/test-namespace.ts'
 import { buildBundles } from './host/bundle.ts'
 import { lastRelease } from './host/world.ts'
 import { mutations } from './mutations.ts'
 import { operations } from './operations/operations.ts'
-import type { Plan } from './plan.ts'
+import { inNamespace, type Plan } from './plan.ts'
 import { Comparison } from './scores/comparison.ts'
 import type { Outcome } from './search/attempt.ts'
 import { loadPlan, savePlan } from './search/plan-file.ts'
@@ -40,7 +41,9 @@ Replay:  npm run simulate -- --seed=N
 Both:
   --compare        score each plan on ${lastRelease} and on the current code, and print the plans that got worse
   --receipts=N     servers remember only so many writes, whatever the seed has drawn
-  --mutation=NAME  plant a bug of test/cluster-sim/mutations.ts`
+  --mutation=NAME  plant a bug of test/cluster-sim/mutations.ts
+
+With TEST_NAMESPACE=dev in the environment, all agents have that default_namespace.`
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const
 const options = {
@@ -112,7 +115,7 @@ function selection(): Selection {
 
 function savedPlan(file: string): Plan {
   try {
-    const plan = loadPlan(file)
+    const plan = inNamespace(loadPlan(file), testNamespace)
     const settings = { ...plan.settings, writeReceipts: receipts ?? plan.settings.writeReceipts }
     return { ...plan, settings, seed: numberOf('seed', plan.seed) }
   } catch (error) {

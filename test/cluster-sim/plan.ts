@@ -1,5 +1,6 @@
 /** What a seed decides before its run: the settings, a few kinds of operations, and the steps. */
 import { Dice } from '../model/run/dice.ts'
+import { testNamespace } from '../support/test-namespace.ts'
 import { operations, type OperationName, type Parameters } from './operations/operations.ts'
 import { releaseOperations } from './operations/releases.ts'
 import { slowLinkOperations } from './operations/slow-link.ts'
@@ -52,5 +53,11 @@ export function planOf(seed: number, receipts?: number): Plan {
   if (settings.oldRelease !== 'none') mayAdd('downgrade')
   if (settings.oldRelease !== 'none' || settings.holdsFormatLevel) mayAdd('finish-upgrade')
   if (settings.servers > 1 && dice.chance(0.4)) mayAdd('slow-link')
-  return { seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) }
+  return inNamespace({ seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) }, testNamespace)
+}
+
+/** Namespaces need this release and its format level, so the steps of an upgrade do nothing. */
+export function inNamespace(plan: Plan, namespace: string | undefined): Plan {
+  if (!namespace) return plan
+  return { ...plan, settings: { ...plan.settings, namespace, oldRelease: 'none', holdsFormatLevel: false } }
 }

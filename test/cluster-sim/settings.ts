@@ -48,6 +48,8 @@ export interface Settings {
   readonly idleClients: number
   /** For plans of routine work: any message to the receiver is a failure. */
   readonly expectsNoMessage: boolean
+  /** The `default_namespace` of all agents. No seed draws one. */
+  readonly namespace: string | undefined
 }
 
 /** The shrinker moves towards these, and a story names only the others. */
@@ -80,6 +82,7 @@ export const plainSettings: Settings = {
   endsWithElection: false,
   idleClients: 0,
   expectsNoMessage: false,
+  namespace: undefined,
 }
 
 export function drawSettings(dice: Dice): Settings {

@@ -1,2 +1,9 @@
 /** `TEST_NAMESPACE=dev` runs existing tests inside that namespace, which must behave like a cluster of its own. */
 export const testNamespace = process.env['TEST_NAMESPACE'] || undefined
+
+/** For a command that repeats a run. */
+export const environmentPrefix = testNamespace ? `TEST_NAMESPACE=${testNamespace} ` : ''
+
+/** The rules of a policy, for that namespace alone. Undefined means `default`. */
+export const rulesIn = (namespace: string | undefined, rules: string): string =>
+  namespace ? `namespace "${namespace}" {\n${rules}\n}` : rules

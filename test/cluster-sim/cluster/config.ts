@@ -31,6 +31,7 @@ export function configOf(host: Host, { settings, heldLevel }: Cluster): object {
     },
     performance: { raft_multiplier: settings.raftMultiplier },
     ...(host.datacenter === 'east' && { retry_join: joinNames }),
+    ...(settings.namespace && { default_namespace: settings.namespace }),
     ...(settings.forgetsQuickly && { reconnect_timeout: '20s' }),
     ...(settings.hasAccessControl && accessControl(host)),
     ...(host.isServer && server(host, settings)),

@@ -30,6 +30,7 @@ export async function setUp(run: Run): Promise<void> {
   if (settings.hasNeighbour && settings.isNeighbourOlder) await run.neighbour.found()
   for (const server of servers) server.start()
   if (settings.hasAccessControl) await run.tokens.setUp()
+  await createNamespace(run, servers[0] as Host)
   for (const client of [...clients, ...idle]) client.start()
   await run.until(setUpMs, () => isFormed(run))
 
@@ -49,6 +50,16 @@ export async function setUp(run: Run): Promise<void> {
   await run.backups.take(cluster.anyHost())
   for (const host of [...servers, ...clients]) followAnswers(run, host)
   clearTimeout(deadline)
+}
+
+/** Each datacenter creates its own. */
+export async function createNamespace({ settings, world }: Run, server: Host): Promise<void> {
+  const { namespace: Name } = settings
+  if (!Name) return
+  while (!(await server.get(`/v1/namespace/${Name}`))) {
+    const { status } = await server.ask('PUT /v1/namespace', { body: { Name } })
+    if (status !== 200) await world.sleep(500)
+  }
 }
 
 async function isFormed({ cluster }: Run): Promise<boolean> {

@@ -1,4 +1,5 @@
 /** The tokens that the operator has handed out. */
+import { rulesIn } from '../../support/test-namespace.ts'
 import type { Run } from '../run.ts'
 import type { Host } from './host.ts'
 import { jsonOf } from './http.ts'
@@ -13,6 +14,9 @@ export const secrets = { management: secretOf(1), recovery: secretOf(2), program
 
 const rule = (resource: string, policy: string): string => `${resource}_prefix "" { policy = "${policy}" }`
 
+/** This right in `default` lets an agent sync its node in every namespace. */
+const ofHost = rule('node', 'write')
+
 const policies = {
   programs: [
     rule('service', 'write'),
@@ -22,8 +26,8 @@ const policies = {
     rule('query', 'read'),
   ],
   discovery: [rule('service', 'read'), rule('node', 'read'), rule('query', 'read')],
-  agent: [rule('node', 'write'), rule('service', 'read')],
-  'narrow-agent': [rule('node', 'write')],
+  agent: [ofHost, rule('service', 'read')],
+  'narrow-agent': [ofHost],
 }
 export type Policy = keyof typeof policies
 
@@ -50,8 +54,11 @@ export class Tokens {
   }
 
   async setUp(): Promise<void> {
-    for (const [Name, rules] of Object.entries(policies))
-      await this.#run.cluster.insist('PUT /v1/acl/policy', { body: { Name, Rules: rules.join('\n') } })
+    const { cluster, settings } = this.#run
+    for (const [Name, rules] of Object.entries(policies)) {
+      const placed = rules.map((each) => (each === ofHost ? each : rulesIn(settings.namespace, each)))
+      await cluster.insist('PUT /v1/acl/policy', { body: { Name, Rules: placed.join('\n') } })
+    }
     await this.provide()
   }
 

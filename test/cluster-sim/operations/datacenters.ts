@@ -1,5 +1,6 @@
 /** What happens to the second datacenter, which has one server. */
 import { westJoinName } from '../cluster/config.ts'
+import { createNamespace } from '../cluster/set-up.ts'
 import { expectStalledReplication } from '../users/conditions.ts'
 import { followAnswers } from '../users/readers.ts'
 import { separate } from './network.ts'
@@ -29,6 +30,7 @@ export const datacenterOperations = {
       await run.tokens.provide()
       for (const each of [host, ...clients]) each.start()
       host.isBusy = false
+      if (run.settings.namespace) await createNamespace(run, host)
       end()
       run.programs.deploy('web', host, 0)
       followAnswers(run, host)

@@ -1,4 +1,5 @@
 /** What happens to tokens. */
+import { rulesIn } from '../../support/test-namespace.ts'
 import { tokenTtlMs } from '../cluster/config.ts'
 import type { Host } from '../cluster/host.ts'
 import { jsonOf } from '../cluster/http.ts'
@@ -78,7 +79,7 @@ async function useAndRevoke(
   const [secret, beganMs] = [run.tokens.newSecret(), world.nowMs]
   const policy = {
     Name: `reader-${secret.slice(-4)}`,
-    Rules: ['service', 'node', 'key'].map((kind) => `${kind}_prefix "" { policy = "read" }`).join('\n'),
+    Rules: rulesIn(run.settings.namespace, ['service', 'node', 'key'].map((kind) => `${kind}_prefix "" { policy = "read" }`).join('\n')),
   }
   const created = await cluster.anyHost().ask('PUT /v1/acl/policy', { body: policy })
   const token = {

@@ -1,4 +1,5 @@
 /** A run, as its reader wants it. */
+import { environmentPrefix } from '../../support/test-namespace.ts'
 import { formatLine } from '../report.ts'
 import { promises } from '../truth/promises.ts'
 import type { Outcome } from './attempt.ts'
@@ -30,5 +31,5 @@ export function commandFor({ seed, receipts, keep, plain }: Selection): string {
     ...(keep ? [`--keep=${keep.join() || 0}`] : []),
     ...(plain.length > 0 ? [`--plain=${plain.join()}`] : []),
   ]
-  return `npm run simulate -- ${flags.join(' ')}`
+  return `${environmentPrefix}npm run simulate -- ${flags.join(' ')}`
 }
