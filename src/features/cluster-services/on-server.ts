@@ -37,7 +37,7 @@ import { clusterServicesSettings } from './settings.ts'
 import { checkTable, instanceTable, type View } from './tables.ts'
 
 export function open(
-  { config, tools, conditions, registry }: ServerPorts,
+  { config, tools, conditions, registry, namespaces }: ServerPorts,
   networks: readonly string[],
 ): FeatureOnServer {
   const { clock, random, metrics } = tools
@@ -81,7 +81,7 @@ export function open(
   const reader = new ClusterOwner({ registry, log, guard, leading, isStarting, ...noWrites })
   return {
     handlers: (core) => [
-      ...sessionHandlers(view, core),
+      ...sessionHandlers(view, viewOf(namespaces.root.state), core),
       ...leaderHandlers({ registry, clock, log, nodeName, guard, leading, isStarting, hasOldServer }),
       ...proberHandlers,
     ],

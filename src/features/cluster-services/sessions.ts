@@ -13,18 +13,22 @@ import { callersClaims, claimsOn, reach, refusalOf, type Target } from './claims
 import { checkOf } from './instances.ts'
 import { isClusterNode, type View } from './tables.ts'
 
-export function sessionHandlers(view: View, core: RegistryContext): readonly BoundRoute[] {
+/** `root` is the view of `default`, the only namespace with the service `consul`. */
+export function sessionHandlers(view: View, root: View, core: RegistryContext): readonly BoundRoute[] {
   return registryRoutes
     .filter(({ handler }) => handler === createSession)
-    .map((route) => [route, (call) => createPlacedSession(core, call, (asked) => place(view, asked, call))])
+    .map((route) => [
+      route,
+      (call) => createPlacedSession(core, call, (asked) => place(view, root, asked, call)),
+    ])
 }
 
 /** A cluster service node has no `serfHealth` check, which client libraries include by default. */
-function place(view: View, asked: SessionData, call: Call): SessionData {
+function place(view: View, root: View, asked: SessionData, call: Call): SessionData {
   const ids = [...new Set(checksOf(asked))].filter((id) => id !== 'serfHealth')
   const isOnClusterNode = isClusterNode(view.catalog.nodeRecord(asked.node))
   // Client libraries use the node name from /v1/agent/self, which can be any server.
-  if (!isOnClusterNode && !view.catalog.service(asked.node, 'consul')) return asked
+  if (!isOnClusterNode && !root.catalog.service(asked.node, 'consul')) return asked
   const host = isOnClusterNode ? view.catalog.nodeRecord(asked.node)?.address : undefined
   const found = new Map(ids.map((id) => [id, findCheck(view, { id, node: asked.node, host }, call)]))
   const nodes = new Set([...found.values()].flatMap((check) => check?.node ?? []))

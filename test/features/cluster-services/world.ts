@@ -59,7 +59,7 @@ export async function clusterWorld({ level = 4, networks = ['10.1.0.0/16', 'fd00
       tools,
       conditions: { add() {} },
       registry,
-      namespaces: {} as never,
+      namespaces: registry.namespaces,
       tokens: undefined,
       callerOf: async () => undefined,
     },
