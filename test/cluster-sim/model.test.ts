@@ -7,7 +7,7 @@ import { describeDifference } from '../model/run/report.ts'
 import { SimulatedRunner } from '../model/run/simulated-runner.ts'
 import type { Outcome } from '../model/run/topic.ts'
 import { seeds } from '../model/seeds.ts'
-import { topicNamed, type TopicName } from '../model/topics.ts'
+import { planIn, topicNamed, type TopicName } from '../model/topics.ts'
 import { ifFull } from '../support/full.ts'
 import { buildBundles } from './host/bundle.ts'
 import type { Bundles, SourceEdit } from './host/world.ts'
@@ -48,7 +48,7 @@ test.each([
   async (seed, hasAccessControl) => {
     const topic = topicNamed('registry')
     const outcome = await new SimulatedRunner(topic, unedited).run(
-      topic.planOf(seed, hasAccessControl),
+      planIn(topic, seed, hasAccessControl),
       timeoutMs,
     )
     expect(outcome.differences.map(describeDifference)).toEqual([])

@@ -284,4 +284,16 @@ export const mutations: Readonly<Record<string, Mutation>> = {
     effect:
       'A notification queued while a backlog is partly delivered to a slow or flaky receiver overtakes waiting ones, so a recovery can arrive before its failure and the receiver ends with the wrong state.',
   },
+  'namespace-deletes-keys-of-default': {
+    file: 'src/namespaces/state/stores.ts',
+    find: `if (envelope) {`,
+    replace: `if (envelope && command.type !== 'kv-delete') {`,
+    effect: 'Deleting a key in a namespace deletes that of default instead.',
+  },
+  'namespace-resolves-in-default': {
+    file: 'src/namespaces/dns/sources.ts',
+    find: `if (known) return known.directory`,
+    replace: `if (known) return root.directory`,
+    effect: 'DNS answers for a namespace with the instances of default.',
+  },
 }

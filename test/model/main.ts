@@ -1,7 +1,7 @@
 /**
  * Compares agents with the model: `npm run model -- --minutes=N --seed=S`. Runs have the seeds S, S + 1 and so on.
  *
- *     --topic=mesh      registry (the default), mesh, alarms, datacenters or tokens
+ *     --topic=mesh      registry (the default), mesh, alarms, datacenters, tokens or namespaces
  *     --runs=N          stop after so many runs
  *     --simulated       on simulated agents: faster and repeatable, but without mesh, datacenters and threads
  *     --acl             with access control
@@ -10,12 +10,15 @@
  *     --patience=30     seconds for which a reader may disagree once things are quiet
  *     --keep-going      report every difference, and shrink none
  *     --replay=FILE     run the plan that a failed run has saved
+ *
+ * With TEST_NAMESPACE=dev in the environment, the topics registry and alarms run inside that namespace.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { buildBundles } from '../cluster-sim/host/bundle.ts'
+import { lastRelease } from '../cluster-sim/host/world.ts'
 import { setup } from '../support/build-bundle.ts'
 import { oldRelease, type Release } from '../support/old-release.ts'
 import { RealRunner } from './run/real-runner.ts'
@@ -23,7 +26,7 @@ import { describeDifference, describeSteps } from './run/report.ts'
 import { shrink } from './run/shrink.ts'
 import { SimulatedRunner } from './run/simulated-runner.ts'
 import type { Difference, Plan, Runner } from './run/topic.ts'
-import { topicNamed } from './topics.ts'
+import { planIn, topicNamed } from './topics.ts'
 
 const { values } = parseArgs({
   options: {
@@ -56,7 +59,9 @@ const topic = topicNamed(values.topic)
 const shrinkingMs = 5 * 60_000
 const total = { runs: 0, steps: 0, answers: 0, differences: 0 }
 
-const { runner, summary, stop } = await (values.simulated ? simulatedAgents() : realAgents())
+const { runner, summary, stop } = await (values.simulated || topic.isAlwaysSimulated
+  ? simulatedAgents()
+  : realAgents())
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void finish(1))
 try {
   if (values.replay) await attempt(JSON.parse(readFileSync(values.replay, 'utf8')) as Plan)
@@ -97,7 +102,9 @@ async function simulatedAgents(): Promise<BackEnd> {
   if (values.threads) refuse('--threads needs threads and TLS')
   if (release !== 'current' && release !== '0.8.0') refuse(`--release=${release} needs real processes`)
   const folder = mkdtempSync(join(tmpdir(), 'proconsul-model-'))
-  const bundles = await buildBundles(folder, { releases: [release] })
+  const bundles = await buildBundles(folder, {
+    releases: topic.isAlwaysSimulated ? [release, lastRelease] : [release],
+  })
   return {
     runner: new SimulatedRunner(topic, bundles, release),
     summary: () => '',
@@ -113,7 +120,7 @@ function refuse(problem: string): never {
 async function search(): Promise<void> {
   const untilMs = performance.now() + minutes * 60_000
   while (total.runs < runs && performance.now() < untilMs) {
-    const plan = topic.planOf(seed + total.runs, values.acl)
+    const plan = planIn(topic, seed + total.runs, values.acl)
     const [first] = await attempt(plan)
     if (first && !values['keep-going']) return explain(plan, first)
   }

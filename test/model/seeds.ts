@@ -1,9 +1,12 @@
 import { afterAll, expect, test } from 'vitest'
 import { proconsul } from '../support/agent-process.ts'
+import { environmentPrefix } from '../support/test-namespace.ts'
 import { describeDifference, describeSteps } from './run/report.ts'
 import { RealRunner } from './run/real-runner.ts'
 import type { Plan } from './run/topic.ts'
-import { topicNamed, type TopicName } from './topics.ts'
+import { planIn, topicNamed, type TopicName } from './topics.ts'
+
+type RealTopic = Exclude<TopicName, 'namespaces'>
 
 /** What the suite runs with `--full`. Without it, CI runs those of the tokens and the registry. */
 export const seeds = {
@@ -12,7 +15,7 @@ export const seeds = {
   alarms: { open: [], withAccessControl: [1] },
   datacenters: { open: [1], withAccessControl: [] },
   tokens: { open: [], withAccessControl: [7, 279] },
-} satisfies Record<TopicName, Record<string, number[]>>
+} satisfies Record<RealTopic, Record<string, number[]>>
 
 /** What `.ci/run --full` adds for the registry. They have no further kinds of operations, but other sequences and readers. */
 export const deepSeeds = { open: [2, 21], withAccessControl: [19, 26] }
@@ -30,7 +33,7 @@ const timeoutMs = 90_000
 
 /** One test for each seed, on one cluster. A run must compare more than `answersPerStep`. */
 export function testSeeds(
-  name: TopicName,
+  name: RealTopic,
   hasAccessControl: boolean,
   answersPerStep: number,
   from: Readonly<Record<'open' | 'withAccessControl', readonly number[]>> = seeds[name],
@@ -45,9 +48,9 @@ export function testSeeds(
   test.each<number>(from[hasAccessControl ? 'withAccessControl' : 'open'])(
     'every reader agrees with the model in the run with seed %i',
     async (seed) => {
-      const plan = shortened(name, topic.planOf(seed, hasAccessControl))
+      const plan = shortened(name, planIn(topic, seed, hasAccessControl))
       const { differences, answers, steps } = await runner.run(plan, timeoutMs)
-      const again = `npm run model -- --topic=${name} --seed=${seed} --runs=1${flags}`
+      const again = `${environmentPrefix}npm run model -- --topic=${name} --seed=${seed} --runs=1${flags}`
       if (differences.length > 0) console.log(`${describeSteps(plan)}\n${runner.log}`)
       expect(differences.map(describeDifference), again).toEqual([])
       expect(answers).toBeGreaterThan(answersPerStep * steps)

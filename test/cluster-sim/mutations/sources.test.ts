@@ -2,9 +2,13 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { leaks } from '../../model/namespaces/leaks.ts'
 import { mutations } from '../mutations.ts'
 
-test.each(Object.entries(mutations))('the planted bug %s fits the sources', (_, { file, find }) => {
-  const source = readFileSync(join(import.meta.dirname, '../../..', file), 'utf8')
-  expect(source.split(find).length - 1, `occurrences in ${file} of: ${find}`).toBe(1)
-})
+test.each(Object.entries({ ...mutations, ...leaks }))(
+  'the planted bug %s fits the sources',
+  (_, { file, find }) => {
+    const source = readFileSync(join(import.meta.dirname, '../../..', file), 'utf8')
+    expect(source.split(find).length - 1, `occurrences in ${file} of: ${find}`).toBe(1)
+  },
+)

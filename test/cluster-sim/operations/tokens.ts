@@ -79,7 +79,10 @@ async function useAndRevoke(
   const [secret, beganMs] = [run.tokens.newSecret(), world.nowMs]
   const policy = {
     Name: `reader-${secret.slice(-4)}`,
-    Rules: rulesIn(run.settings.namespace, ['service', 'node', 'key'].map((kind) => `${kind}_prefix "" { policy = "read" }`).join('\n')),
+    Rules: rulesIn(
+      run.settings.namespace,
+      ['service', 'node', 'key'].map((kind) => `${kind}_prefix "" { policy = "read" }`).join('\n'),
+    ),
   }
   const created = await cluster.anyHost().ask('PUT /v1/acl/policy', { body: policy })
   const token = {

@@ -78,7 +78,9 @@ export async function followLeaf(run: Run, host: Host, forMs: number): Promise<v
   const indexes = new Set<string>()
   let index = '0'
   for (const untilMs = world.nowMs + forMs; world.nowMs < untilMs; await world.sleep(200)) {
-    const { status, headers } = await host.ask(`GET /v1/agent/connect/ca/leaf/timed?index=${index}&wait=5s${run.settings.namespace ? '&ns=default' : ''}`)
+    const { status, headers } = await host.ask(
+      `GET /v1/agent/connect/ca/leaf/timed?index=${index}&wait=5s${run.settings.namespace ? '&ns=default' : ''}`,
+    )
     if (status === 200) indexes.add((index = String(headers['x-consul-index'])))
     else await world.sleep(2_000)
   }

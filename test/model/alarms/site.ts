@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { eventually } from '../../support/eventually.ts'
 import { json, managementToken } from '../run/http.ts'
 import type { Agent } from '../run/machines.ts'
+import { createNamespace } from '../run/namespace.ts'
 import { accessControl, capped, patient, threads } from '../run/settings.ts'
 import type { SiteOptions } from '../run/topic.ts'
 import { watches } from '../spec/messages.ts'
@@ -27,6 +28,7 @@ export class AlarmsSite {
   async start(): Promise<void> {
     await this.receiver.start(`${this.options.machines.net}.20`)
     await Promise.all(Object.values(this.agents).map((agent) => agent.start()))
+    if (this.options.home) await createNamespace(this.agents.s1.host, this.options.home)
     await this.#ready()
   }
 
@@ -62,7 +64,7 @@ export class AlarmsSite {
   }
 
   #agent(name: Name): Agent {
-    const { machines, hasAccessControl, hasThreads } = this.options
+    const { machines, hasAccessControl, hasThreads, home } = this.options
     const { net, folder } = machines
     const isServer = name !== 'a'
     const watch = ([watchName, filter]: [string, string]): string => `{
@@ -73,6 +75,7 @@ export class AlarmsSite {
     const host = `${net}.${hostNumbers[name]}`
     const settings = [
       patient,
+      ...(home ? [`default_namespace = "${home}"`] : []),
       ...(isServer ? ofServers : []),
       ...(hasAccessControl ? [accessControl(isServer)] : []),
       ...(hasThreads && isServer ? [threads(host, folder)] : []),

@@ -5,6 +5,7 @@ import { AlarmsSite } from './site.ts'
 
 export const alarms: Topic<AlarmsPlan, AlarmsSite> = {
   planOf,
+  outsideDefault: (plan) => plan,
   possible,
   site: (options) => new AlarmsSite(options),
   run,

@@ -9,13 +9,19 @@ export const sidecarOffset = 10_000
 export class Names {
   readonly site: Site
   readonly prefix: string
+  /** The namespace that each request names. */
+  readonly choice: string | undefined
+  /** Where the run is. Undefined in `default`, which alone has the mesh. */
+  readonly namespace: string | undefined
   readonly limitedToken = { AccessorID: randomUUID(), SecretID: randomUUID() }
   /** By the name of the session. */
   readonly sessionIds = new Map<string, string>()
   /** The IDs that the sync gives to pods, by those in the model. */
   readonly podIds = new Map<string, string>()
 
-  constructor(site: Site, prefix: string) {
+  constructor(site: Site, prefix: string, choice?: string) {
+    this.choice = choice
+    this.namespace = choice ?? site.options.home
     this.site = site
     this.prefix = prefix
   }

@@ -36,6 +36,11 @@ export function planOf(seed: number, hasAccessControl: boolean): Plan {
   return { seed, hasAccessControl, window: planner.dice.pick(['1s', '1h', '1h']), steps: planner.plan() }
 }
 
+export function withoutMesh(step: Step): Step {
+  const { operation } = step
+  return operation.type === 'register' ? { ...step, operation: { ...operation, isInMesh: false } } : step
+}
+
 /** The operations that remove all that a world contains. */
 export function removals(
   { instances, nodes: states, overrides, keys, sessions, hasToken }: World,
@@ -59,7 +64,7 @@ export function removals(
 }
 
 /** Each run has only some of the nodes and of the kinds of operations, so that rare combinations of those come up. */
-class Planner {
+export class Planner {
   readonly dice: Dice
   readonly #steps: Step[] = []
   readonly #nodes: readonly Node[]
@@ -101,10 +106,23 @@ class Planner {
     return this.#steps
   }
 
+  /** The steps of one more move, for a plan that takes turns with another. */
+  move(): Step[] {
+    const count = this.#steps.length
+    if (this.#world.instances.length < 3) this.#register()
+    else this.dice.pick(this.#moves)()
+    return this.#steps.slice(count)
+  }
+
+  /** Takes note of what somebody else does. */
+  follow(operation: Operation): void {
+    this.#world = apply(this.#world, operation) ?? this.#world
+  }
+
   #add(operation: Operation): boolean {
     if (!isPossible(this.#world, operation)) return false
     this.#steps.push({ operation, isQuiet: this.dice.chance(0.25) })
-    this.#world = apply(this.#world, operation) ?? this.#world
+    this.follow(operation)
     return true
   }
 

@@ -1,5 +1,6 @@
 /** Learns which instances the servers keep, and holds that against the bounds of the model. */
 import { healthOf, type HealthJson } from './readers/endpoints.ts'
+import { isUpheaval } from '../spec/operations.ts'
 import {
   afterChange,
   noLosses,
@@ -35,7 +36,7 @@ export class ProtectionWatch {
   }
 
   step({ operation, endsDeployment }: Step, before: World, after: World): void {
-    const isUnordered = before.lastKnown !== undefined || operation.type === 'restore'
+    const isUnordered = before.lastKnown !== undefined || isUpheaval(operation)
     // An instance that gets a critical check has not failed, but stops counting.
     const addsCheck = operation.type === 'report-node' && !before.nodes[operation.node]?.status
     const isExact = this.#hasLongWindow && !addsCheck
@@ -52,9 +53,9 @@ export class ProtectionWatch {
   }
 
   async kept(): Promise<number[]> {
-    const { site } = this.#names
+    const { site, choice } = this.#names
     const read = (service: Service): Promise<HealthJson[]> =>
-      json(site.address('s1'), `GET /v1/health/service/${this.#names.real(service)}`)
+      json(site.address('s1'), `GET /v1/health/service/${this.#names.real(service)}`, { namespace: choice })
     const instances = (await Promise.all(services.map(read)))
       .flat()
       .map((each) => healthOf(this.#names, each))

@@ -24,6 +24,8 @@ export interface Setting {
   readonly backends: Backends
   /** `protect-window` of all instances. */
   readonly window: string
+  /** A client agent whose node may fail. The model does not know the node of a session without a check, so it gets none. */
+  readonly fragile?: 'a'
 }
 
 const reports = { passing: 'pass', warning: 'warn', critical: 'fail' }

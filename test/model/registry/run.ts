@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { WrongAnswer, type Read, type Reader } from './readers/reader.ts'
 import { chooseReaders, registryReaders } from './readers/readers.ts'
-import { apply, type Operation } from '../spec/operations.ts'
+import { apply, isLoss, isUpheaval, type Operation } from '../spec/operations.ts'
 import { emptyWorld, find, owners, services, type World } from '../spec/world.ts'
 import { Backends } from './backends.ts'
 import { Dice } from '../run/dice.ts'
@@ -43,9 +43,14 @@ interface RunParts {
   readonly names: Names
   readonly user: User
   readonly timeoutMs: number
+  /** It asks only every so many of the drawn readers. */
+  readonly readerStride?: number
 }
 
-class Run {
+/** Resolves with the refusal, if the cluster refuses the operation. */
+export type Perform = User['perform']
+
+export class Run {
   readonly #parts: RunParts
   readonly #timeline = new Timeline(emptyWorld())
   readonly #protection: ProtectionWatch
@@ -59,11 +64,13 @@ class Run {
   #wasTokenDeleted = false
 
   constructor(parts: RunParts, end: AbortSignal) {
-    const { plan, names } = (this.#parts = parts)
+    const { plan, names, readerStride = 1 } = (this.#parts = parts)
     this.#protection = new ProtectionWatch(names, plan)
     this.#registry = registryReaders(names)
     this.#readers = new Set(
-      chooseReaders(names, new Dice(plan.seed)).filter(({ name }) => name === (plan.reader ?? name)),
+      chooseReaders(names, new Dice(plan.seed)).filter(
+        ({ name }, at) => (at + plan.seed) % readerStride === 0 && name === (plan.reader ?? name),
+      ),
     )
     this.#reads = new Map([...this.#registry, ...this.#readers].map((reader) => [reader, reader.start(end)]))
   }
@@ -79,19 +86,35 @@ class Run {
     const isComplete =
       (await this.#takeAll(plan.steps)) && (await this.#takeAll([...restart(), ...removeAll()]))
     if (isComplete) await user.tidy()
-    return { steps: this.#steps, answers: this.#answers, differences: this.#differences, isComplete }
+    return { ...this.outcome, isComplete }
+  }
+
+  get outcome(): Omit<Outcome, 'isComplete'> {
+    return { steps: this.#steps, answers: this.#answers, differences: this.#differences }
+  }
+
+  /** After a step in another namespace. It does not wait, because an agent would soon repair a record that the step has damaged. */
+  async standBy(): Promise<void> {
+    this.#steps++
+    if (!this.#timeline.current.lastKnown) for (const judge of await this.#sample(this.#registry)) judge()
   }
 
   /** False if the servers differ from the model: after that, no reader can be judged. */
   async #takeAll(steps: readonly Step[]): Promise<boolean> {
-    for (const step of steps) if (!(await this.#take(step))) return false
-    return this.#quiet()
+    for (const step of steps) if (!(await this.prepareFor(step)) || !(await this.take(step))) return false
+    return this.quiet()
   }
 
-  async #take(step: Step): Promise<boolean> {
+  /** What a cache must have in an outage is only certain if it was current before. */
+  async prepareFor({ operation }: Step): Promise<boolean> {
+    return operation.type !== 'stop-servers' || this.quiet()
+  }
+
+  async take(
+    step: Step,
+    perform: Perform = (...given) => this.#parts.user.perform(...given),
+  ): Promise<boolean> {
     const { operation } = step
-    // What a cache must have in an outage is only certain if it was current before.
-    if (operation.type === 'stop-servers' && !(await this.#quiet())) return false
     this.#steps++
     const before = this.#timeline.current
     const expected = apply(before, operation)
@@ -100,21 +123,21 @@ class Run {
     this.#wasTokenDeleted ||= !after.hasToken
     this.#protection.step(step, before, after)
 
-    const refusal = await this.#parts.user.perform(operation, before, after)
+    const refusal = await perform(operation, before, after)
     if (expected && refusal) return this.#differs('operation', `${operation.type} is refused: ${refusal}`)
     if (!expected && !refusal)
       return this.#differs('operation', `${operation.type} must be refused, but is accepted`)
     if (isAppliedWhenAnswered(operation)) this.#timeline.confirm()
 
     // While the agents write to the catalog again, it passes through states that the model does not have.
-    const isRecovery = operation.type === 'restore' || operation.type === 'start-servers'
-    const sample = isRecovery ? [] : await this.#sample()
+    const isRecovery = isUpheaval(operation) || operation.type === 'start-servers'
+    const sample = isRecovery ? [] : await this.#sample([...this.#readers])
     if (isFault(operation) && !after.lastKnown) await this.#parts.names.site.ready()
     if (!(await this.#settle([]))) return false
     for (const judge of sample) judge()
     if (expected) await this.#findInTimeline(operation)
     if (!after.lastKnown && (isRecovery || changesThreshold(before, after))) await this.#awaitPolicies()
-    return step.isQuiet || isRecovery || after.lastKnown ? this.#quiet() : true
+    return step.isQuiet || isRecovery || after.lastKnown ? this.quiet() : true
   }
 
   /** A weight that the instance had already is there from before. */
@@ -126,12 +149,14 @@ class Run {
       ? `ServiceID == "${names.instanceId({ node: operation.node, id: operation.id ?? '' })}" and To matches "^${operation.parts?.weight}/"`
       : 'Kind == restore'
     const line = `GET /v1/health/traffic-changes?filter=${encodeURIComponent(filter)}`
-    const found = await json<unknown[]>(names.site.address('s1'), line).catch(() => [])
+    const found = await json<unknown[]>(names.site.address('s1'), line, { namespace: names.choice }).catch(
+      () => [],
+    )
     if (found.length === 0) this.#differs('timeline', `has no change with ${filter}`)
   }
 
   /** Asks each reader once. The verdicts wait until it is known what protection keeps. */
-  async #sample(): Promise<(() => void)[]> {
+  async #sample(readers: readonly Reader[]): Promise<(() => void)[]> {
     const ask = async (reader: Reader): Promise<() => void> => {
       const askedMs = performance.now()
       const answer = await this.#ask(reader)
@@ -143,10 +168,10 @@ class Run {
         if (fault) this.#dismiss(reader, fault)
       }
     }
-    return Promise.all([...this.#readers].filter(({ isCostly }) => !isCostly).map(ask))
+    return Promise.all(readers.filter(({ isCostly }) => !isCostly).map(ask))
   }
 
-  #quiet(): Promise<boolean> {
+  quiet(): Promise<boolean> {
     return this.#settle([...this.#readers].filter((reader) => this.#mustAnswer(reader)))
   }
 
@@ -225,7 +250,8 @@ class Run {
   /** The write is committed after whatever the leader has proposed by then. */
   async #awaitPolicies(): Promise<void> {
     await pause(policyDelayMs)
-    await json(this.#parts.names.site.address('s1'), 'PUT /v1/kv/barrier')
+    const { site, choice } = this.#parts.names
+    await json(site.address('s1'), 'PUT /v1/kv/barrier', { namespace: choice })
   }
 
   #dismiss(reader: Reader, text: string): void {
@@ -241,6 +267,6 @@ class Run {
 
 /** Agents, and the servers that run checks, write to the catalog in their own time. */
 function isAppliedWhenAnswered(operation: Operation): boolean {
-  if (!isOfCatalog(operation)) return !isFault(operation)
+  if (!isOfCatalog(operation)) return !isFault(operation) && !isLoss(operation)
   return !['agent', 'kubernetes'].includes(owners[operation.node]) && operation.type !== 'report'
 }

@@ -5,6 +5,7 @@ import { ProxyProcess } from '../../support/proxy-process.ts'
 import type { AgentName, Node } from '../spec/world.ts'
 import { json, managementToken } from '../run/http.ts'
 import type { Agent } from '../run/machines.ts'
+import { createNamespace } from '../run/namespace.ts'
 import { accessControl, capped, patient, threads } from '../run/settings.ts'
 import type { SiteOptions } from '../run/topic.ts'
 import { Kubernetes } from './kubernetes.ts'
@@ -25,9 +26,11 @@ export class Site {
   readonly servers: readonly Agent[]
   kubernetes: Kubernetes | undefined
   readonly #kubeconfig: string
+  readonly #hasPods: boolean
   #proxy: ProxyProcess | undefined
 
-  constructor(options: SiteOptions) {
+  constructor(options: SiteOptions, { hasPods = true } = {}) {
+    this.#hasPods = hasPods
     this.options = options
     this.#kubeconfig = join(options.machines.folder, 'kubeconfig')
     const [s1, s2, s3] = [this.#agent('s1'), this.#agent('s2'), this.#agent('s3')]
@@ -43,7 +46,10 @@ export class Site {
     this.kubernetes = await Kubernetes.start(this.address('k8s'))
     this.options.machines.writeFile(this.#kubeconfig, this.kubernetes.kubeconfig)
     await Promise.all(Object.values(this.agents).map((agent) => agent.start()))
+    const { home } = this.options
+    if (home) await createNamespace(this.address('s1'), home)
     await this.ready()
+    if (home) return
     await eventually('the mesh has an authority', () =>
       json(this.address('a'), 'GET /v1/agent/connect/ca/leaf/caller'),
     )
@@ -94,15 +100,17 @@ export class Site {
   }
 
   #agent(name: AgentName): Agent {
-    const { machines, hasAccessControl, hasThreads } = this.options
+    const { machines, hasAccessControl, hasThreads, home } = this.options
     const { net, program = '', folder } = machines
     const isServer = name.startsWith('s')
     const settings = [
       patient,
+      home && `default_namespace = "${home}"`,
       ...Object.keys(dnsOptions[name]).map((option) => `dns_config { ${option} = true }`),
       isServer && capped,
       isServer && `cluster_services { enabled = true, allowed_cidrs = ["${net}.0/24"] }`,
       !isServer &&
+        this.#hasPods &&
         !/proconsul-0\.[1-4]\./.test(program) &&
         `kubernetes { register = true, node = "k8s", kubeconfig = "${this.#kubeconfig}", token = "${managementToken}" }`,
       hasAccessControl && accessControl(isServer),

@@ -1,12 +1,18 @@
 import type { Topic } from '../run/topic.ts'
 import { apply } from '../spec/operations.ts'
 import { emptyWorld } from '../spec/world.ts'
-import { planOf, type Plan, type Step } from './plan.ts'
+import { planOf, withoutMesh, type Plan, type Step } from './plan.ts'
 import { isPossible } from './possible.ts'
 import { run } from './run.ts'
 import { Site } from './site.ts'
 
-export const registry: Topic<Plan, Site> = { planOf, possible, site: (options) => new Site(options), run }
+export const registry: Topic<Plan, Site> = {
+  planOf,
+  possible,
+  outsideDefault: (plan) => ({ ...plan, steps: plan.steps.map(withoutMesh) }),
+  site: (options) => new Site(options),
+  run,
+}
 
 /** A deployment that lacks a step is none. */
 function possible({ steps }: Plan): Step[] {

@@ -1,7 +1,14 @@
 /** Carries out the operations of a run on the real cluster. */
 import { buffer } from 'node:stream/consumers'
-import type { CatalogOperation, Fault, Operation, StoreOperation } from '../spec/operations.ts'
-import { keyOf, owners, services, type Rights, type World } from '../spec/world.ts'
+import { rulesIn } from '../../support/test-namespace.ts'
+import {
+  isLoss,
+  type CatalogOperation,
+  type Fault,
+  type Operation,
+  type StoreOperation,
+} from '../spec/operations.ts'
+import { owners, services, type Rights, type World } from '../spec/world.ts'
 import { json, open, send, type Reply } from '../run/http.ts'
 import { catalogRequests, ttlCheckId, type Request, type Setting } from './registrations.ts'
 
@@ -36,7 +43,6 @@ export class User {
   readonly #setting: Setting
   #requests = 0
   #policyId = ''
-  #queryIds: string[] = []
   #snapshot: Buffer | undefined
 
   constructor(setting: Setting) {
@@ -46,6 +52,17 @@ export class User {
   /** What a run needs besides its operations: prepared queries, the caller's sidecar, and the limited token. */
   async prepare({ rights }: World): Promise<void> {
     const { names } = this.#setting
+    await this.createQueries()
+    if (!names.namespace) await this.#registerCaller()
+    if (!names.site.options.hasAccessControl) return
+    this.#policyId = (
+      await this.#must<{ ID: string }>({ line: 'PUT /v1/acl/policy', body: this.#policy(rights) })
+    ).ID
+    await this.#must(this.#storeRequest({ type: 'set-token', exists: true }))
+  }
+
+  async createQueries(): Promise<void> {
+    const { names } = this.#setting
     for (const service of services) {
       const variants = { any: {}, blue: { Tags: ['blue'], OnlyPassing: true } }
       for (const [name, fields] of Object.entries(variants)) {
@@ -53,9 +70,13 @@ export class User {
           Name: names.real(`${service}-${name}`),
           Service: { Service: names.real(service), ...fields },
         }
-        this.#queryIds.push((await this.#must<{ ID: string }>({ line: 'POST /v1/query', body })).ID)
+        await this.#must({ line: 'POST /v1/query', body })
       }
     }
+  }
+
+  async #registerCaller(): Promise<void> {
+    const { names } = this.#setting
     const Upstreams = services.map((service) => ({
       DestinationName: names.real(service),
       LocalBindAddress: names.site.address('a'),
@@ -64,17 +85,13 @@ export class User {
     const SidecarService = { Proxy: { Upstreams }, Checks: [{ Name: 'alias', AliasService: 'caller' }] }
     const body = { Name: 'caller', Address: names.site.address('a'), Port: 8080, Connect: { SidecarService } }
     await this.#must({ line: 'PUT /v1/agent/service/register', body, of: 'a' })
-    if (!names.site.options.hasAccessControl) return
-    this.#policyId = (
-      await this.#must<{ ID: string }>({ line: 'PUT /v1/acl/policy', body: this.#policy(rights) })
-    ).ID
-    await this.#must(this.#storeRequest({ type: 'set-token', exists: true }))
   }
 
   /** Removes what no operation can. */
   async tidy(): Promise<void> {
     const { names } = this.#setting
-    for (const id of this.#queryIds) await this.#must({ line: `DELETE /v1/query/${id}` })
+    for (const { ID } of await this.#must<{ ID: string }[]>({ line: 'GET /v1/query' }))
+      await this.#must({ line: `DELETE /v1/query/${ID}` })
     if (this.#policyId) await this.#must({ line: `DELETE /v1/acl/policy/${this.#policyId}` })
     for (const agent of ['a', 'b'] as const)
       await this.#send({ line: 'PUT /v1/agent/check/deregister/disk', of: agent })
@@ -84,6 +101,7 @@ export class User {
 
   /** Resolves with the refusal, if the cluster refuses it. */
   async perform(operation: Operation, before: World, after: World): Promise<string | undefined> {
+    if (isLoss(operation)) throw new Error(`only the topic namespaces has ${operation.type}`)
     if (isFault(operation)) return this.#inflict(operation, after).then(() => undefined)
     if (isOfCatalog(operation) && operation.node === 'k8s') {
       this.#setting.names.site.kubernetes?.perform(operation, this.#setting)
@@ -161,8 +179,8 @@ export class User {
       ...(rights.keys ? [`key_prefix "${names.prefix}"`] : []),
     ]
     return {
-      Name: names.real('reader'),
-      Rules: readable.map((rule) => `${rule} { policy = "read" }`).join('\n'),
+      Name: names.real(`reader${names.choice ?? ''}`),
+      Rules: rulesIn(names.namespace, readable.map((rule) => `${rule} { policy = "read" }`).join('\n')),
     }
   }
 
@@ -189,26 +207,35 @@ export class User {
       case 'save':
         return (this.#snapshot = await buffer(await open(site.address('s1'), 'GET /v1/snapshot')))
       case 'restore':
-        for (const instance of after.instances) backends.health.set(keyOf(instance), instance.status)
+        backends.follow(after)
         return this.#must({ line: 'PUT /v1/snapshot', body: this.#snapshot })
     }
   }
 
   /** Requests take turns over the agents that may get them. */
-  #route({ of }: Request): { host: string; from?: string } {
+  #route({ of, line }: Request): { host: string; from?: string } {
     const { site } = this.#setting.names
     if (of === 'a' || of === 'b') return { host: site.address(of) }
-    const agents = of ? site.servers : Object.values(site.agents)
+    const avoided = line === 'PUT /v1/session/create' && this.#setting.fragile
+    const agents = of ? site.servers : Object.values(site.agents).filter(({ name }) => name !== avoided)
     const host = agents[this.#requests++ % agents.length]?.host ?? ''
     return of && owners[of] === 'cluster' ? { host, from: site.address(of) } : { host }
   }
 
   #send(request: Request): Promise<Reply> {
     const { host, from } = this.#route(request)
-    return send(host, request.line, { body: request.body, from })
+    return send(host, request.line, { body: request.body, from, namespace: this.#choiceFor(request) })
   }
 
   #must<T>(request: Request): Promise<T> {
-    return json<T>(this.#route(request).host, request.line, { body: request.body })
+    return json<T>(this.#route(request).host, request.line, {
+      body: request.body,
+      namespace: this.#choiceFor(request),
+    })
+  }
+
+  /** What affects all namespaces refuses a choice. */
+  #choiceFor({ line }: Request): string | undefined {
+    return /\/v1\/(acl|snapshot|agent\/maintenance)/.test(line) ? undefined : this.#setting.names.choice
   }
 }

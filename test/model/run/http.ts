@@ -12,6 +12,8 @@ export interface Sending {
   /** The address of the caller. */
   readonly from?: string | undefined
   readonly signal?: AbortSignal
+  /** Sent as the prefix of the path. */
+  readonly namespace?: string | undefined
 }
 
 export interface Reply {
@@ -31,7 +33,8 @@ export function readOverTls(host: string, ca: string): void {
 /** `line` is a method and a target, such as `GET /v1/kv/a`. */
 export function open(host: string, line: string, sending: Sending = {}): Promise<IncomingMessage> {
   const { body, token = managementToken, from, signal = AbortSignal.timeout(90_000) } = sending
-  const [method, path] = line.split(' ')
+  const [method, target] = line.split(' ')
+  const path = sending.namespace ? `/ns/${sending.namespace}${target}` : target
   const headers = { 'x-consul-token': token, ...sending.headers }
   // A write gets a new connection: on a kept one, it could meet an agent that has just restarted.
   const agent = method === 'GET' && (tlsReads.get(host) ?? reads)

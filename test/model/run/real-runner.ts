@@ -42,10 +42,10 @@ export class RealRunner implements Runner {
     this.#site = undefined
   }
 
-  async #start({ hasAccessControl }: Plan): Promise<Site> {
+  async #start({ hasAccessControl, home }: Plan): Promise<Site> {
     const { program, hasThreads } = this.#agents
     this.#machines = new RealMachines(await claimNet(), program)
-    this.#site = this.#topic.site({ machines: this.#machines, hasAccessControl, hasThreads })
+    this.#site = this.#topic.site({ machines: this.#machines, hasAccessControl, hasThreads, home })
     await this.#site.start()
     return this.#site
   }

@@ -1,5 +1,5 @@
 /** Machines of the simulated host. */
-import type { AgentProcess, Machine, Release, Signal, World } from '../../cluster-sim/host/world.ts'
+import type { AgentProcess, Disk, Machine, Release, Signal, World } from '../../cluster-sim/host/world.ts'
 import { agentFlags } from '../../support/agent-process.ts'
 import { eventually, PermanentError } from '../../support/eventually.ts'
 import { send } from './http.ts'
@@ -29,18 +29,23 @@ export class SimulatedMachines implements Machines {
   }
 }
 
-class SimulatedAgent implements Agent {
+export class SimulatedAgent implements Agent {
   readonly host: string
   readonly name: string
+  readonly disk: Disk
   output = ''
+  /** What the next start runs. */
+  release: Release
   readonly #launch: () => AgentProcess
   #process: AgentProcess | undefined
 
   constructor(machine: Machine, name: string, flags: readonly string[], release: Release) {
     this.host = machine.address
     this.name = name
+    this.disk = machine.disk
+    this.release = release
     const all = [...agentFlags(this.host, name), ...flags]
-    this.#launch = () => machine.startAgent(all, release, (line) => (this.output += `${line}\n`))
+    this.#launch = () => machine.startAgent(all, this.release, (line) => (this.output += `${line}\n`))
   }
 
   async start(): Promise<void> {

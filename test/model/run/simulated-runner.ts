@@ -17,11 +17,11 @@ export class SimulatedRunner implements Runner {
   }
 
   async run(plan: Plan, timeoutMs: number): Promise<Outcome> {
-    const { seed, hasAccessControl } = plan
+    const { seed, hasAccessControl, home } = plan
     let site: Site | undefined
     const { outcome, hash } = await simulate({ seed, bundles: this.#bundles }, async (world) => {
       const machines = new SimulatedMachines(world, this.#release)
-      site = this.#topic.site({ machines, hasAccessControl, hasThreads: false })
+      site = this.#topic.site({ machines, hasAccessControl, hasThreads: false, home })
       await site.start()
       return this.#topic.run(site, plan, 'r1-', timeoutMs)
     })

@@ -10,6 +10,8 @@ export interface Step<Operation = { readonly type: string }> {
 export interface Plan<Each = Step> {
   readonly seed: number
   readonly hasAccessControl: boolean
+  /** The `default_namespace` of all agents. */
+  readonly home?: string | undefined
   readonly steps: readonly Each[]
   /** The name of the only reader to ask. */
   readonly reader?: string
@@ -44,6 +46,7 @@ export interface SiteOptions<Own extends Machines = Machines> {
   readonly hasAccessControl: boolean
   /** Servers have threads for HTTP, and are read over HTTPS. */
   readonly hasThreads: boolean
+  readonly home?: string | undefined
 }
 
 /** The processes that runs share. */
@@ -58,6 +61,10 @@ export interface Site {
 export interface Topic<OwnPlan extends Plan = Plan, OwnSite extends Site = Site> {
   /** What it cannot do without, and only real machines have. */
   readonly needs?: string
+  /** It wipes disks and downgrades agents, and leaves no cluster that another run could use. */
+  readonly isAlwaysSimulated?: boolean
+  /** The plan without what only `default` has. Missing if the topic cannot do without that. */
+  outsideDefault?(plan: OwnPlan): OwnPlan
   planOf(seed: number, hasAccessControl: boolean): OwnPlan
   /** The steps of a shortened plan, without those that have lost their subject. */
   possible(plan: OwnPlan): OwnPlan['steps']

@@ -1,5 +1,6 @@
 /** What users and faults do, and what that changes. */
 import {
+  emptyWorld,
   find,
   keyOf,
   owners,
@@ -39,7 +40,20 @@ export type Fault =
   | { type: 'kill-writer' | 'stop-kubernetes' | 'start-kubernetes' }
   | { type: 'restart-client'; node: 'a' | 'b'; signal: 'SIGUSR2' | 'SIGKILL' }
 
-export type Operation = CatalogOperation | StoreOperation | Fault
+/** Only the topic `namespaces` has these. Each is over within its step. */
+export type Loss =
+  /** The agent starts without its data directory, or runs the last release for a while. */
+  | { type: 'wipe-client' | 'downgrade-client'; node: 'a' }
+  /** Deletes the namespace by force, and creates it again: at once, or when every agent has noticed. */
+  | { type: 'recreate'; isNoticed: boolean }
+
+export type Operation = CatalogOperation | StoreOperation | Fault | Loss
+
+export const isLoss = (operation: Operation): operation is Loss =>
+  ['wipe-client', 'downgrade-client', 'recreate'].includes(operation.type)
+
+/** It changes many records, in no certain order. */
+export const isUpheaval = (operation: Operation): boolean => operation.type === 'restore' || isLoss(operation)
 
 /** The world after an operation, or undefined if the cluster must refuse it. */
 export function apply(before: World, operation: Operation): World | undefined {
@@ -122,18 +136,29 @@ const effects: { [Type in Operation['type']]?: Effect<Operation & { type: Type }
   'stop-kubernetes': (world) => (world.isKubernetesAway = true),
   'start-kubernetes': (world) => (world.isKubernetesAway = false),
   save: (world) => (world.snapshot = registryOf(world)),
-  /** Agents register again what they have, and what Kubernetes has. Everything else is as in the snapshot. */
-  restore(world) {
-    const saved = structuredClone(world.snapshot as Registry)
-    const isOfAgent = ({ node }: InstanceKey): boolean => ['agent', 'kubernetes'].includes(owners[node])
-    const instances = [
-      ...world.instances.filter(isOfAgent),
-      ...saved.instances.filter((each) => !isOfAgent(each)),
-    ]
-    const nodes = { ...saved.nodes, a: world.nodes.a, b: world.nodes.b }
-    Object.assign(world, saved, { instances, nodes, replaced: [] })
-    for (const each of saved.instances) if (!find(world, each)) remove(world, each)
+  restore: (world) => goBack(world, structuredClone(world.snapshot as Registry)),
+
+  /** Tokens and policies belong to no namespace. */
+  recreate: (world) =>
+    goBack(world, { ...registryOf(emptyWorld()), rights: world.rights, hasToken: world.hasToken }),
+  'wipe-client'(world, { node }) {
+    world.instances = world.instances.filter((each) => each.node !== node)
+    delete world.nodes[node]
   },
+  /** Its node counts as failed meanwhile. */
+  'downgrade-client': (world, { node }) => endSessions(world, ({ check }) => check?.node === node),
+}
+
+/** Agents register again what they have, and what Kubernetes has. Everything else is as it was saved. */
+function goBack(world: World, saved: Registry): void {
+  const isOfAgent = ({ node }: InstanceKey): boolean => ['agent', 'kubernetes'].includes(owners[node])
+  const instances = [
+    ...world.instances.filter(isOfAgent),
+    ...saved.instances.filter((each) => !isOfAgent(each)),
+  ]
+  const nodes = { ...saved.nodes, a: world.nodes.a, b: world.nodes.b }
+  Object.assign(world, saved, { instances, nodes, replaced: [] })
+  for (const each of saved.instances) if (!find(world, each)) remove(world, each)
 }
 
 function edit(world: World, key: InstanceKey, change: Partial<Instance>): void {

@@ -13,6 +13,7 @@ const [noError, noSuchName] = [0, 3]
 export function dnsReaders(names: Names, service: Service, agent: AgentName): Reader[] {
   const { weighted = false, only_passing = false } = dnsOptions[agent]
   const client = new DnsClient(names.site.address(agent))
+  const domain = names.choice ? `${names.choice}.ns.consul` : 'consul'
   const reader = (name: string, target: Target, onlyPassing: boolean): Reader => ({
     name: `DNS ${name.replace(names.prefix, '')} at ${agent}`,
     agent,
@@ -20,7 +21,7 @@ export function dnsReaders(names: Names, service: Service, agent: AgentName): Re
     ageMaxMs: Infinity,
     outlastsServers: isClient(agent) && !name.endsWith('.query'),
     start: () => async (signal) => {
-      const asked = client.ask({ name: `${name}.consul`, type: 'SRV', tcp: true })
+      const asked = client.ask({ name: `${name}.${domain}`, type: 'SRV', tcp: true })
       const { code, answers: records } = await Promise.race([asked, aborted(signal)])
       if (code !== noError && code !== noSuchName) throw new Error(`response code ${code}`)
       return records.map(({ data }) => instancePort(Number(data.split(' ')[2])))
@@ -33,7 +34,9 @@ export function dnsReaders(names: Names, service: Service, agent: AgentName): Re
     reader(`${name}-any.query`, { service }, false),
     reader(`${name}-blue.query`, { service, tag: 'blue' }, true),
     // Sidecars have a protection of their own, which decides about warnings by their own share.
-    ...(only_passing ? [] : [reader(`${name}.connect`, { service, isInMesh: true }, false)]),
+    ...(only_passing || names.namespace
+      ? []
+      : [reader(`${name}.connect`, { service, isInMesh: true }, false)]),
   ]
 }
 

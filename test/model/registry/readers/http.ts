@@ -41,7 +41,12 @@ export function httpReader(names: Names, endpoint: Endpoint, mode: Mode, asker: 
     ageMaxMs: Math.max(mode.ageMaxMs, asker.isLimited && mode.ageMaxMs > 0 ? rightsAgeMs : 0),
     outlastsServers: Boolean(isClient(asker.agent) && endpoint.isFollowed && mode.outlastsServers),
     start: () => async (signal) => {
-      const reply = await send(names.site.address(asker.agent), `GET ${target}`, { headers, token, signal })
+      const reply = await send(names.site.address(asker.agent), `GET ${target}`, {
+        headers,
+        token,
+        signal,
+        namespace: names.choice,
+      })
       const age = Number(reply.headers.age ?? 0)
       if (reply.status === 200 && age * 1_000 > mode.ageMaxMs + 1_000)
         throw new WrongAnswer(`it has Age: ${age}`)
@@ -57,7 +62,7 @@ export function blockingReader(names: Names, endpoint: Endpoint, mode: Mode, age
   const start = following(async (tell, signal) => {
     for (;;) {
       const line = `GET ${endpoint.target}&${mode.query}&wait=10m&index=${index}`
-      const reply = await send(names.site.address(agent), line, { signal })
+      const reply = await send(names.site.address(agent), line, { signal, namespace: names.choice })
       tell(rowsOf(endpoint, reply))
       const next = Number(reply.headers['x-consul-index'])
       index = next < index ? 0 : next
@@ -79,7 +84,11 @@ function streamReader(
   let [lastId, isReady] = ['', false]
   const start = following(async (tell, signal) => {
     const headers = lastId === '' ? {} : { 'last-event-id': lastId }
-    const stream = await open(names.site.address(agent), `GET ${target}`, { headers, signal })
+    const stream = await open(names.site.address(agent), `GET ${target}`, {
+      headers,
+      signal,
+      namespace: names.choice,
+    })
     for await (const { name, data, id } of readEvents(stream, lastId)) {
       lastId = id
       if (name === 'reset') known.clear()

@@ -25,7 +25,8 @@ export function registryReaders(names: Names): Reader[] {
 
 export function chooseReaders(names: Names, dice: Dice): Reader[] {
   const { machines, hasAccessControl } = names.site.options
-  const questions = endpoints(names).flatMap((endpoint) =>
+  const served = endpoints(names).filter(({ target }) => !names.namespace || !target.includes('/connect/'))
+  const questions = served.flatMap((endpoint) =>
     modes.flatMap((mode) => agents.map((agent) => ({ endpoint, mode, agent }))),
   )
   const atClients = questions.filter(({ agent }) => isClient(agent))
@@ -58,7 +59,7 @@ export function chooseReaders(names: Names, dice: Dice): Reader[] {
     ),
     ...services.flatMap((service) => [
       serviceStream(names, service, dice.pick(agents)),
-      ...(machines.program ? [callReader(names, service)] : []),
+      ...(machines.program && !names.namespace ? [callReader(names, service)] : []),
     ]),
     keyStream(names, dice.pick(agents)),
     sdkKeyWatch(names, dice.pick(agents)),

@@ -12,6 +12,7 @@ function clientAt(names: Names, agent: AgentName): Client {
   return new Client({
     address: `${names.site.address(agent)}:8500`,
     token: managementToken,
+    ...(names.choice && { namespace: names.choice }),
     onProblem: () => {},
   })
 }
