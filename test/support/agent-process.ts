@@ -3,6 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { join } from 'node:path'
 import { ApiClient } from '../../src/api/client/client.ts'
 import { eventually, PermanentError, statusError } from './eventually.ts'
+import { testNamespace } from './test-namespace.ts'
 
 /** The command of the clone, which runs the sources. */
 export const fromSources = join(import.meta.dirname, '../../bin/proconsul')
@@ -72,6 +73,7 @@ export class AgentProcess {
   /** Resolves when its HTTP API answers. */
   async start(): Promise<void> {
     const args = ['agent', ...agentFlags(this.host, this.name), ...this.#args]
+    if (testNamespace) args.push(`-hcl=default_namespace = "${testNamespace}"`)
     const env = { ...process.env, ...noAuthorities, ...this.environment }
     const child = spawn(this.program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
     this.#child = child
@@ -98,6 +100,21 @@ export class AgentProcess {
     // Once it answers, its end is the business of whoever kills it.
     endedEarly.catch(() => {})
     await Promise.race([answers, endedEarly])
+    if (!testNamespace) return
+    const entered = eventually(`${this.name} is in ${testNamespace}`, () => ended || this.#enterNamespace())
+    // Any other agent may have to wait for servers that the test has yet to start.
+    if (args.includes('-dev')) await entered
+    else entered.catch(() => {})
+  }
+
+  /** Whether nothing is left to do. A test with ACLs must create the namespace itself. */
+  async #enterNamespace(): Promise<boolean> {
+    const { status, body } = await this.api.request('GET', `/v1/health/node/${this.name}`)
+    if (status !== 400) return body.includes('serfHealth')
+    const created = await this.api.request('PUT', '/v1/namespace', {
+      body: JSON.stringify({ Name: testNamespace }),
+    })
+    return created.status === 403
   }
 
   get pid(): number | undefined {
