@@ -8,6 +8,7 @@ import { run, type AgentProcess } from '../support/agent-process.ts'
 import { eventually } from '../support/eventually.ts'
 import { claimNet } from '../support/loopback-net.ts'
 import { TestCluster } from '../support/test-cluster.ts'
+import { testNamespace } from '../support/test-namespace.ts'
 
 interface Check {
   readonly CheckID: string
@@ -122,8 +123,9 @@ test('a restore names the services that it removes and brings back, and maint th
   await register(one, 'late', { TTL: '1h' })
   await one.put('/v1/agent/service/deregister/gone')
   const { stderr } = await cli(one, 'snapshot', 'restore', file)
+  const place = testNamespace ? `${host} in namespace ${testNamespace}` : host
   expect(stderr).toMatch(
-    new RegExp(`register again:\\n  late on ${host}\\n.*are back.*\\n  gone on ${host}\\n$`),
+    new RegExp(`register again:\\n  late on ${place}\\n.*are back.*\\n  gone on ${place}\\n$`),
   )
   await eventually(
     'the server has the snapshot',

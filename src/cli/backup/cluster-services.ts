@@ -2,35 +2,56 @@
 import type { Node } from '../../../sdk/src/index.ts'
 import type { AgentApi } from '../agent-api.ts'
 import type { Finding } from '../../archive/finding.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { printable } from '../../base/syntax/printable.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError, TransientCliError } from '../cli-error.ts'
 
 export interface Instance {
   readonly id: string
   readonly node: string
+  /** Undefined for `default`. */
+  readonly namespace: string | undefined
 }
 
 const requestsMax = 8
 
-/** Undefined if the cluster cannot list them, which must not prevent a restore. */
+/** Of all namespaces; `api` is in `default`. Undefined if the cluster cannot list them, which must not prevent a restore. */
 export async function listClusterServices(api: AgentApi): Promise<readonly Instance[] | undefined> {
-  const found: Instance[] = []
   try {
-    const query = { stale: true, 'node-meta': 'cluster-services:true' }
-    const nodes = (await api.get<readonly Node[]>('/v1/catalog/nodes', query)).values()
-    const readNodes = async (): Promise<void> => {
-      for (const { Node: node } of nodes) {
-        const path = `/v1/catalog/node/${encodeURIComponent(node)}`
-        const contents = await api.get<{ readonly Services: object } | null>(path, { stale: true })
-        for (const id of Object.keys(contents?.Services ?? {})) found.push({ id, node })
-      }
-    }
-    await Promise.all(Array.from({ length: requestsMax }, readNodes))
-    return found
+    const lists = [await listIn(api)]
+    for (const name of await otherNamespaces(api)) lists.push(await listIn(api.withNamespace(name)))
+    return lists.flat()
   } catch (error) {
     if (error instanceof CliError) return undefined
     throw error
   }
+}
+
+async function otherNamespaces(api: AgentApi): Promise<readonly string[]> {
+  try {
+    const all = await api.get<readonly { readonly Name: string }[]>('/v1/namespaces', { stale: true })
+    return all.map(({ Name }) => Name).filter((name) => name !== defaultNamespace)
+  } catch (error) {
+    // Earlier releases lack the endpoint.
+    if (error instanceof CliError && !(error instanceof TransientCliError)) return []
+    throw error
+  }
+}
+
+async function listIn(api: AgentApi): Promise<readonly Instance[]> {
+  const found: Instance[] = []
+  const query = { stale: true, 'node-meta': 'cluster-services:true' }
+  const nodes = (await api.get<readonly Node[]>('/v1/catalog/nodes', query)).values()
+  const readNodes = async (): Promise<void> => {
+    for (const { Node: node } of nodes) {
+      const path = `/v1/catalog/node/${encodeURIComponent(node)}`
+      const contents = await api.get<{ readonly Services: object } | null>(path, { stale: true })
+      for (const id of Object.keys(contents?.Services ?? {}))
+        found.push({ id, node, namespace: api.namespace })
+    }
+  }
+  await Promise.all(Array.from({ length: requestsMax }, readNodes))
+  return found
 }
 
 export function changesOfClusterServices(
@@ -38,7 +59,11 @@ export function changesOfClusterServices(
   after: readonly Instance[],
 ): readonly Pick<Finding, 'text' | 'names'>[] {
   const namesOf = (instances: readonly Instance[]): Set<string> =>
-    new Set(instances.map(({ id, node }) => printable(`${id} on ${node}`)))
+    new Set(
+      instances.map(({ id, node, namespace }) =>
+        printable(`${id} on ${node}${namespace ? ` in namespace ${namespace}` : ''}`),
+      ),
+    )
   const [had, has] = [namesOf(before ?? []), namesOf(after)]
   const back = before
     ? 'These cluster services are back. Deregister those that no longer run, unless a check removes them'

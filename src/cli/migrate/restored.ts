@@ -10,23 +10,25 @@ import { entryFindings } from '../../features/mesh/config-api/consul/findings.ts
 import type { ConfigEntry } from '../../features/mesh/entries/entry.ts'
 import { entryTable } from '../../features/mesh/entries/table.ts'
 import type { Stamped } from '../../state/index.ts'
+import type { Instance } from '../backup/cluster-services.ts'
 
 export interface Surveyed {
   /** Records of a Consul snapshot that are not supported. Those that only Consul's own servers use are left out. */
   readonly omissions?: readonly Omission[]
   /** About config entries that are restored, but do not work as in Consul. */
   readonly findings?: readonly Finding[]
-  readonly clusterServices?: readonly InstanceRow[]
+  readonly clusterServices?: readonly Instance[]
 }
 
 export async function surveyOf(archive: AsyncIterable<Buffer>): Promise<Surveyed> {
   const omissions: Omission[] = []
   const entries: Stamped[] = []
-  const clusterServices: Stamped[] = []
+  const clusterServices: Instance[] = []
   const tables = await loadTables(features)
-  const reader = readSections(tables, (each) => {
+  const reader = readSections(tables, (each, namespace) => {
     if (each.type === 'declared' && each.table.name === entryTable.name) entries.push(each.record)
-    if (each.type === 'declared' && each.table.name === instanceTable.name) clusterServices.push(each.record)
+    if (each.type === 'declared' && each.table.name === instanceTable.name)
+      clusterServices.push({ ...(each.record as InstanceRow), namespace })
   })
   const { state } = await openArchive(archive)
   const content = inOurFormat(tables, state, (omission) => {
@@ -36,6 +38,6 @@ export async function surveyOf(archive: AsyncIterable<Buffer>): Promise<Surveyed
   return {
     omissions,
     findings: entryFindings(entries as ConfigEntry[]),
-    clusterServices: clusterServices as InstanceRow[],
+    clusterServices,
   }
 }
