@@ -1,7 +1,7 @@
 /**
  * Measures what namespaces cost: requests inside one, requests without any beside a build that has none, and fifty empty ones.
  *
- *     node scripts/run.mjs bench/namespaces.ts [--release=0.8.0 | --before=PROGRAM] [--starts=3] [--slices=28] [--warm-up-slices=12]
+ *     node scripts/run.mjs bench/namespaces.ts [--release=0.8.0 | --before=PROGRAM] [--starts=3] [--slices=28] [--warm-up-slices=12] [--idle=20]
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { chosenRelease, ourBundle } from './bundles.ts'
@@ -16,7 +16,8 @@ import { scenarios } from './scenarios.ts'
 const program = ourBundle()
 const without = consulLike('no namespaces', program)
 const before = textOption('before', Object.values(chosenRelease())[0] ?? '')
-const idleMs = 20_000
+const earlier = before ? [consulLike('before', before)] : []
+const idleMs = 1_000 * option('idle', 20)
 
 await measureRequests(
   scenarios.filter(({ name }) =>
@@ -25,7 +26,7 @@ await measureRequests(
   [
     without,
     consulLike('inside one', program, ['-hcl=default_namespace = "dev"'], ['dev']),
-    ...(before ? [consulLike('before', before)] : []),
+    ...earlier,
     { ...without, name: 'control' },
   ],
   readWork({ slices: 28, warmUpSlices: 12 }),
@@ -38,14 +39,14 @@ const fifty = consulLike(
   [],
   Array.from({ length: 50 }, (_, at) => `n${at}`),
 )
-await withClusters([without, fifty], { hasClient: false }, async (clusters) => {
+await withClusters([without, fifty, ...earlier], { hasClient: false }, async (clusters) => {
   await sleep(idleMs)
   const rows = clusters.map(async (cluster) => {
     const pid = (await cluster.leader()).process?.pid ?? 0
     const usedSeconds = processorTime(pid)
     await sleep(idleMs)
     const share = (100_000 * (processorTime(pid) - usedSeconds)) / idleMs
-    return `An idle leader with ${cluster.product.name}: ${memoryOf(pid).resident.toFixed(0)} MB, ${share.toFixed(1)} % of a core.`
+    return `An idle leader, ${cluster.product.name}: ${memoryOf(pid).resident.toFixed(0)} MB, ${share.toFixed(1)} % of a core.`
   })
   console.log((await Promise.all(rows)).join('\n'))
 })
