@@ -53,6 +53,8 @@ export interface ServedNamespaces {
 
 export interface AgentNamespaces {
   readonly memberships: Memberships
+  /** Whether the sync of any namespace gets no response. */
+  isCutOff(): boolean
   /** The features of all open views. */
   used(): readonly FeatureOnAgent[]
   /** The second phase, once the agent can build request layers. */
@@ -82,6 +84,7 @@ export async function startNamespaces(parts: Parts, shutdown: Shutdown): Promise
   conditions.add(() => [...(views?.conditions() ?? []), ...formerDefault.conditions()])
   return {
     memberships,
+    isCutOff: () => memberships.host.local.catalogSync.isCutOff() || views?.isCutOff() === true,
     used: () => views?.contents().flatMap(({ used }) => used) ?? [],
     async serve(layersOf) {
       await formerDefault.load()

@@ -80,8 +80,7 @@ async function start({ config, log, reload }: Start, shutdown: Shutdown): Promis
   const { memberships } = namespaces
   const [{ local }, catalog] = [memberships.host, memberships.catalogIn(defaultNamespace)]
   conditions.add(() => local.catalogSync.conditions())
-  const sync = { isCutOff: () => memberships.all().some(({ catalogSync }) => catalogSync.isCutOff()) }
-  if (!server) shutdown.push(announceOutdatedHealth({ pool: pools.lan, sync, clock, log }))
+  if (!server) shutdown.push(announceOutdatedHealth({ pool: pools.lan, sync: namespaces, clock, log }))
   const reporter = new ConditionReporter({
     self: { id: nodeId, node: config.nodeName },
     ask: routes.classified(role.handler),

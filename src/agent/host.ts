@@ -32,8 +32,8 @@ export interface HostParts {
   readonly tokens: AgentTokens | undefined
   /** Undefined on a client agent. */
   readonly server: Pick<OwnServer, 'onNewLeader'> | undefined
-  /** The leader has this node in a namespace other than `default`. */
-  readonly onListedIn?: (namespace: string) => void
+  /** Gets all other namespaces in which the leader has this node. */
+  readonly onListedIn?: (namespaces: readonly string[]) => void
   readonly onSyncRequestIn?: (namespace: string) => void
 }
 

@@ -32,8 +32,8 @@ export interface LocalAgentParts {
   /** Outside `default`: the checks of the whole host, which run in `default`. */
   readonly hostChecks?: (() => readonly CheckData[]) | undefined
   readonly isOutsideDefault?: boolean
-  /** A ticket has named another namespace that has this node. */
-  readonly onListedIn?: ((namespace: string) => void) | undefined
+  /** A ticket has named all other namespaces that have this node. */
+  readonly onListedIn?: ((namespaces: readonly string[]) => void) | undefined
 }
 
 /** Settings that may change at run time. */

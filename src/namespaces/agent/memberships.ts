@@ -54,7 +54,7 @@ export class Memberships {
 
   /** Starts the host in `default`, and in the namespaces of its configuration and its data directory. */
   static async start(parts: Parts, shutdown: Shutdown): Promise<Memberships> {
-    const onListedIn = (name: string): void => all.#rejoin(name)
+    const onListedIn = (names: readonly string[]): void => all.#compareWith(names)
     const onSyncRequestIn = (name: string): void => {
       all.get(name)?.syncOnRequest()
       all.#rejoin(name)
@@ -185,6 +185,12 @@ export class Memberships {
     conditions.add(() => local.catalogSync.conditions())
     if (this.#host) local.start()
     return local
+  }
+
+  /** A namespace that has removed this node, as after `force-leave`, does not notice its return, and asks for no sync. */
+  #compareWith(listed: readonly string[]): void {
+    for (const name of this.names()) if (!listed.includes(name)) this.get(name)?.syncSoon()
+    for (const name of listed) this.#rejoin(name)
   }
 
   /**

@@ -108,6 +108,14 @@ export class Views<Content> {
     return reply.status === 200 ? this.#viewOf(name) : reply
   }
 
+  /** Whether a sync gets no response. One in a missing namespace always fails, although the link works. */
+  isCutOff(): boolean {
+    const { memberships } = this.#parts
+    return memberships
+      .names()
+      .some((name) => !this.#missing.has(name) && memberships.get(name)?.catalogSync.isCutOff())
+  }
+
   conditions(): readonly Condition[] {
     const names = [...this.#missing].filter((name) => this.#parts.memberships.isInUse(name))
     if (names.length === 0) return []

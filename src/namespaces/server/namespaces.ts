@@ -40,6 +40,8 @@ export interface ServedNamespace<Api> {
   readonly lifetime: Cancellation
   /** Features load their code on demand, so the API follows a moment after the store. */
   readonly opened: Promise<Api>
+  /** How many restores of the store its hosts have been told of. */
+  restores: number
   api?: Api
   stopTasks?: Stop | undefined
 }
@@ -121,6 +123,11 @@ export class ServerNamespaces<Api extends ServerApi> implements Namespaces {
       if (this.get(name) === served) served.registry.quota.report()
       else this.#close(served)
     }
+    for (const served of this.#served.values()) {
+      const { restores } = served.registry.state
+      if (served.restores !== restores) this.#notifyHosts(served)
+      served.restores = restores
+    }
     this.#changes.notify()
   }
 
@@ -136,7 +143,13 @@ export class ServerNamespaces<Api extends ServerApi> implements Namespaces {
       return api
     })
     opened.catch(onFatal)
-    const served: ServedNamespace<Api> = { registry, scope, opened, lifetime: new Cancellation() }
+    const served: ServedNamespace<Api> = {
+      registry,
+      scope,
+      opened,
+      restores: 0,
+      lifetime: new Cancellation(),
+    }
     return served
   }
 
@@ -145,6 +158,10 @@ export class ServerNamespaces<Api extends ServerApi> implements Namespaces {
     stopTasks(served)
     // An API that is still opening adds more gauges and conditions.
     void served.opened.then(() => served.scope.shutdown.run())
+    this.#notifyHosts(served)
+  }
+
+  #notifyHosts(served: ServedNamespace<Api>): void {
     if (!this.#shared) return
     const end: Stop = stopAll([
       notifyHosts(this.#shared, served),

@@ -36,8 +36,9 @@ export function startNamespaceTasks(
 }
 
 /**
- * Asks the hosts of a deleted namespace to sync. If the name is created again soon, an idle agent would
- * otherwise not notice that its instances are missing until its next periodic sync.
+ * Asks the hosts of a deleted or restored namespace to sync. If the name is created again soon, an idle agent
+ * would otherwise not notice that its instances are missing until its next periodic sync. And a backup may have
+ * instances of an agent that no longer syncs there at all, which would stay healthy for ever.
  */
 export function notifyHosts(
   { leader }: SharedTaskParts,

@@ -109,6 +109,11 @@ export class Stores {
     return total
   }
 
+  /** A store sweeps its deleted keys as it applies entries, so an idle one would keep them in the quota of all. */
+  reclaim(): void {
+    for (const store of [this.root, ...this.#others.values()]) store.reclaim()
+  }
+
   /** The names of the other namespaces that have this node. */
   withNode(node: string): readonly string[] {
     return [...this.#others.values()]

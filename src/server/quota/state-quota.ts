@@ -43,6 +43,7 @@ export interface QuotaReport extends Quota {
 
 export interface StateQuotaParts extends SharedQuotaParts {
   readonly state: StateStore
+  readonly stores: Pick<StateStore, 'usage' | 'reclaim'>
   readonly clock: Clock
   readonly log: Logger
   readonly metrics: Metrics
@@ -179,7 +180,7 @@ export class StateQuota {
     if (bytes > 0 && bytes <= room) this.#catalogStart = undefined
     if (room - bytes >= known.bytes * nearShare) return bytes
     const quota = this.#refresh()
-    if (bytes > room) state.reclaim()
+    if (bytes > room) stores.reclaim()
     this.#logChange()
     const { recordBytes, catalogBytes } = stores.usage()
     this.#reserveStart = Math.min(this.#reserveStart ?? recordBytes, recordBytes)

@@ -13,7 +13,12 @@ const net = await claimNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-namespaces-'))
 const [file, watched] = [join(folder, 'host.json'), join(folder, 'watched')]
 const quick = '-hcl=performance { rpc_hold_timeout = "2s" }'
-const server = new AgentProcess(`${net}.1`, 's', ['-server', '-bootstrap-expect=1', `-data-dir=${folder}/s`])
+const server = new AgentProcess(`${net}.1`, 's', [
+  '-server',
+  '-bootstrap-expect=1',
+  `-data-dir=${folder}/s`,
+  `-hcl=cluster_services { enabled = true, allowed_cidrs = ["${net}.9/32"] }`,
+])
 const host = new AgentProcess(`${net}.2`, 'h', [
   `-retry-join=${server.host}`,
   '-retry-interval=1s',
@@ -136,6 +141,15 @@ test('a read does not make the agent a node of a namespace, but a session does',
   expect(await host.get('/ns/beta/v1/catalog/nodes')).toMatchObject([{ Node: 'h' }])
 })
 
+test("a session with the check of a cluster service belongs to that service's node", async () => {
+  await server.put('/ns/beta/v1/agent/service/register', { ...web(`${net}.9`), Name: 'job' })
+  const { ID } = JSON.parse(
+    await server.put('/ns/beta/v1/session/create', { Checks: ['serfHealth', 'service:job'] }),
+  )
+  expect(await server.get(`/ns/beta/v1/session/info/${ID}`)).toMatchObject([{ Node: `${net}.9` }])
+  await server.put('/ns/beta/v1/agent/service/deregister/job')
+})
+
 test("maintenance and the host's checks apply in all namespaces, also in one that it joins later", async () => {
   expect(await send(host, 'PUT /ns/dev/v1/agent/maintenance?enable=true')).toMatchObject(unsupported)
   await host.put('/v1/agent/maintenance?enable=true&ns=stray')
@@ -171,10 +185,25 @@ test('a deletion discards the cache and keeps registrations, which return with t
   await host.put('/ns/late/v1/agent/check/pass/service:web')
   await create(server, 'late')
   await becomes(() => serving(server, ['late']), ['10.0.0.4'])
+})
 
+test('a restore revives no instance in a namespace that its agent has given up', async () => {
+  const { bytes } = await send(server, 'GET /v1/snapshot')
   await host.put('/ns/late/v1/agent/service/deregister/web')
   await becomes(async () => (await send(server, 'DELETE /v1/namespace/late')).status, 200)
   await eventually('its folder is gone', () => !existsSync(`${folder}/h/namespaces/late`))
+  expect((await send(server, 'PUT /v1/snapshot', bytes)).status).toBe(200)
+  await becomes(() => serving(server, ['late']), [''])
+})
+
+test('a host that was removed while it was cut off returns to all its namespaces at once', async () => {
+  void host.kill('SIGSTOP')
+  await becomes(served, none)
+  await server.put('/v1/agent/force-leave/h')
+  await becomes(() => server.get('/ns/prod/v1/catalog/node/h'), null)
+  void host.kill('SIGCONT')
+  // The periodic sync would take at least 45 seconds.
+  await expect.poll(served, { timeout: 25_000 }).toEqual(all)
 })
 
 test('without servers, a restarted agent serves the namespaces on its disk, and fails for others', async () => {

@@ -37,7 +37,7 @@ export interface NodeCatalogParts {
   readonly node: NodeData
   readonly processSecret: string
   readonly isOutsideDefault?: boolean
-  readonly onListedIn?: ((namespace: string) => void) | undefined
+  readonly onListedIn?: ((namespaces: readonly string[]) => void) | undefined
 }
 
 /** After this time without a response, the request is retried later. */
@@ -67,9 +67,7 @@ export class NodeCatalog {
       body: { Node: node.name, ID: node.id },
       headers: { [processHeader]: processSecret },
     })
-    decoded(reply, ({ Namespaces }) =>
-      list(text)(Namespaces).forEach((name) => this.#parts.onListedIn?.(name)),
-    )
+    decoded(reply, ({ Namespaces }) => this.#parts.onListedIn?.(list(text)(Namespaces)))
     return decoded(reply, ({ Ticket, Standing, IsReplaced }) => ({
       ticket: text(Ticket),
       // An unknown value counts as `serving`, the only one that holds back no check result.
