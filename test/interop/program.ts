@@ -28,9 +28,10 @@ export class Program {
   readonly ended: Promise<void>
   #running = true
 
-  constructor(name: string, args: readonly string[]) {
+  constructor(name: string, args: readonly string[], variables: Readonly<Record<string, string>> = {}) {
     this.name = name
-    this.#child = spawn(need(name), args, { stdio: ['ignore', 'pipe', 'pipe'] })
+    const env = { ...process.env, ...variables }
+    this.#child = spawn(need(name), args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
     for (const stream of [this.#child.stdout, this.#child.stderr])
       stream.on('data', (chunk) => (this.output += String(chunk)))
     this.ended = new Promise((resolve) => {
