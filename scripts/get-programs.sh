@@ -23,6 +23,11 @@ if [ ! -d "$providers/plugins/registry.terraform.io/hashicorp/consul" ]; then
   micromamba create --yes --quiet --no-deps --prefix "$providers" --channel conda-forge terraform-provider-consul >&2
 fi
 
+# The Prometheus from get-peers.sh is too old to name a namespace.
+if [ ! -x .peers/prometheus/bin/prometheus ]; then
+  micromamba create --yes --quiet --no-deps --prefix "$PWD/.peers/prometheus" --channel conda-forge 'prometheus>=2.28' >&2
+fi
+
 scripts/get-kubernetes.sh
 
 envoy=$(scripts/get-envoy.sh)

@@ -14,7 +14,9 @@ const net = await claimNet()
 const host = `${net}.20`
 const folder = new Folder()
 const kubeconfig = `${folder.path}/kubeconfig`
-const cluster = new TestCluster(net, [`-hcl=cluster_services { enabled = true, allowed_cidrs = ["${net}.0/24"] }`])
+const cluster = new TestCluster(net, [
+  `-hcl=cluster_services { enabled = true, allowed_cidrs = ["${net}.0/24"] }`,
+])
 const both = ['dev', 'prod']
 const syncs = both.map((name, index) =>
   cluster.client(11 + index, `sync-${name}`, [
@@ -23,7 +25,9 @@ const syncs = both.map((name, index) =>
   ]),
 )
 const failing = new Set<string>()
-const target = createServer(({ url = '' }, response) => response.writeHead(failing.has(url) ? 500 : 200).end())
+const target = createServer(({ url = '' }, response) =>
+  response.writeHead(failing.has(url) ? 500 : 200).end(),
+)
 let kubernetes: FakeApi
 /** A follower at first, so that requests are forwarded. */
 let server: AgentProcess
@@ -37,7 +41,8 @@ const drain = (namespace: string, ServiceID: string, TTL: string) =>
 
 /** Waits until so many instances get traffic, and none in `default`. */
 function serves(service: string, { dev, prod }: { dev: number; prod: number }) {
-  const count = async (name: string) => (await server.get<object[]>(`/ns/${name}/v1/health/service/${service}?passing`)).length
+  const count = async (name: string) =>
+    (await server.get<object[]>(`/ns/${name}/v1/health/service/${service}?passing`)).length
   return becomes(() => Promise.all([...both, 'default'].map(count)), [dev, prod, 0])
 }
 
@@ -63,9 +68,13 @@ test('cluster services with one ID have their own heartbeats, at any server', as
   for (const name of both) await register(name, 'beat', { Check: { TTL: '1h' } })
   for (const each of cluster.servers) await each.put('/ns/dev/v1/agent/check/pass/service:beat')
   await serves('beat', { dev: 1, prod: 0 })
-  expect(await server.get('/ns/dev/v1/catalog/service/beat')).toMatchObject([{ Node: host, Namespace: 'dev' }])
+  expect(await server.get('/ns/dev/v1/catalog/service/beat')).toMatchObject([
+    { Node: host, Namespace: 'dev' },
+  ])
   expect(await send(server, 'PUT /v1/agent/check/pass/service:beat')).toMatchObject({ status: 404 })
-  expect(await send(server, 'PUT /ns/typo/v1/agent/service/register', { Name: 'beat', Address: host })).toMatchObject(unknown)
+  expect(
+    await send(server, 'PUT /ns/typo/v1/agent/service/register', { Name: 'beat', Address: host }),
+  ).toMatchObject(unknown)
 
   await report('prod', 'pass', 'beat')
   await register('dev', 'beat', { Check: { TTL: '1s' } })
@@ -77,7 +86,8 @@ test('cluster services with one ID have their own heartbeats, at any server', as
 })
 
 test('the cluster runs the HTTP checks of each namespace', async () => {
-  for (const name of both) await register(name, 'web', { Check: { HTTP: `http://${host}:8080/${name}`, Interval: '1s' } })
+  for (const name of both)
+    await register(name, 'web', { Check: { HTTP: `http://${host}:8080/${name}`, Interval: '1s' } })
   await serves('web', { dev: 1, prod: 1 })
   failing.add('/dev')
   await serves('web', { dev: 0, prod: 1 })
@@ -113,7 +123,12 @@ test("the Kubernetes sync registers pods in its agent's default namespace", asyn
 })
 
 test('the syncs of two namespaces export their own services, and leave those of the other alone', async () => {
-  const exported = async () => kubernetes.list('services').map(({ metadata }) => metadata.name).filter((name) => name.startsWith('db-')).toSorted()
+  const exported = async () =>
+    kubernetes
+      .list('services')
+      .map(({ metadata }) => metadata.name)
+      .filter((name) => name.startsWith('db-'))
+      .toSorted()
   for (const name of ['default', ...both]) {
     const Service = { Service: `db-${name}`, Port: 5432, Tags: ['k8s-export'] }
     await server.put(`/ns/${name}/v1/catalog/register`, { Node: 'db', Address: '10.0.0.7', Service })

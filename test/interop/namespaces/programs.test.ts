@@ -1,8 +1,17 @@
 /** Each program runs twice on one host, with the same names. Only its setting from docs/namespaces.md differs. */
-import { cpSync, readFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { credentials, makeGenericClientConstructor, Server, type sendUnaryData } from '@grpc/grpc-js'
-import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFailed, onTestFinished, test } from 'vitest'
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  expect,
+  onTestFailed,
+  onTestFinished,
+  test,
+} from 'vitest'
 import { consulChannel, startAndRegister } from '../../../sdk/src/grpc/index.ts'
 import { Client } from '../../../sdk/src/index.ts'
 import { becomes, create, send, web } from '../../e2e/namespaces/world.ts'
@@ -10,7 +19,7 @@ import { shop, type ShopClient } from '../../sdk/shop.ts'
 import { AgentProcess, run } from '../../support/agent-process.ts'
 import { claimNet } from '../../support/loopback-net.ts'
 import { exclusively } from '../../support/port-lock.ts'
-import { Folder, need, outputOf, Program } from '../program.ts'
+import { Folder, need, Program } from '../program.ts'
 
 const net = await claimNet()
 const folder = new Folder()
@@ -56,7 +65,9 @@ test('Spring Cloud Consul registers, discovers and follows its configuration', {
   const project = join(folder.path, 'spring')
   for (const part of ['pom.xml', 'src'])
     cpSync(join(import.meta.dirname, '../spring', part), join(project, part), { recursive: true })
-  await exclusively('the repository of Maven', () => build('mvn', ['--quiet', '--batch-mode', `--file=${project}`, 'package']))
+  await exclusively('the repository of Maven', () =>
+    build('mvn', ['--quiet', '--batch-mode', `--file=${project}`, 'package']),
+  )
   const [dev] = await inBoth(async (namespace, host) => {
     await agent.put(`/ns/${namespace}/v1/kv/config/orders/greeting`, `hello ${namespace}`)
     const application = start('java', [
@@ -73,19 +84,24 @@ test('Spring Cloud Consul registers, discovers and follows its configuration', {
     await application.ready(() => fetch(`http://${host}:8080/health`), 300_000)
     return application
   })
-  const answers = (path: string) => inBoth(async (_, host) => (await fetch(`http://${host}:8080${path}`)).text())
+  const answers = (path: string) =>
+    inBoth(async (_, host) => (await fetch(`http://${host}:8080${path}`)).text())
   expect(await answers('/greeting')).toEqual(['hello dev', 'hello prod'])
   await becomes(() => answers('/instances'), await inBoth((_, host) => `["http://${host}:8080"]`))
   await agent.put('/ns/dev/v1/kv/config/orders/greeting', 'changed')
   await becomes(() => answers('/greeting'), ['changed', 'hello prod'])
 
   dev.signal('SIGTERM')
-  const statusIn = async (namespace: string) => (await send(agent, `GET /ns/${namespace}/v1/agent/service/orders`)).status
+  const statusIn = async (namespace: string) =>
+    (await send(agent, `GET /ns/${namespace}/v1/agent/service/orders`)).status
   await becomes(() => inBoth(statusIn), [404, 200])
 })
 
 test('the Go client holds one lock in each namespace', { tags: 'full' }, async () => {
-  const [worker, module] = [join(folder.path, 'worker'), join(import.meta.dirname, '../../../examples/services/go')]
+  const [worker, module] = [
+    join(folder.path, 'worker'),
+    join(import.meta.dirname, '../../../examples/services/go'),
+  ]
   await build('go', ['build', '-C', module, '-o', worker, join(import.meta.dirname, 'worker.go')])
   const workers = await inBoth((namespace, host) => start(worker, [host], variablesOf(namespace)))
   const outputs = async () => workers.map(({ output }) => output)
@@ -94,12 +110,17 @@ test('the Go client holds one lock in each namespace', { tags: 'full' }, async (
   const [{ Session }] = await agent.get<[{ Session: string }]>('/ns/dev/v1/kv/worker/leader')
   await agent.put(`/ns/dev/v1/session/destroy/${Session}`)
   await becomes(outputs, [`leads ${hosts.dev}\nlost the lock\n`, `leads ${hosts.prod}\n`])
-  expect(await agent.get('/ns/prod/v1/kv/worker/leader')).toMatchObject([{ Session: expect.any(String), Value: btoa(hosts.prod) }])
+  expect(await agent.get('/ns/prod/v1/kv/worker/leader')).toMatchObject([
+    { Session: expect.any(String), Value: btoa(hosts.prod) },
+  ])
 })
 
 test('consul-template follows the keys and services of its namespace', { tags: 'full' }, async () => {
   await build('go', ['install', 'github.com/hashicorp/consul-template@v0.41.1'], { GOBIN: folder.path })
-  const template = folder.write('template', '{{ key "colour" }}{{ range service "web" }} {{ .Address }}{{ end }}')
+  const template = folder.write(
+    'template',
+    '{{ key "colour" }}{{ range service "web" }} {{ .Address }}{{ end }}',
+  )
   const files = await inBoth(async (namespace) => {
     const file = join(folder.path, `${namespace}.txt`)
     await agent.put(`/ns/${namespace}/v1/kv/colour`, namespace)
@@ -114,18 +135,17 @@ test('consul-template follows the keys and services of its namespace', { tags: '
 })
 
 test('Prometheus discovers the targets of its namespace', async () => {
-  // The setting came with 2.28. `PROMETHEUS=FILE` names a newer release than the installed one.
-  const [, version = ''] = /version (\S+)/.exec(await outputOf('prometheus', ['--version'])) ?? []
-  const hasSetting = version.localeCompare('2.28', 'en', { numeric: true }) >= 0
+  const program = join(import.meta.dirname, '../../../.peers/prometheus/bin/prometheus')
+  expect(existsSync(program), 'scripts/get-programs.sh has installed Prometheus').toBe(true)
   await inBoth((namespace, host) => {
-    const discovery = { server: address, services: ['web'], ...(hasSetting && { namespace }) }
+    const discovery = { server: address, services: ['web'], namespace }
     const config = { scrape_configs: [{ job_name: 'web', consul_sd_configs: [discovery] }] }
     const args = [
       `--config.file=${folder.write(`${namespace}.yml`, JSON.stringify(config))}`,
       `--web.listen-address=${host}:9090`,
       `--storage.tsdb.path=${join(folder.path, namespace)}`,
     ]
-    const prometheus = start('prometheus', args, hasSetting ? {} : { CONSUL_NAMESPACE: namespace })
+    const prometheus = start(program, args)
     return prometheus.ready(async () => (await fetch(`http://${host}:9090/-/ready`)).ok)
   })
   await inBoth((_, host) =>
@@ -145,25 +165,37 @@ function clientIn(namespace?: string): Client {
 
 function whoAnswers(target: string, client?: Client): Promise<unknown> {
   const Shop = makeGenericClientConstructor(shop, 'Shop')
-  const calls = new Shop(target, credentials.createInsecure(), consulChannel({ client })) as unknown as ShopClient
+  const calls = new Shop(
+    target,
+    credentials.createInsecure(),
+    consulChannel({ client }),
+  ) as unknown as ShopClient
   return new Promise((resolve) => {
-    calls.who({ item: 'apple' }, { deadline: Date.now() + 60_000 }, (error, reply) => resolve(error ?? reply?.by))
+    calls.who({ item: 'apple' }, { deadline: Date.now() + 60_000 }, (error, reply) =>
+      resolve(error ?? reply?.by),
+    )
   }).finally(() => calls.close())
 }
 
 test('our client registers and discovers, and a gRPC target may name the namespace', async () => {
   const [dev] = await inBoth(async (namespace, host) => {
     const cart = new Server()
-    cart.addService(shop, { who: (_: unknown, reply: sendUnaryData<unknown>) => reply(null, { by: namespace }) })
+    cart.addService(shop, {
+      who: (_: unknown, reply: sendUnaryData<unknown>) => reply(null, { by: namespace }),
+    })
     const service = { name: 'cart', id: 'cart', host, drainMs: 0, signals: false }
     const registration = await startAndRegister(cart, { ...service, client: clientIn(namespace) })
     onTestFinished(() => registration.close())
     return registration
   })
   const clients = await inBoth(clientIn)
-  const found = () => Promise.all(clients.map(async (client) => (await client.findService('cart')).map((each) => each.address)))
+  const found = () =>
+    Promise.all(clients.map(async (client) => (await client.findService('cart')).map((each) => each.address)))
   await becomes(found, [[hosts.dev], [hosts.prod]])
-  expect(await inBoth((namespace) => whoAnswers(`consul://${address}/cart?ns=${namespace}`))).toEqual(['dev', 'prod'])
+  expect(await inBoth((namespace) => whoAnswers(`consul://${address}/cart?ns=${namespace}`))).toEqual([
+    'dev',
+    'prod',
+  ])
   expect(await whoAnswers('consul:///cart', clients[0])).toBe('dev')
   expect(await whoAnswers('consul:///cart?ns=prod', clients[0])).toBe('prod')
   await dev.close()
