@@ -8,7 +8,7 @@ import { entryOf } from '../../src/server/machine.ts'
 import type { Command } from '../../src/state/index.ts'
 import { namespacesTopic } from '../../src/state/topics.ts'
 import { anyCommand } from '../state/any-command.ts'
-import { aNode, aService, aSession } from '../state/builders.ts'
+import { aCoordinate, aNode, aService, aSession } from '../state/builders.ts'
 import { allTables } from '../support/new-store.ts'
 import { creation, Log, setKey } from './log.ts'
 
@@ -49,6 +49,14 @@ test('commands in one namespace change no answer or index in another, and wake n
     expect(look()).toEqual(before)
   })
   fc.assert(property, { seed: 1, numRuns: 20 })
+})
+
+test('a namespace sorts by the coordinates of default, also from a node that it lacks', () => {
+  const log = new Log('dev')
+  const { name } = aNode()
+  log.write('default', node)
+  log.write('default', { type: 'set-coordinates', coordinates: [{ node: name, coordinate: aCoordinate(1) }] })
+  expect(log.store('dev').coordinateOf(name)).toEqual(aCoordinate(1))
 })
 
 test('the hash and the usage cover all stores', () => {

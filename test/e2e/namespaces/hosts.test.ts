@@ -165,6 +165,15 @@ test("maintenance and the host's checks apply in all namespaces, also in one tha
   await becomes(served, all)
 })
 
+test("a stray heartbeat in another namespace does not reach the host's check", async () => {
+  expect((await send(host, 'PUT /ns/prod/v1/agent/check/fail/disk')).status).toBe(404)
+})
+
+test('a server joins as an ordinary host, without the service consul', async () => {
+  await server.put('/ns/prod/v1/session/create')
+  expect(await server.get('/ns/prod/v1/catalog/service/consul')).toEqual([])
+})
+
 test('a reload with an invalid definition in one namespace changes none', async () => {
   const broken = { name: 'c', ttl: '1h', service_id: 'absent', namespace: 'prod' }
   configure({ services: [{ name: 'new', namespace: 'default' }], checks: [broken] })
