@@ -1,5 +1,6 @@
 /** Carries out a plan with a run of the registry for each namespace. It ends at the first difference. */
 import { setMaxListeners } from 'node:events'
+import { setTimeout as pause } from 'node:timers/promises'
 import { Backends } from '../registry/backends.ts'
 import { Names } from '../registry/names.ts'
 import { Run, type Perform } from '../registry/run.ts'
@@ -64,6 +65,11 @@ const differencesOf = ({ name, model }: Tenant): Difference[] =>
 /** The first tenant that a step affects performs it for all. */
 async function take(tenants: readonly Tenant[], step: Step): Promise<boolean> {
   const affected = tenants.filter(({ name }) => affectedBy(step).includes(name))
+  if (step.operation.type === 'stop-servers') {
+    // A cache keeps a missing name from its second use, and all reads so far may have fallen into one second, which is one use.
+    for (const { model } of affected) await model.quiet()
+    await pause(1_000)
+  }
   for (const { model } of affected) if (!(await model.prepareFor(step))) return false
   let performed: ReturnType<Perform> | undefined
   const results = await Promise.all(
