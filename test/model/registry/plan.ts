@@ -322,8 +322,16 @@ export class Planner {
   }
 
   #removeCheck(instance = this.#instance()): void {
-    if (instance && (instance.check !== 'http' || this.#probes.get(instance.node + instance.service) === 1))
+    if (instance && (instance.check !== 'http' || this.#isOnlyProbe(instance)))
       this.#onInstance({ type: 'remove-check' }, instance)
+  }
+
+  /** A restore may have brought back a check that `#probes` no longer counts. */
+  #isOnlyProbe({ node, service }: Instance): boolean {
+    const probed = this.#world.instances.filter(
+      (each) => each.node === node && each.service === service && each.check === 'http',
+    )
+    return probed.length === 1 && this.#probes.get(node + service) === 1
   }
 
   /** The other host of the cluster registers the same ID, and the first one goes on using it. */
