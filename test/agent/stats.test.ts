@@ -8,7 +8,7 @@ test('known_servers counts only servers that are alive', () => {
   const sources = {
     config: { server: false },
     pools: { lan: { members: () => members, stats: () => ({}) } },
-    local: { checks: () => new Map(), services: () => new Map() },
+    locals: [{ checks: () => new Map(), services: () => new Map() }],
     certificates: {},
     conditions: { current: () => [] },
   }
