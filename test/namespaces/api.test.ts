@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest'
+import { namespaceJson } from '../../src/namespaces/api/json.ts'
+import { namespaceTable } from '../../src/namespaces/state/table.ts'
 import { ask, registryWorld } from '../support/api-world.ts'
+import { Log, setKey } from './log.ts'
 
 test('the list always has default, and wakes its readers', async () => {
   const { api } = registryWorld()
@@ -58,4 +61,20 @@ test.each<[string, object, number, string]>([
   const { api } = registryWorld()
   expect(await ask(api, line, { body })).toMatchObject({ status, text: expect.stringContaining(reason) })
   expect((await ask(api, 'GET /v1/namespaces')).json).toHaveLength(1)
+})
+
+test('the usage counts the records of its own namespace', () => {
+  const log = new Log('dev')
+  for (const key of ['a', 'b']) log.write('dev', setKey(key, 'x'))
+  const record = log.stores.root.table(namespaceTable).rows().get('dev')!
+  const { Usage } = namespaceJson(record, { state: log.store('dev'), usedBytes: 5, limitBytes: 9 })
+  expect(Usage).toEqual({
+    Bytes: 5,
+    LimitBytes: 9,
+    Keys: 2,
+    Services: 0,
+    Instances: 0,
+    Sessions: 0,
+    Nodes: 0,
+  })
 })

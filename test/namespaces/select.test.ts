@@ -98,3 +98,11 @@ test('a conflict names both places', async () => {
   const { reply } = await select('default', 'PUT /ns/prod/v1/catalog/register', `{"Service":${dev}}`)
   expect(reply.body.toString()).toContain('"prod" in the path and "dev" in the field Service.Namespace')
 })
+
+test.each([
+  ['GET /v1/event/list?ns=dev', /^\/v1\/event\/list exists only in the namespace default/],
+  ['PUT /v1/acl/policy?ns=dev', /^PUT \/v1\/acl\/policy affects all .* namespace block/],
+  ['PUT /v1/agent/maintenance?ns=dev', /^PUT \/v1\/agent\/maintenance affects all .* if you mean that/],
+])('the refusal of %s names the route and the remedy', async (line, text) => {
+  expect((await select('default', line)).reply.body.toString()).toMatch(text)
+})

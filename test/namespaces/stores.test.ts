@@ -215,3 +215,15 @@ describe('a snapshot', () => {
     expect(log.snapshot()).toEqual(before)
   })
 })
+
+test('a snapshot is read from a buffer that is no slice of a larger one', () => {
+  const log = new Log()
+  log.position = 100
+  log.restore([Buffer.from(new Uint8Array(filled().snapshot()).buffer)])
+  expect(names.map((name) => log.value(name, 'a'))).toEqual(names)
+})
+
+test('the refusal of one namespace too many names it', () => {
+  const log = new Log(...Array.from({ length: namespacesMax }, (_, at) => `n${at}`))
+  expect(log.write('default', creation('extra'))).toEqual({ refused: expect.stringContaining('"extra"') })
+})
