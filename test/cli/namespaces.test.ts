@@ -113,6 +113,22 @@ test.each(['maint -enable -node=n', 'notifications silence -node=n -ttl=1h -reas
   },
 )
 
+test('maint shows the drain of the whole host, and the namespace in which to end each drain', async () => {
+  const record = { Node: 'n', ServiceID: '', Maintenance: 'load test', HostMaintenance: 'kernel' }
+  const { run } = await agentWith(
+    {
+      'GET /v1/agent/self': [200, { Config: { NodeName: 'n' } }],
+      'GET /v1/agent/checks': [200, {}],
+      'GET /v1/catalog/overrides?stale&node=n': [200, [record]],
+      'PUT /v1/agent/maintenance?enable=false': [200, ''],
+    },
+    inDev,
+  )
+  const both = /load test.*-namespace=dev -node=n.*kernel.*-namespace=default -node=n/s
+  expect((await run('maint')).stdout).toMatch(both)
+  expect((await run('maint -disable')).stderr).toMatch(both)
+})
+
 test('a service is registered and deregistered in the namespace that its file names', async () => {
   const [add, remove] = [
     'PUT /v1/agent/service/register?ns=dev',

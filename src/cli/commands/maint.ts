@@ -2,6 +2,7 @@ import type { AgentSelf, Check, Override } from '../../../sdk/src/index.ts'
 import { agentCommand } from '../command.ts'
 import { clusterFlags, type AgentApi } from '../agent-api.ts'
 import { maintenanceCheckId } from '../../base/rules/check-ids.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { printable } from '../../base/syntax/printable.ts'
 import { CliError } from '../cli-error.ts'
 import { overridePath } from './override.ts'
@@ -48,7 +49,7 @@ export const maint = agentCommand({
     if (!enable && !disable) {
       if (service) throw new CliError('Service requires either -enable or -disable')
       const overrides = node ? [] : await drainingOverrides(api, undefined)
-      return cli.print((await list(api, node)) + overrides.map((each) => overrideBlock(api, each)).join(''))
+      return cli.print((await list(api, node)) + overrides.map(overrideBlock).join(''))
     }
     const path = service
       ? `/v1/agent/service/maintenance/${encodeURIComponent(service)}`
@@ -72,7 +73,7 @@ export const maint = agentCommand({
       const what = each.ServiceID ? `the instance "${each.ServiceID}"` : `the node "${each.Node}"`
       cli.printError(
         printable(
-          `An override still drains ${what}: ${each.Maintenance}. To end it, run: ${endCommand(api, each)}`,
+          `An override still drains ${what}: ${each.Maintenance}. To end it, run: ${endCommand(each)}`,
         ),
       )
     }
@@ -81,17 +82,30 @@ export const maint = agentCommand({
 
 const noReason = 'An operator enabled maintenance mode, and gave no reason.'
 
+interface Drain extends Override {
+  /** The flags for the namespace in which it can be ended. */
+  readonly scope: readonly string[]
+}
+
+/** Outside `default`, one record may have both its own drain and that of its host. */
+function drainsIn(api: AgentApi, record: Override): readonly Drain[] {
+  return [
+    { ...record, scope: namespaceFlags(api) },
+    { ...record, Maintenance: record.HostMaintenance ?? '', scope: [`-namespace=${defaultNamespace}`] },
+  ].filter(({ Maintenance }) => Maintenance)
+}
+
 /**
  * The overrides that drain this agent's node, or its instances, or only `service`. The agent's own maintenance works without servers and
  * without permission to read the catalog, so a failure only leaves them out.
  */
-async function drainingOverrides(api: AgentApi, service: string | undefined): Promise<readonly Override[]> {
+async function drainingOverrides(api: AgentApi, service: string | undefined): Promise<readonly Drain[]> {
   try {
     const node = await nodeOf(api, service)
     const all = await api.get<readonly Override[]>('/v1/catalog/overrides', { node, stale: true })
-    return all.filter(
-      ({ ServiceID, Maintenance }) => Maintenance && (!service || [service, ''].includes(ServiceID)),
-    )
+    return all
+      .filter(({ ServiceID }) => !service || [service, ''].includes(ServiceID))
+      .flatMap((each) => drainsIn(api, each))
   } catch (error) {
     if (error instanceof CliError) return []
     throw error
@@ -110,18 +124,18 @@ async function nodeOf(api: AgentApi, service: string | undefined): Promise<strin
   )
 }
 
-const endCommand = (api: AgentApi, { Node, ServiceID }: Override): string =>
+const endCommand = ({ Node, ServiceID, scope }: Drain): string =>
   [
     'proconsul maint -disable',
-    ...namespaceFlags(api),
+    ...scope,
     `-node=${Node}`,
     ...(ServiceID ? [`-service=${ServiceID}`] : []),
   ].join(' ')
 
-function overrideBlock(api: AgentApi, drain: Override): string {
+function overrideBlock(drain: Drain): string {
   const { Node, ServiceID, Maintenance = '' } = drain
   const head = ServiceID ? `Service:\n  ID:     ${printable(ServiceID)}` : `Node:\n  Name:   ${Node}`
-  return `${head}\n  Reason: ${printable(Maintenance)}\n  Set by an override; to end it, run: ${printable(endCommand(api, drain))}\n\n`
+  return `${head}\n  Reason: ${printable(Maintenance)}\n  Set by an override; to end it, run: ${printable(endCommand(drain))}\n\n`
 }
 
 const checksPath = (node: string): string => `/v1/health/node/${encodeURIComponent(node)}`
