@@ -141,6 +141,10 @@ export class RunningWatch {
     const { clock } = this.#parts
     if (clock.nowMs() < this.#visibility.untilMs) return
     const warnings = [...blindSpots(this.#covered, viewer, this.watch)]
+    for (const name of new Set(this.#filter.namespaces).difference(this.#sight.states))
+      warnings.push(
+        `its filter names the namespace ${JSON.stringify(name)}, which does not exist; create it, or correct the name`,
+      )
     if (this.watch.hasConditions && !seesConditions(viewer))
       warnings.push('it sees no conditions; give it a token with operator:read')
     this.#visibility = { warnings, untilMs: clock.nowMs() + visibilityMs }

@@ -129,6 +129,26 @@ test('a watch for a missing namespace raises a condition', async () => {
   expect((await healthy({ namespace: 'prd' })).codes).toEqual(['notifications-limited'])
 })
 
+test.each([
+  ['Namespace == prd', ['notifications-limited']],
+  ['Namespace == prod or Namespace == default', []],
+  ['Namespace != preview', []],
+])('the filter %s raises %j', async (filter, codes) => {
+  const world = await healthy({ filter })
+  await world.after(60)
+  expect(world.codes).toEqual(codes)
+})
+
+test('a further failure during an outage joins the alert of its own namespace', async () => {
+  const world = await healthy({ format: 'pagerduty' })
+  world.writeIn('dev', node('critical'))
+  const [ofDev] = await pages(world)
+  world.writeIn('prod', instance('web-1', 'critical'))
+  await pages(world)
+  world.writeIn('dev', instance('web-1', 'critical'))
+  expect(await pages(world)).toMatchObject([{ DedupKey: ofDev?.['DedupKey'] }])
+})
+
 test('a minimum of instances applies only where the service has been', async () => {
   const world = await healthy({ filter: 'ServiceName == web and Healthy < 1' })
   world.writeIn('empty')
