@@ -25,7 +25,7 @@ const fullFile = 'test/example.full.test.ts'
 
 mkdirSync(join(folder, 'test'))
 symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
-for (const name of ['test', 'test-report', 'test-skips', 'test-times'])
+for (const name of ['format', 'test', 'test-report', 'test-skips', 'test-times'])
   cpSync(join(root, `scripts/${name}.ts`), join(folder, `scripts/${name}.ts`))
 for (const name of ['processor-times', 'file-times', 'full'])
   cpSync(join(root, `test/support/${name}.ts`), join(folder, `test/support/${name}.ts`))
