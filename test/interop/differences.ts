@@ -149,7 +149,9 @@ export const differences: readonly Difference[] = [
   {
     why: 'Names between the domain and longer names exist (RFC 8020). Otherwise, resolvers that query label by label would stop there.',
     ours: (theirs, question) =>
-      isBetween(question) ? withHead(theirs, (head) => head.replace('NXDOMAIN', 'NOERROR')) : theirs,
+      isBetween(question) || question.name.startsWith('ns.')
+        ? withHead(theirs, (head) => head.replace('NXDOMAIN', 'NOERROR'))
+        : theirs,
   },
   {
     why: 'Only the domain itself has SOA and NS records.',
@@ -157,7 +159,7 @@ export const differences: readonly Difference[] = [
       ['SOA', 'NS'].includes(type) && /^(absent|web|alpha|ns)\./.test(name)
         ? {
             ...theirs,
-            head: theirs.head.replace('NOERROR', /^(absent|ns)/.test(name) ? 'NXDOMAIN' : 'NOERROR'),
+            head: theirs.head.replace('NOERROR', name.startsWith('absent') ? 'NXDOMAIN' : 'NOERROR'),
             answers: [],
             authority: [],
             additional: [],
