@@ -10,7 +10,15 @@ import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { version } from '../../src/base/version.ts'
 import { endPause } from '../../src/features/mesh/mesh-gateways/pause.ts'
-import { authorOf, decodeCommand, encodeCommand, withAuthor, type Command } from '../../src/state/index.ts'
+import { Stores } from '../../src/namespaces/state/stores.ts'
+import {
+  authorOf,
+  decodeCommand,
+  encodeCommand,
+  withAuthor,
+  type Command,
+  type StateStore,
+} from '../../src/state/index.ts'
 import { anyAccessChange, anyCommand, anyToken, queryIds } from '../state/any-command.ts'
 import { anAutopilot, aPreparedQuery, aSession, aNode } from '../state/builders.ts'
 import { newStore } from '../support/new-store.ts'
@@ -18,6 +26,7 @@ import { anyLevel4Command, protectionStories, type Planned } from './level-4-com
 import { anyLevel5Command, atLevel5, followingStory, pausedMode, statesStory } from './level-5-commands.ts'
 import { anyLevel6Command, expiryStory, outageStory } from './level-6-commands.ts'
 import { anyLevel7Command, departureStory } from './level-7-commands.ts'
+import { creationStory, deletionStory, hiddenTagStory, within, type Step } from './level-8-commands.ts'
 import { replay, type RecordedLog } from './replay.ts'
 
 const sample = <T>(arbitrary: fc.Arbitrary<T>, seed: number, numRuns: number): T[] =>
@@ -65,13 +74,26 @@ const mixed = (newest: fc.Arbitrary<Planned>): fc.Arbitrary<Planned> =>
     { weight: 2, arbitrary: anyAccessChange },
     bootstrap,
   )
-/** Earlier logs have more of levels 4 to 6. Here they only have to leave records of all kinds for the next level. */
-const plan: readonly Planned[] = [
+const historyLimits: readonly Command[] = [
+  { type: 'limit-key-versions', limits: { perKey: 3, bytes: 8_192 } },
+  { type: 'limit-health-history', bytesMax: 16_384 },
+]
+const stories: readonly Planned[] = [
+  { type: 'limit-health-history', bytesMax: 16_384 },
+  ...hiddenTagStory,
+  ...departureStory,
+  ...statesStory,
+  ...followingStory,
+  ...outageStory,
+  ...expiryStory,
+  ...protectionStories(0.5).map(atLevel5),
+]
+/** Earlier logs have more of levels 4 to 7. Here they only have to leave records of all kinds for the next level. */
+const plan: readonly Step[] = [
   { type: 'set-metadata', key: 'cluster-id', value: 'first' },
   { type: 'set-autopilot', settings: anAutopilot(), cas: 0 },
   { type: 'raise-format-level', level: 4 },
-  { type: 'limit-key-versions', limits: { perKey: 3, bytes: 8_192 } },
-  { type: 'limit-health-history', bytesMax: 16_384 },
+  ...historyLimits,
   ...sample(mixed(anyLevel4Command), 1, 150),
   pausedMode,
   { type: 'raise-format-level', level: 5 },
@@ -84,17 +106,33 @@ const plan: readonly Planned[] = [
   ...sample(mixed(anyLevel6Command), 6, 150),
   { type: 'raise-format-level', level: 7 },
   { type: 'limit-health-history', bytesMax: 16_384 },
-  ...departureStory,
-  ...statesStory,
-  ...followingStory,
-  ...outageStory,
-  ...expiryStory,
-  ...protectionStories(0.5).map(atLevel5),
-  ...[4, 5].flatMap((round) => [...boundQuery(round), ...sample(mixed(anyLevel7Command), round, 500)]),
+  ...hiddenTagStory,
+  ...sample(mixed(anyLevel7Command), 7, 150),
+  { type: 'raise-format-level', level: 8 },
+  ...stories,
+  ...boundQuery(4),
+  ...sample(mixed(anyLevel7Command), 4, 500),
+  ...creationStory,
+  ...within('dev', [...historyLimits, ...stories]),
+  ...within('prod', sample(anyCommand, 8, 100)),
+  ...deletionStory,
+  ...within('dev', sample(anyCommand, 9, 100)),
+  ...boundQuery(5),
 ]
 
-const store = newStore()
-const entries = plan.map((planned, at) => {
+const stores = new Stores(newStore())
+const firstStores = new Map<string, StateStore>()
+
+function targetOf(step: Step): readonly [Planned, StateStore] {
+  if (!('planned' in step)) return [step, stores.root]
+  const store = (step.isLate ? firstStores : stores.others).get(step.namespace)
+  if (!store) throw new Error(`the plan has not created the namespace ${step.namespace}`)
+  if (!firstStores.has(step.namespace)) firstStores.set(step.namespace, store)
+  return [step.planned, store]
+}
+
+const entries = plan.map((step, at) => {
+  const [planned, store] = targetOf(step)
   const command = typeof planned === 'function' ? planned(store) : planned
   const writtenAt = store.formatLevel < 4 ? undefined : 1_700_000_000 + 7 * at
   const stamp = { key: `${at}`.padStart(16, '\u00FF'), recordId: at % 4 === 0 ? 'prüfer' : '' }
@@ -107,8 +145,9 @@ const entries = plan.map((planned, at) => {
     isStamped ? stamp : undefined,
   )
   const entry: Buffer = writtenAt && at % 3 === 0 ? withAuthor(plain, 'id-1\nan operator') : plain
-  store.apply(at + 2, decodeCommand(entry, store.schema), writtenAt, authorOf(entry))
-  return entry.toString('base64')
+  const { envelope } = store
+  stores.apply(at + 2, decodeCommand(entry, store.schema), writtenAt, authorOf(entry), envelope)
+  return (envelope ? Buffer.concat([envelope, entry]) : entry).toString('base64')
 })
 const log: RecordedLog = { entries, observations: await replay(entries) }
 const folder = join(import.meta.dirname, version)

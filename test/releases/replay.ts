@@ -3,14 +3,10 @@ import { hash } from 'node:crypto'
 import { inOurFormat } from '../../src/archive/consul-state.ts'
 import { inConsulFormat } from '../../src/archive/consul/index.ts'
 import { listRecords } from '../../src/archive/list-records.ts'
-import {
-  authorOf,
-  decodeCommand,
-  encodeCommand,
-  stampOf,
-  timeOf,
-  type StateStore,
-} from '../../src/state/index.ts'
+import { adoptionOfAll } from '../../src/namespaces/state/adoption.ts'
+import { envelopeOf } from '../../src/namespaces/state/envelope.ts'
+import { Stores } from '../../src/namespaces/state/stores.ts'
+import { authorOf, decodeCommand, encodeCommand, stampOf, timeOf } from '../../src/state/index.ts'
 import { allTables, newStore } from '../support/new-store.ts'
 
 export interface RecordedLog {
@@ -38,13 +34,15 @@ async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
 }
 
 export async function replay(entries: readonly string[]): Promise<readonly string[]> {
-  const store = newStore()
+  const store = new Stores(newStore())
   const observations: string[] = []
   for (const [at, text] of entries.entries()) {
-    const [entry, index] = [Buffer.from(text, 'base64'), at + 2]
+    const [data, index] = [Buffer.from(text, 'base64'), at + 2]
+    const envelope = envelopeOf(data)
+    const entry = data.subarray(envelope?.length)
     const [command, writtenAt] = [decodeCommand(entry, store.schema), timeOf(entry)]
     const bytes = digest(encodeCommand(command, writtenAt, store.formatLevel, store.schema, stampOf(entry)))
-    const result = store.apply(index, command, writtenAt, authorOf(entry))
+    const result = store.apply(index, command, writtenAt, authorOf(entry), envelope)
     const outcome = 'outcome' in result ? digest(jsonOf(result)) : jsonOf(result)
     observations.push(`${index} ${command.type}: bytes ${bytes}, result ${outcome}, hash ${store.hash()}`)
     store.flush()
@@ -61,16 +59,17 @@ export async function replay(entries: readonly string[]): Promise<readonly strin
   return observations
 }
 
-async function formsOf(snapshot: Buffer, store: StateStore): Promise<Record<string, string | Buffer>> {
+async function formsOf(snapshot: Buffer, stores: Stores): Promise<Record<string, string | Buffer>> {
+  const listed = await collect(listRecords(allTables, streamOf(snapshot)))
+  const ours = {
+    snapshot,
+    adopted: Buffer.concat([...adoptionOfAll(stores, 10, {}).add(snapshot)]),
+    decoded: listed.map((record) => `${record.type} ${record.json()}`).join('\n'),
+  }
+  // Consul's format has no namespaces.
+  if (stores.others.size > 0) return ours
   const consul = Buffer.concat([...inConsulFormat(allTables, [snapshot], 'dc1')])
   const back = Buffer.concat(await collect(inOurFormat(allTables, streamOf(consul), () => {})))
-  const listed = await collect(listRecords(allTables, streamOf(snapshot)))
-  return {
-    snapshot,
-    adopted: Buffer.concat([...store.adoption(10).add(snapshot)]),
-    decoded: listed.map((record) => `${record.type} ${record.json()}`).join('\n'),
-    'for Consul': consul,
-    // The head has the newest format level of the release.
-    'from Consul': back.subarray(5 + back.readUInt32BE(1)),
-  }
+  // The head has the newest format level of the release.
+  return { ...ours, 'for Consul': consul, 'from Consul': back.subarray(5 + back.readUInt32BE(1)) }
 }
