@@ -20,6 +20,7 @@ import { option } from './option.ts'
 import { processorTime } from './processor-time.ts'
 import { clusterWithEveryFeature, lockNet } from './soak/cluster.ts'
 import { Deployment, oneOf, restarting } from './soak/deployment.ts'
+import { prepareNamespaces } from './soak/namespaces.ts'
 import { Outcomes, type Failure, type Outage } from './soak/outcomes.ts'
 import { describe, printGrowth, printHead, printLoad, printRow, timeOf } from './soak/report.ts'
 import { AgentError, ask, askJson, using } from './soak/requests.ts'
@@ -188,6 +189,7 @@ async function sample(minute: number): Promise<void> {
 async function soak(): Promise<void> {
   await cluster.start()
   await untilAllServe()
+  await eventually('the cluster has namespaces', () => prepareNamespaces(failingServer))
   printHead('minute', 'agent', ...columns, 'processor s')
   load.beganAtMs = performance.now()
   void operateSteadily()

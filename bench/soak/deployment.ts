@@ -1,4 +1,4 @@
-/** A service that is deployed, used and removed. None of its names is ever used again. */
+/** A service that is deployed, used and removed. None of its names is ever used again. Its proxy and events are always in `default`. */
 import { randomUUID } from 'node:crypto'
 import { finished } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -6,6 +6,7 @@ import { DnsClient } from '../../test/support/dns-client.ts'
 import { SimulatedEnvoy } from '../../test/support/simulated-envoy.ts'
 import type { BenchAgent, BenchCluster } from '../clusters.ts'
 import { instanceAddress, xdsPort } from './cluster.ts'
+import { createNamespace, nextNamespace, readEverywhere } from './namespaces.ts'
 import { ask, askJson, using } from './requests.ts'
 
 const instances = [0, 1, 2]
@@ -20,6 +21,8 @@ export const restarting = new Set<BenchAgent>()
 
 export class Deployment {
   readonly #name = `app-${randomUUID().slice(0, 13)}`
+  readonly #namespace = nextNamespace(this.#name)
+  readonly #prefix = this.#namespace ? `/ns/${this.#namespace}` : ''
   readonly #secret = randomUUID()
   readonly #cluster: BenchCluster
   /** The client agent that runs its instances. */
@@ -34,10 +37,15 @@ export class Deployment {
 
   async deploy(): Promise<void> {
     const [name, home, AccessorID] = [this.#name, this.#home, randomUUID()]
-    this.#removals.push(() => ask(this.#any(), `DELETE /v1/kv/${name}/?recurse`))
+    if (this.#namespace === name) {
+      this.#removals.push(() => ask(this.#any(), `DELETE /v1/namespace/${name}?force`))
+      await createNamespace(this.#any(), name)
+    }
+    this.#removals.push(() => ask(this.#any(), `DELETE ${this.#prefix}/v1/kv/${name}/?recurse`))
     this.#removals.push(() => ask(this.#any(), `DELETE /v1/acl/token/${AccessorID}`))
     const token = { AccessorID, SecretID: this.#secret, ServiceIdentities: [{ ServiceName: name }] }
-    await ask(this.#any(), 'PUT /v1/acl/token', { body: token })
+    const Policies = this.#namespace ? [{ Name: readEverywhere }] : []
+    await ask(this.#any(), 'PUT /v1/acl/token', { body: { ...token, Policies } })
     for (const at of instances) {
       await this.#register(home, `${name}-${at}`, {
         Name: name,
@@ -50,7 +58,7 @@ export class Deployment {
       DestinationServiceName: name,
       Upstreams: [{ DestinationName: name, LocalBindPort: 9_000 }],
     }
-    await this.#register(home, `${name}-proxy`, { Kind: 'connect-proxy', Name: `${name}-proxy`, Proxy })
+    await this.#register(home, `${name}-proxy`, { Kind: 'connect-proxy', Name: `${name}-proxy`, Proxy }, '')
     await this.#register(this.#server(), `${name}-ttl`, { Name: `${name}-far`, Check: { TTL: '20s' } })
     const probe = { TCP: `${instanceAddress}:8080`, Interval: '10s' }
     await this.#register(this.#server(), `${name}-tcp`, { Name: `${name}-far`, Check: probe })
@@ -60,7 +68,9 @@ export class Deployment {
       body: { Kind: 'service-defaults', Name: name, Protocol: 'http' },
     })
     this.#removals.push(() => this.#removeQuery())
-    await ask(this.#any(), 'POST /v1/query', { body: { Name: name, Service: { Service: name } } })
+    await ask(this.#any(), `POST ${this.#prefix}/v1/query`, {
+      body: { Name: name, Service: { Service: name } },
+    })
   }
 
   /** The steps that remove it, in their order. Each can be repeated. */
@@ -69,23 +79,28 @@ export class Deployment {
   }
 
   readonly operations: Readonly<Record<string, () => Promise<unknown>>> = {
-    'put key': () => ask(this.#any(), `PUT /v1/kv/${this.#name}/${below(3)}`, { body: value() }),
+    'put key': () =>
+      ask(this.#any(), `PUT ${this.#prefix}/v1/kv/${this.#name}/${below(3)}`, { body: value() }),
     'expiring key': () =>
-      ask(this.#any(), `PUT /v1/kv/expiring/${randomUUID()}?expire=10s`, { body: value() }),
-    'read key': () => ask(this.#any(), `GET /v1/kv/${this.#name}/${below(3)}`),
-    'cached keys': () => ask(this.#home, `GET /v1/kv/${this.#name}/?recurse&stale`),
+      ask(this.#any(), `PUT ${this.#prefix}/v1/kv/expiring/${randomUUID()}?expire=10s`, { body: value() }),
+    'read key': () => ask(this.#any(), `GET ${this.#prefix}/v1/kv/${this.#name}/${below(3)}`),
+    'cached keys': () => ask(this.#home, `GET ${this.#prefix}/v1/kv/${this.#name}/?recurse&stale`),
     'cached health': () =>
-      ask(this.#any(), `GET /v1/health/service/${this.#name}?cached`, { token: this.#secret }),
+      ask(this.#any(), `GET ${this.#prefix}/v1/health/service/${this.#name}?cached`, { token: this.#secret }),
     'read over HTTPS': () =>
-      ask(this.#any(), `GET /v1/health/service/${this.#name}?filter=Service.Port!=${below(1e4)}`, {
-        isSecure: true,
-      }),
-    'list services': () => ask(this.#any(), 'GET /v1/catalog/services?stale'),
+      ask(
+        this.#any(),
+        `GET ${this.#prefix}/v1/health/service/${this.#name}?filter=Service.Port!=${below(1e4)}`,
+        {
+          isSecure: true,
+        },
+      ),
+    'list services': () => ask(this.#any(), `GET ${this.#prefix}/v1/catalog/services?stale`),
     'check result': () =>
-      ask(this.#home, `PUT /v1/agent/check/update/service:${this.#name}-${oneOf(instances)}`, {
+      ask(this.#home, `PUT ${this.#prefix}/v1/agent/check/update/service:${this.#name}-${oneOf(instances)}`, {
         body: { Status: oneOf(['passing', 'warning', 'critical']), Output: randomUUID() },
       }),
-    heartbeat: () => ask(this.#server(), `PUT /v1/agent/check/pass/service:${this.#name}-ttl`),
+    heartbeat: () => ask(this.#server(), `PUT ${this.#prefix}/v1/agent/check/pass/service:${this.#name}-ttl`),
     override: () => this.#override(),
     DNS: () => this.#resolve(`${this.#name}.service`),
     'DNS, absent name': () => this.#resolve(`${randomUUID()}.service`),
@@ -93,8 +108,8 @@ export class Deployment {
     lock: () => this.#lock(),
     'blocking query': () => this.#block(),
     'stream of changes': () => this.#follow(),
-    history: () => ask(this.#any(), `GET /v1/health/history?service=${this.#name}`),
-    consumers: () => ask(this.#any(), `GET /v1/catalog/consumers/${this.#name}`),
+    history: () => ask(this.#any(), `GET ${this.#prefix}/v1/health/history?service=${this.#name}`),
+    consumers: () => ask(this.#any(), `GET ${this.#prefix}/v1/catalog/consumers/${this.#name}`),
     intentions: () =>
       ask(this.#any(), 'PUT /v1/config', {
         body: {
@@ -120,27 +135,28 @@ export class Deployment {
     return oneOf(this.#running().filter((agent) => this.#cluster.servers.includes(agent)))
   }
 
-  async #register(agent: BenchAgent, ID: string, service: object): Promise<void> {
-    this.#removals.push(() => ask(agent, `PUT /v1/agent/service/deregister/${ID}`))
+  async #register(agent: BenchAgent, ID: string, service: object, prefix = this.#prefix): Promise<void> {
+    this.#removals.push(() => ask(agent, `PUT ${prefix}/v1/agent/service/deregister/${ID}`))
     const body = { ID, Address: instanceAddress, Port: 8_080, ...service }
-    await ask(agent, 'PUT /v1/agent/service/register', { body })
+    await ask(agent, `PUT ${prefix}/v1/agent/service/register`, { body })
   }
 
   async #removeQuery(): Promise<void> {
-    const queries = await askJson<{ ID: string; Name: string }[]>(this.#any(), 'GET /v1/query')
+    const queries = await askJson<{ ID: string; Name: string }[]>(this.#any(), `GET ${this.#prefix}/v1/query`)
     const own = queries.find(({ Name }) => Name === this.#name)
-    if (own) await ask(this.#any(), `DELETE /v1/query/${own.ID}`)
+    if (own) await ask(this.#any(), `DELETE ${this.#prefix}/v1/query/${own.ID}`)
   }
 
   #override(): Promise<unknown> {
     const Node = `proconsul-${this.#cluster.agents.indexOf(this.#home) + 1}`
     const body = { Node, ServiceID: `${this.#name}-${oneOf(instances)}`, Weights: { Passing: 1 + below(99) } }
-    return ask(this.#any(), 'PUT /v1/catalog/override', { body })
+    return ask(this.#any(), `PUT ${this.#prefix}/v1/catalog/override`, { body })
   }
 
   async #resolve(name: string): Promise<void> {
     const agent = this.#any()
-    const question = { name: `${name}.consul`, type: oneOf(['A', 'SRV'] as const), tcp: below(4) === 0 }
+    const domain = this.#namespace ? `${this.#namespace}.ns.consul` : 'consul'
+    const question = { name: `${name}.${domain}`, type: oneOf(['A', 'SRV'] as const), tcp: below(4) === 0 }
     await using(agent, async () => {
       const { code } = await new DnsClient(agent.host).ask(question)
       // All instances may be critical.
@@ -151,14 +167,14 @@ export class Deployment {
   async #lock(): Promise<void> {
     const agent = this.#any()
     const body = { TTL: '10s', Behavior: 'delete' }
-    const { ID } = await askJson<{ ID: string }>(agent, 'PUT /v1/session/create', { body })
-    await ask(agent, `PUT /v1/kv/lock/${ID}?acquire=${ID}`, { body: 'held' })
+    const { ID } = await askJson<{ ID: string }>(agent, `PUT ${this.#prefix}/v1/session/create`, { body })
+    await ask(agent, `PUT ${this.#prefix}/v1/kv/lock/${ID}?acquire=${ID}`, { body: 'held' })
     // The others expire.
-    if (below(2)) await ask(agent, `PUT /v1/session/destroy/${ID}`)
+    if (below(2)) await ask(agent, `PUT ${this.#prefix}/v1/session/destroy/${ID}`)
   }
 
   async #block(): Promise<void> {
-    const [agent, path] = [this.#any(), `/v1/health/service/${this.#name}`]
+    const [agent, path] = [this.#any(), `${this.#prefix}/v1/health/service/${this.#name}`]
     const { headers } = await ask(agent, `GET ${path}`)
     await ask(agent, `GET ${path}?index=${String(headers['x-consul-index'] ?? 1)}&wait=10s`)
   }
@@ -166,7 +182,9 @@ export class Deployment {
   #follow(): Promise<void> {
     const agent = this.#any()
     return using(agent, async (signal) => {
-      const { status, body } = await agent.api.open('GET', `/v1/watch/service/${this.#name}`, { signal })
+      const { status, body } = await agent.api.open('GET', `${this.#prefix}/v1/watch/service/${this.#name}`, {
+        signal,
+      })
       try {
         if (status !== 200) throw new Error(`status ${status}`)
         await Promise.race([finished(body.resume()), sleep(10_000)])

@@ -51,7 +51,7 @@ function overHttps(agent: BenchAgent): ApiClient {
 export function ask(agent: BenchAgent, line: string, request: Request = {}): Promise<ApiResponse> {
   const { body = '', token, isSecure } = request
   const [method = '', path = '', query = ''] = line.split(/[ ?]/)
-  const mayBeGone = path.startsWith('/v1/kv/') || method === 'DELETE' || path.includes('deregister')
+  const mayBeGone = path.includes('/v1/kv/') || method === 'DELETE' || path.includes('deregister')
   return using(agent, async (signal) => {
     const reply = await (isSecure ? overHttps(agent) : agent.api).request(method, path, {
       query,
