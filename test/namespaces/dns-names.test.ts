@@ -17,6 +17,9 @@ test.each<[name: string, kind: string, namespace?: string | undefined, datacente
   ['ns.dc1.dc', 'between'],
   ['web.service.ns', 'service', undefined, 'ns'],
   ['web.service.ns.dc', 'service', undefined, 'ns'],
+  ['_web._tcp.service.ns', 'service', undefined, 'ns'],
+  ['node.service.ns', 'service', undefined, 'ns'],
+  ['_web._tcp.service.ns.dc1.dc', 'service', 'service'],
   ['dev.ns.service', 'service'],
   ['web.service.dev.dc1', 'nothing'],
   ['web.service.d/v.ns', 'nothing'],
@@ -24,6 +27,12 @@ test.each<[name: string, kind: string, namespace?: string | undefined, datacente
 ])('%s.consul is a %s', (...[name, kind, namespace, datacenter]) => {
   const parsed = subjectOf(`${name}.consul`.split('.'), place)
   expect([parsed.subject.kind, parsed.namespace, parsed.datacenter]).toEqual([kind, namespace, datacenter])
+})
+
+test('in a datacenter named ns, a keyword before it is no namespace', () => {
+  const parse = (name: string) => subjectOf(name.split('.'), { ...place, datacenter: 'ns' })
+  expect(parse('v1.node.service.ns.consul').subject).toEqual(parse('v1.node.service.consul').subject)
+  expect(parse('web.service.dev.ns.consul').namespace).toBe('dev')
 })
 
 test.each([

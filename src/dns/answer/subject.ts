@@ -67,7 +67,7 @@ export function subjectOf(
   if (domain === undefined) return foreign
   const own = labels.slice(0, labels.length - domain.split('.').length)
   if (own.length === 0) return { domain, zone: labels, subject: { kind: 'domain' } }
-  const { namespace, others } = namespaceIn(own, declared)
+  const { namespace, others } = namespaceIn(own, { datacenter, declared })
   const { keyword, before, after: rest } = keywordIn(others, declared)
   const isBare = keyword === '' && before.length === 0
   const { port, after } = keyword === 'service' || keyword === '' ? portIn(rest) : { after: rest }
@@ -129,7 +129,7 @@ function keywordIn(labels: readonly string[], declared: LocalNames['declared']):
  */
 function namespaceIn(
   labels: readonly string[],
-  declared: LocalNames['declared'],
+  { datacenter, declared }: Omit<LocalNames, 'domains'>,
 ): { readonly namespace?: string; readonly others: readonly string[] } {
   let at = labels.length - 1
   while (labels[at] === 'dc' || labels[at] === 'port') at -= 2
@@ -138,6 +138,10 @@ function namespaceIn(
   if (at === 0) return { others: labels.slice(1) }
   const namespace = labels[at - 1] ?? ''
   const { keyword, before } = keywordIn(labels.slice(0, at - 1), declared)
+  // `_web._tcp.service.ns` and `node.service.ns` were names in a datacenter `ns` before there were namespaces.
+  const followsKeyword = at === labels.length - 1 && (keywords.has(namespace) || declared.has(namespace))
+  const needsKeyword = at > 1 && (keyword === '' || before.length === 0)
+  if (followsKeyword && (datacenter === 'ns' || needsKeyword)) return { others: labels }
   const isPlaced = at === 1 || keyword !== '' || before.length > 0
   return isPlaced && namespaceFault(namespace) === undefined
     ? { namespace, others: labels.toSpliced(at - 1, 2) }
