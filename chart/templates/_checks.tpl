@@ -19,7 +19,7 @@ open cluster.
   "secretsBackend.vault.enabled" "copy the secrets into Secrets of Kubernetes, and name them below secrets"
   "federation.enabled" "join the datacenters with servers.config"
   "adminPartitions.enabled" "Proconsul has no partitions, so install a cluster for each"
-  "enableConsulNamespaces" "Proconsul has no namespaces, so separate teams by prefixes in policies"
+  "enableConsulNamespaces" "create namespaces with proconsul namespace create, and set default_namespace in the config of the agents"
   "enablePodSecurityPolicies" "label the namespace for Pod Security instead"
   "datacenter" "set datacenter"
   "domain" "set domain in the config of each role"
@@ -60,17 +60,16 @@ open cluster.
 {{/*
 Servers whose pods are removed stay voters, and the same upgrade restarts one of the others. If the rest is no majority, the API
 fails although Helm reports success. From three to one, the last pod never becomes ready again, which ends DNS too.
+Pods that are not ready may never have run, as with too few nodes, and then a smaller size is the remedy.
 */}}
 {{- define "proconsul.checkReplicas" }}
 {{- $name := .Release.Name }}{{ $namespace := .Release.Namespace }}{{ $wanted := int .Values.servers.replicas }}
 {{- with lookup "apps/v1" "StatefulSet" $namespace $name }}
   {{- $current := int .spec.replicas }}{{ $quorum := add1 (div $current 2) }}
-  {{- if and (lt $wanted $current) (lt (sub $wanted 1) $quorum) }}
+  {{- $ready := int (dig "status" "readyReplicas" 0 .) }}
+  {{- if and (lt $wanted (min $current $ready)) (lt (sub $wanted 1) $quorum) }}
     {{- $remedy := printf "run `kubectl scale statefulset -n %s %s --replicas=%d`, remove the stopped servers with `proconsul force-leave`, and upgrade again" $namespace $name (max $wanted $quorum) }}
     {{- if eq $wanted 1 }}{{ $remedy = printf "keep %d, or save a snapshot and restore it into a new installation with one server" $current }}{{ end }}
-    {{- if lt (int (dig "status" "readyReplicas" 0 .)) $quorum }}
-      {{- $remedy = printf "%s. If the other pods have never run, as with too few nodes, run `kubectl scale statefulset -n %s %s --replicas=%d` and upgrade again" $remedy $namespace $name $wanted }}
-    {{- end }}
     {{- fail (printf "servers.replicas is %d, but the StatefulSet has %d servers, and this upgrade would lose their quorum of %d: %s" $wanted $current $quorum $remedy) }}
   {{- end }}
 {{- end }}

@@ -223,6 +223,19 @@ export function testChart(apiServer: () => ApiServer): void {
     })
   })
 
+  test('a smaller size is refused only if it removes servers that are ready', async () => {
+    const servers = manifestsIn(helm(least, 'template', 'sized')).find(({ kind }) => kind === 'StatefulSet')
+    await create(servers!, '')
+    const path = `/apis/apps/v1/namespaces/${namespace}/statefulsets/sized`
+    const shrink = async (readyReplicas: number): Promise<string> => {
+      await apiServer().ask('PATCH', `${path}/status`, { status: { replicas: 3, readyReplicas } })
+      const flags = ['--dry-run=server', '--take-ownership', `--kubeconfig=${apiServer().kubeconfig}`]
+      return helm({ ...least, servers: { replicas: 1 } }, 'template', 'sized', ...flags)
+    }
+    expect(await shrink(1)).toContain('replicas: 1')
+    await expect(shrink(2)).rejects.toThrow('lose their quorum')
+  })
+
   test('only servers get the first token and their certificate', () => {
     const holders = render(most).filter((manifest) =>
       /firsttoken|servertls|serverconfig/.test(JSON.stringify(manifest)),
