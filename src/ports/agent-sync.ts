@@ -13,6 +13,11 @@ export const keepTagsHeader = 'x-proconsul-keep-tags'
 export const syncHeader = 'x-proconsul-sync'
 /** On requests for a ticket: the secret of the agent's process. */
 export const processHeader = 'x-proconsul-process'
+/**
+ * On the reply to a sync's read in `default`: the other namespaces that have the node. A restore can add one that
+ * the agent has given up, and an idle agent fetches no ticket that would tell it.
+ */
+export const listedInHeader = 'X-Proconsul-Listed-In'
 
 /** Whether a node's instances receive traffic. `unlisted`: the catalog has none. */
 export type NodeStanding = 'serving' | 'failed' | 'unlisted'

@@ -109,6 +109,7 @@ export function registryWorld(
   const names = new StateDirectory(registry.state, clock)
   const parts = {
     registry,
+    namespaces: registry.namespaces,
     clock,
     random: seededRandom(1),
     log: silentLogger,

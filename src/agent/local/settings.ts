@@ -32,7 +32,7 @@ export interface LocalAgentParts {
   /** Outside `default`: the checks of the whole host, which run in `default`. */
   readonly hostChecks?: (() => readonly CheckData[]) | undefined
   readonly isOutsideDefault?: boolean
-  /** A ticket has named all other namespaces that have this node. */
+  /** A server has named all other namespaces that have this node. */
   readonly onListedIn?: ((namespaces: readonly string[]) => void) | undefined
 }
 

@@ -1,6 +1,8 @@
 import { withNamespace } from '../../consul-json/namespace.ts'
 import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.ts'
+import { listedInHeader } from '../../ports/agent-sync.ts'
 import type { ApiReply } from '../../ports/request.ts'
+import { omissionsHeader } from '../../ports/route.ts'
 import { failure } from '../../base/failure.ts'
 import { fairSemaphore, filterInSteps } from '../../base/steps.ts'
 import type { NodeWithServices, Query, StateReader } from '../../state/reader.ts'
@@ -168,7 +170,22 @@ export function readNodeServices(
   call: Call,
   query = nodeQuery(context.registry.state, call, call.query.has('registered')),
 ): Promise<ApiReply> {
-  return answerNodeServices(context, call, query)
+  const { namespace, headers } = call.request
+  const isOfSync = namespace === undefined && omissionsHeader in headers && call.query.has('registered')
+  const answered = answerNodeServices(context, call, query)
+  return isOfSync ? answered.then((reply) => withListedIn(context, call, reply)) : answered
+}
+
+function withListedIn(
+  { namespaces }: RegistryContext,
+  { rest: node, rights }: Call,
+  reply: ApiReply,
+): ApiReply {
+  const names = [...namespaces.others()].flatMap(([name, { state }]) =>
+    state.catalog.nodeRecord(node) ? name : [],
+  )
+  if (names.length === 0 || !rights.allows('node', 'write', node)) return reply
+  return { ...reply, headers: { ...reply.headers, [listedInHeader]: names.join() } }
 }
 
 export function answerNodeServices(

@@ -38,7 +38,7 @@ export function startNamespaceTasks(
 /**
  * Asks the hosts of a deleted or restored namespace to sync. If the name is created again soon, an idle agent
  * would otherwise not notice that its instances are missing until its next periodic sync. And a backup may have
- * instances of an agent that no longer syncs there at all, which would stay healthy for ever.
+ * instances of an agent that no longer syncs there at all, which would look healthy until then.
  */
 export function notifyHosts(
   { leader }: SharedTaskParts,

@@ -21,6 +21,7 @@ import { isDenial, type Reading, type Refusal, type SentChange } from './core/ty
 import {
   inventoryPath,
   keepTagsHeader,
+  listedInHeader,
   processHeader,
   syncHeader,
   ticketHeader,
@@ -102,6 +103,8 @@ export class NodeCatalog {
       this.#ask('GET', `/v1/catalog/node-services/${name}?registered&consistent`, { headers }),
       this.#ask('GET', `/v1/health/node/${name}?registered&consistent`, { headers }),
     ])
+    const listedIn = replies[0].headers[listedInHeader]
+    if (listedIn) this.#parts.onListedIn?.(listedIn.split(','))
     const refusals = replies.flatMap((reply) => refusalOf(reply) ?? [])
     // A denial goes first: after one, the sync may still write with the tokens of its services.
     return refusals.find(isDenial) ?? refusals[0] ?? readingOf(...replies)
