@@ -2,6 +2,7 @@
  * A drain of an agent's node in `default` covers its whole host. Each other namespace that has the node keeps
  * a copy, as a field of its own that no request can change. Runs inside log entries. Pure.
  */
+import { isOfAgent } from '../../base/rules/agent-node.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { RowReader, Rows } from '../../state/schema/rows.ts'
 import type { StateView } from '../../state/schema/table.ts'
@@ -36,6 +37,8 @@ function drainOf(node: string, root: Root, catalog: CatalogLookup): string | und
   const record = catalog.nodeRecord(node)
   if (!record) return undefined
   const isAgent = [root.catalog, catalog].some((each) => each.check(node, serfHealth))
+  // An external node that was copied from `default` has the same ID, but belongs to this namespace alone.
+  if (!isAgent && !isOfAgent(record)) return undefined
   const byName = isAgent ? root.rows.get(keyOf({ node, serviceId: '', serviceName: '' })) : undefined
   const byId = root.rows.where('nodeId', record.id.toLowerCase()).find(({ serviceId }) => serviceId === '')
   return (byName ?? byId)?.maintenance

@@ -145,6 +145,14 @@ test('a drain in default holds everywhere at once, and is independent of one in 
   expect(await get('/ns/dev/v1/catalog/overrides')).toEqual([])
 })
 
+test('the drain of an external node stays in default, even if a copy has its ID', async () => {
+  const node = { Node: 'rds', ID: '22222222-2222-4222-8222-222222222222', Address: '10.9.0.1' }
+  for (const name of names) await server.put(`/ns/${name}/v1/catalog/register`, node)
+  await server.put('/v1/catalog/override', { Node: 'rds', Maintenance: 'repairs' })
+  expect(await get('/v1/health/node/rds')).toMatchObject([{ Status: 'critical' }])
+  expect(await get('/ns/prod/v1/health/node/rds')).toEqual([])
+})
+
 test('a drain covers namespaces that the host joins later, survives a restore, and holds without servers', async () => {
   await drain('default')
   await create(server, 'beta', 'late')
