@@ -148,6 +148,7 @@ function resolveDefinitions(choices: Choices, home: string): Definitions {
         throw failure('api.bad-request', { reason: 'Missing check name' })
       const definition = checkDefinition(body, 'Bad check status')
       adviseOnCheck(definition, neighbours.get(choices.fileOf(block)), warn)
+      if (named === undefined) refuseAmbiguousAlias(definition, home)
       return placedCheck(definition, named ?? (definition.serviceId ? home : defaultNamespace))
     }),
   }
@@ -166,6 +167,13 @@ function placedService(registration: ServiceRegistration, namespace: string): Se
   const reason = meshFault((registration.sidecar ?? registration).service, namespace)
   if (reason !== undefined) throw failure('api.bad-request', { reason })
   return { ...registration, namespace }
+}
+
+/** The host's checks run in `default`, so a namesake there would decide the health of all services here. */
+function refuseAmbiguousAlias({ serviceId, action }: CheckDefinition, home: string): void {
+  if (serviceId || action.kind !== 'alias' || home === defaultNamespace) return
+  const reason = `a check of the host would look for ${JSON.stringify(action.service || action.node)} in the namespace default, not in "${home}"; add service_id, or namespace = "default"`
+  throw failure('api.bad-request', { reason })
 }
 
 function placedCheck(check: CheckDefinition, namespace: string): CheckDefinition & Placed {

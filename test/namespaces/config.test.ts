@@ -15,6 +15,11 @@ test("services and their checks follow the agent's default, but the host's check
   ).toEqual([['c', 'disk'], ['a', 'of-a'], ['b']])
 })
 
+test.each(['namespace = "default"', 'service_id = "a"'])('an alias check with %s is unambiguous', (field) => {
+  const hcl = `default_namespace = "dev"\ncheck { name = "c", alias_service = "db", ${field} }`
+  expect(configOf(hcl).definitions.checks).toHaveLength(1)
+})
+
 test.each([
   ['default_namespace = "Dev"', 'default_namespace: Invalid namespace "Dev"'],
   ['service { name = "a", namespace = "../a" }', 'Invalid namespace "../a"'],
@@ -23,6 +28,10 @@ test.each([
     'is part of the mesh',
   ],
   ['service { name = "a", namespace = "dev", port = 1, connect { native = true } }', 'is part of the mesh'],
+  [
+    'default_namespace = "dev"\ncheck { name = "c", alias_service = "db" }',
+    'would look for "db" in the namespace default',
+  ],
   ['check { name = "disk", ttl = "1m", namespace = "dev" }', 'applies in all namespaces'],
   [
     'watches = [{ type = "event", namespace = "dev", args = ["true"] }]',
