@@ -6,6 +6,9 @@ import { failure } from '../base/failure.ts'
 import type { SessionData } from '../state/records.ts'
 import { decodeBody, list, object, optional, text, type Reader, onlyDefault } from '../records/decode.ts'
 
+/** Only an older agent passes on another name than `default`, and the session would depend on a namesake of its check. */
+const checkNamespace: Reader<string> = (value, at) => onlyDefault(value, at) ?? text(value, at)
+
 export interface SessionBody extends Omit<SessionData, 'id' | 'node' | 'behavior'> {
   /** If undefined, the node of the agent that receives the request. */
   readonly node: string | undefined
@@ -55,7 +58,7 @@ const readBody = optional(
       TTL: text,
       Checks: givenTexts,
       NodeChecks: givenTexts,
-      ServiceChecks: optional(list(object({ ID: text, Namespace: text }, { unknown: 'ignored' }))),
+      ServiceChecks: optional(list(object({ ID: text, Namespace: checkNamespace }, { unknown: 'ignored' }))),
     },
     { unknown: 'ignored' },
   ),

@@ -1,9 +1,10 @@
 /** One directory for DNS, made of those of all namespaces. */
 import { failure } from '../../base/failure.ts'
+import { isOfAgent } from '../../base/rules/agent-node.ts'
 import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import type { DeclaredName } from '../../dns/declared-name.ts'
-import { pending, type Directory, type Node, type Scope } from '../../dns/directory/directory.ts'
+import { pending, type Directory, type Scope } from '../../dns/directory/directory.ts'
 import type { Query, Topic } from '../../state/index.ts'
 
 export interface Directories {
@@ -20,9 +21,6 @@ export interface Directories {
 /** The namespace is only passed to a directory that covers several. */
 type Ask<T> = (directory: Directory, namespace?: string) => Query<T>
 
-/** Every agent sets this on its own node. */
-const isOfAgent = ({ meta }: Node): boolean => meta?.['consul-network-segment'] !== undefined
-
 export class NamespacedDirectory implements Directory {
   readonly home: string | undefined
   readonly #all: Directories
@@ -33,11 +31,20 @@ export class NamespacedDirectory implements Directory {
   }
 
   instances(service: string, datacenter?: string, namespace?: string): ReturnType<Directory['instances']> {
+    const within = (label: string | undefined): ReturnType<Directory['instances']> =>
+      this.#query({ datacenter, namespace: label }, (directory, name) =>
+        directory.instances(service, datacenter, name),
+      )
+    if (service !== 'consul') return within(namespace)
     // Hosts find the servers by this name, even while their default namespace is missing.
-    const label = service === 'consul' ? defaultNamespace : namespace
-    return this.#query({ datacenter, namespace: label }, (directory, name) =>
-      directory.instances(service, datacenter, name),
-    )
+    if (namespace === undefined || namespace === defaultNamespace || datacenter !== undefined)
+      return within(defaultNamespace)
+    // If the namespace exists, asking a server opens its view, and the lookup is repeated.
+    if (!this.#all.of(namespace)) return within(namespace)
+    const servers = within(defaultNamespace)
+    return servers.topics.length > 0
+      ? { ...servers, topics: [...servers.topics, `@${namespace} exists `] }
+      : servers
   }
 
   /** Every agent is a node in `default`, and has its name in all namespaces. An external node has not. */
@@ -91,8 +98,9 @@ export class NamespacedDirectory implements Directory {
       run()
     }
     const watchOne = (topic: Topic): readonly (Stop | undefined)[] => {
-      const [mark, namespace = '', source] = /^@(\S+) (own|remote) /.exec(topic) ?? []
+      const [mark, namespace = '', source] = /^@(\S+) (own|remote|exists) /.exec(topic) ?? []
       if (mark === undefined) return [all.ofDefault.watch([topic], once)]
+      if (source === 'exists') return [all.onChange(namespace, once)]
       const directory = source === 'own' ? all.of(namespace) : all.remote
       return [directory?.watch([topic.slice(mark.length)], once), all.onChange(namespace, once)]
     }

@@ -120,6 +120,8 @@ test("DNS uses the label or the agent's default, and its targets mean the same a
     expect(await dig(agent, 'ext.node.prod.ns.dc1.dc.consul')).toBe('10.9.0.3')
     expect(await dig(agent, 'alias.service.prod.ns.consul')).toBe('web.service.prod.ns.consul.,10.0.0.3')
     expect(await dig(agent, 'web.connect.prod.ns.consul')).toBe('NXDOMAIN')
+    expect(await dig(agent, 'consul.service.beta.ns.consul')).toBe(server.host)
+    expect(await dig(agent, 'consul.service.typo.ns.consul')).toBe('NXDOMAIN')
     expect(await dig(agent, 's.node.beta.ns.consul')).toBe(server.host)
   }
   expect(await dig(host, 'ext.node.consul')).toBe('NXDOMAIN')
@@ -188,7 +190,9 @@ test('a deletion discards the cache and keeps registrations, which return with t
   const { index } = await send(host, 'GET /ns/late/v1/health/service/web?stale')
   const waiting = send(host, `GET /ns/late/v1/health/service/web?stale&index=${index}`)
   expect(await dig(host, 'web.service.late.ns.consul')).toBe('10.0.0.4')
+  expect(await dig(server, 'consul.service.late.ns.consul')).toBe(server.host)
   await send(server, 'DELETE /v1/namespace/late?force')
+  await becomes(() => dig(server, 'consul.service.late.ns.consul'), 'NXDOMAIN')
   expect(await waiting).toMatchObject(unknown)
   await becomes(() => dig(host, 'web.service.late.ns.consul'), 'NXDOMAIN')
   await host.put('/ns/late/v1/agent/check/pass/service:web')
@@ -238,6 +242,8 @@ test('a dead host fails everywhere, and a downgraded one everywhere but in defau
   await becomes(served, ['10.0.0.1', '', ''])
   const write = [{ KV: { Verb: 'set', Key: 'k' } }]
   expect(await send(host, 'PUT /v1/txn?ns=dev', write)).toMatchObject(unsupported)
+  const session = { ServiceChecks: [{ ID: 'service:web', Namespace: 'dev' }] }
+  expect((await send(host, 'PUT /v1/session/create', session)).status).toBe(400)
   expect((await send(server, 'PUT /v1/namespace', { Name: 'new' })).header('x-proconsul-warnings')).toContain(
     'another: h.',
   )
