@@ -20,6 +20,10 @@ test('it is valid OpenAPI 3.1', async () => {
   expect(await new Validator().validate(JSON.parse(JSON.stringify(openApi)))).toEqual({ valid: true })
 })
 
+test('generated calls get no parameter for the namespace, which would shift their arguments', () => {
+  expect(JSON.stringify(openApi)).not.toMatch(/parameters\/ns"|"name":"ns"/)
+})
+
 test('it has every public route, and every route that the web UI calls', () => {
   const called = matchesIn('ui/**/*.{ts,tsx}', /\/v1\/internal\/[a-z/-]+/g).map((path) =>
     routes.find({ method: 'GET', path }),

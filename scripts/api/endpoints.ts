@@ -176,7 +176,6 @@ function sharedBy({ read }: Operation, route: Route): Endpoint['shared'] {
       ...(isForwarded && everywhere),
       ...(blocks && blocking),
       ...(hasModes && modes),
-      // Last, because some generated clients take parameters by position.
       ...(route.namespaces === 'each' && namespaced),
     }),
     headers: Object.keys({

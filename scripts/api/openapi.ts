@@ -26,6 +26,9 @@ function mapValues<T>(
 const header = (description: string): object => ({ description, schema: text() })
 const errorHeaders = { 'X-Proconsul-Error': reference('headers', 'X-Proconsul-Error') }
 
+/** Java takes parameters by position, so `ns` would break most calls of a regenerated client. The server's URL replaces it. */
+const { ns: _, ...listedParameters } = sharedParameters
+
 function parameter(
   name: string,
   { description, ...schema }: Schema,
@@ -79,7 +82,9 @@ function operationOf(endpoint: Endpoint): object {
       ...ownParameters.map(({ path, schema, place, isRequired }) =>
         parameter(path, schema, place, isRequired),
       ),
-      ...shared.parameters.map((name) => reference('parameters', name)),
+      ...shared.parameters
+        .filter((name) => name in listedParameters)
+        .map((name) => reference('parameters', name)),
     ],
     ...(body && { requestBody: requestBody(body, endpoint) }),
     responses: {
@@ -97,7 +102,7 @@ export const openApi = {
     title: 'Proconsul',
     version,
     description:
-      'The HTTP API of every agent. Later releases may add fields, so ignore unknown ones. Links are relative to `docs/api/` in the repository.',
+      'The HTTP API of every agent. Later releases may add fields, so ignore unknown ones. To use a namespace, add `/ns/NAME` to the URL of the server. Links are relative to `docs/api/` in the repository.',
     license: { name: 'Apache 2.0', identifier: 'Apache-2.0' },
   },
   servers: [{ url: 'http://127.0.0.1:8500', description: 'The agent on this host.' }],
@@ -111,7 +116,7 @@ export const openApi = {
       bearer: { type: 'http', scheme: 'bearer', description: 'The secret of a token.' },
       token: { type: 'apiKey', in: 'header', name: 'X-Consul-Token', description: 'The secret of a token.' },
     },
-    parameters: mapValues(sharedParameters, (schema, name) => parameter(name, schema)),
+    parameters: mapValues(listedParameters, (schema, name) => parameter(name, schema)),
     headers: mapValues(
       { ...sharedHeaders, 'X-Proconsul-Error': 'The [code](../errors.md) of the error, if it has one.' },
       header,
