@@ -98,35 +98,47 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'The log of the leader of {{ $labels.job }} names services whose protect- metadata has a problem'
+      # A scrape job may attach its own `namespace`, as on Kubernetes. `up` then has it too, and ours is renamed to
+      # `exported_namespace`. In these copies, `namespace` is always ours.
+      - record: namespace:consul_service_state:relabeled
+        expr: >-
+          (consul_service_state unless on (job, instance, namespace) up)
+          or label_replace(consul_service_state and on (job, instance, namespace) up,
+            "namespace", "$1", "exported_namespace", "(.*)")
+      - record: namespace:consul_service_healthy_instances:relabeled
+        expr: >-
+          (consul_service_healthy_instances unless on (job, instance, namespace) up)
+          or label_replace(consul_service_healthy_instances and on (job, instance, namespace) up,
+            "namespace", "$1", "exported_namespace", "(.*)")
       # These four need `telemetry.catalog_metrics`, and the first three the history of health. Only the leader has the
       # series, so they group by job. docs/history.md defines the states. With `ALERTS`, an alert stays while the service
       # has no healthy instance, and while there is no leader to say that it has recovered.
       - alert: ProconsulServiceDown
         expr: >-
-          max by (job, namespace, service_name) (consul_service_state{state="down"}
-          or (consul_service_state{state="flapping"} and on (job, namespace, service_name) consul_service_healthy_instances == 0
-            unless on (job, namespace, service_name) consul_service_state{state="maintenance"})
+          max by (job, namespace, service_name) (namespace:consul_service_state:relabeled{state="down"}
+          or (namespace:consul_service_state:relabeled{state="flapping"} and on (job, namespace, service_name) namespace:consul_service_healthy_instances:relabeled == 0
+            unless on (job, namespace, service_name) namespace:consul_service_state:relabeled{state="maintenance"})
           or (ALERTS{alertname="ProconsulServiceDown", alertstate="firing"}
-            and on (job, namespace, service_name) consul_service_state{state=~"starting|down|gone"})
-          or (ALERTS{alertname="ProconsulServiceDown", alertstate="firing"} unless on (job) consul_service_state))
+            and on (job, namespace, service_name) namespace:consul_service_state:relabeled{state=~"starting|down|gone"})
+          or (ALERTS{alertname="ProconsulServiceDown", alertstate="firing"} unless on (job) namespace:consul_service_state:relabeled))
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: 'The service {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.service_name }} in {{ $labels.job }} is down: none of its instances is healthy'
       - alert: ProconsulServiceGone
         expr: >-
-          max by (job, namespace, service_name) (consul_service_state{state="gone"}
+          max by (job, namespace, service_name) (namespace:consul_service_state:relabeled{state="gone"}
           or (ALERTS{alertname="ProconsulServiceGone", alertstate="firing"}
-            and on (job, namespace, service_name) consul_service_state{state=~"starting|down|gone"})
-          or (ALERTS{alertname="ProconsulServiceGone", alertstate="firing"} unless on (job) consul_service_state))
+            and on (job, namespace, service_name) namespace:consul_service_state:relabeled{state=~"starting|down|gone"})
+          or (ALERTS{alertname="ProconsulServiceGone", alertstate="firing"} unless on (job) namespace:consul_service_state:relabeled))
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: 'The service {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.service_name }} in {{ $labels.job }} is gone; "proconsul health services" shows why'
       - alert: ProconsulServiceFlapping
         expr: >-
-          max by (job, namespace, service_name) (consul_service_state{state="flapping"}
-          or (ALERTS{alertname="ProconsulServiceFlapping", alertstate="firing"} unless on (job) consul_service_state))
+          max by (job, namespace, service_name) (namespace:consul_service_state:relabeled{state="flapping"}
+          or (ALERTS{alertname="ProconsulServiceFlapping", alertstate="firing"} unless on (job) namespace:consul_service_state:relabeled))
         labels: { severity: warning }
         annotations:
           summary: 'The service {{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.service_name }} in {{ $labels.job }} is flapping; "proconsul health history" shows why'

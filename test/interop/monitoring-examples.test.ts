@@ -144,10 +144,10 @@ const cases = [
   { name: 'no backup at all', series: [], fires: ['ProconsulBackupMissing'] },
 ]
 
-test.each(cases)('alerts of $name: $fires', async ({ series, fires }) => {
+async function expectFiring(series: readonly object[], by: string, values: readonly string[]): Promise<void> {
   copyFileSync(join(examples, 'prometheus-alerts.yml'), join(folder.path, 'alerts.yml'))
-  const query = 'count by (alertname) (ALERTS{alertstate="firing"})'
-  const samples = fires.map((alertname) => ({ labels: `{alertname="${alertname}"}`, value: 1 }))
+  const query = `count by (${by}) (ALERTS{alertstate="firing"})`
+  const samples = values.map((value) => ({ labels: value ? `{${by}="${value}"}` : '{}', value: 1 }))
   const unit = {
     interval: '1m',
     input_series: series,
@@ -156,4 +156,18 @@ test.each(cases)('alerts of $name: $fires', async ({ series, fires }) => {
   const file = folder.write('test.yml', JSON.stringify({ rule_files: ['alerts.yml'], tests: [unit] }))
   const { code, output } = await endOf('promtool', ['test', 'rules', file])
   expect(code, output).toBe(0)
+}
+
+test.each(cases)('alerts of $name: $fires', ({ series, fires }) => expectFiring(series, 'alertname', fires))
+
+test.each(['', 'infra'])('alerts have only our namespace if the scrape attaches "%s"', async (attached) => {
+  const target = attached ? `${labels}, namespace="${attached}"` : labels
+  const down = `${target}, service_name="shop", state="down"`
+  const series = [
+    `up{${target}}`,
+    `consul_server_isLeader{${target}}`,
+    `consul_service_state{${down}}`,
+    `consul_service_state{${down}, ${attached && 'exported_'}namespace="dev"}`,
+  ].map((name) => ({ series: name, values: '1x300' }))
+  await expectFiring([...series, ...backups('0+60x300')], 'namespace', ['', 'dev'])
 })
