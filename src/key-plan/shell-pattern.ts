@@ -109,7 +109,8 @@ function segmentSource(tokens: readonly string[], at: number, all: readonly (rea
   // After a star, a final `**` stands for the contents of folders. Otherwise it would also match every file.
   const needsContents = at === all.length - 1 && all[at - 1]?.at(-1) === '*'
   if (text === '**') return `(?:/[^/]*)${needsContents ? '+' : '*'}`
-  if (text === '*') return '/[^/]+'
+  // A star covers the empty segment of `a//b`, but `a/*` does not match the folder's own key, `a/`.
+  if (text === '*') return '/(?!$)[^/]*(?:/$)?'
   // A name that was copied from a plan, such as `hosts[0]`, must protect that key.
   const itself = text.includes('[') ? `|${literal(text)}` : ''
   return `/(?:${tokens.map(tokenSource).join('')}${itself})`

@@ -25,6 +25,8 @@ test.each([
   ['/**.md', 'a/b.md', 'a/b'],
   ['a/**/b', 'a/b', 'x/a/b'],
   ['a/*', 'a/.b/c', 'a/'],
+  ['a/*/**', 'a//b', 'a/b'],
+  ['*/secret', '/secret', 'secret'],
 ])('%s matches %s, but not %s', (glob, matched, other) => {
   expect([matched, other].map(excluderOf([glob]))).toEqual([true, false])
 })
