@@ -29,8 +29,12 @@ export async function mayHideSilently(prefix: string, caller: Caller, send: Send
 
 const anonymousAccessorId = '00000000-0000-0000-0000-000000000002'
 
-/** False if ACLs are disabled. Rejects if the servers cannot tell. */
-export async function countsAsAnonymous({ datacenter, token }: Caller, send: Send): Promise<boolean> {
+/** False if ACLs are disabled. Rejects if the servers cannot tell. `trustsToken` accepts one that cannot be looked up. */
+export async function countsAsAnonymous(
+  { datacenter, token }: Caller,
+  send: Send,
+  { trustsToken = false } = {},
+): Promise<boolean> {
   const hasToken = Boolean(token) && token !== 'anonymous'
   if (hasToken && !datacenter) return false
   const isElsewhere = async (): Promise<boolean> =>
@@ -42,6 +46,7 @@ export async function countsAsAnonymous({ datacenter, token }: Caller, send: Sen
   })
   if (reply.status === 401) return false
   // `/v1/acl` may be blocked, or need a primary that is down. A token still counts in the agent's datacenter.
+  if (trustsToken && hasToken && !jsonOf(reply) && !reply.text.includes('ACL not found')) return false
   if (reply.status !== 200 && hasToken && !(await isElsewhere())) return false
   if (reply.status === 429 || reply.status >= 500) throw new Error(`status ${reply.status}`)
   const self = jsonOf(reply) as { readonly AccessorID?: string; readonly Local?: boolean } | undefined

@@ -123,8 +123,9 @@ export function mayHideKeys(
   return mayHideSilently(prefix, { datacenter, token: api.token }, send).catch(cannotTell)
 }
 
+/** For a command that writes next, which an anonymous caller rarely may. */
 export const isAnonymous = (api: AgentApi): Promise<boolean> =>
-  countsAsAnonymous(api, (wanted) => request(api, wanted)).catch(cannotTell)
+  countsAsAnonymous(api, (wanted) => request(api, wanted), { trustsToken: true }).catch(cannotTell)
 
 function cannotTell({ message }: Error): never {
   throw refusal(`Cannot tell whether ACLs hide keys: ${reasonOf(message)}; try again`)

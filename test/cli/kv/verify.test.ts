@@ -278,3 +278,21 @@ test.each(['X-Proconsul-Incomplete', 'X-Consul-Results-Filtered-By-ACLs'])(
     )
   },
 )
+
+test.each([
+  [403, 'Endpoint is blocked', 0],
+  [500, 'No path to datacenter', 0],
+  [403, 'ACL not found', 1],
+])(
+  'if another datacenter answers %i "%s" about the token, the exit code is %i',
+  async (status, text, code) => {
+    const { world, shop } = await shopWorld()
+    shop.writes = ({ path }, pass) => {
+      if (path === '/v1/catalog/datacenters') return jsonReply(['west', 'dc1'])
+      return path === '/v1/acl/token/self' ? textReply(status, text) : pass()
+    }
+    expect(await world.from(`${verify} -token=t -datacenter=dc1`, { ...stored, a: 'fine' })).toMatchObject({
+      code,
+    })
+  },
+)
