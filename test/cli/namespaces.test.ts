@@ -1,7 +1,9 @@
 /** How commands name a namespace, at older agents and at one whose default is `dev`. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { jsonReply } from '../../src/api/replies.ts'
 import { AgentApi } from '../../src/cli/agent-api.ts'
+import { listClusterServices } from '../../src/cli/backup/cluster-services.ts'
 import type { CliEnvironment } from '../../src/cli/environment.ts'
 import { inDefaultNamespace, namespaceVariables } from '../../src/cli/namespaces.ts'
 import { RecordedAgent, runWith, type Answers } from './fake-environment.ts'
@@ -66,6 +68,14 @@ test("many keys are not changed in a namespace that only the agent's default cho
     Namespace: 'dev',
     ExitCode: 2,
   })
+})
+
+test("a gateway's own JSON in place of the namespaces stops no command", async () => {
+  const world = await keyWorld()
+  world.intercept = ({ path }) => jsonReply(path.endsWith('/namespaces') ? { code: 404 } : [])
+  const environment = { CONSUL_HTTP_ADDR: world.address }
+  expect(await runWith(['health', 'services'], { environment })).toMatchObject({ code: 0 })
+  expect(await listClusterServices(new AgentApi({ flags: {}, environment, errorPrefix: '' }))).toEqual([])
 })
 
 test('a file that names another namespace is refused', async () => {

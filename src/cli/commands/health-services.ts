@@ -51,6 +51,7 @@ async function failuresElsewhere(api: AgentApi): Promise<readonly string[]> {
   const own = api.namespace ?? defaultNamespace
   // Releases before 0.9.0 lack the endpoint, and the list above is valid without it.
   const all = await api.get<NamespaceSummary[]>('/v1/internal/ui/namespaces').catch(() => [])
+  if (!Array.isArray(all)) return []
   return all
     .filter(({ Name, FailingServices }) => Name !== own && FailingServices > 0)
     .map(({ Name, FailingServices, Failing }) => {
