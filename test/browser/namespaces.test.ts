@@ -89,6 +89,17 @@ test('commands name the namespace, and exports do not', async () => {
   ])
 })
 
+test.each([
+  ['All is well', { status: 403, body: 'Forbidden' }],
+  ['All is well', { contentType: 'text/html', body: '<html>' }],
+  ['All is well', { json: { code: 404 } }],
+  ['is unknown', { status: 500, headers: { 'X-Proconsul-Error': 'raft.no-leader' } }],
+])('the overview says "%s" if the list of namespaces gets %j', async (name, response) => {
+  await page.route('**/v1/namespaces*', (route) => route.fulfill(response))
+  await open('?ns=default')
+  await page.getByRole('heading', { name }).waitFor()
+})
+
 test('an outage in prod heads the overview of default, and its cause is one click away', async () => {
   await agent.put('/v1/namespace', { Name: 'prod', Meta: { owner: 'ops' } })
   await register('dev', 'passing')

@@ -17,7 +17,8 @@ export const useNamespaces = (datacenter?: string): Live<Namespace[]> =>
 
 /** `default` comes first. */
 export function namesIn({ value }: Live<Namespace[]>): readonly string[] {
-  const names = value?.map(({ Name }) => Name) ?? [defaultNamespace]
+  // A gateway may answer a path that it does not know with JSON of its own.
+  const names = Array.isArray(value) ? value.map(({ Name }) => Name) : [defaultNamespace]
   return names.toSorted((a, b) => Number(b === defaultNamespace) - Number(a === defaultNamespace))
 }
 

@@ -27,7 +27,14 @@ export function useElsewhere(): Elsewhere {
     () => (summaries.value ?? []).filter(({ Name }) => Name !== shown).sort(worstFirst),
     [summaries.value, shown],
   )
-  return { others, sources: [hasNamespaces(all) ? summaries : all] }
+  if (hasNamespaces(all)) return { others, sources: [summaries] }
+  return { others, sources: isBlocked(all) ? [] : [all] }
+}
+
+/** A proxy may pass only the paths of releases without namespaces. That says nothing about the cluster's health. */
+function isBlocked(all: Live<unknown>): boolean {
+  const code = all.headers?.get('X-Proconsul-Error')
+  return hasFailed(all) && (!code || code === 'api.blocked')
 }
 
 export function failuresOf({
