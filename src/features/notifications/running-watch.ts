@@ -5,6 +5,7 @@ import type { Authorizer } from '../../ports/access.ts'
 import type { ReportedConditions } from '../../ports/conditions.ts'
 import { statesOf, type OtherNamespaces } from '../../ports/namespaces.ts'
 import type { StateReader } from '../../state/index.ts'
+import { Capacity, limits } from './capacity.ts'
 import { conditionRows, seesConditions } from './conditions.ts'
 import { Coverage, isSilencedIn, refreshedIn, type Sight, type Unhealthy } from './coverage.ts'
 import { compileFilter, type WatchFilter } from './filter.ts'
@@ -26,9 +27,6 @@ export interface WatchParts extends SenderParts {
   /** Undefined selects the agent's default token. Resolves with undefined if ACLs are disabled. */
   authorizerOf(token: string | undefined): Promise<Authorizer | undefined>
 }
-
-/** These limits apply to each watch. */
-export const limits = { announced: 20_000, queuedMessages: 200, queuedChanges: 20_000 }
 
 const visibilityMs = 5_000
 /** A condition's report outlasts its cause by less than this. */
@@ -203,19 +201,21 @@ export class RunningWatch {
   /** Resolves with the limit that holds messages back, if any. Later passes find their changes again. */
   async #queue(drafts: readonly Draft[], hasOutages: boolean): Promise<string | undefined> {
     const { registry, ledger } = this.#parts
-    const watch = this.watch.name
     let blocker: string | undefined
     let groupId = ''
+    let capacity = this.#capacity()
     const portions = drafts.flatMap(({ event, changes: all }) =>
       inPortions(all).map((changes, at) => ({ event, changes, isFirst: at === 0 })),
     )
     for (const { event, changes, isFirst } of portions) {
-      if (!this.#isActive || this.#isQueueFull()) break
+      if (!this.#isActive) break
+      if (isFirst) groupId = ''
+      if (!capacity.mayQueue(changes)) continue
       const plain = this.#messageOf({ event, changes })
       const message = registry.state.formatLevel >= gates.outageLabels ? withRelapses(plain, ledger) : plain
-      if (isFirst) groupId = message.id
-      const added = event === 'recovery' ? 0 : changes.filter(({ previous }) => previous === '').length
-      if (added > 0 && ledger.announced.where('watch', watch).length + added > limits.announced) {
+      groupId ||= message.id
+      const added = event === 'recovery' ? [] : changes.filter(({ previous }) => previous === '')
+      if (!capacity.mayAnnounce(added)) {
         blocker = `it can announce ${limits.announced} failures at a time; narrow its filter`
         continue
       }
@@ -223,8 +223,9 @@ export class RunningWatch {
         type: 'queue-notification',
         ...(hasOutages ? withAlerts(message, ledger, groupId) : { message }),
       })
+      capacity = this.#capacity()
     }
-    return this.#isQueueFull()
+    return capacity.isQueueFull
       ? 'its queue is full; it catches up when the receiver accepts messages'
       : blocker
   }
@@ -243,9 +244,8 @@ export class RunningWatch {
     }
   }
 
-  #isQueueFull(): boolean {
-    const queue = this.#parts.ledger.queue.where('watch', this.watch.name)
-    const changes = queue.reduce((sum, message) => sum + message.changes.length, 0)
-    return queue.length >= limits.queuedMessages || changes >= limits.queuedChanges
+  #capacity(): Capacity {
+    const { queue, announced } = this.#parts.ledger
+    return new Capacity(queue.where('watch', this.watch.name), announced.where('watch', this.watch.name))
   }
 }

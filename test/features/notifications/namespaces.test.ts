@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { alertEvents } from '../../../src/features/notifications/alerts.ts'
+import { limits } from '../../../src/features/notifications/capacity.ts'
 import type { Outgoing } from '../../../src/features/notifications/records.ts'
 import { viewOf } from '../../../src/features/notifications/view.ts'
 import { denied, type Authorizer } from '../../../src/ports/access.ts'
@@ -163,4 +164,34 @@ test('a condition is reported once, and again when it reaches another namespace'
     world.conditions = [{ code: 'namespace-full', severity: 'action', nodes }]
     expect(await titles(world)).toEqual(['[CRITICAL] dc1: namespace-full on s1'])
   }
+})
+
+test('a queue that dev has filled still takes the outage of prod', async () => {
+  const world = await healthy({ for: '0s' })
+  world.isReceiverDown = true
+  for (let at = 0; at < limits.queuedMessages + 5; at++) {
+    world.writeIn('dev', instance(`s${at}-1`, 'passing'), instance(`s${at}-1`, 'critical'))
+    await world.after(2)
+  }
+  for (const status of ['critical', 'passing'] as const) {
+    world.writeIn('prod', instance('web-1', status))
+    await world.after(10)
+  }
+  expect(world.notifier.status()).toMatchObject([{ Queued: limits.queuedMessages + 2 }])
+  world.isReceiverDown = false
+  expect(await world.after(60)).toContain('failure: web-1 critical')
+})
+
+test('prod is announced while dev is at the limit of open failures', async () => {
+  const { announced } = limits
+  onTestFinished(() => void (limits.announced = announced))
+  limits.announced = 20
+  const world = await healthy({ for: '0s' })
+  for (let at = 0; at < 25; at++) {
+    world.writeIn('dev', instance(`s${at}-1`, 'passing'), instance(`s${at}-1`, 'critical'))
+    await world.after(2)
+  }
+  world.writeIn('prod', instance('web-1', 'critical'))
+  expect(await titles(world)).toEqual(['[CRITICAL] dc1/prod: web is down, 0 of 1 healthy'])
+  expect(world.notifier.status()).toMatchObject([{ Announced: 21 }])
 })

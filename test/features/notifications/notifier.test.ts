@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { orphanMs } from '../../../src/features/notifications/notifier.ts'
 import type { Message } from '../../../src/features/notifications/records.ts'
-import { limits } from '../../../src/features/notifications/running-watch.ts'
+import { limits } from '../../../src/features/notifications/capacity.ts'
 import { announcedTable } from '../../../src/features/notifications/tables.ts'
 import type { Authorizer } from '../../../src/ports/access.ts'
 import type { CheckStatus, Command } from '../../../src/state/index.ts'
