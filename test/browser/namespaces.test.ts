@@ -93,6 +93,7 @@ test.each([
   ['All is well', { status: 403, body: 'Forbidden' }],
   ['All is well', { contentType: 'text/html', body: '<html>' }],
   ['All is well', { json: { code: 404 } }],
+  ['is unknown', { status: 502, body: 'Bad Gateway' }],
   ['is unknown', { status: 500, headers: { 'X-Proconsul-Error': 'raft.no-leader' } }],
 ])('the overview says "%s" if the list of namespaces gets %j', async (name, response) => {
   await page.route('**/v1/namespaces*', (route) => route.fulfill(response))

@@ -40,6 +40,8 @@ export interface Live<T> {
   /** The agent reported that it could not query all other agents. */
   readonly isIncomplete: boolean
   readonly headers?: Headers
+  /** The status code of the last response that was an error. */
+  readonly errorStatus?: number
 }
 
 export const pending: Live<never> = {
@@ -164,6 +166,7 @@ export class LiveQuery<T> {
         : {
             status: codeOf(response).startsWith('access.') ? 'denied' : 'failed',
             error: reasonOf(response, body),
+            errorStatus: status,
           }
     this.#last = whole
     this.state.value = {
