@@ -1,4 +1,4 @@
-/** Delivers one watch's queue in order. A message that the receiver keeps rejecting does not block the next. */
+/** Delivers one watch's queue, in order but for `overtaking.ts`. A message that the receiver keeps rejecting does not block the next. */
 import { exponentialBackoff } from '../../base/backoff.ts'
 import { Cancellation } from '../../base/cancellation.ts'
 import type { Meter } from '../../base/metrics.ts'
@@ -9,8 +9,9 @@ import { alertEvents } from './alerts.ts'
 import { Undelivered, type Deliver } from './deliver.ts'
 import { formats, type Format } from './formats.ts'
 import type { LeaderRegistry, Ledger } from './ledger.ts'
+import { orderKeys, overtakers } from './overtaking.ts'
 import { inPortions } from './planner.ts'
-import { changeOf, messageKey, noticeOf, serviceKey, subjectKey } from './records.ts'
+import { changeOf, messageKey, noticeOf } from './records.ts'
 import type { Failure, Outgoing, Queued } from './records.ts'
 import type { HealthWatch } from './settings.ts'
 import { titleOf } from './text.ts'
@@ -53,6 +54,7 @@ export class Sender {
   #reminderRefusals = 0
   #failedRounds = 0
   #notBeforeMs = 0
+  #wasOvertaken = false
 
   /** `remindersOf` returns the announced failures that a reminder lists. */
   constructor(watch: HealthWatch, parts: SenderParts, remindersOf: () => readonly Failure[]) {
@@ -94,7 +96,7 @@ export class Sender {
       const queue = this.#queue
       const done = queue.filter(({ id }) => this.#done.has(id))
       if (done.length > 0) await this.#dequeue(done)
-      else if (queue[0]) await this.#sendFirst(queue[0])
+      else if (queue[0]) await this.#sendNext(queue[0])
       else if (this.notice) await this.#sendNotice(this.notice)
       else if (this.#isReminderDue) await this.#remind(0)
       else await this.#pause(idleMs)
@@ -114,6 +116,17 @@ export class Sender {
   async #sendNotice(notice: Outgoing): Promise<void> {
     if ((await this.#attemptBoth(notice, true)) === 'unavailable') return this.#backOff()
     if (this.notice === notice) this.notice = undefined
+  }
+
+  /** At least every second attempt is for the oldest message. A rejected overtaker waits for its regular turn. */
+  async #sendNext(first: Queued): Promise<void> {
+    const candidates = this.#wasOvertaken ? [] : overtakers(this.#queue)
+    const early = candidates.find((each) => this.#countOf(each) === 0)
+    this.#wasOvertaken = early !== undefined
+    if (!early) return this.#sendFirst(first)
+    const outcome = await this.#offer(early, false)
+    if (outcome === 'accepted') this.#done.add(early.id)
+    else await this.#backOff()
   }
 
   async #sendFirst(first: Queued): Promise<void> {
@@ -138,9 +151,7 @@ export class Sender {
 
   /** The receiver may just have been repaired, so each earlier message gets a last attempt before it is skipped. */
   async #settleBefore(accepted: Pick<Queued, 'id' | 'sequence' | 'changes'>): Promise<void> {
-    const keysOf = (change: Failure): string[] =>
-      change.serviceName === '' ? [subjectKey(change)] : [subjectKey(change), serviceKey(change)]
-    const keys = new Set(accepted.changes.flatMap(keysOf))
+    const keys = new Set(accepted.changes.flatMap(orderKeys))
     let isOutdated = false
     for (const earlier of this.#queue.filter(({ sequence }) => sequence < accepted.sequence)) {
       if (this.#isNeedless(earlier)) this.#done.add(earlier.id)
@@ -149,7 +160,8 @@ export class Sender {
         if (outcome === 'unavailable' || (outcome === 'refused' && !(await this.#skip(earlier))))
           return this.#backOff()
         this.#done.add(earlier.id)
-        isOutdated ||= outcome === 'accepted' && earlier.changes.flatMap(keysOf).some((key) => keys.has(key))
+        isOutdated ||=
+          outcome === 'accepted' && earlier.changes.flatMap(orderKeys).some((key) => keys.has(key))
       }
     }
     // Otherwise the accepted message is resent, so that the receiver's last message about each service and node is the newest.

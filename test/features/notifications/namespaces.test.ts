@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { alertEvents } from '../../../src/features/notifications/alerts.ts'
 import { limits } from '../../../src/features/notifications/capacity.ts'
-import type { Outgoing } from '../../../src/features/notifications/records.ts'
+import { overtakers } from '../../../src/features/notifications/overtaking.ts'
+import type { Message, Outgoing } from '../../../src/features/notifications/records.ts'
 import { viewOf } from '../../../src/features/notifications/view.ts'
 import { denied, type Authorizer } from '../../../src/ports/access.ts'
 import type { Command } from '../../../src/state/index.ts'
@@ -194,4 +195,44 @@ test('prod is announced while dev is at the limit of open failures', async () =>
   world.writeIn('prod', instance('web-1', 'critical'))
   expect(await titles(world)).toEqual(['[CRITICAL] dc1/prod: web is down, 0 of 1 healthy'])
   expect(world.notifier.status()).toMatchObject([{ Announced: 21 }])
+})
+
+/** Queues one message for each failure, and returns what the receiver gets once it is back. */
+async function backlog(failures: readonly string[]): Promise<readonly string[]> {
+  const world = await healthy({ for: '0s' })
+  world.isReceiverDown = true
+  for (const name of failures) {
+    world.writeIn(name.slice(0, -1), instance(`${name}-1`, 'passing'), instance(`${name}-1`, 'critical'))
+    await world.after(2)
+  }
+  world.isReceiverDown = false
+  return (await world.messagesAfter(60)).map(({ changes }) => changes[0]!.serviceName)
+}
+
+test('prod overtakes the backlogs of others, which keep their order and half of the turns', async () => {
+  const queued = ['dev', 'beta'].flatMap((name) => [1, 2, 3, 4, 5].map((at) => name + at))
+  const sent = await backlog([...queued, 'prod1', 'prod2'])
+  expect(sent.slice(0, 4).toSorted()).toEqual(['dev1', 'dev2', 'prod1', 'prod2'])
+  expect(sent.indexOf('prod2') - sent.indexOf('prod1')).toBe(2)
+  expect(sent.filter((name) => !name.startsWith('prod'))).toEqual(queued)
+})
+
+function message(services: readonly string[], alert: string, resolves: readonly string[] = []): Message {
+  const changes = services.map((each) => {
+    const [namespace, serviceName] = each.split('/')
+    return { namespace, serviceName, node: 'n1', alert }
+  })
+  return { changes, alerts: { page: '', resolves } } as unknown as Message
+}
+
+test.each([
+  ['only the name of a service', message(['prod/web'], 'c'), true],
+  ['one of its namespaces', message(['prod/web', 'dev/cart'], 'c'), true],
+  ['its only namespace', message(['dev/cart'], 'c'), false],
+  ['a service', message(['prod/web', 'dev/db'], 'c'), false],
+  ['an alert', message(['prod/web'], 'b'), false],
+  ['an alert that it resolves', message(['prod/web'], 'c', ['b']), false],
+])('a message that shares %s with a backlog', (_, last, overtakes) => {
+  const queue = [message(['dev/web'], 'a'), message(['dev/db'], 'b'), last]
+  expect(overtakers(queue)).toEqual(overtakes ? [last] : [])
 })

@@ -1,0 +1,42 @@
+/**
+ * Receivers limit their rate, so in strict order a backlog from dev would delay the page of prod by minutes. A message from a
+ * namespace with a shorter backlog may therefore overtake, but never one about the same service, node or alert. Pure.
+ */
+import { serviceKey, subjectKey, type Failure, type Message } from './records.ts'
+import { alertOf } from './subject-alerts.ts'
+
+/** The receiver's last message about each of these must be the newest. */
+export const orderKeys = (change: Failure): string[] =>
+  change.serviceName === '' ? [subjectKey(change)] : [subjectKey(change), serviceKey(change)]
+
+/** A failed host has one alert for several namespaces, which would stay open if a trigger arrived after its resolution. */
+const alertKeys = ({ changes, alerts }: Message): string[] => [
+  ...changes.map(alertOf),
+  ...(alerts?.page ? [alerts.page] : []),
+  ...(alerts?.resolves ?? []),
+]
+
+const namespacesOf = ({ changes }: Message): (string | undefined)[] => [
+  ...new Set(changes.map(({ namespace }) => namespace)),
+]
+
+/** The messages that may be sent before the first, beginning with the shortest backlog. */
+export function overtakers<T extends Message>(queue: readonly T[]): readonly T[] {
+  const backlogs = Map.groupBy(queue.flatMap(namespacesOf), (name) => name)
+  if (backlogs.size < 2) return []
+  const seen = new Set<string>()
+  const independent = queue.filter((message) => {
+    const keys = [...message.changes.flatMap(orderKeys), ...alertKeys(message)]
+    const isIndependent = !keys.some((key) => seen.has(key))
+    for (const key of keys) seen.add(key)
+    return isIndependent
+  })
+  const [first, ...others] = independent.map((message) => ({
+    message,
+    backlog: Math.min(...namespacesOf(message).map((name) => backlogs.get(name)?.length ?? 0)),
+  }))
+  return others
+    .filter(({ backlog }) => backlog < (first?.backlog ?? 0))
+    .toSorted((a, b) => a.backlog - b.backlog)
+    .map(({ message }) => message)
+}
