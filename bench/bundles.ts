@@ -58,15 +58,31 @@ export function withConstant(source: string, [file, name, value]: Constant): str
   return source.replace(pattern, String(value))
 }
 
+/** A file below `src/`, an expression in it, and another expression. */
+export type Substitution = readonly [file: string, from: string, to: string]
+
+/** Throws unless the file has the expression exactly once. */
+export function withSubstitution(source: string, [file, from, to]: Substitution): string {
+  const parts = source.split(from)
+  if (parts.length !== 2)
+    throw new Error(`src/${file} has "${from}" ${parts.length - 1} times; expected once`)
+  return parts.join(to)
+}
+
 /** Returns the command `proconsul` of this clone, built with other values for what has no setting. */
-export function bundleWith(constants: readonly Constant[]): string {
+export function bundleWith(
+  constants: readonly Constant[],
+  substitutions: readonly Substitution[] = [],
+): string {
   const folder = workFolder()
   for (const part of ['bin', 'package.json', 'proto', 'scripts', 'sdk/src', 'src', 'ui'])
     cpSync(join(root, part), join(folder, part), { recursive: true })
-  for (const constant of constants) {
-    const file = join(folder, 'src', constant[0])
-    writeFileSync(file, withConstant(readFileSync(file, 'utf8'), constant))
+  const edit = (name: string, change: (source: string) => string): void => {
+    const file = join(folder, 'src', name)
+    writeFileSync(file, change(readFileSync(file, 'utf8')))
   }
+  for (const each of constants) edit(each[0], (source) => withConstant(source, each))
+  for (const each of substitutions) edit(each[0], (source) => withSubstitution(source, each))
   run(process.execPath, join(folder, 'scripts/build.ts'))
   rmSync(join(folder, 'src'), { recursive: true })
   return join(folder, 'bin/proconsul')

@@ -24,6 +24,7 @@ import { prepareNamespaces } from './soak/namespaces.ts'
 import { Outcomes, type Failure, type Outage } from './soak/outcomes.ts'
 import { describe, printGrowth, printHead, printLoad, printRow, timeOf } from './soak/report.ts'
 import { AgentError, ask, askJson, using } from './soak/requests.ts'
+import { fixedRotation } from './soak/rotation.ts'
 import { shortenedConstants } from './soak/shortened.ts'
 import { columns, fullPlan, usageOf, verdictOf, type Plan, type Run, type Usage } from './soak/verdict.ts'
 
@@ -42,7 +43,11 @@ const runningMax = 1_000
 await lockNet()
 const folder = mkdtempSync(join(tmpdir(), 'proconsul-soak-'))
 const receiver = await Receiver.start()
-const cluster = clusterWithEveryFeature(bundleWith(shortenedConstants), folder, receiver.origin)
+const cluster = clusterWithEveryFeature(
+  bundleWith(shortenedConstants, fixedRotation),
+  folder,
+  receiver.origin,
+)
 const [, , failingServer, , failingClient] = cluster.agents as BenchAgent[] & Record<2 | 4, BenchAgent>
 Object.assign(process.env, withMemoryProbe)
 

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { withConstant } from '../../bench/bundles.ts'
+import { withConstant, withSubstitution } from '../../bench/bundles.ts'
 import { explains, type Failure, type Outage } from '../../bench/soak/outcomes.ts'
+import { fixedRotation } from '../../bench/soak/rotation.ts'
 import { shortenedConstants } from '../../bench/soak/shortened.ts'
 import { verdictOf, type Run } from '../../bench/soak/verdict.ts'
 import { runWith } from './soak-run.ts'
@@ -10,6 +11,11 @@ import { runWith } from './soak-run.ts'
 test.each(shortenedConstants)('the soak can shorten %s: %s', (file, name, value) => {
   const source = readFileSync(join(import.meta.dirname, '../../src', file), 'utf8')
   expect(withConstant(source, [file, name, value])).toMatch(new RegExp(`${name}( =|:) ${value}[,\\n]`))
+})
+
+test.each(fixedRotation)('the soak can replace in %s: %s', (file, from, to) => {
+  const source = readFileSync(join(import.meta.dirname, '../../src', file), 'utf8')
+  expect(withSubstitution(source, [file, from, to])).toContain(to)
 })
 
 const leaking = (): Run => runWith((minute) => ({ 'data MB': 30 + minute / 15 }))

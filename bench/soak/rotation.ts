@@ -1,0 +1,18 @@
+/**
+ * A server keeps about 1.5 MB for each client agent that uses it, which is more than it may grow. If agents chose their
+ * servers at random, chance could fake a leak or hide one. So they follow a schedule that is the same in both compared windows.
+ */
+import type { Substitution } from '../bundles.ts'
+
+const file = 'agent/client/server-choice.ts'
+const turnMs = 2 * 60_000
+const turnsPerWindow = 10
+
+export const fixedRotation: readonly Substitution[] = [
+  [
+    file,
+    'candidates[random.below(candidates.length)]',
+    `candidates.toSorted((a, b) => a.address.localeCompare(b.address))[Math.floor(Date.now() / ${turnMs}) % ${turnsPerWindow} % candidates.length]`,
+  ],
+  [file, 'this.#rebalanceMs * (1 + random.next() / 2)', `${turnMs} - Date.now() % ${turnMs}`],
+]
