@@ -223,19 +223,6 @@ export function testChart(apiServer: () => ApiServer): void {
     })
   })
 
-  test('a smaller size is refused only if it removes servers that are ready', async () => {
-    const servers = manifestsIn(helm(least, 'template', 'sized')).find(({ kind }) => kind === 'StatefulSet')
-    await create(servers!, '')
-    const path = `/apis/apps/v1/namespaces/${namespace}/statefulsets/sized`
-    const shrink = async (readyReplicas: number): Promise<string> => {
-      await apiServer().ask('PATCH', `${path}/status`, { status: { replicas: 3, readyReplicas } })
-      const flags = ['--dry-run=server', '--take-ownership', `--kubeconfig=${apiServer().kubeconfig}`]
-      return helm({ ...least, servers: { replicas: 1 } }, 'template', 'sized', ...flags)
-    }
-    expect(await shrink(1)).toContain('replicas: 1')
-    await expect(shrink(2)).rejects.toThrow('lose their quorum')
-  })
-
   test('only servers get the first token and their certificate', () => {
     const holders = render(most).filter((manifest) =>
       /firsttoken|servertls|serverconfig/.test(JSON.stringify(manifest)),
@@ -295,26 +282,33 @@ export function testChart(apiServer: () => ApiServer): void {
   })
 
   test.each([
-    [1, 1, undefined],
-    [1, 3, undefined],
-    [0, 3, undefined],
-    [3, 3, undefined],
-    [7, 5, undefined],
-    [3, 1, /is 1, but the StatefulSet has 3 servers.* quorum of 2: keep 3, or save a snapshot/],
-    [5, 3, /quorum of 3: run `kubectl scale .* --replicas=3`.*force-leave/],
-    [7, 3, /quorum of 4: .* --replicas=4`/],
-  ])('going from %d servers to %d is refused only if it loses the quorum', async (from, to, refusal) => {
-    const name = `from-${from}-to-${to}`
-    const installed = render(least).find(({ kind }) => kind === 'StatefulSet')
-    await create(
-      { ...installed, metadata: { name }, spec: { ...installed?.spec, replicas: from } } as Manifest,
-      '',
-    )
-    const flags = ['--dry-run=server', '--take-ownership', `--kubeconfig=${apiServer().kubeconfig}`]
-    const upgrade = (): string => helm({ ...least, servers: { replicas: to } }, 'template', name, ...flags)
-    if (refusal) expect(upgrade).toThrow(refusal)
-    else expect(upgrade()).toContain(`replicas: ${to}`)
-  })
+    [1, 1, 1, undefined],
+    [1, 1, 3, undefined],
+    [0, 0, 3, undefined],
+    [3, 3, 3, undefined],
+    [7, 7, 5, undefined],
+    [3, 1, 1, undefined],
+    [3, 2, 1, /lose their quorum/],
+    [3, 3, 1, /is 1, but the StatefulSet has 3 servers.* quorum of 2: keep 3, or save a snapshot/],
+    [5, 5, 3, /quorum of 3: run `kubectl scale .* --replicas=3`.*force-leave/],
+    [7, 7, 3, /quorum of 4: .* --replicas=4`/],
+  ])(
+    'going from %d servers, %d of them ready, to %d is refused only if it loses the quorum',
+    async (from, readyReplicas, to, refusal) => {
+      const name = `from-${from}-${readyReplicas}-to-${to}`
+      const installed = render(least).find(({ kind }) => kind === 'StatefulSet')
+      await create(
+        { ...installed, metadata: { name }, spec: { ...installed?.spec, replicas: from } } as Manifest,
+        '',
+      )
+      const path = `/apis/apps/v1/namespaces/${namespace}/statefulsets/${name}/status`
+      await apiServer().ask('PATCH', path, { status: { replicas: from, readyReplicas } })
+      const flags = ['--dry-run=server', '--take-ownership', `--kubeconfig=${apiServer().kubeconfig}`]
+      const upgrade = (): string => helm({ ...least, servers: { replicas: to } }, 'template', name, ...flags)
+      if (refusal) expect(upgrade).toThrow(refusal)
+      else expect(upgrade()).toContain(`replicas: ${to}`)
+    },
+  )
 
   test("with the chart's rights, a server reviews tokens with its own account, and only for its audience", async () => {
     const { hostname, port } = new URL(apiServer().url)
