@@ -43,9 +43,13 @@ describe('a namespace behaves like a cluster', () => {
 
   test.each([
     ['registry', 250, true],
-    ...ifFull(['registry', 2, true], ['registry', 3, false], ['registry', 23, false], ['alarms', 3, true]),
+    ['registry', 2, true],
+    ['registry', 3, false],
+    ['registry', 23, false],
+    ['alarms', 3, true],
   ] as const)(
     'every reader agrees with the model of %s with seed %i, ACLs: %s',
+    { tags: 'full' },
     (name, seed, hasAccessControl) =>
       expectAgreement(topics[name], planIn(topics[name], seed, hasAccessControl, 'dev')),
   )

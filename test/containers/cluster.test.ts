@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest'
 import { Applications } from '../../scripts/example-applications.ts'
 import { eventually } from '../support/eventually.ts'
+import { ifFull } from '../support/full.ts'
 import { ComposeProject, type Peer } from './compose-project.ts'
 import { output } from './engine.ts'
 import { testInPlaceOfConsul } from './in-place-of-consul.ts'
@@ -102,7 +103,7 @@ test('a data folder that Docker makes for root is taken over, and serves every w
   const inside = (...command: string[]): Promise<string> => output(['docker', 'exec', name, ...command])
   const agent = ['agent', '-server', '-bootstrap-expect=1', '-bind=127.0.0.1']
   try {
-    for (const flags of [[], ['--user=node'], ['--user=node', '--cap-drop=ALL']]) {
+    for (const flags of [[], ...ifFull(['--user=node']), ['--user=node', '--cap-drop=ALL']]) {
       const volume = `${folder}:/consul/data`
       await output([
         'docker',

@@ -1,5 +1,6 @@
 /** Which user the entrypoint becomes, and whose files it takes. A script that prints its user replaces the program. */
 import { expect, test } from 'vitest'
+import { ifFull } from '../support/full.ts'
 import { output } from './engine.ts'
 
 const prelude = String.raw`
@@ -14,37 +15,41 @@ const prelude = String.raw`
 const cases: readonly [name: string, setUp: string, command: string, user: number, owners: number][] = [
   ['a new volume', ':', 'agent', 1000, 1000],
   ['a new host directory', 'chown 0:0 $at', 'agent', 1000, 1000],
+  ['our own data of root', 'data 0 raft/CURRENT', 'agent', 1000, 1000],
+  ['our own data with a new CONSUL_UID', 'data 1000 raft/CURRENT; export CONSUL_UID=7', 'agent', 7, 7],
+  ["Consul's client", 'data 100', 'agent', 100, 100],
+  ["Consul's server, for a command", 'data 100 raft/raft.db', 'validate', 100, 100],
+  ["Consul's server with a new CONSUL_UID", 'data 100 raft/wal; export CONSUL_UID=7', 'agent', 7, 100],
+  ["a new folder beside Consul's data", 'data 100 raft/wal', 'agent -data-dir=/new', 1000, 100],
+  ["our own data within Consul's", 'data 100 raft/wal; at=$at/new; data 1000 raft/CURRENT', 'agent -data-dir=$at', 1000, 1000],
+  ['a closed configuration of Consul', 'config 100', 'validate', 1000, 100],
+]
+
+// prettier-ignore
+const variants: typeof cases = [
   ['a new host directory for a backup', 'chown 0:0 $at', 'snapshot save', 1000, 1000],
   ["an empty volume of Consul's image", 'chown 100 $at', 'agent', 1000, 1000],
   ['our own data', 'data 1000 raft/CURRENT', 'agent', 1000, 1000],
   ['our own data with a file of root', 'data 1000 raft/CURRENT; touch $at/backup', 'snapshot inspect', 1000, 1000],
-  ['our own data of root', 'data 0 raft/CURRENT', 'agent', 1000, 1000],
   ['our own data of another user', 'data 7 raft/CURRENT', 'agent', 1000, 1000],
-  ['our own data with a new CONSUL_UID', 'data 1000 raft/CURRENT; export CONSUL_UID=7', 'agent', 7, 7],
   ["Consul's client with a new CONSUL_UID", 'data 100; export CONSUL_UID=7', 'agent', 7, 7],
-  ["Consul's client", 'data 100', 'agent', 100, 100],
   ["Consul's server", 'data 100 raft/raft.db', 'agent', 100, 100],
   ["Consul's server with a configured ID", 'data 100 raft/raft.db; rm $at/node-id', 'agent', 100, 100],
   ["Consul's server, called by that name", 'data 100 raft/raft.db', 'consul agent', 100, 100],
-  ["Consul's server, for a command", 'data 100 raft/raft.db', 'validate', 100, 100],
   ["Consul's server of another user", 'data 7 raft/wal', 'agent', 7, 7],
-  ["Consul's server with a new CONSUL_UID", 'data 100 raft/wal; export CONSUL_UID=7', 'agent', 7, 100],
   ["Consul's client of another user, for a command", 'data 7', 'validate', 7, 7],
   ["Consul's data in a folder of root", 'data 100; chown 0 $at', 'agent', 100, 100],
   ["Consul's data in a subfolder", 'at=$at/dc1/node; data 100', 'agent', 100, 100],
   ["Consul's data in /consul", 'at=/consul; data 100', 'agent -data-dir /consul', 100, 100],
   ["a new folder within Consul's data", 'data 100 raft/wal', 'agent -data-dir=/consul/data/new', 100, 100],
-  ["a new folder beside Consul's data", 'data 100 raft/wal', 'agent -data-dir=/new', 1000, 100],
-  ["our own data within Consul's", 'data 100 raft/wal; at=$at/new; data 1000 raft/CURRENT', 'agent -data-dir=$at', 1000, 1000],
   ["a host directory within Consul's data", 'data 100 raft/wal; at=$at/new; mkdir $at', 'agent -data-dir=$at', 100, 100],
   ["a copy of Consul's data in a folder of ours", '(at=$at/old; data 100); chmod 755 $at', 'agent', 100, 100],
   ['a readable configuration', 'config 0; chmod 755 $at', 'agent', 1000, 0],
   ['a closed configuration of root', 'config 0', 'agent', 1000, 1000],
-  ['a closed configuration of Consul', 'config 100', 'validate', 1000, 100],
 ]
 
 export function testOwners(image: () => string): void {
-  test.each(cases)(
+  test.each([...cases, ...ifFull(...variants)])(
     'over %s, the user and the owner of the files are right',
     async (_, setUp, command, user, owner) => {
       const script = [

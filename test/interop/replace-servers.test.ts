@@ -226,7 +226,7 @@ test('servers of Consul take their place again', async () => {
   await afterSwitch('back to Consul')
 })
 
-test("Consul's servers register themselves with their new IDs", async () => {
+test("Consul's servers register themselves with their new IDs", { tags: 'full' }, async () => {
   showOutput()
   for (const [at, { host, name }] of after.entries()) {
     const id = readFileSync(join(folder, `after-${at}`, 'node-id'), 'utf8')

@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { run } from '../../support/agent-process.ts'
-import { ifFull } from '../../support/full.ts'
 
 const root = join(import.meta.dirname, '../../..')
 const files = 'kv catalog session txn watch indexes filtering long-lists internal-ui named-ports agent-sync'
@@ -20,7 +19,8 @@ test('the tests of the routes also pass inside a namespace', async () => {
   expect(await passInNamespace(...files, 'test/features/queries')).toBeGreaterThan(300)
 })
 
-test.each(['cluster-services', ...ifFull('client-restart', 'sdk', 'sdk-workers')])(
+test.each(['cluster-services', 'client-restart', 'sdk', 'sdk-workers'])(
   'the tests of e2e/%s also pass with agents whose default is a namespace',
+  { tags: 'full' },
   async (name) => expect(await passInNamespace(`test/e2e/${name}.test.ts`)).toBeGreaterThan(1),
 )
