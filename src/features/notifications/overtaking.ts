@@ -2,7 +2,7 @@
  * Receivers limit their rate, so in strict order a backlog from dev would delay the page of prod by minutes. A message from a
  * namespace with a shorter backlog may therefore overtake, but never one about the same service, node or alert. Pure.
  */
-import { serviceKey, subjectKey, type Failure, type Message } from './records.ts'
+import { serviceKey, subjectKey, type Change, type Failure, type Message } from './records.ts'
 import { alertOf } from './subject-alerts.ts'
 
 /** The receiver's last message about each of these must be the newest. */
@@ -16,9 +16,22 @@ const alertKeys = ({ changes, alerts }: Message): string[] => [
   ...(alerts?.resolves ?? []),
 ]
 
-const namespacesOf = ({ changes }: Message): (string | undefined)[] => [
+const namespacesOf = ({ changes }: Pick<Message, 'changes'>): (string | undefined)[] => [
   ...new Set(changes.map(({ namespace }) => namespace)),
 ]
+
+/** Fewer queued messages delay the next by seconds, which is no reason to split it. */
+const backlogMin = 5
+
+/** Moves a shared host's services that must wait for a backlog into a second part, so that the first can overtake. */
+export function splitByBacklog(changes: readonly Change[], queue: readonly Message[]): (readonly Change[])[] {
+  if (namespacesOf({ changes }).length < 2) return [changes]
+  const backlogs = Map.groupBy(queue.flatMap(namespacesOf), (name) => name)
+  const queued = new Set(queue.flatMap((message) => message.changes.flatMap(orderKeys)))
+  const mustWait = (change: Change): boolean =>
+    (backlogs.get(change.namespace)?.length ?? 0) >= backlogMin && queued.has(serviceKey(change))
+  return [changes.filter((change) => !mustWait(change)), changes.filter(mustWait)]
+}
 
 /** The messages that may be sent before the first, beginning with the shortest backlog. */
 export function overtakers<T extends Message>(queue: readonly T[]): readonly T[] {

@@ -10,6 +10,7 @@ import { conditionRows, seesConditions } from './conditions.ts'
 import { Coverage, isSilencedIn, refreshedIn, type Sight, type Unhealthy } from './coverage.ts'
 import { compileFilter, type WatchFilter } from './filter.ts'
 import { formats, isStateful } from './formats.ts'
+import { splitByBacklog } from './overtaking.ts'
 import { inPortions, Planner, type Draft } from './planner.ts'
 import { changeOf, failureKey, noticeOf, outageKey, type Failure, type Message } from './records.ts'
 import { Sender, type SenderParts } from './sender.ts'
@@ -204,8 +205,11 @@ export class RunningWatch {
     let blocker: string | undefined
     let groupId = ''
     let capacity = this.#capacity()
+    const queue = ledger.queue.where('watch', this.watch.name)
     const portions = drafts.flatMap(({ event, changes: all }) =>
-      inPortions(all).map((changes, at) => ({ event, changes, isFirst: at === 0 })),
+      splitByBacklog(all, queue)
+        .flatMap(inPortions)
+        .map((changes, at) => ({ event, changes, isFirst: at === 0 })),
     )
     for (const { event, changes, isFirst } of portions) {
       if (!this.#isActive) break

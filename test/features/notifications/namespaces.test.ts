@@ -217,6 +217,47 @@ test('prod overtakes the backlogs of others, which keep their order and half of 
   expect(sent.filter((name) => !name.startsWith('prod'))).toEqual(queued)
 })
 
+/** The host dies while messages about `web` in the namespace `noisy` are queued. */
+async function deadHostBehind(noisy: string, count: number, fields: object = {}): Promise<World> {
+  const world = await healthy({ for: '0s', ...fields })
+  world.isReceiverDown = true
+  for (let at = 2; at < count + 2; at++) {
+    const commands = [instance(`web-${at}`, 'passing'), instance(`web-${at}`, 'critical')]
+    if (noisy === 'default') world.write(...commands)
+    else world.writeIn(noisy, ...commands)
+    await world.after(2)
+  }
+  everywhere(world, node('critical'))
+  await world.after(2)
+  world.isReceiverDown = false
+  return world
+}
+
+test.each(['dev', 'default'])(
+  'a dead host reaches prod before a backlog about its service in %s',
+  async (noisy) => {
+    const sent = await (await deadHostBehind(noisy, 8)).messagesAfter(60)
+    const namespaces = sent.map(({ changes }) => changes.map(({ namespace = 'default' }) => namespace))
+    expect(namespaces.findIndex((each) => each.includes('prod'))).toBeOneOf([0, 1])
+    expect(sent).toHaveLength(10)
+    expect(new Set(namespaces.at(-1))).toEqual(new Set([noisy]))
+    expect(view(sent.at(-1)!)['Text']).toContain('web: down')
+  },
+)
+
+test('a dead host stays one message behind a short queue', async () => {
+  expect(await (await deadHostBehind('dev', 2)).messagesAfter(60)).toHaveLength(3)
+})
+
+test("both parts of a dead host's message share one alert, which its return resolves", async () => {
+  const world = await deadHostBehind('dev', 8, { format: 'pagerduty', recovery_for: '0s' })
+  const parts = (await pages(world)).filter(({ Link }) => JSON.stringify(Link).includes('/nodes/n1'))
+  const DedupKey = parts[0]?.['DedupKey']
+  expect(parts).toMatchObject([{ DedupKey }, { DedupKey }])
+  everywhere(world, node('passing'))
+  expect(await pages(world)).toContainEqual(expect.objectContaining({ IsRecovery: true, DedupKey }))
+})
+
 function message(services: readonly string[], alert: string, resolves: readonly string[] = []): Message {
   const changes = services.map((each) => {
     const [namespace, serviceName] = each.split('/')
