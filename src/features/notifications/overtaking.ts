@@ -27,10 +27,14 @@ const backlogMin = 5
 export function splitByBacklog(changes: readonly Change[], queue: readonly Message[]): (readonly Change[])[] {
   if (namespacesOf({ changes }).length < 2) return [changes]
   const backlogs = Map.groupBy(queue.flatMap(namespacesOf), (name) => name)
+  const isQuiet = ({ namespace }: Change): boolean => (backlogs.get(namespace)?.length ?? 0) < backlogMin
+  if (!changes.some((change) => change.serviceName !== '' && isQuiet(change))) return [changes]
   const queued = new Set(queue.flatMap((message) => message.changes.flatMap(orderKeys)))
-  const mustWait = (change: Change): boolean =>
-    (backlogs.get(change.namespace)?.length ?? 0) >= backlogMin && queued.has(serviceKey(change))
-  return [changes.filter((change) => !mustWait(change)), changes.filter(mustWait)]
+  const mustWait = (change: Change): boolean => !isQuiet(change) && queued.has(serviceKey(change))
+  const [early, late] = [changes.filter((change) => !mustWait(change)), changes.filter(mustWait)]
+  // `DedupKey` follows the first row, and one recovery must resolve both parts.
+  const sharesKey = early[0] && late[0] && subjectKey(early[0]) === subjectKey(late[0])
+  return sharesKey ? [early, late] : [changes]
 }
 
 /** The messages that may be sent before the first, beginning with the shortest backlog. */

@@ -205,28 +205,28 @@ export class RunningWatch {
     let blocker: string | undefined
     let groupId = ''
     let capacity = this.#capacity()
-    const queue = ledger.queue.where('watch', this.watch.name)
     const portions = drafts.flatMap(({ event, changes: all }) =>
-      splitByBacklog(all, queue)
-        .flatMap(inPortions)
-        .map((changes, at) => ({ event, changes, isFirst: at === 0 })),
+      inPortions(all).map((changes, at) => ({ event, changes, isFirst: at === 0 })),
     )
     for (const { event, changes, isFirst } of portions) {
       if (!this.#isActive) break
       if (isFirst) groupId = ''
       if (!capacity.mayQueue(changes)) continue
-      const plain = this.#messageOf({ event, changes })
-      const message = registry.state.formatLevel >= gates.outageLabels ? withRelapses(plain, ledger) : plain
-      groupId ||= message.id
       const added = event === 'recovery' ? [] : changes.filter(({ previous }) => previous === '')
       if (!capacity.mayAnnounce(added)) {
         blocker = `it can announce ${limits.announced} failures at a time; narrow its filter`
         continue
       }
-      await registry.write({
-        type: 'queue-notification',
-        ...(hasOutages ? withAlerts(message, ledger, groupId) : { message }),
-      })
+      for (const part of splitByBacklog(changes, ledger.queue.where('watch', this.watch.name))) {
+        if (!this.#isActive) break
+        const plain = this.#messageOf({ event, changes: part })
+        const message = registry.state.formatLevel >= gates.outageLabels ? withRelapses(plain, ledger) : plain
+        groupId ||= message.id
+        await registry.write({
+          type: 'queue-notification',
+          ...(hasOutages ? withAlerts(message, ledger, groupId) : { message }),
+        })
+      }
       capacity = this.#capacity()
     }
     return capacity.isQueueFull

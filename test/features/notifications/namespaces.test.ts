@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { alertEvents } from '../../../src/features/notifications/alerts.ts'
 import { limits } from '../../../src/features/notifications/capacity.ts'
-import { overtakers } from '../../../src/features/notifications/overtaking.ts'
+import { overtakers, splitByBacklog } from '../../../src/features/notifications/overtaking.ts'
 import type { Message, Outgoing } from '../../../src/features/notifications/records.ts'
 import { viewOf } from '../../../src/features/notifications/view.ts'
 import { denied, type Authorizer } from '../../../src/ports/access.ts'
@@ -249,14 +249,20 @@ test('a dead host stays one message behind a short queue', async () => {
   expect(await (await deadHostBehind('dev', 2)).messagesAfter(60)).toHaveLength(3)
 })
 
-test("both parts of a dead host's message share one alert, which its return resolves", async () => {
-  const world = await deadHostBehind('dev', 8, { format: 'pagerduty', recovery_for: '0s' })
-  const parts = (await pages(world)).filter(({ Link }) => JSON.stringify(Link).includes('/nodes/n1'))
-  const DedupKey = parts[0]?.['DedupKey']
-  expect(parts).toMatchObject([{ DedupKey }, { DedupKey }])
-  everywhere(world, node('passing'))
-  expect(await pages(world)).toContainEqual(expect.objectContaining({ IsRecovery: true, DedupKey }))
-})
+test.each([200, 8])(
+  "both parts of a dead host's message share one alert in a queue for %i",
+  async (limit) => {
+    const { queuedMessages } = limits
+    onTestFinished(() => void (limits.queuedMessages = queuedMessages))
+    limits.queuedMessages = limit
+    const world = await deadHostBehind('dev', 8, { format: 'pagerduty', recovery_for: '0s' })
+    const parts = (await pages(world)).filter(({ Link }) => JSON.stringify(Link).includes('/nodes/n1'))
+    const DedupKey = parts[0]?.['DedupKey']
+    expect(parts).toMatchObject([{ DedupKey }, { DedupKey }])
+    everywhere(world, node('passing'))
+    expect(await pages(world)).toContainEqual(expect.objectContaining({ IsRecovery: true, DedupKey }))
+  },
+)
 
 function message(services: readonly string[], alert: string, resolves: readonly string[] = []): Message {
   const changes = services.map((each) => {
@@ -276,4 +282,20 @@ test.each([
 ])('a message that shares %s with a backlog', (_, last, overtakes) => {
   const queue = [message(['dev/web'], 'a'), message(['dev/db'], 'b'), last]
   expect(overtakers(queue)).toEqual(overtakes ? [last] : [])
+})
+
+test.each([
+  ['one namespace has a backlog', ['dev/web'], 'n1', 2],
+  ['the backlog is about another service', ['dev/db'], 'n1', 1],
+  ['no namespace is quiet', ['dev/web', 'prod/db'], 'n1', 1],
+  ['the parts would have different keys', ['dev/web'], 'n2', 1],
+])('the number of parts if %s', (_, queued, nodeOfDev, count) => {
+  const queue = Array.from({ length: 5 }, () => message(queued, 'a'))
+  const changes = message(['prod/web', 'dev/web'], 'b').changes.map((change) => ({
+    ...change,
+    node: change.namespace === 'dev' ? nodeOfDev : 'n1',
+    isInherited: true,
+    isOfHost: true as const,
+  }))
+  expect(splitByBacklog(changes, queue)).toHaveLength(count)
 })
