@@ -7,12 +7,14 @@ import type { Substitution } from '../bundles.ts'
 const file = 'agent/client/server-choice.ts'
 const turnMs = 2 * 60_000
 const turnsPerWindow = 10
+/** If both moved together, half of a server's samples would be 3 MB above the others, and the median would jump between the halves. */
+const offset = "Number(process.argv.includes('-node=proconsul-5'))"
 
 export const fixedRotation: readonly Substitution[] = [
   [
     file,
     'candidates[random.below(candidates.length)]',
-    `candidates.toSorted((a, b) => a.address.localeCompare(b.address))[Math.floor(Date.now() / ${turnMs}) % ${turnsPerWindow} % candidates.length]`,
+    `candidates.toSorted((a, b) => a.address.localeCompare(b.address))[(Math.floor(Date.now() / ${turnMs}) + ${offset}) % ${turnsPerWindow} % candidates.length]`,
   ],
   [file, 'this.#rebalanceMs * (1 + random.next() / 2)', `${turnMs} - Date.now() % ${turnMs}`],
 ]
