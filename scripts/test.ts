@@ -33,9 +33,11 @@ const isFull = process.argv.includes('--full') || process.argv.includes('prerele
 const environment = { ...process.env, PATH: `${bin}:${process.env['PATH']}`, FULL_TESTS: isFull ? '1' : '' }
 
 const code = codeFolders.join(' ')
+/** Checks only the files that the changes since the last run affect. A second checker would repeat much of the work. */
+const typeCheck = (project: string, name: string): string =>
+  `tsc -p ${project} --checkers 1 --incremental --tsBuildInfoFile node_modules/.cache/types/${name}.tsbuildinfo`
 const checks = new Map([
-  // Each further checker repeats much of the work.
-  ['types', ['tsc -p . --checkers 1', 'tsc -p ui --checkers 1']],
+  ['types', [typeCheck('.', 'main'), typeCheck('ui', 'ui')]],
   ['lint', [`oxlint --type-aware --quiet ${code}`, `oxfmt --check ${code}`]],
 ])
 const filesIn = (names: readonly string[]): string[] => names.flatMap((name) => suites[name] ?? [])
