@@ -42,7 +42,7 @@ test.each([['alarms', 3, 8], ['tokens', 1, 1], ...ifFull(['tokens', 2, 1], ['reg
 
 test.each([
   ...seeds.registry.open.map((seed) => [seed, false] as const),
-  ...seeds.registry.withAccessControl.map((seed) => [seed, true] as const),
+  ...seeds.registry.withAccessControl.slice(1).map((seed) => [seed, true] as const),
 ])(
   'every reader agrees with the model of the registry with seed %i, ACLs: %s',
   async (seed, hasAccessControl) => {

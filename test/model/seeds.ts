@@ -8,7 +8,7 @@ import { planIn, topicNamed, type TopicName } from './topics.ts'
 
 type RealTopic = Exclude<TopicName, 'namespaces'>
 
-/** What the suite runs with `--full`. Without it, CI runs those of the tokens, and simulates those of the registry. */
+/** What the suite runs with `--full`. Without it, CI runs those of the tokens and the registry. */
 export const seeds = {
   registry: { open: [3, 23], withAccessControl: [2, 250] },
   mesh: { open: [], withAccessControl: [1, 2, 77] },

@@ -86,16 +86,12 @@ async function tour(world: World, agents: SampleCluster): Promise<void> {
 
 const currentTour = async (world: World): Promise<void> => tour(world, await startCluster(world))
 
-test(
-  'the hash depends on the seed, but not on earlier runs or on whether agents share their modules',
-  { tags: 'full' },
-  async () => {
-    const { hash } = await run(currentTour)
-    expect((await run(currentTour, { seed: 2 })).hash).not.toBe(hash)
-    expect((await run(currentTour)).hash).toBe(hash)
-    expect((await run(currentTour, { isolatesModules: true })).hash).toBe(hash)
-  },
-)
+test('the hash depends on the seed, but not on earlier runs or on whether agents share their modules', async () => {
+  const { hash } = await run(currentTour)
+  expect((await run(currentTour, { seed: 2 })).hash).not.toBe(hash)
+  expect((await run(currentTour)).hash).toBe(hash)
+  expect((await run(currentTour, { isolatesModules: true })).hash).toBe(hash)
+})
 
 test(
   'agents of the last release run beside current ones, and are as deterministic',

@@ -14,7 +14,7 @@ import { afterKill, afterPowerLoss, writeTo } from './power-loss.ts'
 import { canRecord, record, type Operation } from './recording.ts'
 import { entryBytes, storesIn, type Mark } from './workload.ts'
 import type { LogFormat } from '../store/old-log.ts'
-import { ifFull, isFull } from '../../support/full.ts'
+import { isFull } from '../../support/full.ts'
 
 const states = Number(process.env['CRASH_STATES'] ?? (isFull ? 500 : 100))
 const seed = Number(process.env['CRASH_SEED'] ?? 1)
@@ -71,44 +71,41 @@ function isSame(one: Entry, other: Entry | undefined): boolean {
   return one.index === other?.index && one.term === other.term && one.data.equals(other.data)
 }
 
-describe.skipIf(!canRecord()).each([...ifFull(1), 2] as const)(
-  'the log in format %i and its snapshots',
-  (format) => {
-    beforeAll(() => {
-      home = memoryFolder('raft-crash-')
-      const program = join(import.meta.dirname, 'workload.ts')
-      operations = record([program, String(format)], { folder: join(home, 'recorded'), scratch: home })
-    })
-    afterAll(() => rmSync(home, { recursive: true, force: true }))
+describe.skipIf(!canRecord()).each([1, 2] as const)('the log in format %i and its snapshots', (format) => {
+  beforeAll(() => {
+    home = memoryFolder('raft-crash-')
+    const program = join(import.meta.dirname, 'workload.ts')
+    operations = record([program, String(format)], { folder: join(home, 'recorded'), scratch: home })
+  })
+  afterAll(() => rmSync(home, { recursive: true, force: true }))
 
-    test(
-      'after being killed at any moment, a server finds everything acknowledged and nothing incomplete',
-      { timeout },
-      async () => {
-        expect(operations.filter(({ kind }) => kind === 'sync').length).toBeGreaterThan(20)
-        for (let count = 0; count <= operations.length; count++) {
-          await check(count, afterKill(operations, count), format).catch((error: unknown) => {
-            throw new Error(`killed after ${count} operations`, { cause: error })
-          })
-        }
-      },
-    )
+  test(
+    'after being killed at any moment, a server finds everything acknowledged and nothing incomplete',
+    { timeout },
+    async () => {
+      expect(operations.filter(({ kind }) => kind === 'sync').length).toBeGreaterThan(20)
+      for (let count = 0; count <= operations.length; count++) {
+        await check(count, afterKill(operations, count), format).catch((error: unknown) => {
+          throw new Error(`killed after ${count} operations`, { cause: error })
+        })
+      }
+    },
+  )
 
-    test(
-      'after a power loss it does too, whichever unsynced writes reached the disk',
-      { timeout },
-      async () => {
-        for (let state = seed; state < seed + states; state++) {
-          const random = seededRandom(state)
-          const count = random.below(operations.length + 1)
-          await check(count, afterPowerLoss(operations, count, random), format).catch((error: unknown) => {
-            throw new Error(
-              `power lost after ${count} operations; repeat with CRASH_STATES=1 CRASH_SEED=${state}`,
-              { cause: error },
-            )
-          })
-        }
-      },
-    )
-  },
-)
+  test(
+    'after a power loss it does too, whichever unsynced writes reached the disk',
+    { timeout },
+    async () => {
+      for (let state = seed; state < seed + states; state++) {
+        const random = seededRandom(state)
+        const count = random.below(operations.length + 1)
+        await check(count, afterPowerLoss(operations, count, random), format).catch((error: unknown) => {
+          throw new Error(
+            `power lost after ${count} operations; repeat with CRASH_STATES=1 CRASH_SEED=${state}`,
+            { cause: error },
+          )
+        })
+      }
+    },
+  )
+})
