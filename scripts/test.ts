@@ -3,6 +3,7 @@
  *
  *     npm test                      types, lint, unit, sim and smoke
  *     npm test -- rest              the other suites of CI; .ci/run installs what they need
+ *     npm test -- rest:core         one part of those; the others are rest:e2e and rest:integration
  *     npm test -- prerelease        the suites that CI leaves out, and all files named *.full.test.ts
  *     npm test -- e2e --full        with the files, tests and repetitions that CI leaves out
  *     npm test -- unit              one suite, or several
@@ -16,7 +17,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { constants, setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { allowedSkips } from '../test/allowed-skips.ts'
-import { prereleaseSuites, quickSuites, suites } from '../test/suites.ts'
+import { prereleaseSuites, quickSuites, rest, restParts, suites } from '../test/suites.ts'
 import { codeFolders } from './format.ts'
 import { failuresIn, type Report } from './test-report.ts'
 import { outdatedEntries, skipsIn, type Skip } from './test-skips.ts'
@@ -42,13 +43,12 @@ const checks = new Map([
 ])
 const filesIn = (names: readonly string[]): string[] => names.flatMap((name) => suites[name] ?? [])
 const fullFiles = filesIn(Object.keys(suites)).filter((file) => file.endsWith('.full.test.ts'))
-const outsideRest = filesIn([...quickSuites, ...prereleaseSuites])
-const filesOf = new Map(Object.entries(suites))
-  .set(
-    'rest',
-    filesIn(Object.keys(suites)).filter((file) => !outsideRest.includes(file)),
-  )
-  .set('prerelease', [...filesIn(prereleaseSuites), ...fullFiles])
+const filesOf = new Map([
+  ...Object.entries(suites),
+  ['rest', rest],
+  ...Object.entries(restParts).map(([part, files]) => [`rest:${part}`, files] as const),
+  ['prerelease', [...filesIn(prereleaseSuites), ...fullFiles]],
+])
 
 function succeeds([name = '', ...args]: readonly string[], isInBackground = false): Promise<boolean> {
   return new Promise((resolve) => {

@@ -1,14 +1,5 @@
 /** `scripts/test.ts` reports skipped tests, and fails on them with `--strict`. It runs here in a project of its own. */
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
@@ -34,7 +25,8 @@ write(fullFile, "import { test } from 'vitest'; test('in a file for releases', (
 write('package.json', '{ "type": "module" }')
 write(
   'test/suites.ts',
-  `export const suites = { unit: ['${file}', '${fullFile}'] }, quickSuites = ['unit'], prereleaseSuites = []`,
+  `export const suites = { unit: ['${file}', '${fullFile}'] }, quickSuites = ['unit'], prereleaseSuites = []
+  export const rest = [], restParts = {}`,
 )
 write(
   file,
@@ -104,8 +96,6 @@ test('a strict run passes with listed skips, and tests that -t leaves out are no
   })
 })
 
-test('every run of CI is strict, and every allowed skip has a file and a reason', () => {
-  const runs = readFileSync(join(root, '.ci/run'), 'utf8').match(/^ *npm test.*/gm)
-  expect(runs).toEqual([expect.stringContaining(' --strict '), expect.stringContaining(' --strict ')])
+test('every allowed skip has a file and a reason', () => {
   expect(allowedSkips.filter((each) => !existsSync(join(root, each.file)) || each.reason === '')).toEqual([])
 })

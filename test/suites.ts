@@ -87,6 +87,18 @@ export const prereleaseSuites: readonly string[] = [
   'cluster-sim-deep',
 ]
 
+const filesIn = (names: readonly string[]): string[] => names.flatMap((name) => suites[name] ?? [])
+
+/** What CI runs after `npm test`. */
+export const rest = without(Object.values(suites).flat(), filesIn([...quickSuites, ...prereleaseSuites]))
+
+/** The shares of `.ci/run PART`. `core` has the smallest, because it also runs `npm test`. */
+export const restParts = {
+  core: without(rest, processFiles),
+  e2e: rest.filter((file) => processSuites.e2e.includes(file)),
+  integration: without(rest, [...inProcessFiles, ...processSuites.e2e]),
+}
+
 /** These keep the processors busy, which would cause elections and failed hosts in the tests beside them. */
 const heavy = [
   ...filesOf('e2e/{sdk-traffic,far-apart}'),

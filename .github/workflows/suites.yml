@@ -7,6 +7,10 @@ on:
         description: Also run what must pass before a release.
         type: boolean
         default: false
+      part:
+        description: Run only core, e2e or integration. A full run has no parts.
+        type: string
+        default: ''
 
 permissions:
   contents: read
@@ -46,4 +50,4 @@ jobs:
         with:
           go-version-file: examples/services/go/go.mod
           cache: false
-      - run: .ci/run ${{ inputs.full && '--full' || '' }}
+      - run: .ci/run ${{ inputs.full && '--full' || '' }} ${{ inputs.part }}

@@ -14,7 +14,13 @@ concurrency:
 
 jobs:
   linux:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [core, e2e, integration]
     uses: ./.github/workflows/suites.yml
+    with:
+      part: ${{ matrix.part }}
 
   platforms:
     strategy:
