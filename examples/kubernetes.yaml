@@ -89,7 +89,7 @@ spec:
                   matchLabels: { app: proconsul }
       containers:
         - name: proconsul
-          image: registry.example.org/proconsul:0.9.0
+          image: registry.example.org/proconsul:0.10.0
           args: [agent, -bind=$(POD_IP)]
           env:
             - name: POD_IP

@@ -4,7 +4,7 @@
  * message layout increases `newestLevel`, at most once. See "Format levels" in src/state/DESIGN.md.
  */
 export const firstLevel = 1
-export const newestLevel = 8
+export const newestLevel = 9
 
 /**
  * Every behaviour that depends on the format level of the cluster, with the level that enables it. Code looks up a gate by its name. The
@@ -103,4 +103,8 @@ export const gates = {
   /** The history keeps a lost instance's labels as registered, without overrides. */
   registeredLabels: 8,
   namespaces: 8,
+
+  // Level 9
+  /** A namespace's node follows a host's drain only if it is that agent's, and not an external node of its name. */
+  agentNodes: 9,
 } as const
