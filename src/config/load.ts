@@ -4,6 +4,7 @@ import { readConfigFiles, takeText, type Format } from './config-files.ts'
 import { parseFlags, type FlagTable } from './flags.ts'
 import { foreignSettings } from './foreign-settings.ts'
 import type { Host } from './host.ts'
+import { resolveForRunning } from './reload.ts'
 import { resolveConfig } from './resolve.ts'
 import { Resolver } from './resolver.ts'
 import { flagOf, type Setting } from './setting.ts'
@@ -77,8 +78,14 @@ export interface Loaded {
 /**
  * Applies defaults, then files in the order given, then flags, then the `-hcl` fragments; later values win. Lists are
  * appended, with those of flags first, as in Consul. Reads files and changes nothing.
+ * For a reload, pass the `running` configuration: its values stay where a change needs a restart.
  */
-export function loadConfig(argv: readonly string[], host: Host, schema: Schema): Loaded {
+export function loadConfig(
+  argv: readonly string[],
+  host: Host,
+  schema: Schema,
+  running?: AgentConfig,
+): Loaded {
   const flags = parseFlags(argv, { ...foreignFlags, ...agentFlagsOf(schema) })
   const {
     dev = false,
@@ -96,7 +103,9 @@ export function loadConfig(argv: readonly string[], host: Host, schema: Schema):
   readConfigFiles(files, choices, formatOf(format, problems))
   for (const [key, value] of others) choices.takeFlag(key, value)
   for (const text of fragments) takeText(text, { choices, name: '-hcl', format: 'hcl' })
-  const config = resolveConfig(new Resolver(choices, { dev, host }))
+  const resolver = new Resolver(choices, { dev, host })
+  const asWritten = resolveConfig(resolver)
+  const config = running && problems.length === 0 ? resolveForRunning(running, resolver) : asWritten
   if (withoutEffect.size > 0)
     warnings.push(`these settings have no effect in this version: ${[...withoutEffect].join(', ')}`)
   return {

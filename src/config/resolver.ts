@@ -4,6 +4,8 @@ import type { Host } from './host.ts'
 import { isField, type Field, type Resolved, type Section, type Setting } from './setting.ts'
 import type { Kind, ValueOf } from './values.ts'
 
+export type FieldValue = readonly [field: Field, value: unknown]
+
 export class Resolver {
   readonly choices: Choices
   readonly dev: boolean
@@ -11,9 +13,15 @@ export class Resolver {
   /** Errors that prevent the agent from starting. Resolved values are only valid if there are none. */
   readonly problems: string[]
   readonly warnings: string[]
-  readonly #resolved = new Map<Field, unknown>()
+  readonly #resolved: Map<Field, unknown>
 
-  constructor(choices: Choices, { dev, host }: Pick<Resolver, 'dev' | 'host'>) {
+  /** The fields in `fixed` have these values, whatever the choices say. */
+  constructor(
+    choices: Choices,
+    { dev, host }: Pick<Resolver, 'dev' | 'host'>,
+    fixed: readonly FieldValue[] = [],
+  ) {
+    this.#resolved = new Map(fixed)
     this.choices = choices
     this.dev = dev
     this.host = host

@@ -46,7 +46,11 @@ export const agent: Command = {
     })
     for (const warning of warnings) log.warn(warning)
     for (const recommendation of recommendationsFor(config)) log.info(recommendation)
-    const reloader = new Reloader({ log, atStart, readAgain: () => loadConfig(argv, thisHost(), schema) })
+    const reloader = new Reloader({
+      log,
+      atStart,
+      readAgain: () => loadConfig(argv, thisHost(), schema, config),
+    })
     const unfollow = config.autoReload ? reloader.follow() : undefined
     try {
       return await runAgent({ config: identified, log, reloader }, renewingIdentity(config, cli))
