@@ -374,6 +374,10 @@ export const conditionTable = {
     "An API gateway is not serving a route that refers to it, or [one of that route's rules](reference/mesh-api-gateway.md#status)",
     "Fix the cause in the message, such as a service's protocol, or delete the route",
   ),
+  'grpc-channel-refused': action(
+    'In the last five minutes, a program has used `xds:///` [on a host outside the namespace `default`](mesh/grpc.md#hosts-in-a-namespace). Its calls fail',
+    'Use DNS, or write its bootstrap file with `connect grpc-bootstrap -namespace=default` if it should call `default`',
+  ),
   'proxy-rejected': action(
     "[A proxy](mesh/proxy-status.md) has rejected an update. If it rejected a service's authorization or TLS rules, that service is closed",
     'Correct the entry or the registration that causes it',

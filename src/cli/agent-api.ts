@@ -21,6 +21,7 @@ import { defaultNamespace, namespaceFault, namespaceHeader } from '../base/rules
 import { decodeText } from '../base/text.ts'
 import { replyOf, type ApiHandler } from '../ports/request.ts'
 import { TransientCliError, CliError } from './cli-error.ts'
+import { DefaultKeeper } from './default-keeper.ts'
 import { oncePerPipe } from './pipes.ts'
 import { explainTls, tlsFlags, tlsOf } from './tls.ts'
 
@@ -96,6 +97,7 @@ export class AgentApi {
   readonly #options: AgentApiOptions
   readonly #choice: NamespaceChoice
   #answeredFrom: string | undefined
+  #keeper: DefaultKeeper | undefined
 
   constructor(options: AgentApiOptions) {
     const { flags, environment, errorPrefix, isAnonymous = false, remedy = defaultRemedy } = options
@@ -143,6 +145,14 @@ export class AgentApi {
   /** The same agent, as with `-namespace`. */
   withNamespace(namespace: string): AgentApi {
     return new AgentApi({ ...this.#options, flags: { ...this.#options.flags, namespace } })
+  }
+
+  /** The same agent, for a command that keeps running in `default`. Does not cover `open` and `transfer`. */
+  keepingDefault(): AgentApi {
+    if (this.namedNamespace !== undefined) return this
+    const api = new AgentApi(this.#options)
+    api.#keeper = new DefaultKeeper()
+    return api
   }
 
   get address(): string {
@@ -234,17 +244,23 @@ export class AgentApi {
   }
 
   async #request(method: string, path: string, call: ApiClientRequest): Promise<ApiResponse> {
-    const placement = placeNamespace(this.#choice, path)
-    const response = await this.#client.request(method, placement.prefix + path, placed(call, placement))
+    const send = async (choice: NamespaceChoice): Promise<ApiResponse> => {
+      const placement = placeNamespace(choice, path)
+      const response = await this.#client.request(method, placement.prefix + path, placed(call, placement))
+      return this.#needsPlainRequest(placement, response)
+        ? this.#client.request(method, path, call)
+        : response
+    }
+    const response = await (this.#keeper?.send((given) => send({ given })) ?? send(this.#choice))
     this.#noteNamespace(response)
-    return this.#needsPlainRequest(placement, response) ? this.#client.request(method, path, call) : response
+    return response
   }
 
   async #open(method: string, path: string, call: ApiClientRequest): Promise<OpenResponse> {
     const placement = placeNamespace(this.#choice, path)
     const response = await this.#client.open(method, placement.prefix + path, placed(call, placement))
     this.#noteNamespace(response)
-    if (!this.#mayRefuseNamespace(response)) return response
+    if (!this.#mayRefuseNamespace(placement, response)) return response
     const body = await buffer(response.body)
     const isRepeated =
       this.#needsPlainRequest(placement, { ...response, body }) && !(call.body instanceof Readable)
@@ -256,13 +272,14 @@ export class AgentApi {
     if (typeof name === 'string' && !namespaceFault(name)) this.#answeredFrom = name
   }
 
-  #mayRefuseNamespace({ status }: Pick<ApiResponse, 'status'>): boolean {
-    return this.namedNamespace !== undefined && (status === 400 || status === 404)
+  #mayRefuseNamespace({ prefix, ns }: Placement, { status }: Pick<ApiResponse, 'status'>): boolean {
+    const isNamed = prefix !== '' || ns !== undefined
+    return isNamed && (status === 400 || status === 404)
   }
 
   /** Whether an older agent has refused the name `default`. Throws if it does not know the prefix. */
   #needsPlainRequest(placement: Placement, { status, body }: ApiResponse): boolean {
-    if (!this.#mayRefuseNamespace({ status })) return false
+    if (!this.#mayRefuseNamespace(placement, { status })) return false
     const refusal = { status, text: body.toString() }
     if (refusesPrefix(placement, refusal))
       throw new CliError(`${this.#errorPrefix}: ${prefixUnknown(this.address, placement)}`)

@@ -125,3 +125,12 @@ test('the key and the certificate fit together at every step of a renewal, and o
   for (const name of ['key.pem', 'cert.pem', 'roots.pem'])
     expect(statSync(join(folder, 'current', name)).mode & 0o777).toBe(0o600)
 })
+
+test.each([
+  ['', {}, {}],
+  [' -namespace=default', {}, { proconsul_namespace: 'default' }],
+  ['', { CONSUL_NAMESPACE: 'default' }, { proconsul_namespace: 'default' }],
+])('grpc-bootstrap%s with the variables %j marks its file with %j', async (flag, environment, metadata) => {
+  const { json } = await connect(`grpc-bootstrap -grpc-addr=:8502${flag}`, environment)
+  expect(json).toHaveProperty('node.metadata', metadata)
+})

@@ -49,6 +49,7 @@ export const grpcBootstrap = agentCommand({
   examples: [
     ['For an application that calls registered services', '> xds.json'],
     ['For the service web, with mutual TLS', '-service=web -cert-dir=certs > xds.json'],
+    ['To call the namespace default from a host of another one', '-namespace=default > xds.json'],
   ],
   flags: bootstrapFlags,
   errorPrefix: 'Error querying Consul agent',
@@ -57,7 +58,12 @@ export const grpcBootstrap = agentCommand({
     await expectDefaultNamespace(api, 'the service mesh')
     const identity =
       flags.service === undefined && flags['cert-dir'] === undefined ? undefined : identityOf(flags)
-    const json = grpcBootstrapJson({ ...(await agentPort(flags, api, cli)), token: api.token, identity })
+    const json = grpcBootstrapJson({
+      ...(await agentPort(flags, api, cli)),
+      token: api.token,
+      identity,
+      namespace: api.namedNamespace,
+    })
     cli.print(`${JSON.stringify(json, undefined, 2)}\n`)
   },
 })
@@ -83,7 +89,7 @@ export const grpcCertificates = agentCommand({
       write,
       copies: [],
     })
-    const watch = createMeshWatch({ handler: api.handler, log })
+    const watch = createMeshWatch({ handler: api.keepingDefault().handler, log })
     const cancellation = new Cancellation()
     void cli.nextStop().then(() => cancellation.cancel())
     let hasFiles = false

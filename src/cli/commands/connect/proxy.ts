@@ -31,9 +31,10 @@ export const proxy = agentCommand({
   ],
   flags: proxyFlags,
   errorPrefix: 'Error querying Consul agent',
-  async run({ flags, args, api, cli }) {
+  async run({ flags, args, api: asGiven, cli }) {
     if (args.length > 0) throw new CliError(`Too many arguments (expected 0, got ${args.length})`)
-    await expectDefaultNamespace(api, 'the service mesh')
+    await expectDefaultNamespace(asGiven, 'the service mesh')
+    const api = asGiven.keepingDefault()
     const { CONNECT_PROXY_ID, CONNECT_SIDECAR_FOR } = cli.environment
     const instance = flags['sidecar-for'] || CONNECT_SIDECAR_FOR
     const id = flags['proxy-id'] || CONNECT_PROXY_ID

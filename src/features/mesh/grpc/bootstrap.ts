@@ -3,7 +3,12 @@ import { join } from 'node:path'
 import type { EnvoyJson } from '../envoy/resource.ts'
 
 /** Keys in the node metadata, which is the only field of the file that every library sends to the agent. */
-export const metadataKeys = { token: 'token', service: 'service' } as const
+export const metadataKeys = {
+  token: 'token',
+  service: 'service',
+  /** Not `namespace`, which files from other tools fill with that of Kubernetes. Older agents ignore it. */
+  namespace: 'proconsul_namespace',
+} as const
 
 export const certificateProvider = 'mesh'
 
@@ -31,6 +36,8 @@ export interface GrpcBootstrap {
   readonly token: string | undefined
   /** Undefined for an application outside the mesh. */
   readonly identity: { readonly service: string; readonly folder: string } | undefined
+  /** Undefined unless the user named it, because the file may be copied to a host of another namespace. */
+  readonly namespace?: string | undefined
 }
 
 const filesConfig = ({ caFile, certFile, keyFile }: TlsFiles): EnvoyJson => ({
@@ -40,7 +47,7 @@ const filesConfig = ({ caFile, certFile, keyFile }: TlsFiles): EnvoyJson => ({
   refresh_interval: '5s',
 })
 
-export function grpcBootstrapJson({ target, tls, token, identity }: GrpcBootstrap): EnvoyJson {
+export function grpcBootstrapJson({ target, tls, token, identity, namespace }: GrpcBootstrap): EnvoyJson {
   return {
     xds_servers: [
       {
@@ -54,7 +61,11 @@ export function grpcBootstrapJson({ target, tls, token, identity }: GrpcBootstra
       id: identity ? `${identity.service}-grpc` : 'grpc',
       // Without a locality, the Node.js library fails every call.
       locality: {},
-      metadata: { [metadataKeys.token]: token, [metadataKeys.service]: identity?.service },
+      metadata: {
+        [metadataKeys.token]: token,
+        [metadataKeys.service]: identity?.service,
+        [metadataKeys.namespace]: namespace,
+      },
     },
     ...(identity && {
       certificate_providers: { [certificateProvider]: provider(identity.folder) },

@@ -10,6 +10,7 @@ import type { Resource } from '../envoy/resource.ts'
 import { serverListenerPrefix } from './bootstrap.ts'
 import { channelResources, failingChannel } from './client.ts'
 import { withAddresses, type Lookup } from './host-names.ts'
+import { whyNotDefault, type BootstrapClaims } from './namespace-guard.ts'
 import { ignoredSettings } from './routes.ts'
 import { listeningAddress, serverListener } from './server-listener.ts'
 
@@ -17,18 +18,20 @@ export interface SubjectParts {
   readonly watch: Pick<MeshWatch, 'watchProxy' | 'watchUpstream'>
   readonly clock: Pick<Clock, 'after'>
   readonly lookup: Lookup
+  /** The agent's `default_namespace`. */
+  readonly home: string
 }
 
-export interface Caller {
+export interface Caller extends BootstrapClaims {
   readonly token: string | undefined
-  /** The service whose certificate the application holds. Undefined outside the mesh. */
-  readonly service: string | undefined
 }
 
 export interface Update {
   readonly resources: readonly Resource[]
   readonly problems: readonly string[]
   readonly heldBack?: readonly HeldBack[] | undefined
+  /** Why the channel may not use the namespace `default`. */
+  readonly namespaceRefusal?: string
 }
 
 interface Subject {
@@ -46,7 +49,8 @@ export function subjectOf(name: string, caller: Caller, parts: SubjectParts): Su
   return name.startsWith(serverListenerPrefix) ? server(name, caller, parts) : channel(name, caller, parts)
 }
 
-function channel(name: string, { token, service }: Caller, parts: SubjectParts): Subject | Update {
+function channel(name: string, caller: Caller, parts: SubjectParts): Subject | Update {
+  const { token, service } = caller
   const isPlain = name.endsWith(plainSuffix)
   const isMutual = service !== undefined && !isPlain
   const target = isPlain ? name.slice(0, -plainSuffix.length) : name
@@ -54,6 +58,9 @@ function channel(name: string, { token, service }: Caller, parts: SubjectParts):
     const problem = 'expected xds:///NAME with the name of one service'
     return { resources: failingChannel(name, problem), problems: [problem] }
   }
+  const refusal = whyNotDefault(caller, parts.home)
+  if (refusal !== undefined)
+    return { resources: failingChannel(name, refusal), problems: [refusal], namespaceRefusal: refusal }
   return {
     denied: failingChannel(name, 'the token lacks service:read'),
     async *follow(cancellation) {

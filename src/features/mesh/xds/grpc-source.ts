@@ -8,10 +8,12 @@ import type { Resource, ResourceType } from '../envoy/resource.ts'
 import { StreamError, type Client, type Configuration, type Feed, type ResourceSource } from './source.ts'
 import { isGrpc } from './status/proxy-status.ts'
 import { metadataKeys, serverListenerPrefix } from '../grpc/bootstrap.ts'
+import type { RefusedChannels } from '../grpc/namespace-guard.ts'
 import { subjectOf, type Caller, type SubjectParts, type Update } from '../grpc/subjects.ts'
 
 interface Parts extends SubjectParts {
   readonly log: Logger
+  readonly refused: Pick<RefusedChannels, 'add'>
   /** False while no server can resolve the token. The API then rejects the token, which is no reason to fail calls. */
   knowsRights(this: void, token: string | undefined): Promise<boolean>
 }
@@ -55,7 +57,11 @@ class GrpcFeed implements Feed {
   constructor({ node, token, cancellation }: Client, parts: Parts) {
     this.token = token ?? node.metadata[metadataKeys.token]
     this.#parts = parts
-    this.#caller = { token: this.token, service: node.metadata[metadataKeys.service] }
+    this.#caller = {
+      token: this.token,
+      service: node.metadata[metadataKeys.service],
+      namespace: node.metadata[metadataKeys.namespace],
+    }
     this.configurations = this.#follow(cancellation)
     cancellation.onCancel(() => {
       this.subscribe('listener', new Set())
@@ -134,7 +140,11 @@ class GrpcFeed implements Feed {
       listener.update = update
       this.#changed.resolve()
     }
-    if ('problems' in subject) return take(subject)
+    if ('problems' in subject) {
+      if (subject.namespaceRefusal)
+        cancellation.onCancel(this.#parts.refused.add(name, subject.namespaceRefusal))
+      return take(subject)
+    }
     const isKnown = (): Promise<boolean> => this.#parts.knowsRights(this.token)
     let wasAccepted = false
     while (!cancellation.cancelled) {

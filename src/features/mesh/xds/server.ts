@@ -10,6 +10,7 @@ import { findIntake, withIntake, type Intake } from '../../../rpc/incoming/intak
 import { ConnectionWarnings } from '../../../rpc/refusals.ts'
 import type { AgentBasics, ServingPorts } from '../../feature.ts'
 import { systemLookup } from '../grpc/host-names.ts'
+import { RefusedChannels } from '../grpc/namespace-guard.ts'
 import { grpcSource } from './grpc-source.ts'
 import { createMeshWatch } from '../watch/mesh-watch.ts'
 import { StreamBudgets, streamLimits, type StreamLimits } from './limits/budgets.ts'
@@ -44,7 +45,7 @@ const options = {
 }
 
 export async function startXds(
-  { config, tools }: AgentBasics,
+  { config, tools, conditions }: AgentBasics,
   ports: ServingPorts,
   roster: Roster,
 ): Promise<XdsServer> {
@@ -78,10 +79,20 @@ export async function startXds(
     { ...watch, watchProxy: (request) => watchCache.watchProxy(request) },
     { observer: xdsObserver, defaultToken },
   )
+  const refused = new RefusedChannels(clock)
+  conditions.add(() => refused.conditions())
   const server = createXdsServer({
     sources: [
       (client) =>
-        grpcSource({ watch: watchOf(client), log, clock, lookup: systemLookup, knowsRights })(client),
+        grpcSource({
+          watch: watchOf(client),
+          log,
+          clock,
+          lookup: systemLookup,
+          knowsRights,
+          home: config.defaultNamespace,
+          refused,
+        })(client),
       (client) => envoySource({ watch: watchOf(client), api, log, nodeName: config.nodeName })(client),
     ],
     encoder: new SharedEncoder(),

@@ -3,6 +3,7 @@ import { Cancellation } from '../../../../src/base/cancellation.ts'
 import { silentLogger } from '../../../../src/base/logger.ts'
 import { serverListenerPrefix } from '../../../../src/features/mesh/grpc/bootstrap.ts'
 import { refreshMs } from '../../../../src/features/mesh/grpc/host-names.ts'
+import { RefusedChannels, rememberedMs } from '../../../../src/features/mesh/grpc/namespace-guard.ts'
 import { grpcSource, listenersMax, retryMs } from '../../../../src/features/mesh/xds/grpc-source.ts'
 import { defaultPolicyHeader } from '../../../../src/features/mesh/intentions/intention.ts'
 import { timeoutMs } from '../../../../src/features/mesh/watch/answers.ts'
@@ -19,6 +20,8 @@ let agent: FakeAgent
 let clock: ManualClock
 let cancellation: Cancellation
 let hosts: Map<string, string>
+let home: string
+let refused: RefusedChannels
 let isTokenKnown: boolean
 let problems: unknown[]
 let newest: Configuration | undefined
@@ -27,6 +30,7 @@ beforeEach(() => {
   isTokenKnown = true
   ;[agent, clock, cancellation] = [new FakeAgent(), new ManualClock(), new Cancellation()]
   ;[hosts, problems, newest] = [new Map(), [], undefined]
+  ;[home, refused] = ['default', new RefusedChannels(clock)]
 })
 
 afterEach(async () => {
@@ -49,6 +53,8 @@ function feedFor(userAgent: string, metadata: Record<string, string> = {}): Feed
     watch,
     log,
     clock,
+    home,
+    refused,
     knowsRights: () => Promise.resolve(isTokenKnown),
     lookup: (host) => Promise.resolve(hosts.get(host)),
   })
@@ -209,4 +215,48 @@ test('a server denies all calls while its token is refused', async () => {
   agent.set(match, 'ACL not found', { status: 403 })
   await pass(1_000)
   expect(isAllowed(), 'a deleted token keeps the last rules').toBe(true)
+})
+
+test.each([
+  ['default', 'shop', {}, true],
+  ['default', 'shop', { proconsul_namespace: 'default' }, true],
+  ['dev', 'shop', {}, false],
+  ['dev', 'shop.service.consul', {}, false],
+  ['dev', 'shop.service.consul', { service: '' }, false],
+  ['dev', 'shop', { namespace: 'default' }, false],
+  ['dev', 'shop', { proconsul_namespace: 'dev' }, false],
+  ['dev', 'shop', { proconsul_namespace: 'default' }, true],
+  ['dev', 'shop', { service: 'web' }, true],
+  ['dev', 'shop.service.consul', { service: 'web' }, true],
+])(
+  'on a host of %s, a channel to %s with %j follows default: %s',
+  async (ofHost, name, metadata, isServed) => {
+    home = ofHost
+    setService('shop', ['10.0.0.1'])
+    await ask([name], metadata)
+    expect(agent.open > 0).toBe(isServed)
+    expect(textOf('route').includes('default_namespace is dev')).toBe(!isServed)
+    expect(refused.conditions()).toHaveLength(isServed ? 0 : 1)
+  },
+)
+
+test('a server on a host of another namespace follows default', async () => {
+  home = 'dev'
+  await ask([`${serverListenerPrefix}10.0.0.1:80`], { service: 'web' })
+  expect(agent.open).toBeGreaterThan(0)
+  expect(refused.conditions()).toEqual([])
+})
+
+test('refused channels are reported until a while after the last has closed, also without servers', async () => {
+  ;[home, isTokenKnown] = ['dev', false]
+  const feed = await ask(['cart', 'shop'])
+  feed.subscribe?.('listener', new Set(['shop']))
+  await pass(rememberedMs)
+  const message = expect.stringMatching(/"shop".* is dev;.*-namespace=default/) as string
+  expect(refused.conditions()).toEqual([{ code: 'grpc-channel-refused', message }])
+  cancellation.cancel()
+  await pass(rememberedMs - 1)
+  expect(refused.conditions()).toHaveLength(1)
+  await pass(1)
+  expect(refused.conditions()).toEqual([])
 })

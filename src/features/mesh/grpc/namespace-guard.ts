@@ -1,0 +1,59 @@
+/** Keeps the gRPC programs of other namespaces from calling `default`, the only one that xDS serves. */
+import type { Clock } from '../../../base/clock.ts'
+import type { Condition } from '../../../base/condition.ts'
+import { ownText } from '../../../base/own-text.ts'
+import { defaultNamespace } from '../../../base/rules/namespace.ts'
+import type { Stop } from '../../../base/stop.ts'
+
+/** What an application's bootstrap file says about it. */
+export interface BootstrapClaims {
+  /** The service whose certificate the application holds. Undefined outside the mesh. */
+  readonly service: string | undefined
+  /** From `grpc-bootstrap -namespace`. */
+  readonly namespace: string | undefined
+}
+
+/**
+ * Undefined if a channel may use `default`. `home` is the agent's `default_namespace`.
+ *
+ * A bootstrap file in an image names only the local agent. On a host of dev, such a program would find dev's
+ * instances by HTTP and DNS, but send its gRPC calls to production. A service identity is no such accident,
+ * because the mesh exists only in `default`.
+ */
+export function whyNotDefault({ service, namespace }: BootstrapClaims, home: string): string | undefined {
+  if (home === defaultNamespace || service || namespace === defaultNamespace) return undefined
+  return (
+    `xDS serves only the namespace default, but the agent's default_namespace is ${home}; use DNS to call ${home}, ` +
+    "or write the bootstrap file with 'proconsul connect grpc-bootstrap -namespace=default'"
+  )
+}
+
+/** A program that exits at its first failed call would be gone before anybody saw the condition. */
+export const rememberedMs = 5 * 60_000
+
+/** Reports the latest channel that was refused. */
+export class RefusedChannels {
+  readonly #clock: Pick<Clock, 'nowMs'>
+  #openCount = 0
+  #closedAtMs = -Infinity
+  #message = ''
+
+  constructor(clock: Pick<Clock, 'nowMs'>) {
+    this.#clock = clock
+  }
+
+  /** Call the result once, when the channel closes. */
+  add(name: string, reason: string): Stop {
+    this.#openCount += 1
+    this.#message = ownText(`a gRPC channel to ${JSON.stringify(name.slice(0, 256))} was refused: ${reason}`)
+    return () => {
+      this.#openCount -= 1
+      this.#closedAtMs = this.#clock.nowMs()
+    }
+  }
+
+  conditions(): Condition[] {
+    const isCurrent = this.#openCount > 0 || this.#clock.nowMs() - this.#closedAtMs < rememberedMs
+    return isCurrent ? [{ code: 'grpc-channel-refused', message: this.#message }] : []
+  }
+}
