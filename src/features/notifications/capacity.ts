@@ -16,12 +16,20 @@ const queueLoad = (sizes: readonly number[]): number =>
 const byNamespace = (rows: readonly Failure[]): Map<string | undefined, Failure[]> =>
   Map.groupBy(rows, ({ namespace }) => namespace)
 
+function queueLoadByNamespace(queue: readonly Message[]): ReadonlyMap<string | undefined, number> {
+  const parts = queue.flatMap(({ changes }) => [...byNamespace(changes)])
+  const loads = new Map<string | undefined, number>()
+  for (const [name, own] of Map.groupBy(parts, ([namespace]) => namespace))
+    loads.set(name, queueLoad(own.map(([, changes]) => changes.length)))
+  return loads
+}
+
 /** Valid until the next write. It counts by namespace only once a limit is reached. */
 export class Capacity {
   readonly #queue: readonly Message[]
   readonly #announced: readonly Failure[]
   readonly #queueLoad: number
-  #queuedIn: readonly ReturnType<typeof byNamespace>[] | undefined
+  #queueLoadIn: ReturnType<typeof queueLoadByNamespace> | undefined
   #announcedIn: ReturnType<typeof byNamespace> | undefined
 
   constructor(queue: readonly Message[], announced: readonly Failure[]) {
@@ -36,10 +44,8 @@ export class Capacity {
 
   mayQueue(changes: readonly Failure[]): boolean {
     if (!this.isQueueFull) return true
-    const queued = (this.#queuedIn ??= this.#queue.map((message) => byNamespace(message.changes)))
-    return [...byNamespace(changes).keys()].some((name) =>
-      fitsReserve(this.#queueLoad, queueLoad(queued.flatMap((each) => each.get(name)?.length ?? []))),
-    )
+    const loads = (this.#queueLoadIn ??= queueLoadByNamespace(this.#queue))
+    return changes.some(({ namespace }) => fitsReserve(this.#queueLoad, loads.get(namespace) ?? 0))
   }
 
   mayAnnounce(added: readonly Failure[]): boolean {

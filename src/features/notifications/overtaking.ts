@@ -20,14 +20,21 @@ const namespacesOf = ({ changes }: Pick<Message, 'changes'>): (string | undefine
   ...new Set(changes.map(({ namespace }) => namespace)),
 ]
 
+/** How many of the queued messages are about each namespace. */
+function backlogsOf(queue: readonly Message[]): ReadonlyMap<string | undefined, number> {
+  const backlogs = new Map<string | undefined, number>()
+  for (const name of queue.flatMap(namespacesOf)) backlogs.set(name, (backlogs.get(name) ?? 0) + 1)
+  return backlogs
+}
+
 /** Fewer queued messages delay the next by seconds, which is no reason to split it. */
 const backlogMin = 5
 
 /** Moves a shared host's services that must wait for a backlog into a second part, so that the first can overtake. */
 export function splitByBacklog(changes: readonly Change[], queue: readonly Message[]): (readonly Change[])[] {
   if (namespacesOf({ changes }).length < 2) return [changes]
-  const backlogs = Map.groupBy(queue.flatMap(namespacesOf), (name) => name)
-  const isQuiet = ({ namespace }: Change): boolean => (backlogs.get(namespace)?.length ?? 0) < backlogMin
+  const backlogs = backlogsOf(queue)
+  const isQuiet = ({ namespace }: Change): boolean => (backlogs.get(namespace) ?? 0) < backlogMin
   if (!changes.some((change) => change.serviceName !== '' && isQuiet(change))) return [changes]
   const queued = new Set(queue.flatMap((message) => message.changes.flatMap(orderKeys)))
   const mustWait = (change: Change): boolean => !isQuiet(change) && queued.has(serviceKey(change))
@@ -39,7 +46,7 @@ export function splitByBacklog(changes: readonly Change[], queue: readonly Messa
 
 /** The messages that may be sent before the first, beginning with the shortest backlog. */
 export function overtakers<T extends Message>(queue: readonly T[]): readonly T[] {
-  const backlogs = Map.groupBy(queue.flatMap(namespacesOf), (name) => name)
+  const backlogs = backlogsOf(queue)
   if (backlogs.size < 2) return []
   const seen = new Set<string>()
   const independent = queue.filter((message) => {
@@ -50,7 +57,7 @@ export function overtakers<T extends Message>(queue: readonly T[]): readonly T[]
   })
   const [first, ...others] = independent.map((message) => ({
     message,
-    backlog: Math.min(...namespacesOf(message).map((name) => backlogs.get(name)?.length ?? 0)),
+    backlog: Math.min(...namespacesOf(message).map((name) => backlogs.get(name) ?? 0)),
   }))
   return others
     .filter(({ backlog }) => backlog < (first?.backlog ?? 0))
