@@ -1,6 +1,7 @@
 /** What a snapshot contains, record by record, so that two clusters can be compared. Indexes do not count. */
 import { hash } from 'node:crypto'
 import { compareKeys } from '../../base/order.ts'
+import { isOfAgent } from '../../base/rules/agent-node.ts'
 import { exactText } from '../../base/syntax/exact-json.ts'
 import type { ListedRecord, Table } from '../../state/index.ts'
 import { commandsOf } from '../../state/schema/schema.ts'
@@ -102,7 +103,7 @@ export class Content {
 
   /** Nodes belong to their agents, or to users and applications. */
   #endHost(): void {
-    const isAgent = this.#host.some(isOfAgent)
+    const isAgent = this.#host.some(isSignOfAgent)
     for (const { type, record } of this.#host) {
       if (type === 'node' && !isAgent) this.#put('external node', record.name, record)
       if (type === 'service' && record.id !== 'consul')
@@ -120,9 +121,9 @@ export class Content {
   }
 }
 
-/** An agent can write its node, with this metadata, before the leader has added the check. */
-function isOfAgent({ type, record }: ListedRecord): boolean {
-  if (type === 'node') return 'consul-network-segment' in (record.meta ?? {})
+/** An agent can write its node before the leader has added the check. */
+function isSignOfAgent({ type, record }: ListedRecord): boolean {
+  if (type === 'node') return isOfAgent(record)
   return type === 'check' && record.id === 'serfHealth'
 }
 
