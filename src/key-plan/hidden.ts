@@ -45,8 +45,9 @@ export async function countsAsAnonymous(
     query: { dc: datacenter || undefined },
   })
   if (reply.status === 401) return false
+  const isLookupUnavailable = !jsonOf(reply) && !reply.text.includes('ACL not found')
+  if (trustsToken && hasToken && isLookupUnavailable) return false
   // `/v1/acl` may be blocked, or need a primary that is down. A token still counts in the agent's datacenter.
-  if (trustsToken && hasToken && !jsonOf(reply) && !reply.text.includes('ACL not found')) return false
   if (reply.status !== 200 && hasToken && !(await isElsewhere())) return false
   if (reply.status === 429 || reply.status >= 500) throw new Error(`status ${reply.status}`)
   const self = jsonOf(reply) as { readonly AccessorID?: string; readonly Local?: boolean } | undefined
