@@ -224,10 +224,12 @@ test('the SDK is a package of its own, and needs gRPC only where it offers it', 
   expect(versionOf('sdk/package.json')).toBe(versionOf('package.json'))
 })
 
-test('the web UI imports only the key plans from src/, which need nothing of Node.js and load parsers lazily', () => {
+test('the web UI imports only key plans and namespace names from src/, which need nothing of Node.js and load parsers lazily', () => {
+  const isShared = (file: string): boolean =>
+    file.startsWith('src/key-plan/') || file === 'src/base/rules/namespace.ts'
   const fromUi = globSync('ui/**/*.{ts,tsx}', { cwd: root }).flatMap(importsOf)
-  expect(fromUi.filter((target) => /^src\/(?!key-plan\/)/.test(target))).toEqual([])
-  const used = new Set(sources.filter((file) => file.startsWith('src/key-plan/')))
+  expect(fromUi.filter((target) => target.startsWith('src/') && !isShared(target))).toEqual([])
+  const used = new Set(sources.filter(isShared))
   for (const file of used)
     for (const target of importsOf(file)) if (target.startsWith('src/')) used.add(target)
   const wrong = /'node:|\bBuffer\b|\bprocess\.|from '(?:\.\/(?:json|yaml)\.ts|smol-toml|@rgrove)/
