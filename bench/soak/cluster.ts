@@ -5,6 +5,7 @@ import { tryLock } from '../../test/support/port-lock.ts'
 import { BenchCluster } from '../clusters.ts'
 import { steadyProduct } from '../products.ts'
 import { shortenedSettings } from './shortened.ts'
+import { oneTurnAhead } from './rotation.ts'
 
 /** Tests claim their subnets outside 127.0.0.0/16, and no unit test names this one. */
 const net = 58
@@ -57,7 +58,9 @@ export function clusterWithEveryFeature(program: string, folder: string, receive
       `audit { enabled = true, sink "main" { path = "${place.dataDir}/audit.json", rotate_bytes = 262144, rotate_max_files = 2 } }`,
     ]
     const log = ['-log-level=info', `-log-file=${place.dataDir}/agent.log`]
-    return [...product.args(place), ...log, ...settings.map((setting) => `-hcl=${asBlocks(setting)}`)]
+    const rotation = place.number === place.hosts.length ? [oneTurnAhead] : []
+    const hcl = settings.map((setting) => `-hcl=${asBlocks(setting)}`)
+    return [...product.args(place), ...log, ...rotation, ...hcl]
   }
   return new BenchCluster({ ...product, args }, net, 2)
 }

@@ -7,8 +7,12 @@ import type { Substitution } from '../bundles.ts'
 const file = 'agent/client/server-choice.ts'
 const turnMs = 2 * 60_000
 const turnsPerWindow = 10
-/** If both moved together, half of a server's samples would be 3 MB above the others, and the median would jump between the halves. */
-const offset = "Number(process.argv.includes('-node=proconsul-5'))"
+/**
+ * One of the two client agents gets this flag. If both moved together, half of a server's samples would be
+ * 3 MB above the others, and the median would jump between the halves.
+ */
+export const oneTurnAhead = '-node-meta=rotation:ahead'
+const offset = `Number(process.argv.includes('${oneTurnAhead}'))`
 
 export const fixedRotation: readonly Substitution[] = [
   [
