@@ -29,9 +29,14 @@ install(
 
 type Variables = Readonly<Record<string, string>>
 
-function start(args: readonly string[], environment: Variables): { stdout: string; stderr: string } {
+const entrypoint = join(import.meta.dirname, '../../bin/container-entrypoint')
+
+function start(
+  args: readonly string[],
+  environment: Variables,
+  file = entrypoint,
+): { stdout: string; stderr: string } {
   const PATH = `${folder}:${process.env['PATH']}`
-  const file = join(import.meta.dirname, '../../bin/container-entrypoint')
   const env = { PATH, TMPDIR: folder, FAKE_USER: '1000', ...environment }
   const result = spawnSync(file, args, { env, encoding: 'utf8' })
   expect(result.status, result.stderr).toBe(0)
@@ -145,6 +150,15 @@ test.each<[Variables, string]>([
     expect(start(['agent', ...flags.split(' ')], variables).stderr).toBe('')
   },
 )
+
+test("Bitnami's volume alone gives the warning", () => {
+  // A test must not create /bitnami, so a copy of the script looks for it in our folder.
+  install('rerooted', readFileSync(entrypoint, 'utf8').replace(' /bitnami ', ' "$TMPDIR/bitnami" '))
+  const warning = (): string => start(defaultCommand, {}, join(folder, 'rerooted')).stderr
+  expect(warning()).toBe('')
+  mkdirSync(join(folder, 'bitnami'))
+  expect(warning()).toContain('NOTHING IS SAVED')
+})
 
 test("the variables of Consul's image give no warning", () => {
   expect(start(defaultCommand, { CONSUL_BIND_INTERFACE: 'eth0', CONSUL_LOCAL_CONFIG: '{}' }).stderr).toBe('')
