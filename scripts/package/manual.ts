@@ -4,9 +4,12 @@ import { dirname, join } from 'node:path'
 
 const root = join(import.meta.dirname, '../..')
 
+/** `files` in package.json repeats these, because npm itself packs an installation from git. */
+export const manualPatterns = ['docs/**/*.md', 'CHANGELOG.md', 'SECURITY.md']
+
 /** Pairs of a file and its path in a package. The paths are those of the repository, so links between pages work. */
 export function manualFiles(): readonly (readonly [file: string, path: string])[] {
-  const paths = globSync(['docs/**/*.md', 'CHANGELOG.md', 'SECURITY.md'], { cwd: root })
+  const paths = globSync(manualPatterns, { cwd: root })
   return paths.toSorted().map((path) => [join(root, path), path])
 }
 

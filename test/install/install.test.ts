@@ -236,5 +236,6 @@ test('npm installs the project from git, and npx runs it', async () => {
     'mkdir /root/app; cd /root/app; npm init -y; npm install git+file:///root/source; rm -r /root/source',
   )
   expect(root.run('cd /root/app; npx proconsul version')).toMatch(/^Proconsul v/)
+  expect(root.run('ls /root/app/node_modules/proconsul/docs/reference')).toContain('recovery.md')
   await servesAlone(root, '/root/app/node_modules/.bin/proconsul')
 })
