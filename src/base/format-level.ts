@@ -107,4 +107,6 @@ export const gates = {
   // Level 9
   /** A namespace's node follows a host's drain only if it is that agent's, and not an external node of its name. */
   agentNodes: 9,
+  /** A namespace with `MaxBytes` keeps key versions only up to half of it. */
+  namespaceVersionBytes: 9,
 } as const

@@ -223,6 +223,8 @@ export interface StateReader {
   readonly settled: number
   /** The fraction of the configured key versions and health history that this namespace may keep. */
   readonly historyShare: number
+  /** The most that this namespace's own size limit leaves for key versions. Infinity without one. */
+  readonly versionBytesMax: number
   /** Precedes the log entries for this state, unless it is the namespace `default`. */
   readonly envelope: Buffer | undefined
   /** Calls `run` once, after the batch of log entries that changed one of the topics. */

@@ -171,6 +171,10 @@ export class StateStore extends StateQueries implements StateReader {
     return this.tables.formatLevel
   }
 
+  get versionBytesMax(): number {
+    return Infinity
+  }
+
   sizes(): StateSizes {
     const { catalog, kv } = this.tables
     return { ...catalog.sizes(), keys: kv.size }

@@ -22,7 +22,7 @@ export const metadataTopic: Topic = 'metadata'
 export const formatLevelTopic: Topic = 'format-level'
 /** Changes when tombstones are reaped, which may raise the index of any answer about keys or absent names. No query has it. */
 export const reapedTopic: Topic = 'reaped'
-/** Changes with the list of namespaces, and so with `historyShare`. */
+/** Changes with the list of namespaces, and so with `historyShare` and `versionBytesMax`. */
 export const namespacesTopic: Topic = 'table:namespace'
 export const autopilotTopic: Topic = 'autopilot'
 export const sessionsTopic: Topic = 'sessions'

@@ -1,5 +1,6 @@
 /** The store of a namespace other than `default`. This class has all that it reads of the root, the store of `default`. */
 import type { Coordinate } from '../../base/coordinate.ts'
+import { gates } from '../../base/format-level.ts'
 import { stopAll, type Stop } from '../../base/stop.ts'
 import {
   StateStore,
@@ -10,6 +11,7 @@ import {
 } from '../../state/index.ts'
 import { namespacesTopic } from '../../state/topics.ts'
 import { encodeEnvelope } from './envelope.ts'
+import { namespaceTable } from './table.ts'
 
 const isOfRoot = (topic: Topic): boolean => topic.startsWith('access:') || topic === namespacesTopic
 
@@ -81,6 +83,15 @@ export class NamespaceStore extends StateStore {
 
   override get formatLevel(): number {
     return this.#root.formatLevel
+  }
+
+  /**
+   * History counts against a namespace's limit only up to half of it, but in full against the cluster's quota.
+   * A small namespace that kept overwriting a few keys could so fill the quota, and stop the writes of all.
+   */
+  override get versionBytesMax(): number {
+    const maxBytes = this.#root.table(namespaceTable).rows().get(this.name)?.maxBytes
+    return maxBytes && this.formatLevel >= gates.namespaceVersionBytes ? Math.floor(maxBytes / 2) : Infinity
   }
 
   override metadata(key: SetMetadataCommand['key']): string | undefined {

@@ -5,8 +5,9 @@
 import type { GossipPool, PoolMember } from '../../gossip/index.ts'
 import type { Registry } from '../../ports/registry.ts'
 import { levelOf, type VersionLimits } from '../../state/index.ts'
+import { namespacesTopic } from '../../state/topics.ts'
 import { serverOf } from '../../agent/membership/tags.ts'
-import type { Job } from './passes.ts'
+import { onChange, type Job } from './passes.ts'
 
 interface Parts {
   readonly registry: Pick<Registry, 'state' | 'write'>
@@ -17,14 +18,16 @@ interface Parts {
 export function limitVersions({ registry, pool }: Parts, own: VersionLimits): Job {
   return {
     purpose: 'set the key version limits',
+    start: (wake) => onChange(registry.state, [namespacesTopic], wake),
     onMember: ({ member }) => serverOf(member) !== undefined,
     async run(pass) {
-      const { versionLimits: current, formatLevel } = registry.state
+      const { versionLimits: current, formatLevel, historyShare, versionBytesMax } = registry.state
       if (formatLevel < levelOf('limit-key-versions')) return
       const { perKey, bytes } = sharedLimits(own, pool.members())
-      const limits = { perKey, bytes: Math.ceil(bytes * registry.state.historyShare) }
-      // A server with higher limits may still appear.
-      if (pass.isStarting() && areLower(limits, current)) return
+      const configured = { perKey, bytes: Math.ceil(bytes * historyShare) }
+      // A server with higher limits may still appear. It could not lift the namespace's own limit.
+      const wanted = pass.isStarting() && areLower(configured, current) ? current : configured
+      const limits = { perKey: wanted.perKey, bytes: Math.min(wanted.bytes, versionBytesMax) }
       if (current.perKey === limits.perKey && current.bytes === limits.bytes) return
       await registry.write({ type: 'limit-key-versions', limits })
     },
