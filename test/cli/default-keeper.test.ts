@@ -50,7 +50,9 @@ test.each(['proxy -service=web -upstream=db:9191', 'grpc-certificates -service=w
   async (line) => {
     const { asked, address } = await agentWith(devAfterFirst)
     const followed = vi.waitFor(() => expect(asked.join()).toContain('/ca/leaf/web?ns=default'), 20_000)
-    await runWith(['connect', ...line.split(' '), `-http-addr=${address}`], { nextStop: () => followed })
+    await runWith(['connect', ...line.split(' '), `-http-addr=${address}`], {
+      nextStop: () => followed.then(() => 'SIGTERM'),
+    })
     await followed
   },
 )

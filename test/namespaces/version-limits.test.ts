@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { gates } from '../../src/base/format-level.ts'
 import { inPasses } from '../../src/server/leader/passes.ts'
 import { limitVersions } from '../../src/server/leader/version-limits.ts'
-import type { Command } from '../../src/state/index.ts'
+import type { Command, CommandResult } from '../../src/state/index.ts'
 import { FakePool, serverMember } from '../server/fake-pool.ts'
 import { ManualClock } from '../support/manual-clock.ts'
 import { repeatOn } from '../support/task-loop.ts'
@@ -20,7 +20,10 @@ function lead() {
   const { pool } = new FakePool(serverMember('server', 'dc1'))
   for (const name of ['default', 'dev', 'prod']) {
     const state = log.store(name)
-    const write = async (command: Command) => ({ result: log.write(name, command), index: log.position })
+    const write = async (command: Command) => ({
+      result: log.write(name, command) as CommandResult,
+      index: log.position,
+    })
     const job = limitVersions({ registry: { state, write }, pool }, { perKey: 20, bytes: 8 * MiB })
     const raft = { onStatus: () => () => {} }
     onTestFinished(repeatOn(state, clock)(inPasses({ raft, state, pool, clock }, job)))
