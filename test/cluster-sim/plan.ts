@@ -56,8 +56,8 @@ export function planOf(seed: number, receipts?: number): Plan {
   return inNamespace({ seed, settings, steps: steps.toSorted((a, b) => a.atMs - b.atMs) }, testNamespace)
 }
 
-/** Namespaces need this release and its format level, so the steps of an upgrade do nothing. */
+/** The format levels that a plan may hold are too low for namespaces. */
 export function inNamespace(plan: Plan, namespace: string | undefined): Plan {
   if (!namespace) return plan
-  return { ...plan, settings: { ...plan.settings, namespace, oldRelease: 'none', holdsFormatLevel: false } }
+  return { ...plan, settings: { ...plan.settings, namespace, holdsFormatLevel: false } }
 }

@@ -248,6 +248,22 @@ async function expectLevel5(Name: string): Promise<void> {
   await has('/v1/config/api-gateway', { Name: `${Name}-edge` })
 }
 
+/** The client agent joins a new namespace. */
+async function useNamespace(Name: string): Promise<void> {
+  await client.put('/v1/namespace', { Name })
+  await client.put(`/ns/${Name}/v1/kv/colour`, Name)
+  await client.put(`/ns/${Name}/v1/agent/service/register`, { Name: 'web' })
+  await expectNamespace(Name)
+}
+
+async function expectNamespace(name: string): Promise<void> {
+  expect(await client.get(`/ns/${name}/v1/kv/colour`)).toMatchObject([{ Value: btoa(name) }])
+  await eventually(`the client is healthy in ${name}`, async () => {
+    const rows = await client.get<{ Checks: unknown[] }[]>(`/ns/${name}/v1/health/service/web?passing`)
+    return rows[0]?.Checks.length === 1
+  })
+}
+
 async function backupOfNewestLevel(): Promise<Buffer> {
   const newer = new AgentProcess(cluster.host(20), 'newer', ['-dev'])
   try {
@@ -286,6 +302,7 @@ test('a server is upgraded and goes back, then all agents are upgraded and the l
   await reloadWith({ format_level: lastReleaseLevel }, lastReleaseLevel)
   await useFeatures(second, 'under-new')
   await useLevel5(second, 'under-new')
+  await useNamespace('under-new')
   await saveAndRestore(client)
   await replace(first, old)
 
@@ -293,6 +310,7 @@ test('a server is upgraded and goes back, then all agents are upgraded and the l
   await replace(first, proconsul)
   await lead(last)
   await useFeatures(first, 'under-old')
+  await useNamespace('under-old')
   await replace(second, proconsul)
   await expectLevel(lastReleaseLevel)
   await replace(last, proconsul)
@@ -300,6 +318,7 @@ test('a server is upgraded and goes back, then all agents are upgraded and the l
   await expectNothingLost()
   await replaceClient(proconsul)
   await Promise.all([expectFeatures('under-new'), expectLevel5('under-new'), expectFeatures('under-old')])
+  await Promise.all(['under-new', 'under-old'].map(expectNamespace))
 })
 
 test(

@@ -1,18 +1,13 @@
 /** Data directories that older releases wrote, as `record.ts` made them: everything in them is still there. */
-import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { readChoice } from '../../src/agent/client/cluster/choice-file.ts'
 import { RegistrationFiles } from '../../src/agent/local/files/registration-files.ts'
-import { stateMachine } from '../../src/server/machine.ts'
-import { openArchive } from '../../src/archive/read-archive.ts'
 import { newestLevel } from '../../src/base/format-level.ts'
 import { silentLogger } from '../../src/base/logger.ts'
-import { EntryType, type Entry } from '../../src/raft/core/types.ts'
-import { Interpreter } from '../../src/raft/driver/interpreter.ts'
-import { FileSnapshotStore, DiskLog } from '../../src/raft/index.ts'
+import { EntryType } from '../../src/raft/core/types.ts'
 import { authorOf, type StateStore, timeOf } from '../../src/state/index.ts'
 import { BlockReader } from '../../src/state/snapshot/blocks.ts'
 import { FrameReader } from '../../src/state/snapshot/frames.ts'
@@ -34,6 +29,7 @@ import { instanceTable } from '../../src/features/cluster-services/tables.ts'
 import { overrideTable } from '../../src/features/overrides/table.ts'
 import { silenceTable } from '../../src/features/notifications/silences/table.ts'
 import { preparedQueries } from '../../src/features/queries/table.ts'
+import { bytesOf, expectAnswers, jsonOf, replay, saved, unpackInto } from './recorded.ts'
 
 const net = await claimNet()
 
@@ -43,58 +39,9 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-function unpack(release: string, name: string): string {
-  execFileSync('tar', ['-C', folder, '-xzf', join(import.meta.dirname, release, `${name}.tar.gz`)])
-  return join(folder, name)
-}
+const unpack = (release: string, name: string): string => unpackInto(folder, release, name)
 
-interface Saved {
-  readonly index: number
-  readonly state: Buffer
-}
-
-/** What the release said about its state, just before it ended. */
-async function saved(release: string, name: string): Promise<Saved> {
-  const { meta, state } = await openArchive([
-    readFileSync(join(import.meta.dirname, release, `${name}.snap`)),
-  ])
-  const chunks: Buffer[] = []
-  for await (const chunk of state) chunks.push(chunk)
-  return { index: meta.Index, state: Buffer.concat(chunks) }
-}
-
-/** Goes through snapshot and log as a starting server does. `seen` gets each entry, with the state after it. */
-async function replay(dataDir: string, seen: (entry: Entry, state: StateStore) => void): Promise<void> {
-  const raft = join(dataDir, 'raft')
-  const node = readFileSync(join(dataDir, 'node-id'), 'utf8').trim()
-  const log = new DiskLog(raft, { node, cluster: 'dc1' })
-  const snapshots = new FileSnapshotStore(join(raft, 'snapshots'), silentLogger)
-  const { lastIndex } = await log.open()
-  const state = newStore()
-  const interpreter = new Interpreter(stateMachine(state))
-  const snapshot = await snapshots.newest()
-  if (snapshot) {
-    const restore = state.restore()
-    for await (const chunk of snapshots.read(snapshot)) restore.add(chunk)
-    restore.finish(snapshot.index)
-    interpreter.resetTo(snapshot)
-  }
-  // A server alone has committed all that is on its disk.
-  while (interpreter.index < lastIndex) {
-    for (const entry of await log.read(interpreter.index + 1, 1_048_576)) {
-      interpreter.apply(entry)
-      seen(entry, state)
-    }
-  }
-  await log.close()
-}
-
-const jsonOf = <T>(release: string, name: string): T =>
-  JSON.parse(readFileSync(join(import.meta.dirname, release, `${name}.json`), 'utf8')) as T
-
-const bytesOf = (state: StateStore): Buffer => Buffer.concat([...state.snapshot()])
-
-const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0']
+const releases = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0']
 
 /** Starting an agent is what costs time, so CI does it only for the first and the last release that has a kind of data. */
 function startedSince(first: string): readonly string[] {
@@ -184,7 +131,7 @@ const written = [
     ),
     missing: [kinds.indexOffset] as number[],
   })),
-  ...Object.entries({ '0.7.0': 6, '0.8.0': 7 }).map(([release, level]) => ({
+  ...Object.entries({ '0.7.0': 6, '0.8.0': 7, '0.9.0': 8 }).map(([release, level]) => ({
     release,
     level,
     codes: [1, 3, 4, 6, 7, 8, 9, 10, 11, 12, 20, 21, 22, 23, 24, 25, 40, 41, 60, 61].concat(
@@ -192,7 +139,8 @@ const written = [
       [72, 92, 130, 140, 141, 142, 170, 175],
       [94, 190, 191, 192, 193, 194],
     ),
-    missing: [kinds.indexOffset] as number[],
+    // The server of `namespaces.test.ts` has the list of namespaces.
+    missing: [kinds.indexOffset, 195] as number[],
   })),
 ]
 
@@ -287,12 +235,6 @@ test.each(startedSince('0.1.0'))(
   },
 )
 
-/** Later releases may add fields to these answers. */
-async function expectAnswers(agent: AgentProcess, answers: Record<string, object>): Promise<void> {
-  for (const [target, answer] of Object.entries(answers))
-    expect(await agent.get(target), target).toMatchObject(answer)
-}
-
 async function stateIn(release: string): Promise<StateStore> {
   const { state, index } = await saved(release, 'killed')
   const store = newStore()
@@ -343,7 +285,7 @@ describe.each(startedSince('0.4.0'))('the records of the features of %s', (relea
   })
 })
 
-test.each(['0.5.0', '0.6.0', '0.7.0', '0.8.0'])(
+test.each(['0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0'])(
   'a server of %s has silences, logins of people, callers and the IDs of overridden nodes',
   async (release) => {
     const state = await stateIn(release)
@@ -370,7 +312,7 @@ test('a client of 0.5.0 still knows why its container has ended', async () => {
   ])
 })
 
-describe.each(['0.6.0', '0.7.0', '0.8.0'])('the local files of %s', (release) => {
+describe.each(['0.6.0', '0.7.0', '0.8.0', '0.9.0'])('the local files of %s', (release) => {
   async function load(name: string) {
     const files = new RegistrationFiles(unpack(release, name), silentLogger)
     const registered = await files.load()
@@ -427,7 +369,7 @@ describe.each(['0.6.0', '0.7.0', '0.8.0'])('the local files of %s', (release) =>
 })
 
 // These tests start no agent, which would drop the expired instances a day after they were recorded.
-describe.each(['0.7.0', '0.8.0'])('the data of %s', (release) => {
+describe.each(['0.7.0', '0.8.0', '0.9.0'])('the data of %s', (release) => {
   test('has the owners of entries, announced outages and expired cluster services', async () => {
     const state = await stateIn(release)
     for (const id of ['claimed', 'owned']) expect(state.catalog.service('killed', id)?.isOwned, id).toBe(true)
@@ -454,9 +396,9 @@ describe.each(['0.7.0', '0.8.0'])('the data of %s', (release) => {
   })
 })
 
-describe('the data of 0.8.0', () => {
+describe.each(['0.8.0', '0.9.0'])('the data of %s', (release) => {
   test('has the labels of lost instances, and which departures were unplanned', async () => {
-    const state = await stateIn('0.8.0')
+    const state = await stateIn(release)
     expect(state.store(historyEntries).current().copy()).toContainEqual(
       expect.objectContaining({ labels: expect.objectContaining({ tags: ['basket-1'] }) }),
     )
@@ -466,7 +408,7 @@ describe('the data of 0.8.0', () => {
   })
 
   test('has the tags with which an instance was registered', async () => {
-    const { services } = await new RegistrationFiles(unpack('0.8.0', 'client'), silentLogger).load()
+    const { services } = await new RegistrationFiles(unpack(release, 'client'), silentLogger).load()
     expect(services.find(({ id }) => id === 'web-1')?.registeredTags).toEqual(['a', 'b'])
   })
 })

@@ -2,7 +2,7 @@
  * Writes the data directories that later releases must open: runs an older release, has it write every kind of command
  * and record, and packs what is on its disk into a folder with its name, with what it answered itself.
  *
- *     node scripts/run.mjs test/releases/record.ts 0.8.0
+ *     node scripts/run.mjs test/releases/record.ts 0.9.0
  */
 import { execFileSync } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
@@ -26,6 +26,7 @@ import {
 } from './record-level-6.ts'
 import { writeLevel7 } from './record-level-7.ts'
 import { writeConfirmedRemoval, writeLocalFiles, writePendingRemovals } from './record-local-files.ts'
+import { clientAnswers, serverAnswers, writeNamespaces } from './record-namespaces.ts'
 
 const release = process.argv[2] as Release
 const program = oldRelease(release)
@@ -46,6 +47,7 @@ const isBefore050 = isBefore040 || release === '0.4.0'
 const isBefore060 = isBefore050 || release === '0.5.0'
 const isBefore070 = isBefore060 || release === '0.6.0'
 const isBefore080 = isBefore070 || release === '0.7.0'
+const isBefore090 = isBefore080 || release === '0.8.0'
 /** Since 0.5.0, a server begins at format level 4. */
 const levelFile = join(folder, 'level.hcl')
 const agents: AgentProcess[] = []
@@ -425,9 +427,26 @@ async function recordLocalFiles(): Promise<void> {
   pack('local-files')
 }
 
+async function recordNamespaces(): Promise<void> {
+  const server = agent('127.0.44.11', 'namespaces', ['-server', '-bootstrap-expect=1'])
+  const client = agent('127.0.44.12', 'dev-host', [
+    `-retry-join=${server.host}`,
+    '-hcl=default_namespace = "dev"',
+  ])
+  await server.start()
+  await writeNamespaces(server, client)
+  writeJson('dev-host.json', await clientAnswers(client))
+  writeJson('namespaces.json', await serverAnswers(server))
+  await save(server, 'namespaces')
+  await Promise.all([server.kill(), client.kill()])
+  pack('namespaces')
+  pack('dev-host')
+}
+
 // The log in this folder comes from `record-log.ts`.
 mkdirSync(target, { recursive: true })
 try {
+  if (!isBefore090) await recordNamespaces()
   await recordServers()
   await recordClient()
   if (!isBefore040) await recordCache()

@@ -204,8 +204,7 @@ async function foundSecondCluster(run: Run, server: Host, forMs: number, unnotic
   const hasFounded = hasLogged('cluster formed') && !hasLogged('leader lost')
   await run.world.sleep(unnoticedMs)
   await run.cluster.servers[1]?.ask(`PUT /v1/agent/join/${server.address}`)
-  // The first wording is that of 0.8.0.
-  const advice = /rejects requests; (stop it, remove|.* restart it without) bootstrap_expect/
+  const advice = /rejects requests; .* restart it without bootstrap_expect/
   if (hasFounded) await expectAdvice(run, server, advice)
   await run.world.sleep(unnoticedMs / 2)
   await stopAndEmpty([server])

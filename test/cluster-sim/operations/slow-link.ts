@@ -29,10 +29,9 @@ export const slowLinkOperations = {
           const isOnlyFault =
             disruptions.count([...involved, ...cluster.group, 'forwarding'], sinceMs) === 1 &&
             Math.max(cluster.electedMs, cluster.transferredMs) < sinceMs
-          const isJudged = isOnlyFault && involved.every(({ release }) => release === 'current')
           // With only a few receipts, the stamp expires during the upload, and the agent must send the value again.
           const mayRepeat = method === 'PUT' && run.settings.writeReceipts !== 'default'
-          if (isJudged && (reply.status !== 200 || (tookMs > limitMs && !mayRepeat)))
+          if (isOnlyFault && (reply.status !== 200 || (tookMs > limitMs && !mayRepeat)))
             run.fail(
               'waits-for-slow-link',
               `at ${host.name}, ${line} gets ${describeReply(reply).slice(0, 80)} after ${seconds(tookMs)}`,

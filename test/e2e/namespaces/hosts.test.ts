@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vit
 import { AgentProcess, proconsul } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { claimNet } from '../../support/loopback-net.ts'
-import { lastRelease, oldRelease } from '../../support/old-release.ts'
+import { oldRelease } from '../../support/old-release.ts'
 import { becomes, conditionsOf, create, dig, send, serving, unknown, unsupported, web } from './world.ts'
 
 const net = await claimNet()
@@ -236,7 +236,7 @@ test('a dead host fails everywhere, and a downgraded one everywhere but in defau
   await becomes(served, none)
   await becomes(() => server.get('/ns/beta/v1/session/list'), [])
   writeFileSync(file, '{}')
-  host.program = oldRelease(lastRelease)
+  host.program = oldRelease('0.8.0')
   await host.start()
   await host.put('/v1/agent/check/pass/service:web')
   await becomes(served, ['10.0.0.1', '', ''])

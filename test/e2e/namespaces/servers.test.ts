@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { AgentProcess, run } from '../../support/agent-process.ts'
 import { eventually } from '../../support/eventually.ts'
 import { claimNet } from '../../support/loopback-net.ts'
-import { lastRelease, oldRelease } from '../../support/old-release.ts'
+import { oldRelease } from '../../support/old-release.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 import { becomes, conditionsOf, create, send, unknown, unsupported } from './world.ts'
 
@@ -134,7 +134,7 @@ test('each datacenter has its own namespaces, and an older one refuses them', as
   const wan = `-retry-join-wan=${server.host}`
   const [west, old] = await Promise.all([
     single(7, ['-datacenter=west', wan]),
-    single(8, ['-datacenter=old', wan], oldRelease(lastRelease)),
+    single(8, ['-datacenter=old', wan], oldRelease('0.8.0')),
   ])
   await create(west, 'far', 'prod')
   for (const each of cluster.servers)

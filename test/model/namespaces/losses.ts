@@ -27,19 +27,16 @@ export async function wipe(site: Site, node: 'a'): Promise<void> {
 
 export async function downgradeAndReturn(site: Site, node: 'a'): Promise<void> {
   const agent = site.agents[node] as SimulatedAgent
-  for (const [release, status] of [
-    [lastRelease, 'critical'],
-    ['current', 'passing'],
-  ] as const) {
+  for (const release of [lastRelease, 'current'] as const) {
     await agent.kill('SIGUSR2')
     agent.release = release
     await agent.start()
     await site.ready()
     for (const namespace of pair)
-      await eventually(`${node} is ${status} in ${namespace}, if it has joined`, async () => {
+      await eventually(`${node} is passing in ${namespace}, if it has joined`, async () => {
         const line = `GET /v1/health/node/${node}?filter=CheckID==serfHealth`
         const checks = await json<{ Status: string }[]>(site.address('s1'), line, { namespace })
-        return checks.every(({ Status }) => Status === status)
+        return checks.every(({ Status }) => Status === 'passing')
       })
   }
 }

@@ -96,7 +96,7 @@ export function rivalOf({ instances }: World, { node, id }: InstanceKey): Instan
 
 type Effect<Of> = (world: World, operation: Of) => unknown
 
-/** A lost leader and a restarted client agent have none, even if it writes for Kubernetes. */
+/** A lost leader and a restarted or downgraded client agent have none, even if it writes for Kubernetes. */
 const effects: { [Type in Operation['type']]?: Effect<Operation & { type: Type }> } = {
   register(world, { type: _type, ...registration }) {
     const rival = rivalOf(world, registration)
@@ -145,8 +145,6 @@ const effects: { [Type in Operation['type']]?: Effect<Operation & { type: Type }
     world.instances = world.instances.filter((each) => each.node !== node)
     delete world.nodes[node]
   },
-  /** Its node counts as failed meanwhile. */
-  'downgrade-client': (world, { node }) => endSessions(world, ({ check }) => check?.node === node),
 }
 
 /** Agents register again what they have, and what Kubernetes has. Everything else is as it was saved. */
