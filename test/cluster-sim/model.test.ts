@@ -43,6 +43,8 @@ test.each([['alarms', 3, 8], ['tokens', 1, 1], ...ifFull(['tokens', 2, 1], ['reg
 test.each([
   ...seeds.registry.open.map((seed) => [seed, false] as const),
   ...seeds.registry.withAccessControl.slice(1).map((seed) => [seed, true] as const),
+  // Without servers, a service loses its last instance, and DNS is asked for it with a tag.
+  ...ifFull([8016, true] as const),
 ])(
   'every reader agrees with the model of the registry with seed %i, ACLs: %s',
   async (seed, hasAccessControl) => {

@@ -226,6 +226,7 @@ export class Run {
     const textOf = (rows: readonly string[]): string => `{${[...new Set(rows)].toSorted().join('; ')}}`
     const differences = readers.map(async (reader): Promise<[Reader, string][]> => {
       const answer = await this.#ask(reader)
+      if (answer instanceof Error && reader.mayFailWith?.(answer, world)) return []
       const [actual, expected] = [
         answer instanceof Error ? String(answer) : textOf(answer),
         textOf(reader.answer(world, reader)),

@@ -55,6 +55,16 @@ function ofTarget({ service, tag, isInMesh }: Target, select: (target: Listed[])
   return ofCatalog((visible) => select(visible.filter(isSelected)))
 }
 
+/**
+ * In DNS, `blue.db` means `db` with a tag, or else a service named `blue.db`. An agent looks up the second only
+ * when `db` has no instance. If it loses the last one while the servers are away, that name was never cached.
+ */
+export function mayBeUncached({ service, tag }: Target, world: World, agent: AgentName): boolean {
+  if (!tag || !world.lastKnown) return false
+  const isOfService = (each: { readonly service: Service }): boolean => each.service === service
+  return world.lastKnown.instances.some(isOfService) && !catalogAt(world, agent).some(isOfService)
+}
+
 function ofKeys(select: (world: World) => string[]): Answer {
   return (world, { isLimited }) => {
     if (isLimited && !world.hasToken) return [denied]

@@ -2,13 +2,13 @@
 import { DnsClient } from '../../../support/dns-client.ts'
 import type { Names } from '../names.ts'
 import { dnsOptions } from '../site.ts'
-import { answers, type Target } from '../../spec/answers.ts'
+import { answers, mayBeUncached, type Target } from '../../spec/answers.ts'
 import type { AgentName, Service } from '../../spec/world.ts'
 import { instancePort } from './endpoints.ts'
 import { isClient } from './http.ts'
 import type { Reader } from './reader.ts'
 
-const [noError, noSuchName] = [0, 3]
+const [noError, serverFailure, noSuchName] = [0, 2, 3]
 
 export function dnsReaders(names: Names, service: Service, agent: AgentName): Reader[] {
   const { weighted = false, only_passing = false } = dnsOptions[agent]
@@ -20,10 +20,11 @@ export function dnsReaders(names: Names, service: Service, agent: AgentName): Re
     answer: (weighted ? answers.receivers : answers.usable)(target, onlyPassing),
     ageMaxMs: Infinity,
     outlastsServers: isClient(agent) && !name.endsWith('.query'),
+    mayFailWith: ({ cause }, world) => cause === serverFailure && mayBeUncached(target, world, agent),
     start: () => async (signal) => {
       const asked = client.ask({ name: `${name}.${domain}`, type: 'SRV', tcp: true })
       const { code, answers: records } = await Promise.race([asked, aborted(signal)])
-      if (code !== noError && code !== noSuchName) throw new Error(`response code ${code}`)
+      if (code !== noError && code !== noSuchName) throw new Error(`response code ${code}`, { cause: code })
       return records.map(({ data }) => instancePort(Number(data.split(' ')[2])))
     },
   })

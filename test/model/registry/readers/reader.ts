@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Answer, Asker } from '../../spec/answers.ts'
+import type { World } from '../../spec/world.ts'
 
 /** One way to learn one thing, at one agent. */
 export interface Reader extends Asker {
@@ -9,6 +10,8 @@ export interface Reader extends Asker {
   readonly ageMaxMs: number
   /** It must answer while all servers are away. */
   readonly outlastsServers: boolean
+  /** Whether this failure is as good as the expected answer. */
+  mayFailWith?(error: Error, world: World): boolean
   /** It is asked only when things are quiet. */
   readonly isCostly?: boolean
   /** Starts what it needs until the run ends, and returns its question. That throws if there is no answer. */
