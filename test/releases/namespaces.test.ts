@@ -20,7 +20,9 @@ describe.each(['0.9.0'])('the namespaces of %s', (release) => {
 
   async function start(host: number, name: string, flags: readonly string[]): Promise<AgentProcess> {
     const agent = new AgentProcess(`${net}.${host}`, name, [`-data-dir=${unpack(name)}`, ...flags])
-    onTestFinished(() => agent.kill())
+    onTestFinished(async () => {
+      await agent.kill()
+    })
     await agent.start()
     return agent
   }
