@@ -3,6 +3,7 @@ import { ownerOf, type Call } from '../../api/call.ts'
 import { readOptions, refuseForeign } from '../../api/reading/read-options.ts'
 import { freshness, type RegistryContext } from '../../api/reading/registry-context.ts'
 import { jsonReply } from '../../api/replies.ts'
+import { allRights } from '../../api/rights.ts'
 import { fairSemaphore, runSteps, type Steps } from '../../base/steps.ts'
 import { statesOf } from '../../ports/namespaces.ts'
 import type { ApiReply } from '../../ports/request.ts'
@@ -25,13 +26,16 @@ export async function listNamespaces(context: RegistryContext, call: Call): Prom
   await registry.readBarrier(mode)
   if (rights.areOutdated) await rights.renew()
   const all = statesOf(registry.state, namespaces)
+  // Commands and pages ask for this in the background. Trial mode records each check as a use, so it would
+  // suggest rights in production for a token that only looked at dev. It allows all of these reads anyway.
+  const reader = rights.authorizer?.isTrial ? allRights : rights
   function* summaries(): Steps<readonly NamespaceSummary[]> {
     const alerts =
-      rights.allows('operator', 'read') && (yield* countAlerts(registry.state, rights.authorizer))
+      reader.allows('operator', 'read') && (yield* countAlerts(registry.state, reader.authorizer))
     const found: NamespaceSummary[] = []
     for (const [name, state] of all) {
-      if (!rights.hasRightIn(name)) continue
-      const health = yield* healthOf(state, rights.authorizerIn(name))
+      if (!reader.hasRightIn(name)) continue
+      const health = yield* healthOf(state, reader.authorizerIn(name))
       found.push({ Name: name, ...health, ...(alerts && { OpenAlerts: alerts.get(name) ?? 0 }) })
     }
     return found
