@@ -4,13 +4,18 @@ import { defaultNamespace } from '../base/rules/namespace.ts'
 import type { ClassifiedRequest } from '../ports/route.ts'
 import type { QueryString } from './query-string.ts'
 
-export function refuseEnterprise({ route, headers }: ClassifiedRequest, query: QueryString): void {
+/** The names other than `default` that are still in a request when it reaches its handler. */
+export const namespacesNamed = ({ headers }: ClassifiedRequest, query: QueryString): readonly string[] =>
+  [...query.all('ns'), headers['x-consul-namespace'] ?? ''].filter(
+    (name) => name !== '' && name !== defaultNamespace,
+  )
+
+export function refuseEnterprise(request: ClassifiedRequest, query: QueryString): void {
+  const { route, headers } = request
   if (query.empty && !headers['x-consul-namespace'] && !headers['x-consul-partition']) return
   // The first agent removes the choice of a namespace. An older one passes it on, and may cache the answer
   // as that of `default`.
-  const named = [...query.all('ns'), headers['x-consul-namespace']].find(
-    (name) => name && name !== defaultNamespace,
-  )
+  const [named] = namespacesNamed(request, query)
   if (named && route.namespaces !== 'shared' && route.namespaces !== 'unless-existing') {
     const reason = `this request names the namespace ${JSON.stringify(named.slice(0, 80))}, but came through an agent that has no namespaces; update that agent to 0.9.0, or name none`
     throw failure('namespace.unsupported', { reason })

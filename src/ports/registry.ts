@@ -115,6 +115,8 @@ export interface RestoreOptions {
   readonly author?: Author | undefined
   /** Allows the removal of namespaces that the snapshot lacks. */
   readonly force?: boolean
+  /** The namespaces that the caller named. A snapshot that has one of them is refused. */
+  readonly named?: readonly string[]
   /** Properties that the cluster gets in the same step, unless it has them. */
   readonly metadata?: Readonly<Record<string, string>>
 }

@@ -125,7 +125,9 @@ export class ServerRegistry implements Registry {
         raft,
         registry: this,
         member: (name) => this.#pools?.lan.member(name),
-        namespacesOf: (node) => (state === stores.root ? stores.withNode(node) : []),
+        log,
+        isOutsideDefault: state !== stores.root,
+        namespacesOf: (node, agent) => (state === stores.root ? stores.withAgent(node, agent) : []),
       },
       settings.holdMs,
     )
@@ -289,7 +291,7 @@ export class ServerRegistry implements Registry {
    */
   async restore(
     content: AsyncIterable<Buffer>,
-    { metadata, author, force }: RestoreOptions = {},
+    { metadata, author, force, named }: RestoreOptions = {},
   ): Promise<Restored> {
     const raft = this.#raft
     await new Promise<void>((resolve) => {
@@ -302,6 +304,7 @@ export class ServerRegistry implements Registry {
     const restore = { time: Math.floor(this.nowMs() / 1_000), author }
     const adoption = adoptionOfAll(this.#parts.stores, raft.status().applied, {
       force,
+      named,
       metadata: { ...metadata, restored: '1' },
       restore,
     })

@@ -16,10 +16,18 @@ test.for([
   ['reader', []],
 ] as const)('without a ticket, the sync of a %s learns that its node is in %j', async ([token, expected]) => {
   const { api, registry, clock } = registryWorld({}, access)
-  const [node, joined] = [aNode(), new LocalRegistry()]
+  const [node, joined] = [aNode({ id: 'id', meta: { 'consul-network-segment': '' } }), new LocalRegistry()]
+  const external = new LocalRegistry()
+  await external.write({
+    type: 'register',
+    node: aNode(),
+    skipNodeUpdate: false,
+    service: undefined,
+    checks: [],
+  })
   await joined.write({ type: 'register', node, skipNodeUpdate: false, service: undefined, checks: [] })
   registry.namespaces.others = () =>
-    new Map(Object.entries({ beta: new LocalRegistry(), dev: joined, prod: joined }))
+    new Map(Object.entries({ beta: new LocalRegistry(), dev: joined, external, prod: joined }))
   const heard: unknown[] = []
   await new NodeCatalog({
     clock,

@@ -58,9 +58,10 @@ export class Log {
   }
 
   /** As the leader writes a backup to the log. */
-  adopt(backup: Buffer, force = false) {
+  adopt(backup: Buffer, force = false, named: string[] = []) {
     const adoption = adoptionOfAll(this.stores, this.position, {
       force,
+      named,
       restore: { time: 1, author: undefined },
     })
     const chunks = [...adoption.add(backup)]

@@ -69,7 +69,6 @@ test('the hash and the usage cover all stores', () => {
   log.write('dev', { type: 'kv-delete', key: 'b', recurse: false, cas: undefined })
   for (const part of ['recordBytes', 'catalogBytes', 'historyBytes'] as const)
     expect(log.stores.usage()[part]).toBe(names.reduce((sum, name) => sum + log.store(name).usage()[part], 0))
-  expect(log.stores.withNode(aNode().name)).toEqual(['dev'])
 })
 
 test('a datacenter has at most 64 namespaces, whose histories share a bound', () => {

@@ -1,3 +1,4 @@
+import { agentIn, isAgentsNode } from '../../state/catalog/agent-nodes.ts'
 import { withNamespace } from '../../consul-json/namespace.ts'
 import { noteAllBelow, noteInstances, noteName } from '../../access/read-scopes.ts'
 import { listedInHeader } from '../../ports/agent-sync.ts'
@@ -177,12 +178,13 @@ export function readNodeServices(
 }
 
 function withListedIn(
-  { namespaces }: RegistryContext,
+  { namespaces, registry }: RegistryContext,
   { rest: node, rights }: Call,
   reply: ApiReply,
 ): ApiReply {
+  const agent = agentIn(registry.state.catalog, node)
   const names = [...namespaces.others()].flatMap(([name, { state }]) =>
-    state.catalog.nodeRecord(node) ? name : [],
+    isAgentsNode(state.catalog, node, agent) ? name : [],
   )
   if (names.length === 0 || !rights.allows('node', 'write', node)) return reply
   return { ...reply, headers: { ...reply.headers, [listedInHeader]: names.join() } }

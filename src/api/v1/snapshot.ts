@@ -5,6 +5,7 @@ import type { Omission } from '../../archive/consul/index.ts'
 import { openArchive } from '../../archive/read-archive.ts'
 import { writeArchive, type ArchiveParts } from '../../archive/write-archive.ts'
 import { formatLosses } from '../../state/snapshot/losses.ts'
+import { namespacesNamed } from '../enterprise.ts'
 import type { Call } from '../call.ts'
 import { readOptions, refuseForeign } from '../reading/read-options.ts'
 import { freshness, type RegistryContext } from '../reading/registry-context.ts'
@@ -76,6 +77,7 @@ export async function restoreSnapshot({ registry, log }: RegistryContext, call: 
   const { index: appliedIndex, losses } = await registry.restore(content, {
     author: call.rights.author,
     force: isForced(call.query),
+    named: namespacesNamed(call.request, call.query),
   })
   if (omissions.length > 0) {
     log.warn('restored a Consul snapshot, skipping unsupported records', {

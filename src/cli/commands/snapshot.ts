@@ -17,6 +17,7 @@ import { surveyOf, type Surveyed } from '../migrate/restored.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliEnvironment } from '../environment.ts'
 import { system } from '../../base/system/system.ts'
+import { defaultNamespace } from '../../base/rules/namespace.ts'
 import { inDefaultNamespace } from '../namespaces.ts'
 
 const attemptsMax = 5
@@ -71,6 +72,8 @@ export const save = agentCommand({
       const omitted = formatLosses(Omitted)
       if (needed)
         cli.printError(`${file}: ${needed} Earlier releases crash on it; name yours with -consul-version.`)
+      if ((api.namedNamespace ?? defaultNamespace) !== defaultNamespace)
+        cli.printError(`${file} has the whole cluster, and cannot restore ${api.namedNamespace} alone.`)
       if (omitted) cli.printError(`${file} leaves out what Consul cannot store (${omitted}).`)
       cli.printError(
         `${file} contains secrets: all keys, and all tokens. Allow only administrators to read it.`,

@@ -71,7 +71,11 @@ export class Coverage {
     const placed = (namespace: string, row: Failure): Failure =>
       namespace === defaultNamespace
         ? row
-        : { ...row, namespace, ...(isOfHost(root, row, nowMs) && { isOfHost: true }) }
+        : {
+            ...row,
+            namespace,
+            ...(isOfHost(root, states.get(namespace) ?? root, row, nowMs) && { isOfHost: true }),
+          }
     const isSilenced = (row: Failure): boolean => isSilencedIn(context, row)
     const all = (list: 'failing' | 'fallbacks'): readonly Failure[] =>
       oncePerHost(

@@ -1,4 +1,5 @@
 /** An agent is a node in each namespace that it uses, but its host fails only once. Pure. */
+import { isExternalNode } from '../../state/catalog/agent-nodes.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { StateReader } from '../../state/index.ts'
 import type { Timeline } from '../history/records.ts'
@@ -23,8 +24,8 @@ function failsInDefault(root: StateReader, row: Failure): boolean {
 }
 
 /** Whether `default` has the same failure, or has just had it. A downgraded agent, for example, fails only elsewhere. */
-export function isOfHost(root: StateReader, row: Failure, nowMs: number): boolean {
-  if (!isOfNode(row)) return false
+export function isOfHost(root: StateReader, state: StateReader, row: Failure, nowMs: number): boolean {
+  if (!isOfNode(row) || isExternalNode(state.catalog, row.node, root.catalog)) return false
   const changedAt = hostOf(root, row)?.checks.find(({ id }) => id === row.checkId)?.since ?? -Infinity
   return failsInDefault(root, row) || nowMs / 1_000 < changedAt + lagSeconds
 }

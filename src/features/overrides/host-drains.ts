@@ -2,7 +2,9 @@
  * A drain of an agent's node in `default` covers its whole host. Each other namespace that has the node keeps
  * a copy, as a field of its own that no request can change. Runs inside log entries. Pure.
  */
+import { gates } from '../../base/format-level.ts'
 import { isOfAgent } from '../../base/rules/agent-node.ts'
+import { isExternalNode } from '../../state/catalog/agent-nodes.ts'
 import { serfHealth } from '../../state/catalog/serf-health.ts'
 import type { RowReader, Rows } from '../../state/schema/rows.ts'
 import type { StateView } from '../../state/schema/table.ts'
@@ -16,14 +18,20 @@ interface Root {
   readonly catalog: CatalogLookup
 }
 
-interface Namespace extends Pick<StateView, 'catalog'> {
+interface Namespace extends Pick<StateView, 'catalog' | 'formatLevel'> {
   readonly rows: Rows<OverrideRecord, never, Group>
 }
 
-export function copyHostDrain(node: string, root: Root, { rows, catalog }: Namespace, index: number): void {
+export function copyHostDrain(
+  node: string,
+  root: Root,
+  { rows, catalog, formatLevel }: Namespace,
+  index: number,
+): void {
   if (root.rows.size + rows.size === 0) return
   const target = { node: catalog.nodeRecord(node)?.name ?? node, serviceId: '', serviceName: '' }
-  const drain = drainOf(node, root, catalog)
+  const isUnrelated = formatLevel >= gates.agentNodes && isExternalNode(catalog, node, root.catalog)
+  const drain = isUnrelated ? undefined : drainOf(node, root, catalog)
   const before: OverrideData = rows.get(keyOf(target)) ?? { ...target, origins: {} }
   const { hostMaintenance, hostIndex: _, ...own } = before
   if (hostMaintenance === drain) return

@@ -109,7 +109,7 @@ export const overrideTable: Table<OverrideRecord, never, 'node' | 'service' | 'n
       copyHostDrain(
         node,
         { rows: root.table(overrideTable).rows(), catalog: root.catalog },
-        { rows: state.rows(overrideTable), catalog: state.catalog },
+        { rows: state.rows(overrideTable), catalog: state.catalog, formatLevel: state.formatLevel },
         index,
       ),
   },

@@ -2,7 +2,9 @@
 import { releaseTag } from '../../agent/membership/tags.ts'
 import { stopAll } from '../../base/stop.ts'
 import type { PoolMember } from '../../gossip/index.ts'
+import { asClientAgent } from '../../server/leader/catalog-member.ts'
 import type { CatalogMembers } from '../../server/leader/reconcile.ts'
+import { isAgentsNode } from '../../state/catalog/agent-nodes.ts'
 import type { NamespaceRegistry } from './registry.ts'
 
 /** False for Consul's agents, and for releases before 0.9.0. */
@@ -15,7 +17,8 @@ export function membersIn(
   { state, namespace, newNodes }: Pick<NamespaceRegistry, 'state' | 'namespace' | 'newNodes'>,
   pool: CatalogMembers,
 ): CatalogMembers {
-  const isListed = ({ name }: PoolMember): boolean => state.catalog.nodeRecord(name) !== undefined
+  const isListed = ({ name, host, tags }: PoolMember): boolean =>
+    isAgentsNode(state.catalog, name, { id: tags['id'] ?? '', address: host })
   return {
     self: () => pool.self(),
     member: (name) => pool.member(name),
@@ -39,8 +42,6 @@ export function membersIn(
 function shown(member: PoolMember): PoolMember {
   // A downgraded agent is alive, but no longer runs the checks of its instances here.
   const isUnchecked = (member.status === 'alive' || member.status === 'leaving') && !knowsNamespaces(member)
-  // A server is an ordinary host here, without the service `consul`.
-  const host =
-    member.tags['role'] === 'consul' ? { ...member, tags: { ...member.tags, role: 'node' } } : member
+  const host = asClientAgent(member)
   return isUnchecked ? { ...host, status: 'failed' } : host
 }

@@ -4,11 +4,17 @@ import type { Adoption, AdoptionOptions } from '../../state/snapshot/snapshot-ad
 import { sectionFrame, SectionReader, type ChunkReader } from './sections.ts'
 import type { Stores } from './stores.ts'
 
+interface Options extends AdoptionOptions {
+  readonly force?: boolean | undefined
+  /** The namespaces that the caller named. */
+  readonly named?: readonly string[] | undefined
+}
+
 /** Like `StateStore.adoption`. Without `force`, `end` throws `namespace.not-empty` if the backup lacks a namespace. */
 export function adoptionOfAll(
   stores: Stores,
   position: number,
-  { force = false, ...options }: AdoptionOptions & { readonly force?: boolean | undefined },
+  { force = false, named = [], ...options }: Options,
 ): Adoption {
   const adoptions: Adoption[] = []
   const saved = new Set<string>()
@@ -38,6 +44,7 @@ export function adoptionOfAll(
       reader.end()
       if (adoptions.some((each) => each.indexOffset() !== root.indexOffset()))
         throw failure('snapshot.damaged', { reason: 'a namespace in it is newer than the whole' })
+      refusePartialRestore(named.find((name) => saved.has(name)))
       const lost = force ? [] : [...stores.others.keys()].filter((name) => !saved.has(name))
       if (lost.length === 0) return
       const reason = `A restore replaces all namespaces, and this snapshot lacks ${lost.join(', ')}; to delete them with their content, restore it with ?force or -force`
@@ -45,4 +52,11 @@ export function adoptionOfAll(
     },
     recordBytes: () => adoptions.reduce((sum, each) => sum + each.recordBytes(), 0),
   }
+}
+
+/** A team that has deleted dev by mistake tries `restore -namespace=dev`, which would roll back prod too. */
+function refusePartialRestore(name: string | undefined): void {
+  if (name === undefined) return
+  const reason = `A restore replaces all namespaces, not only "${name}"; leave the namespace out if you mean that, or restore the snapshot into a separate agent and copy the keys with 'kv export'`
+  throw failure('namespace.unsupported', { reason })
 }

@@ -14,6 +14,7 @@ import type {
   StateUsage,
   Table,
 } from '../../state/index.ts'
+import { isAgentsNode, type AgentIdentity } from '../../state/catalog/agent-nodes.ts'
 import { StateHash } from '../../state/state-hash.ts'
 import type { StagedRestore } from '../../state/store.ts'
 import { nameOnEnvelope } from './envelope.ts'
@@ -114,10 +115,10 @@ export class Stores {
     for (const store of [this.root, ...this.#others.values()]) store.reclaim()
   }
 
-  /** The names of the other namespaces that have this node. */
-  withNode(node: string): readonly string[] {
+  /** The names of the other namespaces in which this agent has a node. */
+  withAgent(node: string, agent: AgentIdentity): readonly string[] {
     return [...this.#others.values()]
-      .filter(({ catalog }) => catalog.nodeRecord(node))
+      .filter(({ catalog }) => isAgentsNode(catalog, node, agent))
       .map(({ name }) => name)
   }
 

@@ -2,9 +2,11 @@
  * The catalog entries that the leader maintains for each member of the gossip pool: the node, its check `serfHealth`,
  * and for servers the service `consul`. Pure.
  */
+import { isFailure } from '../../base/failure.ts'
 import type {
   CheckRecord,
   Command,
+  CommandResult,
   DeregisterCommand,
   NodeRecord,
   NodeWithServices,
@@ -45,6 +47,10 @@ function consulService(member: PoolMember): ServiceData | undefined {
     enableTagOverride: false,
   }
 }
+
+/** Outside `default`, a server is an ordinary host, without the service `consul`. */
+export const asClientAgent = (member: PoolMember): PoolMember =>
+  member.tags['role'] === 'consul' ? { ...member, tags: { ...member.tags, role: 'node' } } : member
 
 /** The write that updates the catalog for this member; undefined if it is up to date. */
 export function catalogCommand(state: StateReader, member: PoolMember): Command | undefined {
@@ -186,4 +192,10 @@ function serviceIsRight(state: StateReader, node: string, wanted: ServiceData | 
     .run()
     .value?.services.find(({ id }) => id === wanted.id)
   return found?.port === wanted.port && found.meta?.['version'] === wanted.meta?.['version']
+}
+
+/** A member that does not fit into the quota must not keep the leader from marking others as failed. The next full pass retries it. */
+export function quotaAsRefusal(error: unknown): { readonly result: CommandResult } {
+  if (!isFailure(error, 'limits.state-quota')) throw error
+  return { result: { refused: error.message } }
 }

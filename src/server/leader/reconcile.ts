@@ -1,6 +1,5 @@
 /** Keeps the catalog consistent with gossip. `catalog-member.ts` decides what must change for one member. */
 import type { Clock } from '../../base/clock.ts'
-import { isFailure } from '../../base/failure.ts'
 import type { Listeners } from '../../base/listeners.ts'
 import type { Logger } from '../../base/logger.ts'
 import { TimeSlice } from '../../base/steps.ts'
@@ -8,11 +7,17 @@ import { stopAll, type Stop } from '../../base/stop.ts'
 import type { GossipPool, MemberEvent, PoolMember } from '../../gossip/index.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { RaftServer } from '../../raft/index.ts'
-import type { CommandResult } from '../../state/index.ts'
 import { SyncRequests } from '../../agent/membership/sync-requests.ts'
 import { releaseTag, serverOf } from '../../agent/membership/tags.ts'
 import type { Autopilot } from '../raft-group/autopilot.ts'
-import { absentCommand, catalogCommand, leftoverMarks, releaseName, serfHealth } from './catalog-member.ts'
+import {
+  absentCommand,
+  catalogCommand,
+  leftoverMarks,
+  quotaAsRefusal,
+  releaseName,
+  serfHealth,
+} from './catalog-member.ts'
 import { isFounded } from './founding.ts'
 import { fullPassMs, type Job, type Pass } from './passes.ts'
 import { ReturningNodes } from './returning-nodes.ts'
@@ -240,10 +245,4 @@ export class CatalogReconciler implements Job {
     if (!autopilot.settings.cleanupDeadServers && server.stopping !== 'leaves') return false
     return !raft.status().configuration.servers.some(({ id }) => id === server.id)
   }
-}
-
-/** A member that does not fit into the quota must not keep the leader from marking others as failed. The next full pass retries it. */
-function quotaAsRefusal(error: unknown): { readonly result: CommandResult } {
-  if (!isFailure(error, 'limits.state-quota')) throw error
-  return { result: { refused: error.message } }
 }

@@ -13,6 +13,7 @@ import { processTag, processTagOf } from '../../agent/membership/sync-requests.t
 import { BoundedMap } from '../../base/bounded-map.ts'
 import { failure } from '../../base/failure.ts'
 import { Listeners } from '../../base/listeners.ts'
+import type { Logger } from '../../base/logger.ts'
 import type { PoolMember } from '../../gossip/index.ts'
 import type {
   AgentSync,
@@ -23,14 +24,19 @@ import type {
 } from '../../ports/agent-sync.ts'
 import type { Registry } from '../../ports/registry.ts'
 import type { RaftServer } from '../../raft/index.ts'
+import { isAgentsNode, type AgentIdentity } from '../../state/catalog/agent-nodes.ts'
+import type { NodeRecord } from '../../state/index.ts'
 import { foldCase } from '../../state/topics.ts'
+import { asClientAgent, catalogCommand, quotaAsRefusal } from './catalog-member.ts'
 import { inventoryCommands, standingOf } from './inventory.ts'
 
 interface TicketParts {
   readonly raft: Pick<RaftServer, 'status' | 'readBarrier' | 'waitApplied'>
   readonly registry: Pick<Registry, 'state' | 'write' | 'newId'>
   readonly member: (name: string) => PoolMember | undefined
-  readonly namespacesOf?: (node: string) => readonly string[]
+  readonly log?: Logger
+  readonly isOutsideDefault?: boolean
+  readonly namespacesOf?: (node: string, agent: AgentIdentity) => readonly string[]
 }
 
 interface Holder {
@@ -52,6 +58,8 @@ export class SyncTickets implements AgentSync {
   readonly #holders = new BoundedMap<string, Holder>({ countMax })
   /** The nodes whose entries were written under another node ID. */
   readonly #replaced = new BoundedMap<string, true>({ countMax })
+  /** The external nodes whose takeover has been logged. */
+  readonly #takenOver = new WeakSet<NodeRecord>()
 
   constructor(parts: TicketParts, holdMs: number) {
     this.#parts = parts
@@ -78,7 +86,10 @@ export class SyncTickets implements AgentSync {
     await raft.readBarrier(this.#holdMs)
     await raft.waitApplied(lastIndex, this.#holdMs)
     this.noteNodeId(node, nodeId)
-    const namespaces = this.#parts.namespacesOf?.(node) ?? []
+    const agent = { id: nodeId, address: member?.host ?? '' }
+    const lacksNode = this.#parts.isOutsideDefault && !isAgentsNode(registry.state.catalog, node, agent)
+    if (lacksNode && this.#isLive(node, process) && !mayWriteNode()) await this.#addNode(node)
+    const namespaces = this.#parts.namespacesOf?.(node, agent) ?? []
     return {
       ticket,
       standing: standingOf(registry.state, node),
@@ -134,8 +145,33 @@ export class SyncTickets implements AgentSync {
    * node without an ID was registered before its agent first started, and has had no predecessor.
    */
   noteNodeId(node: string, nodeId: string): void {
-    const stored = this.#parts.registry.state.catalog.nodeRecord(node)?.id
-    if (stored && stored !== nodeId) this.#replaced.set(foldCase(node), true)
+    const { registry, member, log } = this.#parts
+    const { catalog } = registry.state
+    const stored = catalog.nodeRecord(node)
+    if (!stored) return
+    if (stored.id && stored.id !== nodeId) this.#replaced.set(foldCase(node), true)
+    const address = member(node)?.host ?? ''
+    if (isAgentsNode(catalog, node, { id: nodeId, address }) || this.#takenOver.has(stored)) return
+    this.#takenOver.add(stored)
+    log?.warn(
+      'an agent takes over an external node of the same name, and may remove its services; if they are different hosts, rename one and register the services again',
+      { node, external: stored.address, agent: address },
+    )
+  }
+
+  /**
+   * In `default`, the leader adds every member's node. Elsewhere the agent adds its own, which needs its token.
+   * If that token were deleted, each reboot would take a host's services and sessions out of prod, although
+   * their own tokens are valid. Only the request for a ticket tells the leader that the node is needed here.
+   */
+  async #addNode(node: string): Promise<void> {
+    const { registry, member, log } = this.#parts
+    const live = member(node)
+    const command = live && catalogCommand(registry.state, asClientAgent(live))
+    if (!command) return
+    const { result } = await registry.write(command).catch(quotaAsRefusal)
+    if ('refused' in result)
+      log?.warn('the catalog rejected a member', { member: node, reason: result.refused })
   }
 
   #holderOf(node: string, ticket: string): Holder {

@@ -299,3 +299,17 @@ test.each([
   }))
   expect(splitByBacklog(changes, queue)).toHaveLength(count)
 })
+
+test.each([true, false])(
+  "an external node with an agent's name has its own alert; the host is silenced: %s",
+  async (isSilenced) => {
+    const world = await healthy()
+    if (isSilenced) world.write(silence({ node: 'n1' }))
+    for (const status of ['passing', 'critical'] as const) {
+      const ping = check({ id: 'ping', name: 'ping', serviceId: '', status }, 'n1')
+      world.write(ping)
+      world.writeIn('beta', ping)
+    }
+    expect(await titles(world)).toContain('[CRITICAL] dc1/beta: check "ping" on node n1')
+  },
+)

@@ -1,5 +1,5 @@
 /** Which failures a silence covers. Pure. */
-import { serfHealth } from '../../../state/catalog/serf-health.ts'
+import { isExternalNode } from '../../../state/catalog/agent-nodes.ts'
 import type { StateReader } from '../../../state/index.ts'
 import type { Evidence } from '../evidence.ts'
 import { serviceOf, type Failure } from '../records.ts'
@@ -17,12 +17,13 @@ export function isUnderSilence({ state, root, nowMs }: Moment, failure: Failure 
   const node = { node: failure.node, service: '' }
   return (
     isSilenced(state, node, nowMs) ||
-    (isSilenced(root, node, nowMs) && isAgent(failure.node, [root, state])) ||
+    (isSilenced(root, node, nowMs) && isAgent(failure.node, state, root)) ||
     names.some((service) => service !== '' && isSilenced(state, { node: '', service }, nowMs))
   )
 }
 
 /** External nodes of the same name are unrelated. A host that has left is in neither catalog, and its losses stay silent. */
-const isAgent = (node: string, states: readonly StateReader[]): boolean =>
-  states.some(({ catalog }) => catalog.check(node, serfHealth)) ||
-  states.every(({ catalog }) => !catalog.nodeRecord(node))
+function isAgent(node: string, state: StateReader, root: StateReader): boolean {
+  const { catalog } = state.catalog.nodeRecord(node) ? state : root
+  return !isExternalNode(catalog, node, root.catalog)
+}
