@@ -12,6 +12,7 @@ import type { Logger } from '../../base/logger.ts'
 import { parseFlag } from '../../base/syntax/parse-flag.ts'
 import { readServiceBody, serviceRegistration } from '../../consul-json/agent-service-body.ts'
 import type { AddressGuard } from '../../ports/local-services.ts'
+import { statesOf, type Namespaces } from '../../ports/namespaces.ts'
 import type { ApiHandler, ApiReply, ApiRequest } from '../../ports/request.ts'
 import { decodeBody } from '../../records/decode.ts'
 import { claimsOn } from './claims.ts'
@@ -23,6 +24,7 @@ import { isClustersCaller, targetOf } from './targets.ts'
 
 export interface WriteParts {
   readonly view: View
+  readonly namespaces: Namespaces
   readonly guard: AddressGuard
   readonly isOwn: AddressGuard
   readonly ask: ApiHandler
@@ -60,7 +62,10 @@ function destinationOf(
   const target = targetOf(call)
   if (!target) return hostOf(parts, core, call)
   const { kind, id } = target
-  const node = id === '' && call.request.route === checkRegistration && callersNode(parts, call.request)
+  const node =
+    id === '' &&
+    call.request.route === checkRegistration &&
+    callersNode(parts.view, parts.isOwn, call.request)
   if (node)
     parts.log.warn(
       "a check without a ServiceID belongs to this server, and does not affect the caller's services",
@@ -105,24 +110,33 @@ async function hostOf(parts: WriteParts, { local, clock }: AgentContext, call: C
 
 /** A caller without an agent means its own host. Putting this server into maintenance would leave that host's instances serving. */
 function refuseHostsMaintenance(
-  parts: WriteParts,
+  { namespaces, isOwn }: WriteParts,
   { self }: AgentContext,
   { request, query, rights }: Call,
 ): void {
-  const node = callersNode(parts, request)
-  if (node === undefined || !parseFlag(query.first('enable') ?? '')) return
+  const states = statesOf(namespaces.root.state, namespaces)
+  const places = [...states].flatMap(([namespace, state]) => {
+    const node = callersNode(state, isOwn, request)
+    return node === undefined ? [] : { node, flag: states.size > 1 ? ` -namespace=${namespace}` : '' }
+  })
+  if (!places[0] || !parseFlag(query.first('enable') ?? '')) return
   rights.require('node', 'write', self.nodeName)
+  const commands = places.map(({ node, flag }) => `'proconsul maint -enable -node=${node}${flag}'`)
   const reason =
-    `this would put the server ${self.nodeName} into maintenance, not the services on ${node}, where the request came from; ` +
-    `for those, run 'proconsul maint -enable -node=${node}', and for the server, use -node=${self.nodeName}`
+    `this would put the server ${self.nodeName} into maintenance, not the services on ${places[0].node}, where the request came from; ` +
+    `for those, run ${commands.join(' and ')}, and for the server, use -node=${self.nodeName}`
   throw failure('service.id-ambiguous', { reason })
 }
 
 /** Returns the node that holds the cluster services of the requesting host. */
-function callersNode({ view, isOwn }: WriteParts, request: ApiRequest): string | undefined {
+function callersNode(
+  { catalog }: Pick<View, 'catalog'>,
+  isOwn: AddressGuard,
+  request: ApiRequest,
+): string | undefined {
   const caller = callerOf(request)
   if (caller === '' || isOwn(caller)) return undefined
-  return nodeNamesOf(caller).find((name) => isClusterNode(view.catalog.nodeRecord(name)))
+  return nodeNamesOf(caller).find((name) => isClusterNode(catalog.nodeRecord(name)))
 }
 
 /** Resolves with undefined if the cluster has no cluster services yet, so that the agent handles the request itself. */

@@ -87,7 +87,7 @@ export function open(
     ],
     agentHandlers: (core) => [
       ...agentReads({ registry, view, isOwn, owner: reader }, core),
-      ...agentWrites({ view, guard, isOwn, ask, log }, core),
+      ...agentWrites({ view, namespaces, guard, isOwn, ask, log }, core),
     ],
     whileServer(ports) {
       cluster = ports

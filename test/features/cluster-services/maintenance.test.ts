@@ -51,3 +51,16 @@ test.each([
   // The leader's tasks read all checks too, for a moment after the registrations.
   await eventually('a read touches no other instance', async () => !(await read(filter)).hasScanned)
 })
+
+test('a host whose cluster services are in other namespaces cannot drain the server by mistake', async () => {
+  const [world, other] = [await clusterWorld(), await clusterWorld()]
+  await other.register('a', '10.1.0.7')
+  world.registry.namespaces.others = () => new Map(['dev', 'prod'].map((name) => [name, other.registry]))
+  const drainFrom = (address: string) =>
+    world.send('PUT maintenance?enable=true', '', { 'x-forwarded-for': address })
+  expect(await drainFrom('10.1.0.7')).toMatchObject({
+    status: 409,
+    text: expect.stringMatching(/-namespace=dev' and .*-namespace=prod'/),
+  })
+  expect(world.local.checks().size).toBe(0)
+})
